@@ -1,0 +1,208 @@
+// The cluster: members and their agreement, time line, events, findings, and the buttons of a demo cluster.
+
+const historyShown = 100;
+const timelineMillisecondsMin = 60_000;
+const timelineMillisecondsMax = 15 * 60_000;
+const findingTones = { repaired: "good", outlived: "good", noticed: "warn", rebuilding: "warn" };
+const eventSentences = {
+  suspected: ({ member }) => `${member} is silent and suspected`,
+  heard_again: ({ member }) => `${member} answers again`,
+  gave_up: ({ member }) => `Gave up waiting for ${member ?? "a member"}`,
+  wedged: () => "A view change began",
+  entered: ({ view }) => `View ${view} began`,
+  added: ({ member, view }) => `${member} joined in view ${view}`,
+  removed: ({ member, view }) => `${member} was removed in view ${view}`,
+  joined: () => `${cluster.node} became a member`,
+  sealed: () => `${cluster.node} stopped being a member`,
+};
+
+/** The newest `cluster` event. */
+let cluster = null;
+const openedAt = Date.now();
+const runningActions = new Set();
+
+const servingMember = () => cluster?.members.find(member => member.name === cluster.node);
+const pageOf = member => `http://${member.http}/`;
+
+function takeCluster(next) {
+  // A change of state is drawn at once; counters wait for the next frame.
+  const outline = state => JSON.stringify([state?.members.map(conditionOf), state?.findings, state?.agreement]);
+  const draw = outline(next) === outline(cluster) ? drawSoon : drawNow;
+  cluster = next;
+  draw(drawMembers, drawHistory, drawConnection, drawEmptyState);
+}
+
+// Members
+
+/** The most important fact about a member, as [word, tone]. */
+function conditionOf(member) {
+  if (member.state !== "up") return [member.state, member.state === "paused" ? "warn" : "bad"];
+  if (member.health !== "sound") return [member.health, member.health === "rebuilding" ? "warn" : "bad"];
+  if (member.verdict === "differs") return ["differs", "bad"];
+  if (isCutOff(member)) return ["cut off", "bad"];
+  if (!member.member) return ["not a member", "warn"];
+  if (member.finality_stopped) return ["finality stopped", "warn"];
+  if (!member.ready) return ["not ready", "warn"];
+  return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
+}
+
+/** Both ends list a cut link. The node with several cut links, or the one left outside the view, is the one cut off. */
+const isCutOff = ({ cut_from, member }) => cut_from?.length > 1 || (cut_from?.length > 0 && !member);
+
+/** Equal hashes give equal colours. Two hues make a chance likeness rare. */
+function colourOf(hash) {
+  const [first, second] = [0, 4].map(start => `oklch(.7 .11 ${parseInt(hash.slice(start, start + 4), 16) % 360})`);
+  return `linear-gradient(90deg, ${first} 66%, ${second} 0)`;
+}
+
+function drawMembers() {
+  const up = cluster.members.filter(member => member.state === "up");
+  const agreeing = up.filter(member => member.verdict === "agrees").length;
+  const [verdict, tone] = !cluster.agreement ? ["books differ", "bad"]
+    : agreeing === cluster.members.length ? [agreeing > 1 ? `all ${agreeing} books agree` : "one node", "good"]
+    : [`${agreeing} of ${cluster.members.length} books agree`, "warn"];
+  show(byId("agreement"), verdict, `badge live ${tone}`);
+  const compared = cluster.checkpoint ? ` · compared at checkpoint ${formatTime(cluster.checkpoint * 1000)}` : "";
+  show(byId("cluster-facts"), `view ${cluster.view} · ${up.length} of ${cluster.members.length} up${compared}`);
+  set(byId("demo"), "hidden", !cluster.demo);
+  set(byId("faults"), "hidden", !cluster.demo);
+  showList(byId("members"), cluster.members, member => member.name, createMember, drawMember);
+}
+
+function createMember({ name }) {
+  const row = fromTemplate("member");
+  row.dataset.node = name;
+  for (const button of row.querySelectorAll("button")) button.ariaLabel = `${button.textContent} ${name}`;
+  return row;
+}
+
+function drawMember(row, member) {
+  const [node, state, hash, lag, ...rest] = row.cells;
+  const [word, tone] = conditionOf(member);
+  const isServing = member.name === cluster.node;
+  set(row, "className", tone === "good" ? "" : tone);
+
+  const [link, address] = node.children;
+  show(link, member.name);
+  if (member.http && !isServing) set(link, "href", pageOf(member));
+  else link.removeAttribute("href");
+  show(address, isServing ? `${member.address} · this page` : member.address ?? "");
+
+  show(state.children[0], word, `badge ${tone}`);
+  const cut = member.cut_from?.length ? `no link to ${member.cut_from.join(", ")}` : "";
+  show(state.children[1], cut || (member.state !== "up" && !member.member ? "not in the view" : ""));
+
+  const [swatch, digits, verdict] = hash.children;
+  if (hash.title !== (member.book_hash ?? "")) {
+    hash.title = member.book_hash ?? "";
+    swatch.style.background = member.book_hash ? colourOf(member.book_hash) : "";
+  }
+  set(swatch, "hidden", !member.book_hash);
+  show(digits, member.book_hash?.slice(0, 8) ?? "–");
+  const verdicts = { agrees: ["= agrees", "good"], behind: ["… behind", "warn"], differs: ["≠ differs", "bad"] };
+  show(verdict, ...verdicts[member.verdict] ?? ["", ""]);
+
+  show(lag, formatDuration(member.finality_lag_ms), member.finality_lag_ms >= 1000 ? "number warn" : "number");
+  ["tentative", "view", "entries", "orders", "fills"].forEach((field, i) => show(rest[i], formatCount(member[field])));
+
+  set(rest.at(-1), "hidden", !cluster.demo);
+  for (const button of row.querySelectorAll("button")) {
+    const isPossible = member.state === "up" || (button.dataset.action === "kill" && member.state !== "down");
+    // A button with `disabled` would lose the focus.
+    set(button, "ariaDisabled", String(!isPossible));
+  }
+}
+
+async function runDemoAction(button) {
+  if (button.ariaDisabled === "true" || runningActions.has(button)) return;
+  const node = button.closest("tr")?.dataset.node;
+  const query = node === undefined ? "" : `?${new URLSearchParams({ node })}`;
+  const name = button.ariaLabel ?? button.textContent;
+  const note = (text, tone = "") => show(byId("demo-note"), text, `note ${tone}`);
+  runningActions.add(button);
+  note(`${name}: working…`);
+  try {
+    note((await request(`/rialto/v1/demo/${button.dataset.action}${query}`, { method: "POST" }, 120_000)).done);
+  } catch (error) {
+    note(`${name}: ${error.message}`, "bad");
+  }
+  runningActions.delete(button);
+}
+
+// History
+
+function drawHistory() {
+  const time = milliseconds => element("small", "", formatTime(milliseconds));
+  const newest = list => list.slice(-historyShown).reverse();
+  show(byId("witness"), `as ${cluster.node} saw them`);
+  showList(byId("events"), newest(cluster.events), event => [event.at_ms, event.kind, event.member], event =>
+    element("li", "", time(event.at_ms), element("span", "", eventSentences[event.kind]?.(event) ?? event.kind)));
+  showList(byId("findings"), newest(cluster.findings), finding => [finding.node, finding.number, finding.noticed_ms],
+    finding => element("li", "", time(finding.noticed_ms), element("span"), element("span")),
+    (row, { node, state, text, noticed_ms, changed_ms }) => {
+      const took = state === "repaired" ? ` (${formatDuration(changed_ms - noticed_ms)})` : "";
+      show(row.children[1], state, `badge ${findingTones[state] ?? "bad"}`);
+      show(row.children[2], `${node}: ${text}${took}`);
+    });
+  // The time line also moves with the clock; see `onHeartbeat`.
+  const mark = JSON.stringify([cluster.events.at(-1), cluster.findings.length, cluster.members.length]);
+  if (mark !== drawHistory.mark) drawTimeline();
+  drawHistory.mark = mark;
+}
+
+/** A member's past as [since, condition], where the condition is "member", "suspected" or "out". */
+function spansOf({ name, member }) {
+  const conditions = {
+    added: "member", joined: "member", heard_again: "member", suspected: "suspected", removed: "out", sealed: "out",
+  };
+  const events = cluster.events.filter(event => conditions[event.kind] && (event.member ?? cluster.node) === name);
+  const wasMember = events.length ? !["added", "joined"].includes(events[0].kind) : member;
+  const spans = [[0, wasMember ? "member" : "out"]];
+  for (const { at_ms, kind } of events) {
+    if (spans.at(-1)[1] !== "out" || kind === "added" || kind === "joined") spans.push([at_ms, conditions[kind]]);
+  }
+  return spans;
+}
+
+const drawTimeline = chart("timeline", (pen, width, height) => {
+  if (!cluster) return;
+  const now = serverNow();
+  const known = Math.min(openedAt + clockOffsetMilliseconds, cluster.events[0]?.at_ms ?? now);
+  const span = Math.min(Math.max(now - known, timelineMillisecondsMin), timelineMillisecondsMax);
+  const left = 64, right = width - 16, bottom = height - 24;
+  const x = time => Math.max(left, right - (now - Math.max(time, known)) / span * (right - left));
+  const pitch = Math.min(28, (bottom - 8) / (cluster.members.length + 1));
+  const y = lane => 8 + (lane + 0.5) * pitch;
+  const eachSpan = (spans, paint) => spans.forEach(([since, value], index) => {
+    const from = x(since), to = x(spans[index + 1]?.[0] ?? now);
+    if (to > from) paint(value, from, to - from);
+  });
+
+  const step = [10, 15, 30, 60, 120, 300, 600].find(seconds => seconds * 1000 / span * (right - left) > 80) * 1000;
+  for (let time = now - now % step; time > now - span; time -= step) {
+    const place = right - (now - time) / span * (right - left);
+    box(pen, colours.line, place, 8, 1, bottom - 8);
+    if (place < width - 28) label(pen, formatTime(time), place, bottom + 12, "center");
+  }
+  const entered = cluster.events.filter(event => event.kind === "entered").map(event => [event.at_ms, event.view]);
+  label(pen, "view", 12, y(0));
+  eachSpan([[0, entered.length ? "" : cluster.view], ...entered], (view, from, length) => {
+    box(pen, colours.accentTint, from, y(0) - pitch * 0.35, length, pitch * 0.7);
+    box(pen, colours.accent, from, y(0) - pitch * 0.35, 2, pitch * 0.7);
+    if (length > 16) label(pen, view, from + 6, y(0), "left", colours.text);
+  });
+  cluster.members.forEach((member, index) => {
+    const middle = y(index + 1), letters = [...member.name];
+    while (pen.measureText(letters.join("")).width > left - 24) letters.splice(-2, 2, "…");
+    label(pen, letters.join(""), 12, middle, "left", colours.text);
+    eachSpan(spansOf(member), (condition, from, length) => {
+      if (condition === "member") box(pen, colours.good, from, middle - 3, length, 6);
+      if (condition === "suspected") box(pen, colours.warn, from, middle - 1, length, 2);
+    });
+    for (const { node, noticed_ms } of cluster.findings) {
+      if (node !== member.name || noticed_ms < Math.max(known, now - span)) continue;
+      box(pen, colours.panel, x(noticed_ms) - 6, middle - 4, 12, 8);
+      label(pen, "◆", x(noticed_ms), middle, "center", colours.bad);
+    }
+  });
+});

@@ -1,0 +1,298 @@
+// The market of one instrument: ticker, candles, depth chart, ladder and trades.
+// Prices and quantities stay exact strings; only the charts turn them into numbers.
+
+const ladderLevels = 10;
+const depthLevels = 100;
+const tradesShown = 21;
+const candlesKept = 160;
+const intervalMilliseconds = { "1s": 1000, "1m": 60_000, "15m": 900_000, "1h": 3_600_000 };
+
+const instruments = new Map();
+let market = emptyMarket();
+let marketSocket = null;
+let marketRetryTimer = 0;
+
+function emptyMarket(instrument) {
+  const book = { lastUpdateId: -1, bids: [], asks: [] };
+  const interval = byId("interval").querySelector(":checked").value;
+  return { instrument, interval, top: book, depth: book, trades: [], candles: [], ticker: null, isLoaded: false };
+}
+
+// Data
+
+async function loadInstruments() {
+  const info = await request("/api/v3/exchangeInfo").catch(() => null);
+  if (!info) return;
+  // The answer's travel time makes this clock slightly late, which is the side that the node tolerates.
+  clockOffsetMilliseconds = info.serverTime - Date.now();
+  const picker = byId("instrument");
+  for (const { symbol, baseAsset, quoteAsset, filters, rialto } of info.symbols) {
+    if (instruments.has(symbol)) continue;
+    if (!instruments.size) picker.replaceChildren();
+    const tick = filters.find(filter => filter.tickSize).tickSize;
+    const lot = filters.find(filter => filter.stepSize).stepSize;
+    instruments.set(symbol, { symbol, name: rialto.instrument, baseAsset, quoteAsset, tick, lot });
+    picker.add(new Option(rialto.instrument, symbol));
+  }
+  set(picker, "disabled", !instruments.size);
+  if (market.instrument) return;
+  market.isLoaded = true;
+  if (instruments.size) chooseInstrument();
+  else drawSoon(drawEmptyState);
+}
+
+function chooseInstrument() {
+  market = emptyMarket(instruments.get(byId("instrument").value));
+  resetTicket(market.instrument);
+  drawMarket();
+  watchMarket();
+}
+
+function stopMarket() {
+  clearTimeout(marketRetryTimer);
+  if (marketSocket) marketSocket.onopen = marketSocket.onmessage = marketSocket.onclose = null;
+  // Closing a socket that still connects is an error in the console.
+  if (marketSocket?.readyState === WebSocket.CONNECTING) marketSocket.onopen = event => event.target.close();
+  else marketSocket?.close();
+  marketSocket = null;
+}
+
+function watchMarket() {
+  stopMarket();
+  if (!market.instrument) return;
+  const fresh = emptyMarket(market.instrument);
+  const prefix = market.instrument.symbol.toLowerCase();
+  const streams = ["depth10@100ms", "aggTrade", "miniTicker", `kline_${fresh.interval}`];
+  const socket = marketSocket = new WebSocket(`${location.origin.replace("http", "ws")}/ws`);
+  const retry = () => {
+    if (socket !== marketSocket) return;
+    stopMarket();
+    marketRetryTimer = setTimeout(watchMarket, retryMilliseconds);
+  };
+  socket.onclose = retry;
+  socket.onopen = () => {
+    socket.send(JSON.stringify({ method: "SUBSCRIBE", params: streams.map(name => `${prefix}@${name}`), id: 1 }));
+  };
+  socket.onmessage = async ({ data }) => {
+    const event = JSON.parse(data);
+    if (event.id !== 1) return takeMarketEvent(fresh, event);
+    // History is loaded after the subscription began, so nothing falls between the two.
+    await loadHistory(fresh).catch(retry);
+    if (socket !== marketSocket) return;
+    market = fresh;
+    drawMarket();
+  };
+}
+
+function takeMarketEvent(state, event) {
+  if (event.bids) {
+    state.top = event;
+    drawSoon(drawLadder, drawEmptyState);
+  } else if (event.e === "aggTrade") {
+    state.trades.push(event);
+    if (state.trades.length > tradesShown) state.trades.shift();
+    drawSoon(drawTrades, drawTicker);
+  } else if (event.e === "kline") {
+    const { t, o, h, l, c, v } = event.k;
+    takeCandle(state.candles, [t, o, h, l, c, v].map(Number));
+    drawSoon(drawCandles);
+  } else if (event.e === "24hrMiniTicker") {
+    state.ticker = event;
+    drawSoon(drawTicker);
+  }
+}
+
+/** A candle is [time, open, high, low, close, quantity]. */
+function takeCandle(candles, candle) {
+  const last = candles.at(-1);
+  if (!last || last[0] < candle[0]) candles.push(candle);
+  else if (last[0] === candle[0] && last[5] <= candle[5]) candles[candles.length - 1] = candle;
+  if (candles.length > candlesKept) candles.shift();
+}
+
+const marketData = (state, path, parameters) =>
+  request(`/api/v3/${path}?${new URLSearchParams({ symbol: state.instrument.symbol, ...parameters })}`);
+
+async function loadHistory(state) {
+  const [trades, rows] = await Promise.all([
+    marketData(state, "aggTrades", { limit: tradesShown }),
+    marketData(state, "klines", { interval: state.interval, limit: candlesKept }),
+    loadDepth(state),
+  ]);
+  const newer = state.trades.filter(trade => trade.a > (trades.at(-1)?.a ?? 0));
+  state.trades = [...trades, ...newer].slice(-tradesShown);
+  const candles = rows.map(row => row.slice(0, 6).map(Number));
+  for (const candle of state.candles) takeCandle(candles, candle);
+  state.candles = candles;
+  state.isLoaded = true;
+}
+
+async function loadDepth(state) {
+  state.depth = await marketData(state, "depth", { limit: depthLevels });
+  if (state.depth.lastUpdateId > state.top.lastUpdateId) state.top = state.depth;
+  drawSoon(drawDepth, drawLadder);
+}
+
+/** Called once a second: a snapshot costs less than following every change of a deep book. */
+async function refreshDepth(state = market) {
+  if (state.isLoadingDepth || state.top.lastUpdateId <= state.depth.lastUpdateId) return;
+  state.isLoadingDepth = true;
+  await loadDepth(state).catch(() => {});
+  state.isLoadingDepth = false;
+}
+
+// Text
+
+const formatPrice = price => price.toFixed(decimalsOf(market.instrument.tick));
+const formatAmount = amount => amount >= 1000 ? formatCount(Math.round(amount)) : String(+amount.toPrecision(4));
+
+function drawMarket() {
+  drawNow(drawTicker, drawEmptyState, drawLadder, drawTrades, drawCandles, drawDepth);
+}
+
+function drawTicker() {
+  const [last, change, high, low, volume] = byId("ticker").querySelectorAll("dd");
+  const ticker = +market.ticker?.o ? market.ticker : null;
+  const percent = ticker ? (ticker.c / ticker.o - 1) * 100 : 0;
+  show(last, market.trades.at(-1)?.p ?? "–");
+  show(change, ticker ? `${percent < 0 ? "−" : "+"}${Math.abs(percent).toFixed(3)} %` : "–",
+    !percent ? "" : percent < 0 ? "bad" : "good");
+  show(high, ticker?.h ?? "–");
+  show(low, ticker?.l ?? "–");
+  show(volume, ticker ? `${formatAmount(+ticker.v)} ${market.instrument.baseAsset}` : "–");
+}
+
+function drawEmptyState() {
+  const { instrument, isLoaded, top, trades } = market;
+  const notice = byId("no-market");
+  set(notice, "hidden", !isLoaded || trades.length > 0);
+  if (notice.hidden) return;
+  const missing = !instrument ? "instrument" : top.bids.length + top.asks.length ? "trades" : "orders";
+  const symbol = instrument && instrument.name !== "BTC-USD" ? ` --symbol ${instrument.name}` : "";
+  const address = servingMember()?.address ?? "HOST:PORT";
+  show(notice.children[0], `No ${missing} yet. Start a random market from a terminal:`);
+  show(notice.children[1], `rialto flow random --to ${address} --rate 50 --seconds 600${symbol}`);
+}
+
+function drawLadder() {
+  const bids = market.top.bids.slice(0, ladderLevels), asks = market.top.asks.slice(0, ladderLevels);
+  const largest = Math.max(...[...bids, ...asks].map(level => +level[1]));
+  const create = () => Object.assign(element("button", "row", element("span"), element("span")), { tabIndex: -1 });
+  for (const [side, levels] of [["bids", bids], ["asks", asks]]) {
+    // Rows are keyed by rank, so that the focus stays in its place while prices move.
+    showList(byId(side), [...levels.entries()], ([rank]) => rank, create, (row, [, [price, quantity]]) => {
+      show(row.firstChild, price);
+      show(row.lastChild, quantity);
+      set(row.style, "backgroundSize", `${Math.ceil(quantity / largest * 100)}% 19px`);
+    });
+  }
+  // The whole ladder is one tab stop.
+  const ladder = byId("ladder");
+  const entry = byId("bids").firstChild ?? byId("asks").firstChild;
+  if (entry && !ladder.querySelector("[tabindex='0']")) entry.tabIndex = 0;
+  const spread = bids.length && asks.length ? `spread ${formatPrice(asks[0][0] - bids[0][0])}` : "no spread";
+  show(byId("spread"), entry ? `↑ asks  ${spread}  bids ↓` : "The book is empty.");
+  if (entry) suggestPrice(entry.firstChild.textContent);
+}
+
+function moveInLadder(event) {
+  const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+  if (!step) return;
+  event.preventDefault();
+  const rows = [...[...byId("asks").children].reverse(), ...byId("bids").children];
+  const next = rows[rows.indexOf(event.target) + step];
+  if (!next) return;
+  for (const row of rows) row.tabIndex = row === next ? 0 : -1;
+  next.focus();
+}
+
+function drawTrades() {
+  const create = () => element("div", "row", element("span"), element("span"), element("span"));
+  showList(byId("trades"), [...market.trades.toReversed().entries()], ([rank]) => rank, create, (row, [, trade]) => {
+    show(row.children[0], `${trade.m ? "▼" : "▲"} ${trade.p}`, trade.m ? "bad" : "good");
+    show(row.children[1], trade.q);
+    show(row.children[2], formatTime(trade.T));
+  });
+}
+
+// Charts
+
+const drawCandles = chart("candles", (pen, width, height) => {
+  if (!market.candles.length) return;
+  const [newest, , , , lastPrice] = market.candles.at(-1);
+  const right = width - pen.measureText(formatPrice(lastPrice)).width - 20, bottom = height - 24, pitch = 9;
+  const interval = intervalMilliseconds[market.interval];
+  const x = time => Math.round(right - pitch - (newest - time) / interval * pitch);
+  const candles = market.candles.filter(([time]) => x(time) > 12);
+  const tick = +market.instrument.tick;
+  const low = Math.min(...candles.map(candle => candle[3])) - tick;
+  const high = Math.max(...candles.map(candle => candle[2])) + tick;
+  const quantityMax = Math.max(...candles.map(candle => candle[5]));
+  const y = price => 14 + (high - price) / (high - low) * (bottom * 0.82 - 14);
+
+  for (const price of axisValues(low, high, height / 45, tick)) {
+    box(pen, colours.line, 12, y(price), right - 12, 1);
+    if (Math.abs(y(price) - y(lastPrice)) > 14) label(pen, formatPrice(price), right + 8, y(price));
+  }
+  for (let time = newest - newest % (15 * interval); x(time) > 36; time -= 15 * interval) {
+    label(pen, formatTime(time).slice(0, interval > 1000 ? 5 : 8), x(time), bottom + 12, "center");
+  }
+  for (const [time, open, top, base, close, quantity] of candles) {
+    const tone = !quantity ? "muted" : close < open ? "bad" : "good";
+    const bar = quantity / quantityMax * bottom * 0.15, body = Math.abs(y(open) - y(close));
+    if (quantity) box(pen, colours.line, x(time) - 3, bottom - bar, 7, bar);
+    box(pen, colours[tone], x(time), y(top), 1, y(base) - y(top));
+    box(pen, colours[tone], x(time) - 3, y(Math.max(open, close)), 7, body);
+    // Rising candles are hollow, so that colour is not the only signal.
+    if (close > open && body > 3) box(pen, colours.goodTint, x(time) - 2, y(close) + 1, 5, body - 2);
+  }
+  box(pen, colours.accent, right + 3, y(lastPrice) - 9, width - right - 9, 18);
+  label(pen, formatPrice(lastPrice), right + 8, y(lastPrice), "left", colours.panel);
+});
+
+const drawDepth = chart("depth", (pen, width, height) => {
+  const { bids, asks } = market.depth;
+  if (!bids.length && !asks.length) return;
+  const tick = +market.instrument.tick;
+  const middle = (+(bids[0] ?? asks[0])[0] + +(asks[0] ?? bids[0])[0]) / 2;
+  // The outermost tenth of the levels is left out, since one far order would squeeze all others.
+  const reachOf = levels => levels.length ? Math.abs(levels[Math.floor(levels.length * 0.9)][0] - middle) : 0;
+  const reach = Math.max(reachOf(bids), reachOf(asks)) * 1.05 + 2 * tick;
+  const [bidSteps, askSteps] = [bids, asks].map(levels => {
+    let sum = 0;
+    return levels.filter(([price]) => Math.abs(price - middle) <= reach).map(level => [+level[0], sum += +level[1]]);
+  });
+  const total = Math.max(bidSteps.at(-1)?.[1] ?? 0, askSteps.at(-1)?.[1] ?? 0);
+  const left = 12, right = width - 56, bottom = height - 24;
+  const x = price => left + (price - middle + reach) / (2 * reach) * (right - left);
+  const y = sum => bottom - sum / total * (bottom - 12);
+
+  for (const sum of axisValues(0, total, 4)) {
+    box(pen, colours.line, left, y(sum), right - left, 1);
+    label(pen, formatAmount(sum), right + 8, y(sum));
+  }
+  for (const price of axisValues(middle - reach, middle + reach, width / 110, tick)) {
+    if (x(price) > 36) label(pen, formatPrice(price), x(price), bottom + 12, "center");
+  }
+  for (const [steps, levels, tone, edge] of [[bidSteps, bids, "good", left], [askSteps, asks, "bad", right]]) {
+    if (!steps.length) continue;
+    // Beyond the last level of a full snapshot the book is unknown, not flat.
+    const end = steps.length === depthLevels ? x(levels.at(-1)[0]) : edge;
+    let previous = 0;
+    pen.beginPath();
+    for (const [price, sum] of steps) {
+      pen.lineTo(x(price), y(previous));
+      pen.lineTo(x(price), y(previous = sum));
+    }
+    pen.lineTo(end, y(previous));
+    pen.strokeStyle = colours[tone];
+    pen.lineWidth = 3;
+    pen.lineJoin = "round";
+    pen.stroke();
+    pen.lineTo(end, bottom);
+    pen.fillStyle = colours[`${tone}Tint`];
+    pen.fill();
+  }
+  if (bids.length) label(pen, "bids", left + 6, bottom - 10, "left", colours.good);
+  if (asks.length) label(pen, "asks", right - 6, bottom - 10, "right", colours.bad);
+});

@@ -1,0 +1,116 @@
+// Connects the page to its node, notices when that node is gone, and wires up the controls.
+
+// The node sends `status` every second. A paused node keeps its connections open, so only silence reveals it.
+const silenceMillisecondsMax = 3000;
+
+/** "connecting", "live" or "gone". */
+let connection = "connecting";
+let clusterSource = null;
+let connectionTimer = 0;
+let isWatching = false;
+let heartbeats = 0;
+let heardAt = 0;
+
+function connect() {
+  disconnect();
+  clusterSource = new EventSource("/rialto/v1/events?cluster");
+  clusterSource.addEventListener("cluster", event => {
+    takeCluster(JSON.parse(event.data));
+    onSignOfLife();
+  });
+  clusterSource.addEventListener("status", onHeartbeat);
+  clusterSource.onerror = onLost;
+  connectionTimer = setTimeout(onLost, silenceMillisecondsMax);
+}
+
+function disconnect() {
+  clearTimeout(connectionTimer);
+  clusterSource?.close();
+  stopMarket();
+  stopOrders();
+  isWatching = false;
+}
+
+async function onSignOfLife() {
+  heardAt = Date.now();
+  clearTimeout(connectionTimer);
+  connectionTimer = setTimeout(onLost, silenceMillisecondsMax);
+  if (isWatching) return;
+  isWatching = true;
+  connection = "live";
+  drawNow(drawConnection);
+  watchMarket();
+  // Signing needs the node's time, which comes with the instruments.
+  await loadInstruments();
+  if (isWatching) watchOrders();
+}
+
+function onHeartbeat() {
+  heartbeats += 1;
+  if (isWatching) {
+    refreshDepth();
+    if (!instruments.size || heartbeats % 3 === 0) loadInstruments();
+    if (heartbeats % 2 === 0) drawSoon(drawTimeline);
+  }
+  onSignOfLife();
+}
+
+function onLost() {
+  disconnect();
+  connection = "gone";
+  drawNow(drawConnection);
+  connectionTimer = setTimeout(connect, retryMilliseconds);
+}
+
+function drawConnection() {
+  const isGone = connection === "gone";
+  const node = cluster?.node ?? "The node";
+  const tone = { live: "good", gone: "bad" }[connection] ?? "";
+  show(byId("connection"), cluster ? `${node} · ${connection}` : connection, `badge ${tone}`);
+  set(document, "title", cluster ? `Rialto · ${node}${isGone ? " is gone" : ""}` : "Rialto");
+  set(document.body, "className", isGone ? "gone" : "");
+
+  let parts = [];
+  if (isGone) {
+    const others = cluster?.members.filter(member => member.http && member.name !== node && member.state === "up");
+    const age = heardAt ? ` The data below is from ${formatTime(heardAt)}.` : "";
+    parts = [element("b", "", `${node} is gone.`), `${age} This page reconnects by itself.`];
+    if (others?.length) parts.push(cluster.demo ? " Heal the cluster from another node:" : " Other nodes:");
+    for (const member of others ?? []) {
+      parts.push(" ", Object.assign(element("a", "", member.name), { href: pageOf(member) }));
+    }
+  } else if (servingMember()?.finality_stopped) {
+    parts = [element("b", "", "Finality has stopped."), ` Orders stay tentative until ${node} reaches a majority.`];
+  }
+  // Screen readers announce every change of the banner, so it changes only with its words.
+  const banner = byId("banner"), next = element("div", "", ...parts);
+  if (banner.textContent !== next.textContent) banner.replaceChildren(...next.childNodes);
+  set(banner, "className", isGone ? "bad" : "warn");
+}
+
+byId("instrument").onchange = chooseInstrument;
+byId("interval").onchange = watchMarket;
+byId("ladder").onkeydown = moveInLadder;
+byId("ladder").onclick = ({ target }) => {
+  const level = target.closest("button");
+  if (level) takePrice(level.firstChild.textContent);
+};
+byId("ticket").onchange = drawTicket;
+byId("ticket").onsubmit = event => {
+  event.preventDefault();
+  placeOrder();
+};
+byId("keys").onchange = changeKey;
+byId("cluster").onclick = ({ target }) => {
+  if (target.dataset.action) runDemoAction(target);
+};
+matchMedia("(prefers-color-scheme: dark)").onchange = () => {
+  readColours();
+  drawNow(...charts);
+};
+// A hidden tab costs nothing, and frees its connections: browsers allow only six to one host.
+document.onvisibilitychange = () => document.hidden ? disconnect() : connect();
+
+readColours();
+drawTicket();
+if (!document.hidden) connect();
