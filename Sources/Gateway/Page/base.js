@@ -157,6 +157,6 @@ function formatTime(milliseconds) {
 
 function formatDuration(milliseconds) {
   if (milliseconds == null) return "–";
-  if (milliseconds < 1000) return `${Math.round(milliseconds)} ms`;
+  if (milliseconds < 1000) return `${Math.round(milliseconds)}\u00a0ms`;
   return milliseconds < 120_000 ? `${(milliseconds / 1000).toFixed(1)} s` : `${Math.round(milliseconds / 60_000)} min`;
 }

@@ -4,6 +4,7 @@
 const ladderLevels = 10;
 const depthLevels = 100;
 const tradesShown = 21;
+const streamedTradesPerSecondMax = 12;
 const candlesKept = 160;
 const intervalMilliseconds = { "1s": 1000, "1m": 60_000, "15m": 900_000, "1h": 3_600_000 };
 
@@ -15,7 +16,7 @@ let marketRetryTimer = 0;
 function emptyMarket(instrument) {
   const book = { lastUpdateId: -1, bids: [], asks: [] };
   const interval = byId("interval").querySelector(":checked").value;
-  return { instrument, interval, top: book, depth: book, trades: [], candles: [], ticker: null, isLoaded: false };
+  return { instrument, interval, top: book, depth: book, trades: [], newTrades: 0, candles: [], ticker: null };
 }
 
 // Data
@@ -61,8 +62,6 @@ function watchMarket() {
   stopMarket();
   if (!market.instrument) return;
   const fresh = emptyMarket(market.instrument);
-  const prefix = market.instrument.symbol.toLowerCase();
-  const streams = ["depth10@100ms", "aggTrade", "miniTicker", `kline_${fresh.interval}`];
   const socket = marketSocket = new WebSocket(`${location.origin.replace("http", "ws")}/ws`);
   const retry = () => {
     if (socket !== marketSocket) return;
@@ -70,12 +69,15 @@ function watchMarket() {
     marketRetryTimer = setTimeout(watchMarket, retryMilliseconds);
   };
   socket.onclose = retry;
-  socket.onopen = () => {
-    socket.send(JSON.stringify({ method: "SUBSCRIBE", params: streams.map(name => `${prefix}@${name}`), id: 1 }));
+  fresh.send = (method, streams, id) => {
+    const params = streams.map(name => `${fresh.instrument.symbol.toLowerCase()}@${name}`);
+    if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify({ method, params, id }));
   };
+  const streams = ["depth10@100ms", "aggTrade", "miniTicker", `kline_${fresh.interval}`];
+  socket.onopen = () => fresh.send("SUBSCRIBE", streams, "all");
   socket.onmessage = async ({ data }) => {
     const event = JSON.parse(data);
-    if (event.id !== 1) return takeMarketEvent(fresh, event);
+    if (event.id !== "all") return takeMarketEvent(fresh, event);
     // History is loaded after the subscription began, so nothing falls between the two.
     await loadHistory(fresh).catch(retry);
     if (socket !== marketSocket) return;
@@ -89,9 +91,14 @@ function takeMarketEvent(state, event) {
     state.top = event;
     drawSoon(drawLadder, drawEmptyState);
   } else if (event.e === "aggTrade") {
-    state.trades.push(event);
-    if (state.trades.length > tradesShown) state.trades.shift();
-    drawSoon(drawTrades, drawTicker);
+    takeTrades(state, [event]);
+    if (state.newTrades > streamedTradesPerSecondMax && !state.isBusy) {
+      // The node cannot merge trades, and each message costs time. On a busy market the page asks for the newest.
+      state.isBusy = true;
+      state.send("UNSUBSCRIBE", ["aggTrade"], "busy");
+    }
+  } else if (event.id === "calm") {
+    loadTrades(state).catch(() => {});
   } else if (event.e === "kline") {
     const { t, o, h, l, c, v } = event.k;
     takeCandle(state.candles, [t, o, h, l, c, v].map(Number));
@@ -100,6 +107,13 @@ function takeMarketEvent(state, event) {
     state.ticker = event;
     drawSoon(drawTicker);
   }
+}
+
+function takeTrades(state, trades) {
+  const unseen = trades.filter(trade => !state.trades.some(known => known.a === trade.a));
+  state.newTrades += unseen.length;
+  state.trades = [...state.trades, ...unseen].sort((one, other) => one.a - other.a).slice(-tradesShown);
+  drawSoon(drawTrades, drawTicker);
 }
 
 /** A candle is [time, open, high, low, close, quantity]. */
@@ -114,17 +128,17 @@ const marketData = (state, path, parameters) =>
   request(`/api/v3/${path}?${new URLSearchParams({ symbol: state.instrument.symbol, ...parameters })}`);
 
 async function loadHistory(state) {
-  const [trades, rows] = await Promise.all([
-    marketData(state, "aggTrades", { limit: tradesShown }),
-    marketData(state, "klines", { interval: state.interval, limit: candlesKept }),
-    loadDepth(state),
-  ]);
-  const newer = state.trades.filter(trade => trade.a > (trades.at(-1)?.a ?? 0));
-  state.trades = [...trades, ...newer].slice(-tradesShown);
+  const klines = marketData(state, "klines", { interval: state.interval, limit: candlesKept });
+  const [rows] = await Promise.all([klines, loadTrades(state), loadDepth(state)]);
+  state.newTrades = 0;
   const candles = rows.map(row => row.slice(0, 6).map(Number));
   for (const candle of state.candles) takeCandle(candles, candle);
   state.candles = candles;
   state.isLoaded = true;
+}
+
+async function loadTrades(state) {
+  takeTrades(state, await marketData(state, "aggTrades", { limit: tradesShown }));
 }
 
 async function loadDepth(state) {
@@ -133,12 +147,18 @@ async function loadDepth(state) {
   drawSoon(drawDepth, drawLadder);
 }
 
-/** Called once a second: a snapshot costs less than following every change of a deep book. */
-async function refreshDepth(state = market) {
-  if (state.isLoadingDepth || state.top.lastUpdateId <= state.depth.lastUpdateId) return;
-  state.isLoadingDepth = true;
-  await loadDepth(state).catch(() => {});
-  state.isLoadingDepth = false;
+/** Runs once a second. A snapshot costs less than following every change of a deep book. */
+async function refreshMarket(state = market) {
+  if (state.isRefreshing) return;
+  state.isRefreshing = true;
+  const hasChanged = state.top.lastUpdateId > state.depth.lastUpdateId;
+  await Promise.allSettled([hasChanged && loadDepth(state), state.isBusy && loadTrades(state)]);
+  if (state.isBusy && state.newTrades < streamedTradesPerSecondMax / 3) {
+    state.isBusy = false;
+    state.send("SUBSCRIBE", ["aggTrade"], "calm");
+  }
+  state.newTrades = 0;
+  state.isRefreshing = false;
 }
 
 // Text
@@ -271,7 +291,7 @@ const drawDepth = chart("depth", (pen, width, height) => {
     box(pen, colours.line, left, y(sum), right - left, 1);
     label(pen, formatAmount(sum), right + 8, y(sum));
   }
-  for (const price of axisValues(middle - reach, middle + reach, width / 110, tick)) {
+  for (const price of axisValues(middle - reach, middle + reach, width / 85, tick)) {
     if (x(price) > 36) label(pen, formatPrice(price), x(price), bottom + 12, "center");
   }
   for (const [steps, levels, tone, edge] of [[bidSteps, bids, "good", left], [askSteps, asks, "bad", right]]) {
@@ -292,7 +312,7 @@ const drawDepth = chart("depth", (pen, width, height) => {
     pen.lineTo(end, bottom);
     pen.fillStyle = colours[`${tone}Tint`];
     pen.fill();
+    if (edge === left) label(pen, "bids", end + 6, bottom - 10, "left", colours.good);
+    else label(pen, "asks", end - 6, bottom - 10, "right", colours.bad);
   }
-  if (bids.length) label(pen, "bids", left + 6, bottom - 10, "left", colours.good);
-  if (asks.length) label(pen, "asks", right - 6, bottom - 10, "right", colours.bad);
 });

@@ -120,11 +120,11 @@ function takeOrder(update, isCatchingUp = false) {
   orders.set(update.orderId, Object.assign(order, update, { heardAt: now }));
   if (order.sentAt === undefined) return drawSoon(drawOrders);
   // The user waits for this change.
-  order.holdUntil = order.sentAt + tentativeHoldMilliseconds;
+  order.needsHold ||= order.heldFor !== order.sentAt;
+  order.heldFor = order.sentAt;
   if (order.final && !(order.isCancelling && isOpen(order))) {
     order.finalAfter = isCatchingUp ? undefined : now - order.sentAt;
     order.sentAt = undefined;
-    setTimeout(drawNow, order.holdUntil - now + 1, drawOrders);
   }
   // A short delay keeps drawing out of the time that is being measured.
   setTimeout(drawNow, 30, drawOrders);
@@ -225,9 +225,19 @@ function drawOrders() {
   showList(byId("orders"), kept.slice(0, ordersShown), order => order.orderId, create, drawOrder);
 }
 
+function holdTentativeLook(order) {
+  order.needsHold = false;
+  order.isHeld = true;
+  setTimeout(() => {
+    order.isHeld = false;
+    drawNow(drawOrders);
+  }, tentativeHoldMilliseconds);
+}
+
 function drawOrder(row, order) {
   const [title, badge, details, cancel] = row.children;
-  const looksFinal = order.final && !(performance.now() < order.holdUntil);
+  if (order.needsHold) holdTentativeLook(order);
+  const looksFinal = order.final && !order.isHeld;
   const instrument = instruments.get(order.symbol)?.name ?? order.symbol;
   const price = +order.price ? order.price : "market";
   show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${trimZeros(order.origQty)} ${instrument} at ${price}`);

@@ -48,7 +48,7 @@ async function onSignOfLife() {
 function onHeartbeat() {
   heartbeats += 1;
   if (isWatching) {
-    refreshDepth();
+    refreshMarket();
     if (!instruments.size || heartbeats % 3 === 0) loadInstruments();
     if (heartbeats % 2 === 0) drawSoon(drawTimeline);
   }
