@@ -26,9 +26,10 @@ const pageOf = member => `http://${member.http}/`;
 
 function takeCluster(next) {
   // A change of state is drawn at once; counters wait for the next frame.
-  const outline = state => JSON.stringify([state?.members.map(conditionOf), state?.findings, state?.agreement]);
-  const draw = outline(next) === outline(cluster) ? drawSoon : drawNow;
+  const outline = () => JSON.stringify([cluster?.members.map(conditionOf), cluster?.findings, cluster?.agreement]);
+  const before = outline();
   cluster = next;
+  const draw = outline() === before ? drawSoon : drawNow;
   draw(drawMembers, drawHistory, drawConnection, drawEmptyState);
 }
 
@@ -46,8 +47,8 @@ function conditionOf(member) {
   return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
 }
 
-/** Both ends list a cut link. The node with several cut links, or the one left outside the view, is the one cut off. */
-const isCutOff = ({ cut_from, member }) => cut_from?.length > 1 || (cut_from?.length > 0 && !member);
+/** Both ends list a cut link. A node counts as cut off when it has lost most of the running nodes. */
+const isCutOff = ({ cut_from }) => cut_from.length * 2 > cluster.members.filter(({ state }) => state === "up").length;
 
 /** Equal hashes give equal colours. Two hues make a chance likeness rare. */
 function colourOf(hash) {
@@ -59,6 +60,7 @@ function drawMembers() {
   const up = cluster.members.filter(member => member.state === "up");
   const agreeing = up.filter(member => member.verdict === "agrees").length;
   const [verdict, tone] = !cluster.agreement ? ["books differ", "bad"]
+    : !agreeing && !cluster.checkpoint ? ["no checkpoint to compare yet", ""]
     : agreeing === cluster.members.length ? [agreeing > 1 ? `all ${agreeing} books agree` : "one node", "good"]
     : [`${agreeing} of ${cluster.members.length} books agree`, "warn"];
   show(byId("agreement"), verdict, `badge live ${tone}`);
@@ -89,7 +91,7 @@ function drawMember(row, member) {
   show(address, isServing ? `${member.address} · this page` : member.address ?? "");
 
   show(state.children[0], word, `badge ${tone}`);
-  const cut = member.cut_from?.length ? `no link to ${member.cut_from.join(", ")}` : "";
+  const cut = member.cut_from?.length ? `no link to ${member.cut_from.toSorted().join(", ")}` : "";
   show(state.children[1], cut || (member.state !== "up" && !member.member ? "not in the view" : ""));
 
   const [swatch, digits, verdict] = hash.children;
