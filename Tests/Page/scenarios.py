@@ -1,0 +1,253 @@
+"""Uses the page as a person would. The scenarios run in order, on a new cluster of three nodes."""
+
+import re
+import sys
+import time
+
+from playwright.sync_api import expect
+from support import Screen, chromium, flow, get, node, rialto, running
+
+PAGE_BYTES_MAX = 100_000
+REFUSED = r"status of 40[01]"
+DISCONNECTED = r"net::ERR_|WebSocket connection"
+HOSTILE_IDS = ["<script>alert(1)</script>", "<img src=x onerror=alert(1)>", "\"'`&amp;%41+ =", "🦊" * 9]
+HOSTILE_NAME = "<script>alert(\"'🦊\")</script>"
+scenarios = []
+
+
+def scenario(function):
+    scenarios.append(function)
+    return function
+
+
+def expect_final(order, status):
+    expect(order.locator("small")).to_contain_text(re.compile(f"^{status} ·"))
+    expect(order.locator(".badge")).to_contain_text("final")
+
+
+def is_painted(screen, canvas):
+    return screen(canvas).evaluate("c => c.getContext('2d').getImageData(0, 0, c.width, c.height).data.some(Boolean)")
+
+
+@scenario
+def empty_cluster(screen):
+    """An empty cluster shows its members and the command that starts a market."""
+    assert len(get(screen.url)) < PAGE_BYTES_MAX
+    expect(screen("#members .badge")).to_have_text(["up"] * 3)
+    expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
+
+
+@scenario
+def new_instruments(screen):
+    """New instruments appear without a reload."""
+    for symbol in ["ETH-USD", "BTC-USD"]:
+        rialto("instrument", "define", symbol, "--to", node("n2")["address"])
+        expect(screen("#instrument")).to_contain_text(symbol)
+    expect(screen("#no-market")).to_contain_text("--symbol ETH-USD")
+
+
+@scenario
+def tentative_then_final(screen):
+    """An order shows as tentative, then as final, and rests in the ladder."""
+    screen("#orders").evaluate("""list => {
+        window.looks = [];
+        new MutationObserver(() => looks.push(list.querySelector(".badge").textContent))
+            .observe(list, { subtree: true, childList: true, characterData: true });
+    }""")
+    expect_final(screen.place("Sell", "2", "101.50", "first"), "open")
+    looks = screen.page.evaluate("looks")
+    assert looks[0] == "tentative" and looks[-1].startswith("final"), looks
+    expect(screen("#asks button span")).to_have_text(["101.50", "2.00000000"])
+
+
+@scenario
+def trade_and_cancel(screen):
+    """A market order trades; the rest of the maker survives a reload and is cancelled."""
+    expect_final(screen.place("Buy", "0.5", None, "taker"), "filled")
+    expect(screen.order("first")).to_contain_text("partly filled · 0.5 traded")
+    expect(screen("#trades .row")).to_contain_text(["▲ 101.50"])
+    expect(screen("#no-market")).to_be_hidden()
+    for canvas in ["#candles", "#depth", "#timeline"]:
+        screen.until(f"{canvas} is painted", lambda: is_painted(screen, canvas))
+    screen.load()
+    screen("#instrument").select_option(label="ETH-USD")
+    screen("#asks button").click()
+    expect(screen("[name=price]")).to_have_value("101.50")
+    screen.order("first").get_by_role("button").click()
+    expect_final(screen.order("first"), "cancelled")
+    expect(screen("#spread")).to_have_text("The book is empty.")
+
+
+@scenario
+def errors_in_words(screen):
+    """Refusals are told in words."""
+    for quantity, price, words in [("1", "1.001", "multiple of 0.01"), ("many", "1", "decimal numbers")]:
+        screen.place("Buy", quantity, price, "refused")
+        expect(screen("#order-note")).to_contain_text(words)
+    screen("summary").click()
+    for secret, words in [("wrong", "The secret does not match this API key."), ("demo-7", "")]:
+        screen("#secret").fill(secret)
+        screen("#secret").blur()
+        expect(screen("#order-note")).to_have_text(words)
+    screen("summary").click()
+    screen.expect_no_errors(allowed=REFUSED)
+
+
+@scenario
+def hostile_client_ids(screen):
+    """Markup, quotes and emoji in client ids show as text."""
+    for price, client_id in enumerate(HOSTILE_IDS, start=90):
+        expect_final(screen.place("Buy", "1", str(price), client_id), "open")
+    expect(screen("main script, main img")).to_have_count(0)
+
+
+@scenario
+def keyboard(screen):
+    """The keyboard alone takes a price, places and cancels an order, and pauses and heals a node."""
+    keys = screen.page.keyboard
+
+    def tab_to(target, key="Tab"):
+        expect(target).to_be_visible()
+        for _ in range(80):
+            if target.evaluate("target => target === document.activeElement"):
+                return
+            keys.press(key)
+        raise AssertionError(f"{key} does not reach {target}")
+
+    screen.load()
+    tab_to(screen("#instrument:enabled"))
+    keys.type("ETH")
+    expect(screen("#bids button")).to_have_count(len(HOSTILE_IDS))
+    tab_to(screen("#bids button").first)
+    assert screen(":focus").evaluate("focused => getComputedStyle(focused).outlineStyle") == "solid"
+    keys.press("ArrowDown")
+    keys.press("Enter")
+    expect(screen("[name=price]")).to_have_value("92.00")
+    tab_to(screen("[name=client]"))
+    keys.type("typed\n")
+    expect_final(screen.order("typed"), "open")
+    tab_to(screen.order("typed").get_by_role("button"))
+    keys.press("Enter")
+    expect_final(screen.order("typed"), "cancelled")
+
+    tab_to(screen.button("Pause n3"))
+    keys.press("Space")
+    expect(screen.state("n3")).to_have_text("paused")
+    expect(screen.button("Pause n3")).to_be_focused()
+    tab_to(screen.button("Heal all"), "Shift+Tab")
+    keys.press("Enter")
+    expect(screen("#demo-note")).not_to_contain_text("working…")
+    screen.expect_healthy()
+
+
+@scenario
+def majority_away(screen):
+    """An order stays tentative while the majority is away."""
+    screen.demo("Pause n2")
+    screen.demo("Pause n3")
+    order = screen.place("Buy", "1", "80", "waiting")
+    expect(order.locator(".badge")).to_have_text("tentative")
+    expect(screen("#banner")).to_contain_text("Finality has stopped")
+    screen.page.wait_for_timeout(1000)  # Outlasts the look that the page holds for every order.
+    assert order.locator(".badge").text_content() == "tentative"
+    screen.demo("Heal all")
+    expect_final(order, "open")
+    screen.expect_healthy()
+    expect(screen("#banner")).to_be_empty()
+
+
+@scenario
+def kill(screen):
+    """A killed node shows as down. Its own page says so, links to the others, and comes back after healing."""
+    other = Screen(screen.page.context.browser, "n2")
+    other.expect_healthy()
+    screen.demo("Kill n2")
+    expect(screen.state("n2")).to_have_text("down")
+    expect(screen("#events")).to_contain_text("n2 was removed")
+    expect(other("#banner")).to_contain_text("n2 is gone")
+    expect(other("#members")).to_have_css("filter", "grayscale(1)")
+    expect(other("#banner a", has_text="n1")).to_have_attribute("href", screen.url)
+    screen.demo("Heal all")
+    screen.expect_healthy()
+    expect(other("#banner")).to_be_empty()
+    expect_final(other.place("Buy", "1", "70", "back"), "open")
+    other.expect_no_errors(allowed=DISCONNECTED + "|status of 503")
+
+    # A paused node closes no connection: the page has to notice the silence.
+    screen.demo("Pause n2")
+    expect(other("#banner")).to_contain_text("n2 is gone")
+    screen.demo("Heal all")
+    expect(other("#banner")).to_be_empty()
+    other.page.close()
+    screen.expect_healthy()
+
+
+@scenario
+def cut_off(screen):
+    """A node that is cut off stands out until it is healed."""
+    screen.demo("Cut off n3")
+    expect(screen.state("n3")).to_have_text("cut off")
+    expect(screen.member("n3")).to_contain_text("no link to n1, n2")
+    screen.demo("Heal all")
+    screen.expect_healthy()
+
+
+@scenario
+def corrupt_under_load(screen):
+    """Orders flow and fill the market. A corrupted book becomes a finding, and is repaired."""
+    with flow(rate=100):
+        screen("#instrument").select_option(label="BTC-USD")
+        expect(screen("#ladder button")).to_have_count(20)
+        expect(screen("#trades .row").nth(2)).to_be_visible()
+        screen.page.get_by_role("radio", name="1m", exact=True).check()
+        screen.demo("Corrupt n2")
+        expect(screen("#findings li", has_text="n2:").first.locator(".badge")).to_have_text("repaired")
+    screen.expect_healthy()
+    hashes = """rows => new Set(rows.map(row => row.querySelector("i").style.background + row.textContent)).size"""
+    screen.until("one hash in one colour", lambda: screen(".hash").evaluate_all(hashes) == 1)
+
+
+@scenario
+def add(screen):
+    """A new node joins and agrees."""
+    screen.demo("Add a node")
+    screen.expect_healthy(4)
+    expect(screen("#events")).to_contain_text("n4 joined")
+
+
+@scenario
+def hostile_name_and_widths(screen):
+    """Markup in a node's name shows as text. No width from 380 px up needs horizontal scrolling."""
+    place = ["--data", "stranger", "--genesis", "rialto-cluster/genesis.json", "--listen", "127.0.0.1:0"]
+    with running("node", *place, "--peer", node("n1")["address"], "--name", HOSTILE_NAME):
+        expect(screen.member(HOSTILE_NAME)).to_be_visible()
+        expect(screen("#events")).to_contain_text(f"{HOSTILE_NAME} joined")
+        expect(screen("main script, main img")).to_have_count(0)
+        for width in [380, 680, 900, 1100, 1360, 1600]:
+            screen.page.set_viewport_size({"width": width, "height": 900})
+            assert screen.overflow() == 0, f"{screen.overflow()} px too wide at {width} px"
+
+
+@scenario
+def nothing_from_elsewhere(screen):
+    """The page has asked only its own node."""
+    strangers = [url for url in screen.requests if not url.startswith((screen.url, "data:"))]
+    assert screen.requests and not strangers, strangers
+
+
+def main():
+    with chromium() as browser:
+        screen = Screen(browser)
+        for run in scenarios:
+            began = time.monotonic()
+            try:
+                run(screen)
+                screen.expect_no_errors()
+            except Exception:
+                print(f"failed: {run.__doc__}\nerrors: {screen.errors}\n{screen('body').inner_text()}", file=sys.stderr)
+                raise
+            print(f"good ({time.monotonic() - began:4.1f} s): {run.__doc__}", flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,54 @@
+"""Saves pictures of the page under load into the directory that the command line names."""
+
+import pathlib
+import sys
+
+from playwright.sync_api import expect
+from support import Screen, chromium, flow
+
+# Long enough to fill the chart with candles of one second.
+FLOW_SECONDS = 60
+
+
+def save(screen, directory, name):
+    for width in [380, 1600]:
+        for theme in ["dark", "light"]:
+            screen.page.set_viewport_size({"width": width, "height": 1000})
+            screen.page.emulate_media(color_scheme=theme)
+            screen.page.wait_for_timeout(400)
+            screen.page.screenshot(path=directory / f"{name}-{width}-{theme}.png", full_page=True)
+
+
+def main(directory):
+    directory.mkdir(parents=True, exist_ok=True)
+    with chromium() as browser:
+        screen = Screen(browser)
+        expect(screen("#no-market")).to_be_visible()
+        save(screen, directory, "empty")
+        with flow(rate=500):
+            screen.page.wait_for_timeout(FLOW_SECONDS * 1000 / 3)
+            screen.demo("Kill n3")
+            expect(screen("#events")).to_contain_text("n3 was removed")
+            save(screen, directory, "killed")
+            screen.demo("Heal all")
+            screen.expect_healthy()
+            screen.page.wait_for_timeout(FLOW_SECONDS * 1000 / 3)
+            screen.demo("Corrupt n2")
+            expect(screen("#findings")).to_contain_text("repaired")
+            screen.page.wait_for_timeout(FLOW_SECONDS * 1000 / 3)
+
+            price = float(screen("#bids button span").first.text_content())
+            for order in [("Buy", "0.25", None, "take-1"), ("Sell", "0.5", f"{price + 40:.2f}", "ask-1"),
+                          ("Buy", "0.5", f"{price - 40:.2f}", "bid-1")]:
+                expect(screen.place(*order).locator(".badge")).to_contain_text("final")
+            screen.expect_healthy()
+            save(screen, directory, "trading")
+
+            screen.button("Pause n1").click()
+            expect(screen("#banner")).to_contain_text("n1 is gone")
+            screen.page.evaluate("scrollTo(0, 0)")
+            save(screen, directory, "gone")
+
+
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]))
