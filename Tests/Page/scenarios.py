@@ -193,15 +193,23 @@ def cut_off(screen):
 
 
 @scenario
-def corrupt_under_load(screen):
-    """Orders flow and fill the market. A corrupted book becomes a finding, and is repaired."""
-    with flow(rate=100):
+def busy_market(screen):
+    """A flow fills ladder and trades. A single trade still shows after the rush."""
+    with flow(rate=300):
         screen("#instrument").select_option(label="BTC-USD")
         expect(screen("#ladder button")).to_have_count(20)
-        expect(screen("#trades .row").nth(2)).to_be_visible()
+        expect(screen("#trades .row").nth(20)).to_be_visible()
         screen.page.get_by_role("radio", name="1m", exact=True).check()
-        screen.demo("Corrupt n2")
-        expect(screen("#findings li", has_text="n2:").first.locator(".badge")).to_have_text("repaired")
+        screen.page.wait_for_timeout(2000)
+    expect_final(screen.place("Buy", "0.00000007", None, "late"), "filled")
+    expect(screen("#trades")).to_contain_text("0.00000007")
+
+
+@scenario
+def corrupt(screen):
+    """A corrupted book becomes a finding, and is repaired."""
+    screen.demo("Corrupt n2")
+    expect(screen("#findings li", has_text="n2:").first.locator(".badge")).to_have_text("repaired")
     screen.expect_healthy()
     hashes = """rows => new Set(rows.map(row => row.querySelector("i").style.background + row.textContent)).size"""
     screen.until("one hash in one colour", lambda: screen(".hash").evaluate_all(hashes) == 1)
@@ -226,6 +234,14 @@ def hostile_name_and_widths(screen):
         for width in [380, 680, 900, 1100, 1360, 1600]:
             screen.page.set_viewport_size({"width": width, "height": 900})
             assert screen.overflow() == 0, f"{screen.overflow()} px too wide at {width} px"
+
+
+@scenario
+def plain_http(screen):
+    """Without the browser's cryptography, as on plain HTTP off localhost, the page says what trading needs."""
+    screen.page.add_init_script("delete Crypto.prototype.subtle")
+    screen.load()
+    expect(screen("#order-note")).to_contain_text("needs HTTPS or localhost")
 
 
 @scenario

@@ -42,6 +42,9 @@ def main(directory):
                           ("Buy", "0.5", f"{price - 40:.2f}", "bid-1")]:
                 expect(screen.place(*order).locator(".badge")).to_contain_text("final")
             screen.expect_healthy()
+            screen.page.set_viewport_size({"width": 1600, "height": 1050})
+            expect(screen.place("Buy", "0.1", f"{price - 5:.2f}", "bid-2")).to_be_visible()
+            screen.page.screenshot(path=directory / "tentative.png")
             save(screen, directory, "trading")
 
             screen.button("Pause n1").click()

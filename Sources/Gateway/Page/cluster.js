@@ -88,7 +88,7 @@ function drawMember(row, member) {
   show(link, member.name);
   if (member.http && !isServing) set(link, "href", pageOf(member));
   else link.removeAttribute("href");
-  show(address, isServing ? `${member.address} · this page` : member.address ?? "");
+  show(address, isServing ? `${member.address} · this\u00a0page` : member.address ?? "");
 
   show(state.children[0], word, `badge ${tone}`);
   const cut = member.cut_from?.length ? `no link to ${member.cut_from.toSorted().join(", ")}` : "";
@@ -121,6 +121,7 @@ async function runDemoAction(button) {
   const query = node === undefined ? "" : `?${new URLSearchParams({ node })}`;
   const name = button.ariaLabel ?? button.textContent;
   const note = (text, tone = "") => show(byId("demo-note"), text, `note ${tone}`);
+  if (connection === "gone") return note(`${cluster.node} is gone. Use the page of another node.`, "bad");
   runningActions.add(button);
   note(`${name}: working…`);
   try {
@@ -141,10 +142,9 @@ function drawHistory() {
     element("li", "", time(event.at_ms), element("span", "", eventSentences[event.kind]?.(event) ?? event.kind)));
   showList(byId("findings"), newest(cluster.findings), finding => [finding.node, finding.number, finding.noticed_ms],
     finding => element("li", "", time(finding.noticed_ms), element("span"), element("span")),
-    (row, { node, state, text, noticed_ms, changed_ms }) => {
-      const took = state === "repaired" ? ` (${formatDuration(changed_ms - noticed_ms)})` : "";
+    (row, { node, state, text }) => {
       show(row.children[1], state, `badge ${findingTones[state] ?? "bad"}`);
-      show(row.children[2], `${node}: ${text}${took}`);
+      show(row.children[2], `${node}: ${text}`);
     });
   // The time line also moves with the clock; see `onHeartbeat`.
   const mark = JSON.stringify([cluster.events.at(-1), cluster.findings.length, cluster.members.length]);
@@ -188,7 +188,9 @@ const drawTimeline = chart("timeline", (pen, width, height) => {
   }
   const entered = cluster.events.filter(event => event.kind === "entered").map(event => [event.at_ms, event.view]);
   label(pen, "view", 12, y(0));
-  eachSpan([[0, entered.length ? "" : cluster.view], ...entered], (view, from, length) => {
+  const oldest = cluster.events[0]?.view;
+  const firstView = !entered.length ? cluster.view : oldest < entered[0][1] ? oldest : "";
+  eachSpan([[0, firstView], ...entered], (view, from, length) => {
     box(pen, colours.accentTint, from, y(0) - pitch * 0.35, length, pitch * 0.7);
     box(pen, colours.accent, from, y(0) - pitch * 0.35, 2, pitch * 0.7);
     if (length > 16) label(pen, view, from + 6, y(0), "left", colours.text);

@@ -167,6 +167,7 @@ function drawTicket() {
 }
 
 async function placeOrder() {
+  if (connection === "gone") return noteOrder("The node is gone. Use the page of another node.", "bad");
   if (!market.instrument) return noteOrder("Define an instrument first.", "bad");
   const clientId = ticket.client.value || `page-${hex(crypto.getRandomValues(new Uint8Array(5)))}`;
   const parameters = {
@@ -182,6 +183,7 @@ async function placeOrder() {
     if (earlier.has(answer.orderId)) noteOrder("The node already has this order. A client id takes effect once.");
     // Events may overtake the answer, and are newer then.
     if (!orders.has(answer.orderId) && watch === orderWatch) takeOrder(fromAnswer(answer));
+    setTimeout(recoverOrder, retryMilliseconds, answer.orderId);
     if (ticket.client.value === clientId) ticket.client.value = "";
   } catch (error) {
     const isUnknown = sendTimes.has(clientId) && !error.code;
@@ -190,6 +192,13 @@ async function placeOrder() {
     noteOrder(explain(error) + (isUnknown ? " Send the order again: its client id takes effect once." : ""), "bad");
   }
   sendTimes.delete(clientId);
+}
+
+/** An order that was placed while the stream was still opening may have turned final unheard. */
+function recoverOrder(orderId) {
+  const order = orders.get(orderId);
+  const hasHadEvent = order?.correction !== undefined;
+  if (order && !order.final && !hasHadEvent && orderWatch) loadOrders(orderWatch).catch(() => {});
 }
 
 async function cancelOrder(orderId) {
@@ -243,6 +252,7 @@ function drawOrder(row, order) {
   show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${trimZeros(order.origQty)} ${instrument} at ${price}`);
   const after = order.finalAfter === undefined ? "" : ` after ${formatDuration(order.finalAfter)}`;
   show(badge, looksFinal ? `final${after}` : "tentative", `badge ${looksFinal ? "good" : "warn"}`);
+  set(badge, "title", after && "Measured in this browser, from sending the request to hearing that it is final");
   const traded = +order.executedQty && order.status !== "FILLED" && `${trimZeros(order.executedQty)} traded`;
   const facts = [statusWords[order.status], traded, order.reason, order.correction && "corrected", order.id];
   show(details, [...facts, order.clientOrderId].filter(Boolean).join(" · "));
