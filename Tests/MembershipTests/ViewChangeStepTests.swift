@@ -54,6 +54,21 @@ import Testing
     #expect(members(3, after: 1_000) == [0, 1])
   }
 
+  /// Else a view may admit a member that nobody is, and with one more lost member no majority is left.
+  @Test func aSealedNodeAsksUnderTheSameTokenAfterARestart() throws {
+    let world = ViewWorld(WorldSettings(members: 3, spares: 0))
+    var disk = world.nodes[0].disk
+    // It was a member, and the view is without it now.
+    disk.identity = ViewMember(origin: OriginIndex(7), token: disk.store)
+    var machine = world.makeMachine(0, disk, boot: 1)
+    let token = machine.joinToken(orElse: StoreToken(11))
+    #expect(token == StoreToken(11))
+    var effects: [ViewEffect] = []
+    machine.step(.join(name: "n0", token: token), nowMicroseconds: 10, &effects)
+    for case .persist(_, let records) in effects { for record in records { disk.restore(record) } }
+    #expect(world.makeMachine(0, disk, boot: 2).joinToken(orElse: StoreToken(13)) == token)
+  }
+
   @Test func proposerPromisesToItselfFirstAndNeverRepeatsABallot() {
     let world = ViewWorld(WorldSettings(members: 3, spares: 0))
     var records = world.nodes[0].disk

@@ -57,7 +57,7 @@ extension ViewChange {
     if records.store != token {
       // It is the same disk under another name: what it promised as the member that it was, it still knows.
       if let identity = records.identity, identity.token == records.store {
-        let kept = ViewMember(origin: identity.origin, token: token)
+        let kept = ViewMember(origin: identity.origin, token: token.unadmitted)
         persist([.store(token), .identity(kept)])
         records.identity = kept
       } else {

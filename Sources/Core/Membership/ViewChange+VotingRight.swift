@@ -61,7 +61,9 @@ extension ViewChange {
     guard target == nil else { return nil }
     if let tieBreaker {
       // Only with the disk that knows what it has promised.
-      let isIntact = records.identity == ViewMember(origin: tieBreaker, token: records.store)
+      let isIntact = [records.store, records.store.unadmitted].contains {
+        records.identity == ViewMember(origin: tieBreaker, token: $0)
+      }
       return isIntact && register[tieBreaker]?.publicKey == signatures.publicKey ? .tieBreaker(tieBreaker) : nil
     }
     guard view.members.count == 2,

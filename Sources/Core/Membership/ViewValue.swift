@@ -60,6 +60,9 @@ public struct StoreToken: Hashable, Sendable, CustomStringConvertible {
   public init(_ value: UInt64) { self.value = value }
   /// Not known; no disk's own.
   public static let none = StoreToken(0)
+  /// What the record `identity` holds while its disk asks to join again under this token. It still tells that disk
+  /// from any other, and a restart does not take the token for one that was admitted.
+  var unadmitted: StoreToken { StoreToken(~value) }
   public var description: String { String(value, radix: 16) }
 }
 
