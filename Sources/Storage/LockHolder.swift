@@ -17,6 +17,12 @@ struct LockHolder: CustomStringConvertible {
   /// Looks at the kernel's list. To ask for a lock would mean to open and close the file, and this process would lose
   /// its own locks on it.
   static func find(_ path: String) -> LockHolder? {
+    // The kernel gives its list in pieces, and leaves a line out if an earlier lock ends between two of them.
+    for _ in 0..<4 { if let holder = look(path) { return holder } }
+    return nil
+  }
+
+  private static func look(_ path: String) -> LockHolder? {
     guard let locks = try? String(contentsOfFile: "/proc/locks", encoding: .utf8) else { return nil }
     for (part, byte) in [(path + "-shm", indexByte), (path, mainByte)] {
       var status = stat()
