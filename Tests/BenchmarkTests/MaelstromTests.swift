@@ -117,7 +117,7 @@ struct MaelstromTests {
     let script = try String(contentsOf: root.appendingPathComponent("Scripts/maelstrom"), encoding: .utf8)
     let judged = script.matches(of: /(?m)^(?:direct|together)='([^']+)'$/).map { String($0.1) }
     #expect(judged.count == 2)
-    let named = MaelstromCommand.configuration.discussion.split(separator: "\n")
+    let named = MaelstromCommand.configuration.discussion.replacing(/\\\n +/, with: "").split(separator: "\n")
     for settings in judged { #expect(named.contains { $0.hasSuffix("rialto maelstrom \(settings)") }, "\(settings)") }
   }
 }
