@@ -86,4 +86,7 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     self.changedAt = changedAt
     self.text = text
   }
+
+  /// Whether it is not repaired yet.
+  public var isOpen: Bool { state == "noticed" || state == "rebuilding" || state == "unreconciled" }
 }

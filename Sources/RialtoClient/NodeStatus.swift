@@ -17,6 +17,10 @@ public struct NodeStatus: Codable, Equatable, Sendable {
   /// `health` of a node that takes no orders and says nothing to other nodes; reads go on.
   public static let diskFull = "disk full"
 
+  /// Whether it answers reads.
+  package var serves: Bool { Self.serves(condition.health) }
+  package static func serves(_ health: String) -> Bool { ["sound", "suspect", diskFull].contains(health) }
+
   public init(
     name: String, nodeID: String, clusterID: String, origin: UInt32?, view: UInt64, entries: UInt64, orders: UInt64,
     fills: UInt64, applied: UInt64, tentative: UInt64, finalStamp: UInt64, lagMilliseconds: Int64, bookHash: String,
@@ -176,6 +180,8 @@ extension NodeStatus {
     public var fsyncP50Microseconds: UInt64 = 0
     public var fsyncP99Microseconds: UInt64 = 0
     public var queues = QueueStatus()
+    /// Nil from a node that does not measure them.
+    public var latencies: NodeLatencies?
   }
 }
 
@@ -247,6 +253,8 @@ public struct NodeEvent: Codable, Hashable, Sendable {
   public var kind: Kind
   /// Whom it concerns.
   public var origin: UInt32?
+  /// The name of that member; nil also from a node that does not tell it.
+  public var member: String?
   /// In which view the node was, or was then.
   public var view: UInt64
   /// By the node's clock, microseconds since 1970.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import RialtoClient
 import TestSupport
 import Testing
 

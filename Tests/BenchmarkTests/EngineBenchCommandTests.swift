@@ -1,6 +1,7 @@
 import EngineBenchmark
 import Foundation
 import Primitives
+import RialtoClient
 import TestSupport
 import Testing
 

@@ -1,3 +1,4 @@
+import RialtoClient
 import Testing
 
 @testable import Commands

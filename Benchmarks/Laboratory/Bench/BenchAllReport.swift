@@ -2,6 +2,7 @@ import Commands
 import EngineBenchmark
 import Foundation
 import Plots
+import RialtoClient
 
 /// Everything that `bench all` found out, and the pages that tell it.
 struct AllReport {

@@ -2,6 +2,7 @@ import Commands
 import Convergence
 import EngineBenchmark
 import Primitives
+import RialtoClient
 
 /// Everything that `bench converge` found out.
 struct ConvergeReport {

@@ -1,5 +1,6 @@
 import Commands
 import EngineBenchmark
+import RialtoClient
 
 extension EngineBenchReport {
   /// Integers only, with the unit at the end of each name.

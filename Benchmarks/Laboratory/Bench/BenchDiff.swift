@@ -5,6 +5,7 @@ import Foundation
 import Histories
 import Inspect
 import Primitives
+import RialtoClient
 
 extension BenchCommand {
   struct Diff: AsyncParsableCommand {

@@ -2,6 +2,7 @@ import ArgumentParser
 import Commands
 import EngineBenchmark
 import Plots
+import RialtoClient
 import Storage
 
 /// Files that a benchmark writes beside what it prints: the same two options for each.

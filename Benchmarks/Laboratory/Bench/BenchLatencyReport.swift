@@ -1,4 +1,5 @@
 import Commands
+import RialtoClient
 
 /// What `bench latency` found out. Times in nanoseconds.
 struct OrderLatencyReport: Sendable {

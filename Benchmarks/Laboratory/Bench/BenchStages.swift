@@ -3,6 +3,7 @@ import Commands
 import EngineBenchmark
 import Foundation
 import Pipeline
+import RialtoClient
 
 extension BenchCommand {
   struct Stages: ParsableCommand {

@@ -1,6 +1,7 @@
 import Commands
 import Foundation
 import PeerSystems
+import RialtoClient
 import Synchronization
 
 /// How many values a second another system takes, and what each costs its processes.

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import Primitives
+import RialtoClient
 import Simulator
 
 /// What all seeds together gave.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Commands
+import RialtoClient
 import Simulator
 
 /// `rialto simulate --scenario FILE`: a script instead of what a seed draws.

@@ -1,4 +1,5 @@
 import OrderBook
+import RialtoClient
 
 extension FlowReport {
   /// A table, and what went wrong, on stderr; the sum on stdout.

@@ -1,6 +1,7 @@
 import Flow
 import OrderBook
 import Primitives
+import RialtoClient
 
 /// How often something happened, by its reason.
 struct ReasonCounts<Reason: RawRepresentable & CaseIterable & Equatable>: Equatable where Reason.RawValue == UInt8 {

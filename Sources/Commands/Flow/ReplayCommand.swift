@@ -1,6 +1,7 @@
 import ArgumentParser
 import OrderBook
 import Primitives
+import RialtoClient
 
 struct ReplayCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

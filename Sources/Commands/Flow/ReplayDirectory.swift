@@ -2,6 +2,7 @@ import EventLog
 import Inspect
 import OrderBook
 import Primitives
+import RialtoClient
 
 /// `rialto replay DIR`: a node's history again, up to some point.
 struct ReplayDirectory {

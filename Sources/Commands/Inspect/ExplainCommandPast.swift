@@ -1,6 +1,7 @@
 import EventLog
 import Inspect
 import Primitives
+import RialtoClient
 
 /// Orders that were cut off with the end of their node's log: void there, and sent again or rejected.
 extension ExplainCommand {

@@ -50,34 +50,6 @@ struct FindingsCommand: AsyncParsableCommand {
 }
 
 extension NodeFinding {
-  fileprivate var json: JSONLine {
-    let fill: JSONLine? = self.fill.map {
-      JSONLine(["maker": $0.maker, "taker": $0.taker, "price_ticks": $0.priceTicks, "quantity_lots": $0.quantityLots])
-    }
-    return JSONLine([
-      "number": number, "cause": cause, "state": state, "noticed_ms": noticedAt, "changed_ms": changedAt,
-      "origin": origin, "member": member, "checkpoint": checkpoint, "mine": mine, "theirs": theirs, "damage": damage,
-      "symbol": symbol, "side": side, "price": price, "orders": orders, "entry": entry, "fill": fill,
-      "attempts": attempts, "differences": differences.map(\.json), "differences_total": differencesTotal,
-      "text": text,
-    ])
-  }
-}
-
-extension NodeFinding.Difference {
-  fileprivate var json: JSONLine { JSONLine(["order": order, "here": Self.json(here), "rebuilt": Self.json(rebuilt)]) }
-
-  private static func json(_ side: NodeFinding.Side?) -> JSONLine? {
-    side.map {
-      JSONLine([
-        "symbol": $0.symbol, "side": $0.side, "price": $0.price, "open_lots": $0.openLots,
-        "filled_lots": $0.filledLots,
-      ])
-    }
-  }
-}
-
-extension NodeFinding {
   var differenceLines: [String] {
     var lines = differences.map { difference in
       "order \(difference.order): \(Self.words(difference.here)) here, "
@@ -95,6 +67,4 @@ extension NodeFinding {
 
   /// Of the stored log, not of the book.
   var isOfLog: Bool { cause == "log_damage" }
-
-  var isOpen: Bool { state == "noticed" || state == "rebuilding" || state == "unreconciled" }
 }

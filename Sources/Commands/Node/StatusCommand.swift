@@ -36,7 +36,7 @@ struct StatusCommand: AsyncParsableCommand {
     if json {
       Output.result(json: [
         "nodes": survey.found.map { node in
-          var line = Self.json(node.status, node.address)
+          var line = node.status.json(at: node.address)
           if let running { line.add("http", running.first { $0.address == node.address.description }?.http) }
           return line
         },
@@ -88,56 +88,6 @@ struct StatusCommand: AsyncParsableCommand {
     let hundredths = "\(100 + rest * 100 / unit.size)".dropFirst()
     return whole >= 100 ? "\(whole) \(unit.name)" : "\(whole).\(hundredths.prefix(whole >= 10 ? 1 : 2)) \(unit.name)"
   }
-
-  private static func json(_ mutex: JoinMutexStatus) -> JSONLine {
-    JSONLine([
-      "holder": mutex.holder, "holder_name": mutex.holderName, "held_ms": mutex.heldMilliseconds,
-      "grants_total": mutex.grantsTotal, "taken_total": mutex.takenTotal, "used_total": mutex.usedTotal,
-    ])
-  }
-
-  private static func json(_ queues: QueueStatus) -> JSONLine {
-    JSONLine([
-      "unapplied": queues.unapplied, "uncommitted": queues.uncommitted, "audit": queues.audit,
-      "peer_bytes": queues.peerBytes, "client_bytes": queues.clientBytes, "reads": queues.reads,
-    ])
-  }
-
-  private static func json(_ status: NodeStatus, _ address: Address) -> JSONLine {
-    JSONLine([
-      "name": status.name, "address": address.description, "node_id": status.nodeID, "cluster_id": status.clusterID,
-      "origin": status.origin, "view": status.view, "members": status.members, "wedged": status.isWedged,
-      "finality_stopped": status.isFinalityStopped, "awaited": status.awaited, "view_changes": status.viewChanges,
-      "view_entered_us": status.viewEnteredAt,
-      "events": status.events.map { event in
-        JSONLine(["kind": event.kind.rawValue, "origin": event.origin, "view": event.view, "at_us": event.at])
-      },
-      "pauses": status.pauses.map { pause in JSONLine(["from_us": pause.from, "us": pause.microseconds]) },
-      "final_stamp": Stamp(status.finalStamp).description, "finality_lag_ms": status.lagMilliseconds,
-      "quarantined": status.quarantined, "join_mutex": json(status.joinMutex), "queues": json(status.queues),
-      "cut_from": status.cutFrom, "entries": status.entries, "orders": status.orders, "fills": status.fills,
-      "applied": status.applied, "tentative": status.tentative, "lag_ms": status.lagMilliseconds,
-      "trades_hash": status.tradesHash, "audit_lag": status.auditLag, "book_hash": status.bookHash,
-      "peers": status.peers.map { peer in
-        JSONLine(["name": peer.name, "address": peer.address, "connected": peer.connected])
-      },
-      "ready": status.ready, "missing": status.missing, "snapshot_number": status.snapshotNumber,
-      "snapshot_entries": status.snapshotEntries, "compacted_entries": status.logBase.reduce(0, +),
-      "resting_orders": status.restingOrders, "applications": status.applications, "reapplications": status.undone,
-      "rollbacks": status.rollbacks, "rollback_depth_max": status.rollbackDepthMax,
-      "book_mismatches": status.bookMismatches, "health": status.health, "scrub_per_mille": status.scrubPerMille,
-      "scrub_passes": status.scrubPasses, "scrub_ended_ms": status.scrubEndedMilliseconds,
-      "findings_open": status.findingsOpen, "findings_total": status.findingsTotal, "last_finding": status.lastFinding,
-      "fsync_p50_us": status.fsyncP50Microseconds, "fsync_p99_us": status.fsyncP99Microseconds,
-      "uptime_seconds": status.uptimeSeconds, "version": status.version,
-    ])
-  }
-}
-
-extension NodeStatus {
-  /// Whether it answers reads.
-  package var serves: Bool { Self.serves(self.health) }
-  package static func serves(_ health: String) -> Bool { ["sound", "suspect", diskFull].contains(health) }
 }
 
 /// The nodes that were asked, and what they said.

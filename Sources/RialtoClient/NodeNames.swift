@@ -2,7 +2,7 @@ import Foundation
 
 extension Sequence {
   /// In the order of names as people count: `n2` before `n10`.
-  func sorted(byName name: (Element) -> String) -> [Element] {
+  package func sorted(byName name: (Element) -> String) -> [Element] {
     sorted {
       let (one, other) = (name($0), name($1))
       let order = one.compare(other, options: .numeric)

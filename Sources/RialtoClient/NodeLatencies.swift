@@ -1,0 +1,33 @@
+/// How long things have taken at a node since it started.
+public struct NodeLatencies: Codable, Equatable, Sendable {
+  /// For each command of its clients: from its arrival until it was on this node's disk.
+  public var accepted = DurationCounts()
+  /// For the same commands: from their arrival until they were final.
+  public var final = DurationCounts()
+  /// For each commit: writing and syncing it.
+  public var sync = DurationCounts()
+
+  public init() {}
+}
+
+/// Durations, counted by their length.
+public struct DurationCounts: Codable, Equatable, Sendable {
+  /// Upper bounds of the buckets, ascending. They travel with the counts, so a later version may choose others.
+  public private(set) var boundsMicroseconds: [UInt64]
+  /// One for each bound, and a last one for longer durations.
+  public private(set) var counts: [UInt64]
+  public private(set) var sumMicroseconds: UInt64 = 0
+
+  public init() {
+    boundsMicroseconds = [
+      100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000,
+      5_000_000, 10_000_000,
+    ]
+    counts = Array(repeating: 0, count: boundsMicroseconds.count + 1)
+  }
+
+  package mutating func add(microseconds: UInt64, times: Int = 1) {
+    counts[boundsMicroseconds.firstIndex { microseconds <= $0 } ?? boundsMicroseconds.count] += UInt64(times)
+    sumMicroseconds &+= microseconds &* UInt64(times)
+  }
+}
