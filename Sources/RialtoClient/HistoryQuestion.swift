@@ -8,6 +8,7 @@
 /// | 3 | trades of the account | instrument · order or none · `HistoryWindow` |
 /// | 4 | trades of everybody | instrument · `HistoryWindow` |
 /// | 5 | what the account has traded in all | |
+/// | 6 | the newest checkpoints up to one | its number, varint |
 ///
 /// It is no case of `ClientQuery`, so that a program that switches over all of them goes on to compile. A node of an
 /// earlier version refuses it with `unsupported`.
@@ -17,6 +18,7 @@ public enum HistoryQuestion: Hashable, Sendable {
   case accountTrades(instrument: Dot, order: Dot, HistoryWindow)
   case trades(instrument: Dot, HistoryWindow)
   case holdings
+  case checkpoints(through: UInt64)
 
   /// No question about a log begins with it.
   package static let mark: UInt8 = 255
@@ -45,6 +47,9 @@ public enum HistoryQuestion: Hashable, Sendable {
       writer.write(instrument)
       window.write(to: &writer)
     case .holdings: writer.write(5)
+    case .checkpoints(let last):
+      writer.write(6)
+      writer.writeVarint(last)
     }
     return writer.bytes
   }
@@ -77,6 +82,7 @@ public enum HistoryQuestion: Hashable, Sendable {
       let instrument = try reader.readSomeEntry("instrument")
       self = .trades(instrument: instrument, try HistoryWindow(&reader))
     case 5: self = .holdings
+    case 6: self = .checkpoints(through: try reader.readVarint("checkpoint number"))
     default: throw .unknown(field: "history question", value: UInt64(kind))
     }
   }
@@ -136,6 +142,7 @@ package enum HistoryAnswer: Hashable, Sendable {
   case trades([StoredFill])
   /// - Parameter through: number of the last trade that is counted.
   case holdings([AccountHolding], through: UInt64)
+  case checkpoints([CheckpointHashes])
 
   package var bytes: [UInt8] {
     var writer = ByteWriter()
@@ -157,6 +164,9 @@ package enum HistoryAnswer: Hashable, Sendable {
       writer.write(5)
       writer.writeList(holdings) { $1.write(to: &$0) }
       writer.writeVarint(through)
+    case .checkpoints(let checkpoints):
+      writer.write(6)
+      writer.writeList(checkpoints) { $1.write(to: &$0) }
     }
     return writer.bytes
   }
@@ -177,6 +187,8 @@ package enum HistoryAnswer: Hashable, Sendable {
     case 5:
       let holdings = try reader.readList("holdings", max: Limits.instrumentsMax, AccountHolding.init)
       self = .holdings(holdings, through: try reader.readVarint("last trade"))
+    case 6:
+      self = .checkpoints(try reader.readList("checkpoints", max: CheckpointHashes.countMax, CheckpointHashes.init))
     default: throw .unknown(field: "history answer", value: UInt64(kind))
     }
   }

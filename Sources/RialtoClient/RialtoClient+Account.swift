@@ -82,6 +82,12 @@ extension RialtoClient {
     try await ask(.holdings) { if case .holdings(let holdings, let through) = $0 { (holdings, through) } else { nil } }
   }
 
+  /// The newest checkpoints that the node keeps, ascending, at most `CheckpointHashes.countMax`.
+  /// - Parameter last: leaves out those with a higher number.
+  public func checkpoints(through last: UInt64 = .max) async throws(ClientError) -> [CheckpointHashes] {
+    try await ask(.checkpoints(through: last)) { if case .checkpoints(let found) = $0 { found } else { nil } }
+  }
+
   private func ask<Value>(
     _ question: HistoryQuestion, _ pick: (HistoryAnswer) -> Value?
   ) async throws(ClientError) -> Value {

@@ -44,10 +44,10 @@ struct AccountHistory {
       refersTo: stored.refersTo.isNone ? .none : try store.firstDot(of: stored.refersTo))
   }
 
-  /// - Returns: nil for a question about a single order, which the tables alone cannot answer.
+  /// - Returns: nil for questions that the tables alone cannot answer.
   func answer(_ question: HistoryQuestion) throws -> HistoryAnswer? {
     switch question {
-    case .order: nil
+    case .order, .checkpoints: nil
     case .orders(let instrument, let window):
       try .orders(orders(in: instrument, window).compactMap { try store.order($0) }.map { try order($0, symbol($0)) })
     case .accountTrades(let instrument, .none, let window): try .accountTrades(trades(in: instrument, window))

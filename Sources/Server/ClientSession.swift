@@ -19,6 +19,7 @@ final class ClientSession {
   /// Where it wants no reports: of what the book has rejected for good, it does.
   var wantsRejections = false
   var lastRequest: UInt64 = 0
+  var arrivals = Arrivals()
   var isDropped = false
   private unowned let server: NodeServer
 

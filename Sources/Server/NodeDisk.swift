@@ -5,6 +5,7 @@ import Membership
 import NIOCore
 import Primitives
 import Replica
+import RialtoClient
 import Runtime
 import Storage
 
@@ -276,6 +277,7 @@ extension NodeDisk: Disk {
 struct CommitFigures {
   private(set) var count: UInt64 = 0
   private(set) var lastMicroseconds: UInt64 = 0
+  private(set) var all = DurationCounts()
   private var recent: [UInt64] = []
   private var next = 0
   private static let recentMax = 1_024
@@ -283,6 +285,7 @@ struct CommitFigures {
   mutating func add(microseconds: UInt64) {
     count += 1
     lastMicroseconds = microseconds
+    all.add(microseconds: microseconds)
     if recent.count < Self.recentMax { recent.append(microseconds) } else { recent[next] = microseconds }
     next = (next + 1) % Self.recentMax
   }

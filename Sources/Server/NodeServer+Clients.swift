@@ -76,6 +76,7 @@ extension NodeServer {
         "this connection acts for account \(session.account); a command names another one")
       return
     }
+    session.arrivals.add(submit.firstRequest..<session.lastRequest + 1, at: .now())
     self.submit(
       Submission(
         session: session.id, firstRequest: submit.firstRequest, after: submit.after, commands: submit.commands,

@@ -1,3 +1,4 @@
+import EventLog
 import OrderBook
 import Primitives
 import Replica
@@ -9,6 +10,9 @@ extension NodeServer {
   func answer(_ question: HistoryQuestion, _ number: UInt64, _ session: ClientSession) {
     guard replica.healthState.serves else { return session.refuse(number, .rebuilding) }
     guard !isFetchingLog else { return session.refuse(number, .fetchingLog) }
+    if case .checkpoints(let last) = question {
+      return session.say(.answer(request: number, .inspection(checkpoints(through: last).bytes)))
+    }
     onceTablesHave(replica.finalEntries, for: session, number) { [self] session in
       do {
         if case .order(let reference) = question {
@@ -24,6 +28,16 @@ extension NodeServer {
         session.refuse(number, .storage, "the store cannot be read: \(error)")
       }
     }
+  }
+
+  private func checkpoints(through last: UInt64) -> HistoryAnswer {
+    let newest = replica.checkpoints.kept.reversed().drop { $0.number > last }.prefix(CheckpointHashes.countMax)
+    return .checkpoints(
+      newest.reversed().map {
+        CheckpointHashes(
+          number: $0.number, fills: $0.fills, hash: $0.hash, bookHash: $0.bookHash, logHash: $0.logHash,
+          fillsHash: $0.fillsHash)
+      })
   }
 
   /// In a thread of its own: a long list keeps no order waiting.

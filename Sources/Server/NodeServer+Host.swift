@@ -85,6 +85,12 @@ extension NodeServer: Host {
 
   package func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
     figures.accepted += UInt64(stamps.count)
+    if let client = clients.sessions[session], let last = stamps.last {
+      let now = NIODeadline.now()
+      for (arrived, count) in client.arrivals.answer(firstRequest..<firstRequest + UInt64(stamps.count)) {
+        figures.commands.accept(count, through: last, arrived: arrived, now: now)
+      }
+    }
     clients.sessions[session]?.say(
       .accepted([AcceptedRun(firstRequest: firstRequest, firstDot: first, stamps: stamps)]))
   }

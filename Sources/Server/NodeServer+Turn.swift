@@ -49,6 +49,7 @@ extension NodeServer {
     serveReads()
     serveInspections()
     let ended = NIODeadline.now()
+    figures.commands.finalize(through: replica.finalStamp, now: ended)
     if ended - started > .milliseconds(Self.longTurnMilliseconds) {
       logger.info(
         "long turn",

@@ -194,4 +194,5 @@ struct NodeFigures {
   var accepted: UInt64 = 0
   var messagesSent: UInt64 = 0
   var bytesSent: UInt64 = 0
+  var commands = CommandTimes()
 }

@@ -48,21 +48,30 @@ extension RandomMessages {
   }
 
   mutating func historyQuestion() -> HistoryQuestion {
-    switch random.below(5) {
+    switch random.below(6) {
     case 0: .order(reference())
     case 1: .orders(instrument: dot(), window())
     case 2: .accountTrades(instrument: dot(), order: dotOrNone(), window())
     case 3: .trades(instrument: dot(), window())
+    case 4: .checkpoints(through: number())
     default: .holdings
     }
   }
 
   mutating func historyAnswer() -> HistoryAnswer {
-    switch random.below(5) {
+    switch random.below(6) {
     case 0: .order(flag() ? accountOrder() : nil, list { $0.accountTrade() })
     case 1: .orders(list { $0.accountOrder() })
     case 2: .accountTrades(list { $0.accountTrade() })
     case 3: .trades(list { $0.storedFill() })
+    case 4:
+      .checkpoints(
+        Array(
+          list {
+            CheckpointHashes(
+              number: $0.number(), fills: $0.number(), hash: $0.hash(), bookHash: $0.hash(), logHash: $0.hash(),
+              fillsHash: $0.hash())
+          }.prefix(CheckpointHashes.countMax)))
     default:
       .holdings(
         list {
@@ -146,6 +155,7 @@ extension RandomMessages {
     let window = HistoryWindow(first: 1, since: 2, until: 3, count: 4)
     #expect(HistoryQuestion.orders(instrument: Dot("0-1")!, window).bytes.hex == "ff02000101020304")
     #expect(HistoryQuestion.holdings.bytes.hex == "ff05")
+    #expect(HistoryQuestion.checkpoints(through: 300).bytes.hex == "ff06ac02")
     #expect(TapeUpdate(through: 300).bytes.hex == "ac0200")
     #expect(
       AccountUpdate.open([], isTruncated: false, trades: 300, through: Stamp(5)).bytes.hex == "010000ac0205")

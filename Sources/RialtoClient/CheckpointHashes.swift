@@ -1,0 +1,44 @@
+/// The hashes of one closed second of the log. Nodes whose `hash` is equal have had equal histories up to its end.
+///
+/// `number varint · fills varint · hash · book hash · log hash · fills hash`, 32 bytes each.
+public struct CheckpointHashes: Hashable, Sendable {
+  /// How many one answer has at most.
+  public static let countMax = 4
+
+  /// The end of its second, in seconds since 1970. A second without entries has no checkpoint.
+  public var number: UInt64
+  /// Fills since the log began.
+  public var fills: UInt64
+  /// Of this checkpoint and all before it.
+  public var hash: Hash256
+  /// Of the book at its end.
+  public var bookHash: Hash256
+  /// Of the entries of its second.
+  public var logHash: Hash256
+  /// Of the fills of its second.
+  public var fillsHash: Hash256
+
+  public init(number: UInt64, fills: UInt64, hash: Hash256, bookHash: Hash256, logHash: Hash256, fillsHash: Hash256) {
+    self.number = number
+    self.fills = fills
+    self.hash = hash
+    self.bookHash = bookHash
+    self.logHash = logHash
+    self.fillsHash = fillsHash
+  }
+
+  func write(to writer: inout ByteWriter) {
+    writer.writeVarint(number)
+    writer.writeVarint(fills)
+    for hash in [hash, bookHash, logHash, fillsHash] { writer.write(hash) }
+  }
+
+  init(_ reader: inout ByteReader) throws(CodecError) {
+    number = try reader.readVarint("checkpoint number")
+    fills = try reader.readVarint("fills")
+    hash = try reader.readHash("checkpoint hash")
+    bookHash = try reader.readHash("book hash")
+    logHash = try reader.readHash("log hash")
+    fillsHash = try reader.readHash("fills hash")
+  }
+}
