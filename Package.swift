@@ -100,6 +100,9 @@ let package = Package(
       dependencies: [
         "RialtoClient", "OrderBook", "Primitives", "COpenSSL", nioCore, nioPosix, nioHTTP, nioWebSocket, log,
       ],
+      resources: ["page.html", "page.css", "base.js", "market.js", "orders.js", "cluster.js", "start.js"].map {
+        .embedInCode("Page/" + $0)
+      },
       swiftSettings: strict),
     .target(
       name: "Commands",
@@ -116,7 +119,7 @@ let package = Package(
     .target(
       name: "Laboratory",
       dependencies: [
-        "Commands", "Server", "RialtoClient", "Flow", "Storage", "Inspect", "Histories", "Simulator",
+        "Commands", "Gateway", "Server", "RialtoClient", "Flow", "Storage", "Inspect", "Histories", "Simulator",
         "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", argumentParser, deque, nioCore,
         nioPosix,
       ],
@@ -197,7 +200,8 @@ let package = Package(
     .testTarget(
       name: "CommandLineTests",
       dependencies: [
-        "Commands", "Laboratory", "Server", "RialtoClient", "Flow", "OrderBook", "Primitives", "EventLog", "Membership",
+        "Commands", "Gateway", "Laboratory", "Server", "RialtoClient", "Flow", "OrderBook", "Primitives", "EventLog",
+        "Membership",
         "Gossip", "Wire", "Simulator", "Inspect", "TestSupport", nioCore,
       ], swiftSettings: tests),
     .testTarget(

@@ -14,23 +14,30 @@ public actor Gateway {
   nonisolated let logger: Logger
 
   /// Instruments, books, trades and candles.
-  var market = MarketRoom()
+  var market: MarketRoom
   let accounts: AccountRooms
   var keys: KeyRing
   var limits: RateLimits
   var listenKeys = ListenKeys()
-  private var door: Door?
+  var events = EventRoom()
+  let survey: ClusterSurvey
+  /// Actions of the demo cluster that are running.
+  var demoActions = 0
+  private(set) var door: Door?
 
   public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.executor.asUnownedSerialExecutor() }
 
   private init(_ configuration: GatewayConfiguration) {
+    precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     self.configuration = configuration
+    market = MarketRoom(node: configuration.nodes[0])
     logger = configuration.logger
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
     accounts = AccountRooms(loop, nodes: configuration.nodes.count)
     keys = KeyRing(configuration.keys)
     limits = RateLimits(configuration)
+    survey = ClusterSurvey(seeds: configuration.nodes, demo: configuration.demo)
   }
 
   /// Listens at once; until a node answers, requests that need one are refused with the reason.
@@ -64,6 +71,7 @@ public actor Gateway {
     await door?.close()
     door = nil
     await stopMarket()
+    await stopEvents()
     await closeAccounts()
   }
 

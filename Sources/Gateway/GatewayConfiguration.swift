@@ -19,6 +19,8 @@ public struct GatewayConfiguration: Sendable {
   public var requestsPerMinute = 1_200_000
   public var ordersPerTenSeconds = 1_000_000
   public var logger: Logger
+  /// The local cluster that the page may control; nil for any other.
+  package var demo: (any DemoCluster)?
 
   public init(listen: Address, nodes: [Address], logger: Logger) {
     self.listen = listen

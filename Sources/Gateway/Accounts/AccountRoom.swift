@@ -33,7 +33,9 @@ final class AccountRoom: @unchecked Sendable {
   private var loser: CheckedContinuation<ClientError, Never>?
   private var loss = ClientError.closed
 
-  private var followers: [any EventSink] = []
+  private(set) var followers: [any EventSink] = []
+  /// Are told tentative states of orders, too.
+  private(set) var watchers: [EventStream] = []
   /// Entries that they are told once an instrument is known, and what these are called if they are cancels.
   var untold: [(entry: AccountEntry, cancel: String)] = []
 
@@ -202,7 +204,7 @@ final class AccountRoom: @unchecked Sendable {
     changed = entry.stamp
     for event in entry.events { book.take(event) }
     let submission = tentative.removeValue(forKey: entry.entry)
-    if !followers.isEmpty {
+    if isFollowed {
       tellFollowers(entry, cancel: submission?.name ?? OrderWords.name(of: entry.entry))
     }
     guard let submission else { return }
@@ -216,11 +218,17 @@ final class AccountRoom: @unchecked Sendable {
     submission.end(.final(whole, wasSentBefore: submission.wasSentBefore))
   }
 
-  /// Of all rejections only those of entries that were cut off with their node's log: `AccountUpdate` tells the others.
+  /// `AccountUpdate` tells all that is final, but for entries that were cut off with their node's log.
   func take(_ updates: [OrderUpdate], _ connection: Int) {
     guard connection == self.connection else { return }
-    for update in updates where update.rejectReason == .sealed {
-      tentative.removeValue(forKey: update.entry)?.end(.failed(RejectReason.sealed.apiError))
+    for update in updates {
+      let (isCutOff, isCorrection) = (update.rejectReason == .sealed, update.flags.contains(.correction))
+      if !watchers.isEmpty, isCutOff || isCorrection || !update.flags.contains(.final),
+        let order = self[.dot(update.entry)]?.after(update)
+      {
+        rooms.gateway?.assumeIsolated { $0.tellWatchers(of: self, order, isCorrection: isCorrection) }
+      }
+      if isCutOff { tentative.removeValue(forKey: update.entry)?.end(.failed(RejectReason.sealed.apiError)) }
     }
   }
 
@@ -231,6 +239,20 @@ final class AccountRoom: @unchecked Sendable {
   func unfollow(_ sink: any EventSink) {
     lastUsedMilliseconds = AccountRooms.now()
     followers.removeAll { $0 === sink }
+  }
+
+  private var isFollowed: Bool { !followers.isEmpty || !watchers.isEmpty }
+
+  /// Tentative updates cost the node time, so it sends them only while somebody watches.
+  func watch(_ stream: EventStream) {
+    watchers.append(stream)
+    client?.setUpdates(true)
+  }
+
+  func unwatch(_ stream: EventStream) {
+    lastUsedMilliseconds = AccountRooms.now()
+    watchers.removeAll { $0 === stream }
+    if watchers.isEmpty { client?.setUpdates(false) }
   }
 
   private func tellFollowers(_ entry: AccountEntry, cancel: String) {
@@ -248,6 +270,7 @@ final class AccountRoom: @unchecked Sendable {
     followers = []
     untold = []
     for follower in lost { follower.lose() }
+    for stream in watchers { stream.close() }
   }
 
   // MARK: Balances
@@ -294,12 +317,12 @@ final class AccountRoom: @unchecked Sendable {
   /// - Returns: whether `finalStamp` should be asked for.
   func expire(_ now: UInt64) -> Bool {
     guard isReady, book.isDue(atMilliseconds: now) else { return false }
-    for event in book.expire(through: finalStamp) where !followers.isEmpty {
+    for event in book.expire(through: finalStamp) where isFollowed {
       tellFollowers(AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event]), cancel: "")
     }
     return true
   }
 
   /// Nobody would miss it.
-  var isIdle: Bool { tentative.isEmpty && unsent.isEmpty && openers.isEmpty && followers.isEmpty }
+  var isIdle: Bool { tentative.isEmpty && unsent.isEmpty && openers.isEmpty && !isFollowed }
 }

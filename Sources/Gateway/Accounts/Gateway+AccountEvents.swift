@@ -35,6 +35,8 @@ extension Gateway {
   }
 
   private func report(_ entry: AccountEntry, _ cancel: String, in room: AccountRoom) {
+    tellWatchers(of: room, entry)
+    guard !room.followers.isEmpty else { return }
     var assets: [String] = []
     let now = market.milliseconds
     for event in entry.events where event.order.detail.rejectReason != .repeated {

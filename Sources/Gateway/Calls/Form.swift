@@ -2,6 +2,8 @@
 struct Form {
   /// Decoded, in their order, without the signature.
   private(set) var pairs: [(String, String)] = []
+  /// Names that stand without a value, as `orders` does in `?orders&timestamp=…`.
+  private(set) var flags: [String] = []
   /// Hexadecimal digits, as they were sent.
   private(set) var signature: String?
   /// What the signature covers: the text as it was sent, without the signature's pair and the `&` that joined it.
@@ -22,7 +24,7 @@ struct Form {
   private mutating func take(_ pair: Range<Int>, of text: [UInt8]) {
     let equals = text[pair].firstIndex(of: UInt8(ascii: "=")) ?? pair.upperBound
     let (name, value) = (text[pair.lowerBound..<equals], text[equals..<pair.upperBound].dropFirst())
-    if value.isEmpty { return }
+    if value.isEmpty { return flags.append(String(decoding: name, as: UTF8.self)) }
     if signature == nil, name.elementsEqual("signature".utf8) {
       signature = String(decoding: value, as: UTF8.self)
       signed =

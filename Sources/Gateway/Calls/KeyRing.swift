@@ -41,10 +41,12 @@ struct KeyRing {
 }
 
 /// HMAC-SHA256, as RFC 2104 defines it. Belongs to one thread.
-final class HMAC {
+package final class HMAC {
   private let sha = SHA256()
 
-  func code(of payload: [ArraySlice<UInt8>], secret: [UInt8]) -> Hash256 {
+  package init() {}
+
+  package func code(of payload: [ArraySlice<UInt8>], secret: [UInt8]) -> Hash256 {
     var block = secret.count > 64 ? sha.hash(secret).bytes : secret
     block += repeatElement(0, count: 64 - block.count)
     sha.begin()

@@ -30,6 +30,13 @@ final class Door: @unchecked Sendable {
   private var listener: (any Channel)?
   private var connections: [ObjectIdentifier: (channel: any Channel, connection: any DoorConnection)] = [:]
   private var clock: RepeatedTask?
+  /// How many HTTP requests were answered, by status code.
+  private(set) var answers: [Int: UInt64] = [:]
+  private(set) var isClosing = false
+
+  var connectionCount: Int { connections.count }
+
+  func count(_ status: Int) { answers[status, default: 0] += 1 }
 
   private init(_ gateway: Gateway) { self.gateway = gateway }
 
@@ -108,6 +115,7 @@ final class Door: @unchecked Sendable {
   func close() async {
     try? await listener?.close()
     try? await gateway.loop.flatSubmit {
+      self.isClosing = true
       for (_, connection) in self.connections.values { connection.stop() }
       let channels = self.connections.values.map(\.channel)
       let rest = self.gateway.loop.scheduleTask(in: .seconds(Self.stoppingSeconds)) {

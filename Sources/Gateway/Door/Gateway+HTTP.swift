@@ -13,6 +13,8 @@ extension Gateway {
     "/sapi/v1/margin/isolated/allPairs": .raw("[]"),
   ]
 
+  private static let eventsPath = ownPrefix + "events"
+
   /// Demo keys trade for everybody, so only this machine may reach them.
   func settleKeys(listeningOn address: SocketAddress) {
     guard keys.takesDemoKeys else { return }
@@ -28,7 +30,10 @@ extension Gateway {
 
   func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
     guard request["Upgrade"]?.lowercased() == "websocket" else {
-      Task { connection.finish(await respond(to: request, from: connection.address)) }
+      Task {
+        if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
+        connection.finish(await respond(to: request, from: connection.address))
+      }
       return
     }
     do throws(APIError) {
@@ -47,16 +52,7 @@ extension Gateway {
 
   func respond(to request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
     if request.method == .OPTIONS { return preflight(request, from: address) }
-    guard request.path.hasPrefix("/api/v3/") else {
-      var response: HTTPResponse
-      do throws(APIError) {
-        response = HTTPResponse(200, try await own(request))
-      } catch {
-        response = HTTPResponse(error)
-      }
-      if request.method == .GET { response["Access-Control-Allow-Origin"] = "*" }
-      return response
-    }
+    guard request.path.hasPrefix("/api/v3/") else { return await respondBeside(request, from: address) }
     let operation = Operation.byPath["\(request.method.rawValue) \(request.path)"]
     var response: HTTPResponse
     do throws(APIError) {
@@ -69,52 +65,79 @@ extension Gateway {
       response = HTTPResponse(error)
     }
     response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
-    if (operation?.permission ?? .anybody) == .anybody {
+    allowOrigin(of: request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
+    return response
+  }
+
+  /// What is not of the API that clients know.
+  private func respondBeside(_ request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
+    var response: HTTPResponse
+    var isSigned = false
+    do throws(APIError) {
+      if request.path.hasPrefix(Self.ownPrefix) {
+        let path = request.path.dropFirst(Self.ownPrefix.count)
+        isSigned = path.hasPrefix("orders/")
+        // A load balancer's question is no client's, and must not be refused for its rate.
+        if path != "ready" { try limits.countRequest(of: address) }
+        response = HTTPResponse(200, try await answerOwn(path, request))
+      } else {
+        let constant = Self.otherMarkets[request.path]
+        guard constant != nil || request.path == "/" || request.path == "/metrics" else { throw .unknownPath }
+        guard request.method == .GET else { throw .otherMethod }
+        response =
+          if let constant { HTTPResponse(200, constant) } else if request.path == "/" { Page.response } else {
+            await metrics()
+          }
+      }
+    } catch {
+      response = HTTPResponse(error)
+    }
+    allowOrigin(of: request, isSigned: isSigned, &response)
+    return response
+  }
+
+  private func call(_ operation: Operation, _ request: HTTPRequest) throws(APIError) -> Call {
+    let (key, parameters) = try caller(request, operation.permission)
+    return Call(
+      operation: operation, parameters: parameters, account: key,
+      receivedMilliseconds: NodeClock.machine.nowMilliseconds)
+  }
+
+  /// Who asks, and with which parameters.
+  /// - Returns: no key if anybody may ask.
+  /// - Throws: what is wrong first with key, signature and time.
+  func caller(
+    _ request: HTTPRequest, _ permission: Operation.Permission
+  ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
+    let (query, body) = (Form(request.query), Form(Array(request.body.readableBytesView)))
+    let parameters = Parameters(request.method == .GET ? query.pairs : query.pairs + body.pairs)
+    var signer: AccountKey?
+    if permission != .anybody {
+      guard trusts(request.head.headers) else { throw .permission }
+      // A browser's `EventSource` sends no headers.
+      let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
+      let key = try keys.key(name, for: permission.scopes)
+      if permission != .key {
+        try keys.check(query.signature ?? body.signature, of: query.signed + body.signed, by: key)
+        try parameters.checkTime(now: market.milliseconds)
+      }
+      signer = key
+    }
+    if let name = query.malformed ?? body.malformed { throw .invalid(name) }
+    return (signer, parameters)
+  }
+
+  // MARK: Browsers
+
+  /// Any page may read what is public; only trusted ones may read the answer to what they signed.
+  func allowOrigin(of request: HTTPRequest, isSigned: Bool, _ response: inout HTTPResponse) {
+    if !isSigned {
       if request.method == .GET { response["Access-Control-Allow-Origin"] = "*" }
     } else if let origin = request["Origin"], trusts(request.head.headers) {
       response["Access-Control-Allow-Origin"] = origin
       response["Vary"] = "Origin"
     }
-    return response
   }
-
-  /// - Throws: what is wrong first with key, signature and time.
-  private func call(_ operation: Operation, _ request: HTTPRequest) throws(APIError) -> Call {
-    let (query, body) = (Form(request.query), Form(Array(request.body.readableBytesView)))
-    var call = Call(
-      operation: operation, parameters: Parameters(request.method == .GET ? query.pairs : query.pairs + body.pairs),
-      receivedMilliseconds: NodeClock.machine.nowMilliseconds)
-    if operation.permission != .anybody {
-      guard trusts(request.head.headers) else { throw .permission }
-      let key = try keys.key(request["X-MBX-APIKEY"], for: operation.permission.scopes)
-      if operation.permission != .key {
-        try keys.check(query.signature ?? body.signature, of: query.signed + body.signed, by: key)
-        try call.parameters.checkTime(now: market.milliseconds)
-      }
-      call.account = key
-    }
-    if let name = query.malformed ?? body.malformed { throw .invalid(name) }
-    return call
-  }
-
-  /// What is not of the API that clients know.
-  private func own(_ request: HTTPRequest) async throws(APIError) -> JSON {
-    let constant = Self.otherMarkets[request.path]
-    guard constant != nil || request.path == "/rialto/v1/ready" else { throw .unknownPath }
-    guard request.method == .GET else { throw .otherMethod }
-    return if let constant { constant } else { try await readiness() }
-  }
-
-  /// - Throws: 503 and why, if the node takes no orders.
-  private func readiness() async throws(APIError) -> JSON {
-    guard let client = market.client else { throw .unavailable(market.refusal) }
-    let status: NodeStatus
-    do throws(ClientError) { status = try await client.status() } catch { throw .unavailable("\(error)") }
-    guard status.ready else { throw .unavailable("\(status.name) takes no orders now; its health: \(status.health).") }
-    return JSON.object { $0["ready"] = true }
-  }
-
-  // MARK: Browsers
 
   private func preflight(_ request: HTTPRequest, from address: ClientAddress) -> HTTPResponse {
     guard let origin = request["Origin"], trusts(request.head.headers) else {

@@ -32,9 +32,15 @@ extension Gateway {
     var digest = [UInt8](repeating: 0, count: 20)
     let done = EVP_Q_digest(nil, "SHA1", nil, text, text.count, &digest, nil)
     precondition(done == 1, "libcrypto offers no SHA-1")
-    // 28 characters, and a zero.
-    var encoded = [UInt8](repeating: 0, count: 29)
-    let count = EVP_EncodeBlock(&encoded, digest, Int32(digest.count))
-    return String(decoding: encoded.prefix(Int(count)), as: UTF8.self)
+    return digest.base64
+  }
+}
+
+extension [UInt8] {
+  var base64: String {
+    // A zero follows the text.
+    var encoded = [UInt8](repeating: 0, count: (count + 2) / 3 * 4 + 1)
+    let length = EVP_EncodeBlock(&encoded, self, Int32(count))
+    return String(decoding: encoded.prefix(Int(length)), as: UTF8.self)
   }
 }

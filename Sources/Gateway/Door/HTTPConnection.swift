@@ -22,8 +22,10 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     case resting
     /// A request has begun to come. Can transition to: `answering`, `ending`.
     case receiving
-    /// Can transition to: `resting`, `receiving`, `ending`.
+    /// Can transition to: `resting`, `receiving`, `streaming`, `ending`.
     case answering
+    /// The last answer goes on until one side closes.
+    case streaming
     /// The last answer is written. What still comes is dropped until the client closes, since closing first would
     /// reset the connection, and the client might lose the answer.
     case ending
@@ -137,7 +139,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   // MARK: Answering
 
   private func answerNext() {
-    guard state != .answering, state != .ending, !waiting.isEmpty else { return }
+    guard state == .resting || state == .receiving, !waiting.isEmpty else { return }
     switch waiting.removeFirst() {
     case .refusal(let error):
       answered = nil
@@ -156,6 +158,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// Answers the request that was given to the gateway last.
   func finish(_ response: HTTPResponse) {
     let ends = isLast && waiting.isEmpty
+    door.count(response.status)
     guard let context else { return }
     var buffer = context.channel.allocator.buffer(capacity: 0)
     response.write(to: &buffer, request: answered, isLast: ends)
@@ -167,6 +170,26 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
       isReadHeld = false
       context.read()
     }
+  }
+
+  /// Answers the request that was given to the gateway last with a body that does not end.
+  /// - Returns: where to write that body; nil if the client has gone, or the gateway stops.
+  func beginStream(_ response: HTTPResponse) -> (any Channel)? {
+    door.count(response.status)
+    guard let context else { return nil }
+    guard !door.isClosing else {
+      context.close(promise: nil)
+      return nil
+    }
+    var buffer = context.channel.allocator.buffer(capacity: 0)
+    response.write(to: &buffer, request: answered, isLast: true, isEndless: true)
+    write(buffer)
+    isLast = true
+    waiting = []
+    state = .streaming
+    // Only a read shows that the client has gone.
+    context.read()
+    return context.channel
   }
 
   private func write(_ buffer: ByteBuffer) { context?.writeAndFlush(Self.wrapOutboundOut(buffer), promise: nil) }
@@ -209,7 +232,7 @@ extension HTTPConnection: DoorConnection {
       switch state {
       case .resting: Self.restSeconds
       case .receiving: Self.receivingSeconds
-      case .answering: Int64.max / 1_000_000_000
+      case .answering, .streaming: Int64.max / 1_000_000_000
       case .ending: Self.endingSeconds
       }
     if now - since > .seconds(seconds) { context?.close(promise: nil) }

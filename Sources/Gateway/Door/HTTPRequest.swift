@@ -42,6 +42,12 @@ struct HTTPResponse: Sendable {
     body = json.utf8
   }
 
+  init(type: String, _ body: [UInt8]) {
+    status = 200
+    self.body = body
+    self.type = type
+  }
+
   init(_ error: APIError) {
     self.init(error.status, error.json)
     if let seconds = error.retryAfter { self["Retry-After"] = "\(seconds)" }
@@ -61,7 +67,8 @@ struct HTTPResponse: Sendable {
   /// - Parameters:
   ///   - request: nil if it could not be read.
   ///   - isLast: whether the connection ends with it.
-  func write(to buffer: inout ByteBuffer, request: HTTPRequestHead?, isLast: Bool) {
+  ///   - isEndless: whether more of the body follows, until the connection ends.
+  func write(to buffer: inout ByteBuffer, request: HTTPRequestHead?, isLast: Bool, isEndless: Bool = false) {
     var response = self
     if isLast {
       response["Connection"] = "close"
@@ -70,7 +77,7 @@ struct HTTPResponse: Sendable {
     }
     if status != 204 {
       response["Content-Type"] = type
-      response["Content-Length"] = String(body.count)
+      if !isEndless { response["Content-Length"] = String(body.count) }
     }
     let line = "HTTP/1.1 \(status) \(HTTPResponseStatus(statusCode: status).reasonPhrase)\r\n"
     buffer.reserveCapacity(line.utf8.count + response.headers.utf8.count + 2 + body.count)

@@ -9,7 +9,6 @@ extension Gateway {
 
   /// Connects in the background: to the first node that answers, and to the next one when that is lost.
   func startMarket() async {
-    precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     market.keeper = Task { await keepMarketConnected() }
     let round = TimeAmount.milliseconds(Self.roundMilliseconds)
     market.timer = loop.scheduleRepeatedTask(initialDelay: round, delay: round) { [weak self] _ in
@@ -36,6 +35,7 @@ extension Gateway {
       let (ends, end) = AsyncStream.makeStream(of: ClientError.self)
       do throws(ClientError) {
         market.client = try await connectMarket(to: address, end)
+        market.node = address
         logger.info("market connected", metadata: ["node": "\(address)"])
         for await error in ends { throw error }
       } catch {

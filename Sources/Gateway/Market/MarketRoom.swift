@@ -5,6 +5,8 @@ import RialtoClient
 struct MarketRoom {
   /// Nil while the gateway looks for a node that answers.
   var client: RialtoClient?
+  /// Where that node is.
+  var node: Address
   /// Why there is none.
   var refusal = "No node has answered yet."
   /// The cluster of the first connection; later ones must belong to it, too.
@@ -32,6 +34,8 @@ struct MarketRoom {
   var waiting: [CheckedContinuation<Bool, Never>] = []
   var wantsInstruments = false
   var isSynchronizing = false
+
+  init(node: Address) { self.node = node }
 
   /// By the node's clock, since 1970.
   var milliseconds: UInt64 { clock.nowMilliseconds }

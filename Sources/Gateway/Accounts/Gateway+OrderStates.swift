@@ -1,0 +1,110 @@
+import RialtoClient
+
+/// Orders as they are tentatively, for clients that can cope with a result that is taken back.
+extension Gateway {
+  /// `GET /rialto/v1/orders/ID`.
+  func bothStates(of id: Substring, _ account: AccountID, _ parameters: Parameters) async throws(APIError) -> JSON {
+    let wait = try parameters.integer("wait") ?? 0
+    guard wait <= Parameters.finalWithinMillisecondsMax else { throw .invalid("wait") }
+    guard let dot = Dot(id) ?? UInt64(id).flatMap({ Dot(orderNumber: $0) }), dot.sequence > 0,
+      dot.origin.int < Limits.originsMax, let order = try await find(.dot(dot), of: account)
+    else { throw .unknownOrder }
+    let level: ReadLevel = wait == 0 ? .final : .atLeast(order.detail.stamp, waitMilliseconds: wait)
+    // In this order, the tentative state is never older than the final one.
+    let final = try await detail(dot, level, account)
+    let tentative = try await detail(dot, .tentative, account)
+    if market.markets[order.detail.symbol] == nil { try await synchronizeMarket(withInstruments: true) }
+    guard let market = market.markets[order.detail.symbol] else { throw .symbol }
+    return JSON.object { json in
+      json["id"] = dot.description
+      for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
+        guard let detail else {
+          json.null(name)
+          continue
+        }
+        json.object(name) { json in
+          AccountOrder(detail: detail, changed: detail.stamp).writeState(market, to: &json)
+          json.array("fills") { for fill in detail.fills { $0.element { fill.write(market, to: &$0) } } }
+          json["fillsOmitted"] = detail.fillsOmitted
+        }
+      }
+    }
+  }
+
+  /// - Returns: nil if the order is not there at this level.
+  private func detail(_ dot: Dot, _ level: ReadLevel, _ account: AccountID) async throws(APIError) -> OrderDetail? {
+    try await ask(account) { (client) throws(ClientError) in
+      do throws(ClientError) {
+        return try await client.order(.dot(dot), level: level)
+      } catch {
+        if case .requestRefused(let refusal) = error, refusal.code == .notFound || refusal.code == .timedOut {
+          return nil
+        }
+        throw error
+      }
+    }
+  }
+
+  /// Tells those who watch an account what an entry has made of each order, without the steps in between: they may have
+  /// seen the last one already, as tentative.
+  func tellWatchers(of room: AccountRoom, _ entry: AccountEntry) {
+    guard !room.watchers.isEmpty else { return }
+    var seen: Set<Dot> = []
+    let last = entry.events.reversed().map(\.order).filter { seen.insert($0.dot).inserted }
+    for order in last.reversed() where order.detail.rejectReason != .repeated { tellWatchers(of: room, order) }
+  }
+
+  /// Tells them what an order is now.
+  func tellWatchers(of room: AccountRoom, _ order: AccountOrder, isCorrection: Bool = false) {
+    guard !room.watchers.isEmpty, let market = market.markets[order.detail.symbol] else { return }
+    let event = ServerEvent(
+      "order", at: self.market.milliseconds,
+      JSON.object { json in
+        order.writeState(market, to: &json)
+        json["correction"] = isCorrection
+      })
+    for stream in room.watchers { stream.send(event) }
+  }
+}
+
+extension AccountOrder {
+  /// The order after an update of its node; nil if that says nothing of an order.
+  func after(_ update: OrderUpdate) -> AccountOrder? {
+    guard let status = update.state.orderStatus else { return nil }
+    var order = self
+    order.detail.status = status
+    order.detail.reason = update.reason
+    order.detail.openLots = update.openLots
+    order.detail.filledLots = update.filledLots
+    order.detail.isFinal = update.flags.contains(.final)
+    return order
+  }
+
+  fileprivate func writeState(_ market: Market, to json: inout JSON) {
+    json["id"] = dot.description
+    json["orderId"] = dot.orderNumber
+    json["clientOrderId"] = name
+    json["symbol"] = market.name
+    json["side"] = OrderWords.word(detail.side)
+    json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
+    json["price"] = market.price(detail.priceTicks)
+    json["origQty"] = market.quantity(originalLots)
+    json["executedQty"] = market.quantity(detail.filledLots)
+    json["status"] = status
+    if let reason = detail.rejectReason?.word ?? ending.expiryReason {
+      json["reason"] = reason
+    } else {
+      json.null("reason")
+    }
+    json["final"] = detail.isFinal
+  }
+}
+
+extension OrderFill {
+  fileprivate func write(_ market: Market, to json: inout JSON) {
+    json["price"] = market.price(priceTicks)
+    json["qty"] = market.quantity(quantityLots)
+    json["counterparty"] = counterparty.description
+    json["isMaker"] = isMaker
+  }
+}

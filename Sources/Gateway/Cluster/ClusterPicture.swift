@@ -1,0 +1,137 @@
+import RialtoClient
+
+/// All nodes of a cluster at one moment, and whether they agree.
+package struct ClusterPicture: Sendable {
+  /// What one node has answered.
+  package struct Reading: Sendable {
+    package var status: NodeStatus
+    /// The newest ones, ascending; none while its book is rebuilt.
+    package var checkpoints: [CheckpointHashes] = []
+    package var findings: [NodeFinding] = []
+  }
+
+  package enum State: String, Sendable {
+    case up, unreachable
+    /// Only a demo cluster knows why a node does not answer.
+    case paused, down
+  }
+
+  package enum Verdict: String, Sendable {
+    case agrees, differs, unknown
+    /// It lacks the checkpoint at which the others are compared.
+    case behind
+  }
+
+  package struct Node: Sendable {
+    package var name: String
+    package var address: Address?
+    package var http: String?
+    package var state: State
+    /// Nil unless it is up.
+    package var reading: Reading?
+    /// Whether the newest view has it.
+    package internal(set) var isMember = false
+    package internal(set) var verdict = Verdict.unknown
+    /// At the checkpoint at which it was compared. Before the first checkpoint, of its book as it is now.
+    package internal(set) var bookHash: String?
+  }
+
+  /// Nodes close a checkpoint within milliseconds of each other. One that lacks more seconds than these is behind.
+  static let slackSeconds: UInt64 = 2
+
+  package private(set) var nodes: [Node]
+  /// The node whose events are shown; nil if none answers.
+  package let home: NodeStatus?
+  package let isDemo: Bool
+  /// The newest view that any node is in.
+  package let view: UInt64?
+  /// The checkpoint at which the nodes are compared: unlike their books, it stands still while orders arrive.
+  package let checkpoint: UInt64?
+
+  /// - Parameter home: name of the node whose events are wanted.
+  package init(_ nodes: [Node], home: String?, isDemo: Bool) {
+    let statuses = nodes.compactMap(\.reading?.status)
+    self.home = statuses.first { $0.name == home } ?? statuses.first
+    self.isDemo = isDemo
+    let newest = statuses.max { $0.view < $1.view }
+    view = newest?.view
+    let checkpoints = nodes.compactMap(\.reading?.checkpoints)
+    checkpoint = Self.common(checkpoints)
+    self.nodes = nodes.sorted(byName: \.name)
+    // Before the first checkpoint, equal books are all there is to compare.
+    let areEqual = checkpoint == nil && Set(statuses.map(\.bookHash)).count == 1
+    for place in nodes.indices {
+      if areEqual, self.nodes[place].reading?.status.serves == true { self.nodes[place].verdict = .agrees }
+      self.nodes[place].isMember = newest?.members.contains(self.nodes[place].name) ?? false
+      self.nodes[place].judge(at: checkpoint, among: checkpoints.flatMap { $0 })
+    }
+  }
+
+  /// The newest checkpoint that all nodes have, besides those that are behind.
+  private static func common(_ checkpoints: [[CheckpointHashes]]) -> UInt64? {
+    let ends = checkpoints.compactMap(\.last?.number)
+    guard let newest = ends.max() else { return nil }
+    return ends.filter { newest - $0 <= slackSeconds }.min()
+  }
+
+  /// Whether no node that answers has another history than the rest, or a book that it cannot trust.
+  package var agrees: Bool { !nodes.contains { $0.verdict == .differs || $0.reading?.status.serves == false } }
+
+  package var holdsSameEntries: Bool {
+    nodes.allSatisfy { $0.reading == nil || $0.reading?.status.vector == home?.vector }
+  }
+
+  /// Of all nodes, oldest first.
+  package var findings: [(node: String, finding: NodeFinding)] {
+    nodes.flatMap { node in (node.reading?.findings ?? []).map { (node: node.name, finding: $0) } }
+      .sorted { $0.finding.noticedAt < $1.finding.noticedAt }
+  }
+}
+
+extension ClusterPicture.Node {
+  /// - Parameter all: the checkpoints of all nodes, this one's included.
+  fileprivate mutating func judge(at common: UInt64?, among all: [CheckpointHashes]) {
+    guard let reading, reading.status.serves else { return }
+    guard let own = reading.checkpoints.first(where: { $0.number == common }) ?? reading.checkpoints.last else {
+      bookHash = reading.status.bookHash
+      if common != nil { verdict = .behind }
+      return
+    }
+    bookHash = own.bookHash.description
+    let versions = all.filter { $0.number == own.number }
+    // Without a majority for one version nobody knows which is right, and all of them differ.
+    let isOutvoted = 2 * versions.count { $0.hash == own.hash } <= versions.count
+    verdict = isOutvoted ? .differs : own.number == common ? .agrees : .behind
+  }
+}
+
+extension ClusterPicture {
+  package var json: JSONLine {
+    JSONLine([
+      "node": home?.name, "view": view, "demo": isDemo, "checkpoint": checkpoint, "agreement": agrees,
+      "same_entries": holdsSameEntries, "members": nodes.map(\.json),
+      "events": (home?.events ?? []).map { event in
+        JSONLine(["at_ms": event.at / 1_000, "kind": event.kind.rawValue, "view": event.view, "member": event.member])
+      },
+      "findings": findings.map { node, finding in
+        JSONLine([
+          "node": node, "number": finding.number, "cause": finding.cause, "state": finding.state,
+          "noticed_ms": finding.noticedAt, "changed_ms": finding.changedAt, "text": finding.text,
+        ])
+      },
+    ])
+  }
+}
+
+extension ClusterPicture.Node {
+  fileprivate var json: JSONLine {
+    let status = reading?.status
+    return JSONLine([
+      "name": name, "address": address?.description, "http": http, "state": state.rawValue, "member": isMember,
+      "verdict": verdict.rawValue, "view": status?.view, "health": status?.health, "ready": status?.ready,
+      "finality_stopped": status?.isFinalityStopped, "finality_lag_ms": status?.lagMilliseconds,
+      "entries": status?.entries, "tentative": status?.tentative, "orders": status?.orders, "fills": status?.fills,
+      "cut_from": status?.cutFrom.sorted(byName: \.self), "book_hash": bookHash,
+    ])
+  }
+}

@@ -1,0 +1,153 @@
+import RialtoClient
+
+/// Asks all nodes of a cluster how they are, whenever somebody looks. It finds them through those that it is given.
+///
+/// Each node answers at its own pace: a node that hangs delays neither the picture nor the questions to the others.
+package actor ClusterSurvey {
+  /// A node that takes longer to connect or to answer is unreachable. No picture shows an older answer.
+  static let patienceMilliseconds: Int64 = 1_500
+  /// How long a look waits for a new answer when it has a recent one.
+  private static let graceMilliseconds = 100
+  /// Looks that follow each other more closely share their answers.
+  private static let restMilliseconds = 100
+  /// A node that no view names any more is shown for so long after its last answer.
+  private static let memorySeconds = 600
+  /// Addresses beyond these are not asked.
+  private static let placesMax = 2 * Limits.membersMax
+
+  private struct Place {
+    let address: Address
+    var name: String?
+    var client: RialtoClient?
+    /// Nil if the last question had no answer.
+    var reading: ClusterPicture.Reading?
+    /// When the last question ended, with or without an answer.
+    var asked: ContinuousClock.Instant?
+    /// When it last answered, or another node named it.
+    var known = ContinuousClock.now
+    var isAsking = false
+  }
+
+  private let seeds: [Address]
+  private let demo: (any DemoCluster)?
+  private var places: [Place]
+  /// Nodes of other clusters may listen where members once did.
+  private var cluster: Hash256?
+  private var isClosed = false
+
+  package init(seeds: [Address], demo: (any DemoCluster)? = nil) {
+    self.seeds = seeds
+    self.demo = demo
+    places = seeds.map { Place(address: $0) }
+  }
+
+  /// - Parameter home: name of the node whose events are wanted.
+  package func look(home: String? = nil) async -> ClusterPicture {
+    let start = ContinuousClock.now
+    var local = demo?.nodes() ?? []
+    for node in local { if let address = node.address { learn(node.name, at: address) } }
+    while !isClosed, !Task.isCancelled {
+      let silent = local.filter { $0.isPaused || $0.address == nil }.map(\.name)
+      let awaited = places.indices.filter { !silent.contains(places[$0].name ?? "") }
+      for index in awaited where !places[index].isAsking && !isRecent(places[index], Self.restMilliseconds, at: start) {
+        places[index].isAsking = true
+        Task { [address = places[index].address] in await ask(address) }
+      }
+      let open = awaited.map { places[$0] }.filter(\.isAsking)
+      if open.isEmpty { break }
+      // A node that was unreachable stays so until it answers.
+      let areKnown = open.allSatisfy {
+        $0.asked != nil && $0.reading == nil || isRecent($0, Int(Self.patienceMilliseconds), at: start)
+      }
+      if areKnown, start.duration(to: .now) > .milliseconds(Self.graceMilliseconds) { break }
+      try? await Task.sleep(for: .milliseconds(5))
+    }
+    local = demo?.nodes() ?? []
+    forget()
+    return ClusterPicture(nodes(local), home: home ?? places.first { $0.reading != nil }?.name, isDemo: demo != nil)
+  }
+
+  package func close() async {
+    isClosed = true
+    for client in places.compactMap(\.client) { await client.close() }
+  }
+
+  private func isRecent(_ place: Place, _ milliseconds: Int, at now: ContinuousClock.Instant) -> Bool {
+    place.asked.map { now - $0 < .milliseconds(milliseconds) } ?? false
+  }
+
+  // MARK: Asking
+
+  private func ask(_ address: Address) async {
+    var client = places.first { $0.address == address }?.client
+    if client?.isConnected != true {
+      client = try? await RialtoClient.connect(
+        to: address, account: AccountID(0), name: "survey", clusterID: cluster,
+        timeoutMilliseconds: Self.patienceMilliseconds, requestTimeoutMilliseconds: Self.patienceMilliseconds)
+    }
+    let reading = if let client { await ClusterPicture.Reading(of: client) } else { nil as ClusterPicture.Reading? }
+    guard !isClosed, let index = places.firstIndex(where: { $0.address == address }) else { return }
+    places[index].isAsking = false
+    places[index].asked = .now
+    places[index].reading = reading
+    places[index].client = reading == nil ? nil : client
+    guard let status = reading?.status else { return }
+    cluster = cluster ?? client?.clusterID
+    places[index].name = status.name
+    places[index].known = .now
+    for peer in status.peers { if let address = Address(peer.address) { learn(peer.name, at: address) } }
+  }
+
+  // MARK: Where nodes are
+
+  private func learn(_ name: String, at address: Address) {
+    if let index = places.firstIndex(where: { $0.address == address }) {
+      places[index].name = places[index].name ?? name
+      places[index].known = .now
+    } else if places.count < Self.placesMax, !places.contains(where: { $0.name == name && $0.reading != nil }) {
+      places.append(Place(address: address, name: name))
+    }
+  }
+
+  /// Drops the old addresses of nodes that have moved, and nodes that are long gone.
+  private func forget() {
+    let answering = places.filter { $0.reading != nil }.map(\.name)
+    places.removeAll { place in
+      guard place.reading == nil, !place.isAsking, !seeds.contains(place.address) else { return false }
+      return answering.contains(place.name) || place.known.duration(to: .now) > .seconds(Self.memorySeconds)
+    }
+  }
+
+  /// One for each name.
+  private func nodes(_ local: [DemoNode]) -> [ClusterPicture.Node] {
+    var nodes: [ClusterPicture.Node] = []
+    // What answers counts first, then the newest address.
+    for place in places.filter({ $0.reading != nil }) + places.reversed() {
+      let name = place.name ?? place.address.description
+      guard !nodes.contains(where: { $0.name == name }) else { continue }
+      nodes.append(
+        .init(
+          name: name, address: place.address, state: place.reading == nil ? .unreachable : .up, reading: place.reading))
+    }
+    for node in local {
+      var shown = nodes.first { $0.name == node.name } ?? .init(name: node.name, state: .unreachable)
+      shown.http = node.http
+      shown.address = node.address
+      if node.address == nil || node.isPaused { (shown.state, shown.reading) = (node.isPaused ? .paused : .down, nil) }
+      nodes.removeAll { $0.name == node.name }
+      nodes.append(shown)
+    }
+    return nodes
+  }
+}
+
+extension ClusterPicture.Reading {
+  /// Asks a node; nil if it does not answer.
+  init?(of client: RialtoClient) async {
+    guard let status = try? await client.status() else { return nil }
+    // A node of an earlier version refuses this, and so does one that rebuilds its book.
+    let checkpoints = try? await client.checkpoints()
+    let findings = status.findingsTotal == 0 ? nil : try? await client.findings()
+    self.init(status: status, checkpoints: checkpoints ?? [], findings: findings ?? [])
+  }
+}

@@ -1,0 +1,37 @@
+import RialtoClient
+
+/// A cluster of local processes that exists to be tried, as the page shows and controls it.
+package protocol DemoCluster: Sendable {
+  /// Its nodes, whether they run or not.
+  func nodes() -> [DemoNode]
+  /// - Returns: what was done, as a sentence.
+  /// - Throws: why it was not.
+  func perform(_ action: DemoAction) async throws -> String
+}
+
+package struct DemoNode: Hashable, Sendable {
+  package var name: String
+  /// Nil while it does not run.
+  package var address: Address?
+  package var http: String?
+  package var isPaused: Bool
+
+  package init(name: String, address: Address?, http: String?, isPaused: Bool) {
+    self.name = name
+    self.address = address
+    self.http = http
+    self.isPaused = isPaused
+  }
+}
+
+package enum DemoAction: Hashable, Sendable {
+  case kill(String)
+  case pause(String)
+  /// From all other nodes.
+  case cut(String)
+  /// Flips a bit in its book.
+  case corrupt(String)
+  /// Resumes and restarts every node that needs it, and ends a partition.
+  case heal
+  case add
+}

@@ -1,0 +1,127 @@
+import NIOHTTP1
+import RialtoClient
+
+/// `/rialto/v1`: what the API that clients know has no words for.
+extension Gateway {
+  static let ownPrefix = "/rialto/v1/"
+  /// Demo actions that may run at a time; each is a process.
+  private static let actionsMax = 4
+
+  /// - Parameter path: what follows the prefix.
+  func answerOwn(_ path: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
+    let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+    func expect(_ method: HTTPMethod) throws(APIError) { if request.method != method { throw .otherMethod } }
+    switch (parts[0], parts.count) {
+    case ("ready", 1):
+      try expect(.GET)
+      return try await readiness()
+    case ("status", 1):
+      try expect(.GET)
+      return JSON(try await nodeStatus().json(at: market.node))
+    case ("cluster", 1):
+      try expect(.GET)
+      return JSON(await picture().json)
+    case ("hash", 1):
+      try expect(.GET)
+      return try await hash(try caller(request, .anybody).parameters.integer("checkpoint"))
+    case ("findings", 1):
+      try expect(.GET)
+      let status = try await nodeStatus()
+      let findings = try await askNode { (client) throws(ClientError) in try await client.findings() }
+      return JSON(JSONLine(["node": status.name, "health": status.health, "findings": findings.map(\.json)]))
+    case ("orders", 2):
+      try expect(.GET)
+      let (key, parameters) = try caller(request, .read)
+      guard let key else { throw .noKey }
+      return try await bothStates(of: parts[1], key.account, parameters)
+    case ("demo", 2):
+      try expect(.POST)
+      return try await perform(parts[1], request)
+    case ("events", 1): throw .otherMethod
+    default: throw .unknownPath
+    }
+  }
+
+  /// Asks the node that tells the market.
+  func askNode<Value: Sendable>(
+    _ question: (RialtoClient) async throws(ClientError) -> Value
+  ) async throws(APIError) -> Value {
+    guard let client = market.client else { throw .unavailable(market.refusal) }
+    do throws(ClientError) { return try await question(client) } catch { throw .unavailable("\(error)") }
+  }
+
+  func nodeStatus() async throws(APIError) -> NodeStatus {
+    try await askNode { (client) throws(ClientError) in try await client.status() }
+  }
+
+  func picture() async -> ClusterPicture { await survey.look(home: market.client?.welcome.nodeName) }
+
+  /// - Throws: 503 and why, if the node takes no orders.
+  private func readiness() async throws(APIError) -> JSON {
+    let status = try await nodeStatus()
+    guard status.ready else { throw .unavailable("\(status.name) takes no orders now; its health: \(status.health).") }
+    return JSON.object { $0["ready"] = true }
+  }
+
+  /// - Parameter number: nil for the newest checkpoint.
+  private func hash(_ number: UInt64?) async throws(APIError) -> JSON {
+    let found = try await askNode { (client) throws(ClientError) in
+      try await client.checkpoints(through: number ?? .max)
+    }
+    guard let checkpoint = found.last, number ?? checkpoint.number == checkpoint.number else {
+      throw .noCheckpoint(before: found.last?.number)
+    }
+    return JSON(checkpoint.json)
+  }
+
+  // MARK: Demo
+
+  private func perform(_ name: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
+    guard let demo = configuration.demo, keys.takesDemoKeys else { throw .unknownPath }
+    guard trusts(request.head.headers) else { throw .foreignPage }
+    let parameters = try caller(request, .anybody).parameters
+    let action: DemoAction =
+      switch name {
+      case "kill": .kill(try parameters.text("node"))
+      case "pause": .pause(try parameters.text("node"))
+      case "cut": .cut(try parameters.text("node"))
+      case "corrupt": .corrupt(try parameters.text("node"))
+      case "heal": .heal
+      case "add": .add
+      default: throw .unknownPath
+      }
+    guard demoActions < Self.actionsMax else { throw .unavailable("Earlier actions are still running.") }
+    demoActions += 1
+    defer { demoActions -= 1 }
+    do {
+      let done = try await demo.perform(action)
+      return JSON.object { $0["done"] = done }
+    } catch {
+      throw .notDone("\(error)".split(whereSeparator: \.isWhitespace).joined(separator: " "))
+    }
+  }
+}
+
+extension CheckpointHashes {
+  var json: JSONLine {
+    JSONLine([
+      "checkpoint": number, "checkpoint_hash": hash.description, "book_hash": bookHash.description,
+      "log_hash": logHash.description, "fills_hash": fillsHash.description, "fills": fills,
+    ])
+  }
+}
+
+extension JSON {
+  init(_ line: JSONLine) { self.init(line.text.utf8) }
+}
+
+extension APIError {
+  /// - Parameter before: the newest checkpoint before the one that was asked for.
+  static func noCheckpoint(before: UInt64?) -> APIError {
+    let hint = before.map { "the one before it is \($0)" } ?? "it keeps no earlier one"
+    return APIError(404, -1130, "This node has no such checkpoint; \(hint).")
+  }
+
+  /// A demo cluster cannot do it as it is now.
+  static func notDone(_ reason: String) -> APIError { APIError(400, -1130, reason) }
+}

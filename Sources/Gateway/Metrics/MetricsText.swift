@@ -1,0 +1,66 @@
+import RialtoClient
+
+/// Metrics in Prometheus' text format 0.0.4.
+struct MetricsText {
+  static let contentType = "text/plain; version=0.0.4; charset=utf-8"
+
+  typealias Labels = KeyValuePairs<String, String>
+
+  private(set) var text = ""
+
+  mutating func gauge(_ name: String, _ help: String, _ value: some BinaryInteger) {
+    family(name, "gauge", help, [([:], "\(value)")])
+  }
+
+  mutating func gauge(_ name: String, _ help: String, _ value: Bool) { gauge(name, help, value ? 1 : 0) }
+
+  mutating func gauge(_ name: String, _ help: String, microseconds: UInt64) {
+    family(name, "gauge", help, [([:], Self.seconds(microseconds))])
+  }
+
+  mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
+    family(name, "counter", help, [([:], "\(value)")])
+  }
+
+  /// A metric with a sample for each set of labels.
+  mutating func family(_ name: String, _ type: String, _ help: String, _ samples: [(labels: Labels, value: String)]) {
+    text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
+    for (labels, value) in samples { sample(name, labels, value) }
+  }
+
+  mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
+    family(name, "histogram", help, [])
+    var count: UInt64 = 0
+    for (bound, more) in zip(durations.boundsMicroseconds.map(Self.seconds) + ["+Inf"], durations.counts) {
+      count &+= more
+      sample(name + "_bucket", ["le": bound], "\(count)")
+    }
+    sample(name + "_sum", [:], Self.seconds(durations.sumMicroseconds))
+    sample(name + "_count", [:], "\(count)")
+  }
+
+  private mutating func sample(_ name: String, _ labels: Labels, _ value: String) {
+    let pairs = labels.map { "\($0.key)=\"\(Self.escaped($0.value))\"" }
+    text += name + (pairs.isEmpty ? "" : "{" + pairs.joined(separator: ",") + "}") + " \(value)\n"
+  }
+
+  private static func escaped(_ value: String) -> String {
+    var out = ""
+    for scalar in value.unicodeScalars {
+      switch scalar {
+      case "\\": out += "\\\\"
+      case "\"": out += "\\\""
+      case "\n": out += "\\n"
+      default: out.unicodeScalars.append(scalar)
+      }
+    }
+    return out
+  }
+
+  /// Exact, and without zeros at the end: `0.0025`, `5`.
+  static func seconds(_ microseconds: UInt64) -> String {
+    var fraction = "\(1_000_000 + microseconds % 1_000_000)".dropFirst()
+    while fraction.last == "0" { fraction.removeLast() }
+    return "\(microseconds / 1_000_000)" + (fraction.isEmpty ? "" : "." + fraction)
+  }
+}

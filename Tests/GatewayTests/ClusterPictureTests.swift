@@ -1,0 +1,99 @@
+import RialtoClient
+import Testing
+
+@testable import Gateway
+
+/// Who agrees with whom, and what streams and metrics say of it.
+struct ClusterPictureTests {
+  static func status(_ name: String, view: UInt64 = 0, members: [String] = ["n1", "n2", "n3"]) -> NodeStatus {
+    var status = NodeStatus(
+      name: name, nodeID: "", clusterID: "c", origin: 0, view: view, entries: 0, orders: 0, fills: 0, applied: 0,
+      tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "now", tradesHash: "", vector: [], peers: [],
+      uptimeSeconds: 0, version: "1")
+    status.members = members
+    return status
+  }
+
+  static func checkpoint(_ number: UInt64, history: UInt8 = 0) -> CheckpointHashes {
+    let hash = SHA256().hash([history, UInt8(number)])
+    return CheckpointHashes(number: number, fills: 0, hash: hash, bookHash: hash, logHash: .zero, fillsHash: .zero)
+  }
+
+  /// A node whose newest checkpoint is `newest`.
+  static func node(_ name: String, _ newest: UInt64?, history: UInt8 = 0) -> ClusterPicture.Node {
+    let checkpoints = newest.map { ($0 - 3...$0).map { checkpoint($0, history: history) } } ?? []
+    return .init(name: name, state: .up, reading: .init(status: status(name), checkpoints: checkpoints))
+  }
+
+  private func verdicts(_ nodes: ClusterPicture.Node...) -> [String] {
+    ClusterPicture(nodes, home: nil, isDemo: false).nodes.map(\.verdict.rawValue)
+  }
+
+  @Test func nodesAreComparedAtTheCheckpointThatAllHave() {
+    let picture = ClusterPicture(
+      [Self.node("n10", 21), Self.node("n2", 20), Self.node("n1", 21)], home: "n2", isDemo: false)
+    #expect(picture.checkpoint == 20 && picture.agrees && picture.home?.name == "n2")
+    #expect(picture.nodes.map(\.name) == ["n1", "n2", "n10"])
+    #expect(picture.nodes.map(\.isMember) == [true, true, false])
+    #expect(picture.nodes.allSatisfy { $0.bookHash == Self.checkpoint(20).bookHash.description })
+  }
+
+  @Test func aNodeThatIsBehindDoesNotHoldTheOthersBack() {
+    let picture = ClusterPicture(
+      [Self.node("n1", 30), Self.node("n2", 30), Self.node("n3", 9)], home: nil, isDemo: false)
+    #expect(picture.checkpoint == 30 && picture.agrees)
+    #expect(picture.nodes.map(\.verdict) == [.agrees, .agrees, .behind])
+    #expect(verdicts(Self.node("n1", 30), Self.node("n2", nil)) == ["agrees", "behind"])
+    #expect(verdicts(Self.node("n1", nil), .init(name: "n2", state: .down)) == ["agrees", "unknown"])
+  }
+
+  @Test func theMinorityDiffers() {
+    #expect(
+      verdicts(Self.node("n1", 20, history: 1), Self.node("n2", 20), Self.node("n3", 21)) == [
+        "differs", "agrees", "agrees",
+      ])
+    #expect(verdicts(Self.node("n1", 20, history: 1), Self.node("n2", 20)) == ["differs", "differs"])
+    // Being behind hides no difference.
+    #expect(verdicts(Self.node("n1", 23), Self.node("n2", 23), Self.node("n3", 20, history: 1)).last == "differs")
+    #expect(!ClusterPicture([Self.node("n1", 20, history: 1), Self.node("n2", 20)], home: nil, isDemo: false).agrees)
+  }
+
+  @Test func aNodeThatRebuildsItsBookIsNoAgreement() {
+    var ill = Self.node("n2", nil)
+    ill.reading?.status.health = "rebuilding"
+    let picture = ClusterPicture([Self.node("n1", 20), ill], home: nil, isDemo: false)
+    #expect(!picture.agrees && picture.nodes[1].bookHash == nil)
+  }
+
+  @Test func eachChangeIsToldOnce() {
+    var changes = NodeChanges()
+    var finding = NodeFinding(number: 1, cause: "book_damage", state: "noticed", noticedAt: 1, changedAt: 1, text: "")
+    func names(view: UInt64, _ numbers: [UInt64], _ findings: [NodeFinding]) -> [String] {
+      changes.take(Self.status("n1", view: view), numbers.map { Self.checkpoint($0) }, findings).map(\.name)
+    }
+    #expect(names(view: 0, [4, 5], [finding]) == ["view", "checkpoint"])
+    #expect(names(view: 0, [4, 5], [finding]) == [])
+    finding.state = "repaired"
+    // While a node rebuilds its book, it tells no checkpoints.
+    #expect(names(view: 0, [], [finding]) == ["finding"])
+    #expect(names(view: 1, [4, 5, 6, 7], [finding]) == ["view", "checkpoint", "checkpoint"])
+  }
+
+  @Test func bucketsAddUpAndCountInSeconds() {
+    var durations = DurationCounts()
+    durations.add(microseconds: 250, times: 2)
+    durations.add(microseconds: 251)
+    durations.add(microseconds: 60_000_000)
+    var metrics = MetricsText()
+    metrics.histogram("t", "Time.", durations)
+    let lines = metrics.text.split(separator: "\n")
+    #expect(lines[2...4] == [#"t_bucket{le="0.0001"} 0"#, #"t_bucket{le="0.00025"} 2"#, #"t_bucket{le="0.0005"} 3"#])
+    #expect(lines.suffix(4) == [#"t_bucket{le="10"} 3"#, #"t_bucket{le="+Inf"} 4"#, "t_sum 60.000751", "t_count 4"])
+  }
+
+  @Test func aNameCannotAddAMetric() {
+    var metrics = MetricsText()
+    metrics.add(Self.status("a\"} 1\r\nevil\\"))
+    #expect(metrics.text.contains("rialto_node_info{node=\"a\\\"} 1\r\\nevil\\\\\",cluster_id="))
+  }
+}
