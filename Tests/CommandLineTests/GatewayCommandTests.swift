@@ -33,6 +33,7 @@ import Testing
 
       let restarted = try await background.run("restart", "n1").output
       #expect(restarted.contains(" and http://127.0.0.1:"), "\(restarted)")
+      #expect(up.errors.contains("watch it live: http://\(places[0] ?? "")/"), "\(up.errors)")
       #expect(try await background.run("down").code == 0)
       let without = try await background.run("up", "--no-http", "--json")
       #expect(try self.places(without.output) == [nil, nil])

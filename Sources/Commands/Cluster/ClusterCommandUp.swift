@@ -1,4 +1,5 @@
 import ArgumentParser
+import RialtoClient
 import Storage
 
 extension ClusterCommand {
@@ -7,7 +8,7 @@ extension ClusterCommand {
       commandName: "up",
       abstract: "Start a cluster in the background, in a directory; what ran there before goes on from its files.",
       discussion: """
-        Each node also answers HTTP and WebSocket, with demo keys, on another port of this host.
+        On another port of this host, each node serves a live page, metrics, and HTTP and WebSocket with demo keys.
 
         A node that does not start is named, and the others run. One command at a time makes or changes a cluster; the \
         next one waits for it.
@@ -89,6 +90,9 @@ extension ClusterCommand {
     }
 
     private func tell(_ running: [RunningNode], _ failed: [Failure], _ directory: ClusterDirectory) {
+      if let http = running.lazy.compactMap(\.http).first {
+        Output.note("watch it live: http://\(http)/, or `rialto top\(directory.option)`")
+      }
       if json {
         return Output.result(json: [
           "directory": directory.path, "nodes": running.map(\.json),

@@ -22,6 +22,8 @@ package struct ClusterDirectory {
     package var names: [String]
     /// Whether nodes that are started answer HTTP and WebSocket; nil is no.
     package var http: Bool?
+    /// By name, where each node has answered HTTP last.
+    var httpAddresses: [String: String]?
 
     package init(nodes: Int, fanout: Int, seed: UInt64, logLevel: String) {
       self.nodes = nodes
@@ -130,7 +132,11 @@ package struct ClusterDirectory {
   package func remove(_ name: String) throws { try change { $0.names.removeAll { $0 == name } } }
 
   /// Says whether nodes that are started from now on answer HTTP and WebSocket.
-  func set(http: Bool) throws { try change { $0.http = http } }
+  package func set(http: Bool) throws { try change { $0.http = http } }
+
+  func set(http address: String, of name: String) throws {
+    try change { $0.httpAddresses = ($0.httpAddresses ?? [:]).merging([name: address]) { $1 } }
+  }
 
   /// Whether somebody is left to let a node go, and to hold what it took; keeps other commands out if so.
   package func mayRemove(_ name: String) throws {

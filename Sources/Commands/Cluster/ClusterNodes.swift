@@ -1,4 +1,6 @@
 import Foundation
+import NIOCore
+import RialtoClient
 
 extension ClusterDirectory {
   /// What a node has to end by itself before it is killed. It loses nothing by that: what it has confirmed is on disk.
@@ -13,6 +15,31 @@ extension ClusterDirectory {
   package func start(
     _ name: String, attached: Bool, further: [String] = [], spawned: (NodeProcess) -> Void = { _ in }
   ) async throws -> NodeProcess {
+    guard try settings().http == true else { return try await spawn(name, attached, further, spawned) }
+    // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
+    let address = try settings().httpAddresses?[name].flatMap { Self.isFree($0) ? $0 : nil } ?? "127.0.0.1:0"
+    // People watch a cluster that stays, and want to see damage found at once. One that runs a flow is for its figures.
+    let own = ["--http", address, "--cluster-dir", path] + (attached ? [] : ["--scrub-interval", "400ms"])
+    let process = try await spawn(name, attached, own + further, spawned)
+    if let http = process.http, http != address { try set(http: http, of: name) }
+    return process
+  }
+
+  /// Whether a node could listen there.
+  private static func isFree(_ text: String) -> Bool {
+    guard let address = Address(text), let place = try? SocketAddress(ipAddress: address.host, port: Int(address.port))
+    else { return false }
+    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    var on: Int32 = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
+    return place.withSockAddr { bind(descriptor, $0, socklen_t($1)) == 0 }
+  }
+
+  private func spawn(
+    _ name: String, _ attached: Bool, _ further: [String], _ spawned: (NodeProcess) -> Void
+  ) async throws -> NodeProcess {
     let settings = try settings()
     let files = node(name)
     // A lost one is made anew: the node joins again.
@@ -26,7 +53,6 @@ extension ClusterDirectory {
       "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
     ]
     for peer in peers { arguments += ["--peer", peer] }
-    if settings.http == true { arguments += ["--http", "127.0.0.1:0"] }
     arguments += further
     let process = try NodeProcess(arguments: arguments, logPath: files.logPath, attached: attached)
     spawned(process)

@@ -37,6 +37,7 @@ struct ClusterRun {
       try directory.set(http: !options.isWithoutHTTP)
       try await interruption.cancels { [options] in try await cluster.startAll(options.nodes) }
       for name in cluster.names { Output.note("\(name) listens on \(cluster.process(name)?.places ?? "")") }
+      if let http = cluster.process(cluster.names[0])?.http { Output.note("watch it live: http://\(http)/") }
       // Others may kill, pause and cut off nodes while orders come.
       directory.release()
       let source = content.map { FlowSource($0.operations) } ?? FlowSource(randomFlow(seed))
@@ -98,7 +99,8 @@ struct ClusterRun {
     watcher.cancel()
     if interruption.isInterrupted { throw CommandError("interrupted") }
     // A node that was killed has another address by now.
-    let judges = kills > 0 ? try await cluster.connectAll(account: Self.account) : watchers
+    let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
+    let judges = areThere ? watchers : try await cluster.connectAll(account: Self.account)
     var summary = try await interruption.cancels { try await agree(judges, report, table) }
     summary.report = await driver.verdicts(on: report)
     summary.seed = seed

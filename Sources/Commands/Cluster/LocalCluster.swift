@@ -54,7 +54,10 @@ package final class LocalCluster: Sendable {
   }
 
   package func connect(_ name: String, account: AccountID) async throws -> RialtoClient {
-    guard let address = (process(name)?.address).flatMap(Address.init) else {
+    // Somebody else may have restarted it.
+    let own = process(name)
+    let place = own?.isRunning == true ? own?.address : directory.node(name).running?.address ?? own?.address
+    guard let address = place.flatMap(Address.init) else {
       throw CommandError("there is no node \(name)")
     }
     return try await Connecting.connect(to: address, account: account)
@@ -83,6 +86,8 @@ package final class LocalCluster: Sendable {
       process.kill(SIGKILL)
       process.wait()
     }
+    // Those that somebody else has added or restarted meanwhile, from the page for example.
+    if !running.isEmpty, let names = try? directory.settings().names { _ = try? await directory.stop(names) }
     if removing { try? FileManager.default.removeItem(atPath: directory.path) }
   }
 }

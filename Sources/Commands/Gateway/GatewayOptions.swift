@@ -84,6 +84,7 @@ struct OpenGateway {
   func tell() {
     let here = address == listening ? "" : ", here http://\(address)"
     Output.note("HTTP and WebSocket: http://\(listening)\(here)")
+    Output.note("live page: http://\(address)/, metrics: http://\(address)/metrics")
     if keys == nil {
       Output.note("demo keys are accepted: demo-7, which is its own secret, trades for account 7; end that with --keys")
     } else if keys?.isEmpty == true {

@@ -49,7 +49,9 @@ struct NodeCommand: AsyncParsableCommand {
     name: .customLong("peer"),
     help: "Address of another member; may be repeated, one is enough. All addresses of a name are tried.")
   var peers: [String] = []
-  @Option(help: ArgumentHelp("Answer HTTP and WebSocket there; port 0 lets the system pick.", valueName: "host:port"))
+  @Option(
+    help: ArgumentHelp(
+      "Serve the live page, metrics, HTTP and WebSocket there; port 0 lets the system pick.", valueName: "host:port"))
   var http: String?
   @OptionGroup(title: "HTTP and WebSocket") var gateway: GatewayOptions
   @OptionGroup var gossip: GossipOptions
@@ -69,6 +71,8 @@ struct NodeCommand: AsyncParsableCommand {
   @Flag(help: "Print one line of JSON on stdout once the node listens.") var json = false
   @Flag(help: "Part of a cluster to try things with: takes injected faults, such as partitions, from any client.")
   var demo = false
+  /// The directory of the local cluster that has started this node, for the buttons of its page.
+  @Option(help: .hidden) var clusterDir: String?
   @Flag(help: .hidden) var stopWithStdin = false
 
   /// For measurements of what a joiner that dies costs the others.
@@ -90,7 +94,8 @@ struct NodeCommand: AsyncParsableCommand {
 
   func run() async throws {
     let configuration = try makeConfiguration()
-    let offer = try http.map { try gateway.configuration(listen: $0, logger: configuration.logger) }
+    var offer = try http.map { try gateway.configuration(listen: $0, logger: configuration.logger) }
+    if demo, let clusterDir { offer?.demo = ClusterControls(path: clusterDir) }
     ConnectionPlaces.raiseFilesMax()
     let manager = ServiceNotifier()
     let starting = manager?.starting()
