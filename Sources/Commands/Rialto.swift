@@ -16,7 +16,8 @@ package struct Rialto: AsyncParsableCommand {
     version: NodeConfiguration.version,
     subcommands: [
       ReplayCommand.self, NodeCommand.self, GatewayCommand.self, ClusterCommand.self, FlowCommand.self,
-      OrderCommand.self, BookCommand.self, TradesCommand.self, StatusCommand.self, InstrumentCommand.self,
+      OrderCommand.self, BookCommand.self, TradesCommand.self, StatusCommand.self, TopCommand.self,
+      InstrumentCommand.self,
       KeyCommand.self, GenesisCommand.self, DiffCommand.self, HashCommand.self, ExplainCommand.self,
       FindingsCommand.self, VerifyCommand.self, LogCommand.self, LeaveCommand.self, LaboratoryCommands.Bench.self,
       LaboratoryCommands.Simulate.self, LaboratoryCommands.Maelstrom.self,

@@ -1,0 +1,147 @@
+import ArgumentParser
+import Foundation
+import Gateway
+import RialtoClient
+import Synchronization
+
+struct TopCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "top", abstract: "Watch a cluster and its market in the terminal, live.",
+    discussion: """
+      Shows every node with its lag of finality and its book hash as a colour, the book and the trades of one \
+      instrument, and what has happened to members and books. Without --to it watches the local cluster of `rialto \
+      cluster up`. When a node goes away, it continues with the others.
+
+      Keys: q quits; Tab and the arrow keys change the instrument. NO_COLOR turns colours off. Without a terminal it \
+      prints one picture, as with --once.
+
+      Examples:
+        rialto top
+        rialto top ETH-USD --to 10.0.0.1:7001
+        rialto top --once
+
+      Exit codes: 0 ended by you; with --once or --json, 0 if all nodes answer and agree, and 1 if not; 2 no node \
+      answered at the start.
+      """)
+
+  private static let frameMilliseconds = 500
+
+  @Argument(help: "Instrument to begin with. (default: the first)") var symbol: String?
+  @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
+  var to: AddressList?
+  @OptionGroup var place: ClusterCommand.DirectoryOption
+  @Flag(help: "Print one picture and end.") var once = false
+  @Flag(help: "Print the nodes as one JSON object on one line, and end.") var json = false
+
+  /// What the person at the terminal has asked for.
+  private final class Wishes: Sendable {
+    let steps = Atomic(0)
+    let isOver = Atomic(false)
+  }
+
+  func run() async throws {
+    let symbol = try symbol.map(parseSymbol)
+    let survey = try survey()
+    let picture = await survey.look()
+    guard let address = Self.address(of: picture) else {
+      guard let to else { throw place.directory.nothingRuns }
+      throw CommandError(
+        "no node answers at \(to.addresses.map(\.description).joined(separator: ", "))",
+        advice: "Give the address that a node listens on for commands, not that of its page.")
+    }
+    if let symbol = self.symbol {
+      _ = try await Instruments.find(symbol, at: try await Connecting.connect(to: address))
+    }
+    guard once || json || !Terminal.isThere else { return await watch(survey, symbol) }
+    if json {
+      Output.result(picture.json.text)
+    } else {
+      let market = TopMarket()
+      _ = await market.look(at: address, symbol: symbol, steps: 0)
+      // The newest trades are on their way.
+      try await Task.sleep(for: .milliseconds(200))
+      let screen = TopScreen(cluster: picture, market: await market.look(at: address, symbol: symbol, steps: 0))
+      for line in screen.lines(columns: Terminal.size?.columns ?? 100, rows: picture.nodes.count + 28) {
+        Output.result(line.text(hasColours: Self.hasColours))
+      }
+    }
+    let isStopped = picture.nodes.contains { $0.reading?.status.isFinalityStopped ?? true }
+    if isStopped || !picture.agrees { throw ExitCode.notGood }
+  }
+
+  private func survey() throws -> ClusterSurvey {
+    if let to { return ClusterSurvey(seeds: to.addresses) }
+    guard place.directory.exists(place.directory.settingsPath) else {
+      throw CommandError(
+        "there is no cluster in \(place.dir)",
+        advice: "Name a node with --to host:port, or start a cluster with `rialto cluster up`.")
+    }
+    return ClusterSurvey(seeds: [], demo: ClusterControls(path: place.dir))
+  }
+
+  private static var hasColours: Bool {
+    isatty(STDOUT_FILENO) == 1 && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
+  }
+
+  /// The node whose market is shown: one that keeps up, if there is any.
+  private static func address(of picture: ClusterPicture) -> Address? {
+    (picture.nodes.first { $0.verdict == .agrees && $0.isMember } ?? picture.nodes.first { $0.state == .up })?.address
+  }
+
+  private func watch(_ survey: ClusterSurvey, _ symbol: Symbol?) async {
+    let wishes = Wishes()
+    let signals = StopSignals { _ in wishes.isOver.store(true, ordering: .relaxed) }
+    let terminal = Terminal { key in
+      switch String(decoding: key, as: UTF8.self) {
+      case "", "q", "Q", "\u{1b}", "\u{4}": wishes.isOver.store(true, ordering: .relaxed)
+      case "\t", "\u{1b}[C", "\u{1b}[B": wishes.steps.add(1, ordering: .relaxed)
+      case "\u{1b}[Z", "\u{1b}[D", "\u{1b}[A": wishes.steps.subtract(1, ordering: .relaxed)
+      default: break
+      }
+    }
+    // By itself, so that q does not wait for a node that hangs.
+    let drawing = Task { await Self.draw(survey, symbol, wishes, on: terminal) }
+    while !wishes.isOver.load(ordering: .relaxed) { try? await Task.sleep(for: .milliseconds(20)) }
+    drawing.cancel()
+    terminal.giveBack()
+    signals.cancel()
+  }
+
+  private static func draw(_ survey: ClusterSurvey, _ symbol: Symbol?, _ wishes: Wishes, on terminal: Terminal) async {
+    let market = TopMarket()
+    var totals = TopTotals()
+    while !Task.isCancelled {
+      let next = ContinuousClock.now + .milliseconds(frameMilliseconds)
+      let steps = wishes.steps.load(ordering: .relaxed)
+      let cluster = await survey.look()
+      let shown: TopMarket.Picture? =
+        if let address = address(of: cluster) { await market.look(at: address, symbol: symbol, steps: steps) } else {
+          nil
+        }
+      let screen = TopScreen(
+        cluster: cluster, market: shown, rates: totals.rates(cluster), keys: "q quit   Tab next instrument")
+      let size = Terminal.size ?? (80, 24)
+      terminal.show(screen.lines(columns: size.columns, rows: size.rows).map { $0.text(hasColours: hasColours) })
+      while .now < next, steps == wishes.steps.load(ordering: .relaxed), !Task.isCancelled {
+        try? await Task.sleep(for: .milliseconds(20))
+      }
+    }
+  }
+}
+
+/// Final orders and fills of the last seconds.
+private struct TopTotals {
+  private var seen: [(at: ContinuousClock.Instant, orders: UInt64, fills: UInt64)] = []
+
+  mutating func rates(_ cluster: ClusterPicture) -> (orders: Int, fills: Int)? {
+    let statuses = cluster.nodes.compactMap(\.reading?.status)
+    guard let orders = statuses.map(\.orders).max(), let fills = statuses.map(\.fills).max() else { return nil }
+    let now = ContinuousClock.now
+    // The node that was ahead may have gone.
+    seen.removeAll { $0.at.duration(to: now) > .seconds(3) || $0.orders > orders || $0.fills > fills }
+    defer { seen.append((now, orders, fills)) }
+    guard let first = seen.first else { return nil }
+    let time = first.at.duration(to: now)
+    return (time.perSecond(Int(orders - first.orders)), time.perSecond(Int(fills - first.fills)))
+  }
+}
