@@ -202,3 +202,11 @@ final class BusyLoops: @unchecked Sendable {
 
   func stop() { isOver.store(true, ordering: .relaxed) }
 }
+
+/// Does work that blocks, on a thread of its own.
+func onThread<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
+  try Task.checkCancellation()
+  return try await withCheckedThrowingContinuation { continuation in
+    Thread.detachNewThread { continuation.resume(with: Result(catching: body)) }
+  }
+}

@@ -10,7 +10,7 @@ struct BenchCommand: AsyncParsableCommand {
     abstract: "Measure parts of Rialto on this machine.",
     subcommands: [
       All.self, Engine.self, Stages.self, Converge.self, Detect.self, Join.self, Latency.self, Replicate.self,
-      Diff.self,
+      HTTP.self, Diff.self,
       EngineChild.self, ReplicateChild.self,
     ])
 }

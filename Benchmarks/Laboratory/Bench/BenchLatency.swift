@@ -185,17 +185,11 @@ struct LatencyRun {
   /// - Returns: nanoseconds of each.
   @discardableResult
   static func repeated(_ count: Int, _ body: @escaping @Sendable () throws -> Void) async throws -> [UInt64] {
-    try Task.checkCancellation()
-    return try await withCheckedThrowingContinuation { continuation in
-      Thread.detachNewThread {
-        continuation.resume(
-          with: Result {
-            try (0..<count).map { _ in
-              let start = ContinuousClock.now
-              try body()
-              return start.duration(to: .now).nanoseconds
-            }
-          })
+    try await onThread {
+      try (0..<count).map { _ in
+        let start = ContinuousClock.now
+        try body()
+        return start.duration(to: .now).nanoseconds
       }
     }
   }

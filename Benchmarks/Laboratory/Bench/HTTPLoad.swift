@@ -1,0 +1,134 @@
+import Commands
+import Foundation
+import Gateway
+import Pipeline
+import RialtoClient
+import Synchronization
+
+/// Signed orders, as a trading program sends them. They have no client order id, so each one is new when it comes again.
+struct SignedOrders {
+  static let account = 7
+  /// Their timestamps are good for a minute.
+  private static let renewalSeconds = 30
+  private static let count = 2_048
+
+  private let instrument: InstrumentRecord
+  private var flow: PairedFlow
+  private var requests: [[UInt8]] = []
+  private var made = ContinuousClock.now
+  private var place = 0
+
+  init(_ instrument: InstrumentRecord, seed: UInt64) {
+    self.instrument = instrument
+    flow = PairedFlow(seed: seed)
+    renew()
+  }
+
+  mutating func next() -> [UInt8] {
+    place = (place + 1) % Self.count
+    if place == 0, made.duration(to: .now) > .seconds(Self.renewalSeconds) { renew() }
+    return requests[place]
+  }
+
+  private mutating func renew() {
+    let (key, hmac, units) = ("demo-\(Self.account)", HMAC(), instrument.instrument)
+    made = .now
+    requests = (0..<Self.count).map { _ in
+      let order = flow.nextOrder(instrument: instrument.dot)
+      let payload =
+        "symbol=\(units.symbol)&side=\(order.side == .buy ? "BUY" : "SELL")&type=LIMIT"
+        + "&timeInForce=\(order.timeInForce == .goodTillCancel ? "GTC" : "IOC")"
+        + "&quantity=\(units.lot.decimal(order.quantityLots))&price=\(units.tick.decimal(order.priceTicks))"
+        + "&recvWindow=60000&timestamp=\(BenchCluster.wallMicroseconds() / 1_000)"
+      let body = payload + "&signature=\(hmac.code(of: [Array(payload.utf8)[...]], secret: Array(key.utf8)))"
+      let head =
+        "POST /api/v3/order HTTP/1.1\r\nHost: 127.0.0.1\r\nX-MBX-APIKEY: \(key)\r\n"
+        + "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+      return Array((head + body).utf8)
+    }
+  }
+}
+
+/// What a server did with as many orders as it took.
+struct HTTPRate: Sendable {
+  var perSecond = 0
+  var latency = LatencyHistogram()
+  /// Of the server's process, for each answer.
+  var cpuNanoseconds: UInt64 = 0
+
+  /// Keeps one order under way on each connection.
+  /// - Throws: `BenchFailure` at the first answer that is no final order.
+  init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, orders: SignedOrders) throws {
+    var orders = orders
+    let sockets = try HTTPSockets(address, count: connections)
+    let start = ContinuousClock.now + .seconds(warmUp)
+    let end = start + .seconds(seconds)
+    var sent = [ContinuousClock.Instant](repeating: .now, count: connections)
+    var before: ProcessFigures?
+    for index in 0..<connections { try sockets.send(orders.next(), on: index) }
+    var underWay = connections
+    while underWay > 0 {
+      let readable = sockets.readable(waitMilliseconds: 15_000)
+      guard !readable.isEmpty else { throw BenchFailure("\(underWay.counted("order")) got no answer") }
+      let now = ContinuousClock.now
+      if before == nil, now >= start { before = try ProcessFigures(pid) }
+      for index in readable {
+        guard let answer = try sockets.receive(on: index) else { continue }
+        guard answer.isFinalOrder else {
+          throw BenchFailure("an order was answered with \(answer.status) \(answer.text)")
+        }
+        guard now < end else {
+          underWay -= 1
+          continue
+        }
+        if now >= start { latency.record(microseconds: UInt64(sent[index].duration(to: now).microseconds)) }
+        sent[index] = now
+        try sockets.send(orders.next(), on: index)
+      }
+    }
+    perSecond = latency.count / seconds
+    let spent = try ProcessFigures(pid).cpuMicroseconds - (before?.cpuMicroseconds ?? 0)
+    cpuNanoseconds = spent * 1_000 / UInt64(max(1, latency.count))
+  }
+}
+
+/// WebSockets that follow the changes of a book. Some of them never read.
+final class BookFollowers: Sendable {
+  private let reading: HTTPSockets
+  private let stalled: HTTPSockets
+  private let isOver = Atomic(false)
+
+  init(_ address: Address, stream: String, count: Int, stalled: Int) throws {
+    reading = try HTTPSockets(address, count: count - stalled)
+    // With a small buffer they stall within the run.
+    self.stalled = try HTTPSockets(address, count: stalled, receiveBytes: 4_096)
+    let upgrade =
+      "GET /ws/\(stream) HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+      + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
+    for sockets in [reading, self.stalled] {
+      for index in 0..<sockets.count {
+        let answer = try sockets.ask(Array(upgrade.utf8), on: index)
+        guard answer.status == 101 else { throw BenchFailure("a WebSocket was refused: \(answer.text)") }
+      }
+    }
+  }
+
+  /// Reads until `stop`.
+  /// - Returns: how many bytes the socket got that got the fewest.
+  func read() throws -> Int {
+    var bytes = [Int](repeating: 0, count: reading.count)
+    var ponged = ContinuousClock.now
+    while !isOver.load(ordering: .relaxed) {
+      for index in reading.readable(waitMilliseconds: 0) { bytes[index] += try reading.skip(on: index) }
+      if ponged.duration(to: .now) > .seconds(20) {
+        ponged = .now
+        for index in bytes.indices { try reading.send([0x8a, 0x80, 0, 0, 0, 0], on: index) }
+      }
+      // Real clients wake up on machines of their own.
+      usleep(50_000)
+    }
+    return bytes.min() ?? 0
+  }
+
+  func stop() { isOver.store(true, ordering: .relaxed) }
+}

@@ -1,0 +1,111 @@
+import Commands
+import Glibc
+import NIOCore
+import RialtoClient
+
+/// Many connections to one HTTP server, served by one thread that does as little as it can: it shares the processors
+/// with what it measures.
+final class HTTPSockets: @unchecked Sendable {
+  private static let patienceSeconds = 10
+
+  private var descriptors: [Int32] = []
+  /// By connection, the start of an answer that is not whole yet.
+  private var begun: [[UInt8]]
+  private var chunk = [UInt8](repeating: 0, count: 1 << 16)
+
+  var count: Int { descriptors.count }
+
+  /// - Parameter receiveBytes: how much the system may hold for each; nil lets it choose.
+  init(_ address: Address, count: Int, receiveBytes: Int32? = nil) throws {
+    begun = Array(repeating: [], count: count)
+    let place = try SocketAddress(ipAddress: address.host, port: Int(address.port))
+    for _ in 0..<count {
+      let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+      guard descriptor >= 0 else { throw Files.failure("no more sockets", advice: "Raise `ulimit -n`.") }
+      descriptors.append(descriptor)
+      var (on, patience) = (Int32(1), timeval(tv_sec: Self.patienceSeconds, tv_usec: 0))
+      setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
+      setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+      if var receiveBytes {
+        setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &receiveBytes, socklen_t(MemoryLayout<Int32>.size))
+      }
+      guard place.withSockAddr({ connect(descriptor, $0, socklen_t($1)) == 0 }) else {
+        throw Files.failure("cannot connect to \(address)")
+      }
+    }
+  }
+
+  deinit { for descriptor in descriptors { close(descriptor) } }
+
+  func send(_ request: [UInt8], on index: Int) throws {
+    guard Glibc.send(descriptors[index], request, request.count, Int32(MSG_NOSIGNAL)) == request.count else {
+      throw BenchFailure("the server has closed a connection")
+    }
+  }
+
+  /// The connections on which something has come.
+  func readable(waitMilliseconds: Int32) -> [Int] {
+    var all = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
+    guard poll(&all, nfds_t(all.count), waitMilliseconds) > 0 else { return [] }
+    return all.indices.filter { all[$0].revents != 0 }
+  }
+
+  /// Reads once, and forgets it.
+  /// - Returns: how many bytes came.
+  @discardableResult func skip(on index: Int) throws -> Int {
+    let count = recv(descriptors[index], &chunk, chunk.count, 0)
+    guard count > 0 else { throw BenchFailure("the server has closed a connection, or has not answered") }
+    return count
+  }
+
+  /// Reads once. One request at most may be under way on the connection.
+  /// - Returns: nil while the answer is not whole.
+  func receive(on index: Int) throws -> HTTPAnswer? {
+    let count = try skip(on: index)
+    begun[index] += chunk[..<count]
+    guard let answer = HTTPAnswer(begun[index]) else { return nil }
+    begun[index].removeAll(keepingCapacity: true)
+    return answer
+  }
+
+  /// Sends a request and waits for its answer.
+  func ask(_ request: [UInt8], on index: Int = 0) throws -> HTTPAnswer {
+    try send(request, on: index)
+    while true { if let answer = try receive(on: index) { return answer } }
+  }
+}
+
+struct HTTPAnswer {
+  let status: Int
+  let body: ArraySlice<UInt8>
+
+  var text: String { String(decoding: body, as: UTF8.self) }
+  /// An order that is not final in time has status 200, too.
+  var isFinalOrder: Bool { status == 200 && body.suffix(14).elementsEqual(#""final":true}}"#.utf8) }
+
+  /// - Returns: nil unless head and body are whole.
+  init?(_ bytes: [UInt8]) {
+    func number(at start: Int) -> Int {
+      bytes[start...].prefix { (48...57).contains($0) }.reduce(0) { $0 * 10 + Int($1 - 48) }
+    }
+    guard let head = Self.end(of: "\r\n\r\n", in: bytes) else { return nil }
+    let length = Self.end(of: "Content-Length: ", in: bytes).flatMap { $0 < head ? number(at: $0) : nil } ?? 0
+    guard bytes.count >= head + length else { return nil }
+    status = number(at: min(head, "HTTP/1.1 ".utf8.count))
+    body = bytes[head..<head + length]
+  }
+
+  private static func end(of text: StaticString, in bytes: [UInt8]) -> Int? {
+    let count = text.utf8CodeUnitCount
+    return bytes.withUnsafeBufferPointer { bytes in
+      var place = 0
+      while place + count <= bytes.count {
+        if bytes[place] == text.utf8Start.pointee, memcmp(bytes.baseAddress! + place, text.utf8Start, count) == 0 {
+          return place + count
+        }
+        place += 1
+      }
+      return nil
+    }
+  }
+}
