@@ -1,0 +1,102 @@
+# Prometheus rules for Rialto. They expect the nodes in a job called `rialto`: see ../monitoring.md.
+groups:
+  - name: rialto
+    rules:
+      - alert: RialtoNodeDown
+        expr: up{job="rialto"} == 0 or rialto_node_up == 0
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          action: >-
+            Start the node; `journalctl -u rialto` says why it ended. The others continue while they are a majority,
+            and it catches up by itself.
+
+      - alert: RialtoFinalityStopped
+        expr: rialto_finality_stopped == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Nothing becomes final at {{ $labels.instance }}"
+          action: >-
+            `rialto status --cluster` names the members that it waits for. Start them, or repair the network between
+            them. If only this node fires, it is cut off, and clients should use another one.
+
+      - alert: RialtoFinalitySlow
+        expr: rialto_finality_lag_seconds > 2 and rialto_finality_stopped == 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "An entry at {{ $labels.instance }} has been tentative for {{ $value | humanizeDuration }}"
+          action: >-
+            Finality waits for the slowest member. Look for one with slow syncs, a full processor, or a log message
+            about a program that holds its file's write lock.
+
+      - alert: RialtoNodeTakesNoOrders
+        expr: rialto_ready == 0 and rialto_member == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The member at {{ $labels.instance }} takes no orders"
+          action: Send it an order with `rialto order place`; the refusal says what it waits for.
+
+      - alert: RialtoNodeNotSound
+        expr: rialto_health{state=~"rebuilding|unreconciled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $labels.state }} and serves nothing"
+          action: >-
+            Read `rialto findings`. If it is unreconciled, stop it and run `rialto verify DIR --repair --from HOST:PORT`,
+            or start it with its key and an empty directory.
+
+      - alert: RialtoDiskFull
+        expr: rialto_health{state="disk full"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          action: Free space, then restart the node. `--retain` keeps its log short.
+
+      - alert: RialtoDamageFound
+        expr: increase(rialto_findings_total[15m]) > 0 or increase(rialto_book_mismatches_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage, or a node that contradicts it"
+          action: >-
+            Read `rialto findings --cluster`. Most findings are repaired within seconds. If they repeat on one machine,
+            check its memory and its disk.
+
+      - alert: RialtoMembersFlapping
+        expr: increase(rialto_view_changes_total[10m]) > 6
+        labels: {severity: warning}
+        annotations:
+          summary: "The members have changed {{ $value | humanize }} times in ten minutes"
+          action: >-
+            A member is given up and joins again, over and over; the time line of the live page shows which. Check its
+            network and its load. A rolling restart fires this, too.
+
+      - alert: RialtoSlowDisk
+        expr: histogram_quantile(0.99, rate(rialto_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One commit in a hundred takes over {{ $value | humanizeDuration }} at {{ $labels.instance }}"
+          action: This delays finality on all nodes. Give the node a disk that nothing else writes to.
+
+      - alert: RialtoClockAhead
+        expr: rialto_entries_quarantined == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds entries back whose stamps are ahead of its time"
+          action: Its log names the member. Check the clocks of both machines, and run a time service.
+
+      - alert: RialtoHistoryBehind
+        expr: rialto_history_lag_entries > 20000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Order history at {{ $labels.instance }} is {{ $value | humanize }} entries behind"
+          action: >-
+            The node refuses questions about past orders meanwhile; trading is not affected. It catches up when fewer
+            orders arrive. Lower the load, or give it a faster processor.
