@@ -38,13 +38,17 @@ def report(what, figure):
 
 
 def first_paint(browser):
-    times = []
+    # A new tab also starts a renderer and loads its fonts.
+    loads = {"new tabs": [], "reloads": []}
     for _ in range(LOADS):
         screen = Screen(browser)
-        times.append(screen.until("the first paint", lambda: screen.page.evaluate(FIRST_PAINT)))
+        for times in loads.values():
+            times.append(screen.until("the first paint", lambda: screen.page.evaluate(FIRST_PAINT)))
+            screen.load()
         screen.page.close()
-    spread = f"{min(times):.0f} to {max(times):.0f}"
-    report(f"first contentful paint, median of {LOADS} new tabs", f"{statistics.median(times):.0f} ms ({spread})")
+    for kind, times in loads.items():
+        spread = f"{min(times):.0f} to {max(times):.0f}"
+        report(f"first contentful paint, median of {LOADS} {kind}", f"{statistics.median(times):.0f} ms ({spread})")
 
 
 def processor_share(browser, url):

@@ -153,12 +153,14 @@ function drawHistory() {
 }
 
 /** A member's past as [since, condition], where the condition is "member", "suspected" or "out". */
-function spansOf({ name, member }) {
+function spansOf({ name, member, ready }) {
   const conditions = {
     added: "member", joined: "member", heard_again: "member", suspected: "suspected", removed: "out", sealed: "out",
   };
   const events = cluster.events.filter(event => conditions[event.kind] && (event.member ?? cluster.node) === name);
-  const wasMember = events.length ? !["added", "joined"].includes(events[0].kind) : member;
+  // A serving node that is cut off has not yet seen the view that removed it.
+  const isMember = member || (name === cluster.node && ready);
+  const wasMember = events.length ? !["added", "joined"].includes(events[0].kind) : isMember;
   const spans = [[0, wasMember ? "member" : "out"]];
   for (const { at_ms, kind } of events) {
     if (spans.at(-1)[1] !== "out" || kind === "added" || kind === "joined") spans.push([at_ms, conditions[kind]]);
@@ -189,7 +191,7 @@ const drawTimeline = chart("timeline", (pen, width, height) => {
   const entered = cluster.events.filter(event => event.kind === "entered").map(event => [event.at_ms, event.view]);
   label(pen, "view", 12, y(0));
   const oldest = cluster.events[0]?.view;
-  const firstView = !entered.length ? cluster.view : oldest < entered[0][1] ? oldest : "";
+  const firstView = !entered.length ? servingMember()?.view ?? cluster.view : oldest < entered[0][1] ? oldest : "";
   eachSpan([[0, firstView], ...entered], (view, from, length) => {
     box(pen, colours.accentTint, from, y(0) - pitch * 0.35, length, pitch * 0.7);
     box(pen, colours.accent, from, y(0) - pitch * 0.35, 2, pitch * 0.7);

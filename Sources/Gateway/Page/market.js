@@ -5,6 +5,8 @@ const ladderLevels = 10;
 const depthLevels = 100;
 const tradesShown = 21;
 const streamedTradesPerSecondMax = 12;
+/** On a busy market these streams cost too much, and the page asks once a second instead. */
+const fastStreams = ["depth10@100ms", "aggTrade"];
 const candlesKept = 160;
 const intervalMilliseconds = { "1s": 1000, "1m": 60_000, "15m": 900_000, "1h": 3_600_000 };
 
@@ -73,7 +75,7 @@ function watchMarket() {
     const params = streams.map(name => `${fresh.instrument.symbol.toLowerCase()}@${name}`);
     if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify({ method, params, id }));
   };
-  const streams = ["depth10@100ms", "aggTrade", "miniTicker", `kline_${fresh.interval}`];
+  const streams = [...fastStreams, "miniTicker", `kline_${fresh.interval}`];
   socket.onopen = () => fresh.send("SUBSCRIBE", streams, "all");
   socket.onmessage = async ({ data }) => {
     const event = JSON.parse(data);
@@ -93,12 +95,11 @@ function takeMarketEvent(state, event) {
   } else if (event.e === "aggTrade") {
     takeTrades(state, [event]);
     if (state.newTrades > streamedTradesPerSecondMax && !state.isBusy) {
-      // The node cannot merge trades, and each message costs time. On a busy market the page asks for the newest.
       state.isBusy = true;
-      state.send("UNSUBSCRIBE", ["aggTrade"], "busy");
+      state.send("UNSUBSCRIBE", fastStreams, "busy");
     }
   } else if (event.id === "calm") {
-    loadTrades(state).catch(() => {});
+    Promise.allSettled([loadTrades(state), loadDepth(state)]);
   } else if (event.e === "kline") {
     const { t, o, h, l, c, v } = event.k;
     takeCandle(state.candles, [t, o, h, l, c, v].map(Number));
@@ -151,11 +152,11 @@ async function loadDepth(state) {
 async function refreshMarket(state = market) {
   if (state.isRefreshing) return;
   state.isRefreshing = true;
-  const hasChanged = state.top.lastUpdateId > state.depth.lastUpdateId;
+  const hasChanged = state.isBusy || state.top.lastUpdateId > state.depth.lastUpdateId;
   await Promise.allSettled([hasChanged && loadDepth(state), state.isBusy && loadTrades(state)]);
   if (state.isBusy && state.newTrades < streamedTradesPerSecondMax / 3) {
     state.isBusy = false;
-    state.send("SUBSCRIBE", ["aggTrade"], "calm");
+    state.send("SUBSCRIBE", fastStreams, "calm");
   }
   state.newTrades = 0;
   state.isRefreshing = false;
