@@ -131,7 +131,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     if event as? ChannelEvent == .inputClosed {
       // Some clients say that they have sent all, and wait for the answer.
       isLast = true
-      if state != .answering { context.close(promise: nil) }
+      if state != .answering, waiting.isEmpty { context.close(promise: nil) }
     }
     context.fireUserInboundEventTriggered(event)
   }
@@ -139,7 +139,10 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   // MARK: Answering
 
   private func answerNext() {
-    guard state == .resting || state == .receiving, !waiting.isEmpty else { return }
+    // Answers are larger than requests: a client that takes none gets no more of them.
+    guard state == .resting || state == .receiving, !waiting.isEmpty, context?.channel.isWritable == true else {
+      return
+    }
     switch waiting.removeFirst() {
     case .refusal(let error):
       answered = nil
@@ -165,6 +168,16 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     write(buffer)
     if ends { return end() }
     state = incoming == nil ? .resting : .receiving
+    goOn(context)
+  }
+
+  func channelWritabilityChanged(context: ChannelHandlerContext) {
+    context.fireChannelWritabilityChanged()
+    // Not at once: an answer may be being written.
+    context.eventLoop.execute { [self] in if let context = self.context { goOn(context) } }
+  }
+
+  private func goOn(_ context: ChannelHandlerContext) {
     answerNext()
     if isReadHeld, waiting.isEmpty {
       isReadHeld = false
