@@ -147,6 +147,8 @@ struct OrderAnswerTests {
     #expect(Self.failure(half)?.status == 409)
     // It may still happen, so nobody may be told that nothing has.
     #expect(Self.failure(CancelReplace(cancelled: .failure(.timeout))) == .timeout)
+    #expect(Self.failure(CancelReplace(cancelled: .failure(.timeout), placed: .success(Answer(Self.done)))) == .timeout)
+    #expect(Self.failure(CancelReplace(cancelled: .success(Self.done), placed: .failure(.timeout))) == .timeout)
   }
 
   // MARK: Names

@@ -17,9 +17,9 @@ struct CancelReplace {
     }
     switch (cancelled, placed) {
     case (.success, .success(let answer)): return Answer(data, orderCount: answer.orderCount)
+    case (.failure(.timeout), _), (_, .failure(.timeout)): throw .timeout
     case (.success, _), (_, .success):
       throw APIError(409, -2021, "Order cancel-replace partially failed.", data: data)
-    case (.failure(.timeout), _), (_, .failure(.timeout)): throw .timeout
     case (.failure, _): throw APIError(400, -2022, "Order cancel-replace failed.", data: data)
     }
   }
