@@ -68,9 +68,8 @@ extension Gateway {
     let current = max(interval.period(of: settled), market.candles[asked.dot]?.newest(interval) ?? 0)
     guard let candle = knownCandles(of: asked.dot, { $0.rows(interval, current...current) })?.first else { return }
     // More trades and later intervals both make it larger.
-    feed.tell(current << 32 | UInt64(min(candle.count, Int(UInt32.max)))) { told in
-      let known = told >> 32
-      let first = told == 0 ? current : max(known, current - min(current, Self.candlesToldMax))
+    feed.tell(current << 32 | UInt64(min(candle.count, Int(Int32.max)))) { told in
+      let first = max((told + 1) >> 32, current - min(current, Self.candlesToldMax))
       let candles = knownCandles(of: asked.dot) { $0.rows(interval, first...current) } ?? [candle]
       return candles.map { asked.event($0, interval, isOver: $0.period < current, now) }
     }

@@ -49,7 +49,11 @@ extension Gateway {
   func follow(_ stream: Stream, _ sink: any EventSink) {
     guard let asked = market.markets[stream.instrument] else { return }
     // Changes continue from the book as it is. The other streams tell whole states, and begin with the present one.
-    let told = stream.content == .bookChanges ? market.book(of: asked).update : 0
+    var told = stream.content == .bookChanges ? market.book(of: asked).update : 0
+    // Just before the present candle, which may have ended by the next round.
+    if let interval = stream.content.interval {
+      told = max(interval.period(of: market.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
+    }
     market.followers.add(sink, stream, told: told)
   }
 
