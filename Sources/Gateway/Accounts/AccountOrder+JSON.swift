@@ -33,6 +33,15 @@ extension AccountOrder {
     (detail.stamp.milliseconds, dot.orderNumber) < (other.detail.stamp.milliseconds, other.dot.orderNumber)
   }
 
+  /// Whether the same was asked for.
+  func hasTerms(of other: AccountOrder) -> Bool {
+    let (own, its) = (detail, other.detail)
+    return (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
+      == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
+      && (own.priceTicks, originalLots, own.stopPriceTicks, own.displayLots, own.expiry)
+        == (its.priceTicks, other.originalLots, its.stopPriceTicks, its.displayLots, its.expiry)
+  }
+
   // MARK: Words
 
   /// `clientOrderId`.

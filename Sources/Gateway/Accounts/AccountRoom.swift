@@ -45,6 +45,8 @@ final class AccountRoom: @unchecked Sendable {
   // Under way
   /// In the log and not final, by entry.
   private var tentative: [Dot: Submission] = [:]
+  /// Of those, the first order with each client order id. Later ones repeat it.
+  private var firstTentative: [ClientOrderID: Dot] = [:]
   /// Waits for the next connection.
   private(set) var unsent: [Submission] = []
   private var entries: UInt64 = 0
@@ -99,7 +101,7 @@ final class AccountRoom: @unchecked Sendable {
     finalStamp = .zero
     loseFollowers()
     let again = tentative.sorted { $0.key < $1.key }.map(\.value).filter(\.isAwaited)
-    tentative = [:]
+    (tentative, firstTentative) = ([:], [:])
     for submission in again { submission.wasSentBefore = true }
     unsent = again + unsent
     loss = error
@@ -160,6 +162,7 @@ final class AccountRoom: @unchecked Sendable {
     submission.acceptance = acceptance
     submission.events = []
     tentative[acceptance.dot] = submission
+    if let id = submission.clientOrderID, firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
     if rooms.isFinalityStopped || submission.deadlineMilliseconds <= AccountRooms.now() {
       stopWaiting(for: acceptance.dot)
     } else {
@@ -172,6 +175,12 @@ final class AccountRoom: @unchecked Sendable {
     guard let submission = tentative[dot], let acceptance = submission.acceptance else { return }
     submission.end(.taken(acceptance))
     if submission.clientOrderID == nil { tentative[dot] = nil }
+  }
+
+  private func removeTentative(_ dot: Dot) -> Submission? {
+    let submission = tentative.removeValue(forKey: dot)
+    if let id = submission?.clientOrderID, firstTentative[id] == dot { firstTentative[id] = nil }
+    return submission
   }
 
   func stopWaiting() {
@@ -203,16 +212,13 @@ final class AccountRoom: @unchecked Sendable {
     rooms.isFinalityStopped = false
     changed = entry.stamp
     for event in entry.events { book.take(event) }
-    let submission = tentative.removeValue(forKey: entry.entry)
+    let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
       tellFollowers(entry, cancel: submission?.name ?? OrderWords.name(of: entry.entry))
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }
-    if entry.isTruncated {
-      tentative[entry.entry] = submission
-      return
-    }
+    if entry.isTruncated { return }
     var whole = entry
     if !submission.events.isEmpty { whole.events = submission.events }
     submission.end(.final(whole, wasSentBefore: submission.wasSentBefore))
@@ -228,7 +234,7 @@ final class AccountRoom: @unchecked Sendable {
       {
         rooms.gateway?.assumeIsolated { $0.tellWatchers(of: self, order, isCorrection: isCorrection) }
       }
-      if isCutOff { tentative.removeValue(forKey: update.entry)?.end(.failed(RejectReason.sealed.apiError)) }
+      if isCutOff { removeTentative(update.entry)?.end(.failed(RejectReason.sealed.apiError)) }
     }
   }
 
@@ -284,23 +290,22 @@ final class AccountRoom: @unchecked Sendable {
 
   // MARK: Asking
 
-  var tentativeOrders: [AccountOrder] { tentative.values.compactMap(\.order) }
+  /// Those that are not final yet. A repeated order is none of its own.
+  var tentativeOrders: [AccountOrder] {
+    firstTentative.compactMap { id, dot in book[.client(id)] == nil ? tentative[dot]?.order : nil }
+  }
 
   /// An open order, or one that is not final yet.
   subscript(_ reference: OrderReference) -> AccountOrder? {
     if let order = book[reference] { return order }
     switch reference {
     case .dot(let dot): return tentative[dot]?.order
-    case .client(let id): return tentative.values.first { $0.clientOrderID == id }?.order
+    case .client(let id): return firstTentative[id].flatMap { tentative[$0]?.order }
     }
   }
 
   /// With those that are not final yet; the oldest first.
-  var openOrders: [AccountOrder] {
-    // A repeated order is none of its own.
-    let taken = tentativeOrders.filter { book[.client($0.detail.clientOrderID)] == nil }
-    return (book.orders.values + taken).sorted { $0.isOlder(than: $1) }
-  }
+  var openOrders: [AccountOrder] { (book.orders.values + tentativeOrders).sorted { $0.isOlder(than: $1) } }
 
   // MARK: Time
 

@@ -89,12 +89,23 @@ extension Gateway {
   func allOrders(_ call: Call) async throws(APIError) -> JSON {
     let market = try await self.market(call)
     let window = try call.parameters.window(first: "orderId")
-    let orders = try await ask(try call.signer()) { (client) throws(ClientError) in
+    // First, so that one that becomes final meanwhile is not lost between the two.
+    let tentative = try await room(try call.signer()).tentativeOrders.filter {
+      $0.detail.symbol == market.instrument.symbol && $0.dot.orderNumber >= window.first
+        && $0.detail.stamp.milliseconds >= window.since && $0.detail.stamp.milliseconds <= window.until
+    }
+    let final = try await ask(try call.signer()) { (client) throws(ClientError) in
       try await client.finalOrders(of: market.dot, window)
     }
+    let known = Set(final.map(\.dot))
     // A repeated order is none of its own.
+    let orders =
+      final.filter { $0.detail.rejectReason != .repeated }
+      + tentative.filter { !known.contains($0.dot) }.sorted { $0.isOlder(than: $1) }
     return JSON.array { json in
-      for order in orders where order.detail.rejectReason != .repeated { json.element(order.json(market)) }
+      for order in window.isFromEnd ? orders.suffix(window.count) : orders.prefix(window.count) {
+        json.element(order.json(market))
+      }
     }
   }
 

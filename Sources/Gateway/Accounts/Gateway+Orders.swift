@@ -24,7 +24,14 @@ extension Gateway {
     var order = request.order
     let room = try await room(order.account)
     if let refusal = room.refusal { throw refusal }
-    if configuration.checksFunds { try await checkFunds(order, market) }
+    if configuration.checksFunds {
+      do throws(APIError) {
+        try await checkFunds(order, market)
+      } catch {
+        // An order that is sent again has been paid for.
+        guard await first(named: order.clientOrderID, in: room) != nil else { throw error }
+      }
+    }
     let count = try limits.countOrder(of: order.account)
     // With an id it can be sent again, and is found in its account's history.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
@@ -34,9 +41,26 @@ extension Gateway {
       return Answer(placed.placed(market, request.responseType, trades), orderCount: count)
     case .taken(let acceptance):
       let taken = AccountOrder(tentative: order, acceptance, market.instrument.symbol)
-      return Answer(taken.placed(market, request.responseType, []), orderCount: count)
+      let first = await first(named: request.order.clientOrderID, in: room) ?? taken
+      guard first.dot == taken.dot || first.hasTerms(of: taken) else { throw .duplicate }
+      return Answer(first.placed(market, request.responseType, []), orderCount: count)
     case .failed(let error): throw error
     }
+  }
+
+  /// The order that has a client order id, as far as that is known before the book has said so.
+  private func first(named id: ClientOrderID, in room: AccountRoom) async -> AccountOrder? {
+    if id.isNone { return nil }
+    if let open = room.book[.client(id)] { return open }
+    let ended = try? await ask(room.account) { (client) throws(ClientError) in
+      try await client.finalOrder(.client(id))?.order
+    }
+    if let ended, ended.detail.rejectReason == nil,
+      ended.detail.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > market.milliseconds
+    {
+      return ended
+    }
+    return room[.client(id)]
   }
 
   /// What an order has become by its own entry, and its trades there; of one that repeats another one, that other one
