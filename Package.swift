@@ -49,6 +49,9 @@ let package = Package(
       name: "CSQLite", path: "Sources/System/CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
     .systemLibrary(
       name: "CZlib", path: "Sources/System/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+    .target(
+      name: "CTLS", path: "Sources/System/CTLS", cSettings: strictC,
+      linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
     .target(name: "CMemory", path: "Sources/System/CMemory"),
     // Pure: values in, effects out. No clock, thread, socket, file or unordered iteration.
     .target(
@@ -75,7 +78,7 @@ let package = Package(
     .target(
       name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "CSQLite"], swiftSettings: strict),
     .target(
-      name: "Wire", dependencies: ["Primitives", nioCore], path: "Sources/Protocol/Wire", swiftSettings: strict),
+      name: "Wire", dependencies: ["Primitives", "CTLS", nioCore], path: "Sources/Protocol/Wire", swiftSettings: strict),
     .target(
       name: "Transport", dependencies: ["Primitives", "Wire", nioCore, nioPosix], path: "Sources/Protocol/Transport",
       swiftSettings: strict),
