@@ -35,6 +35,16 @@ public final class Connection: ChannelInboundHandler {
   public private(set) var lastRead = NIODeadline.now()
   /// Why the other side did not let this one in, if it said so.
   public private(set) var refusal: Refusal?
+  /// Why this side did not let the other one in.
+  public private(set) var ownRefusal: Refusal?
+  /// What has ended its TLS session, if that failed.
+  package private(set) var tlsError: TLSError?
+  /// Whether it speaks TLS.
+  public private(set) var isSecure = false
+  /// A `TLSHandler` stands before it, and says when the handshake may begin.
+  package var awaitsTLS = false
+  /// Decides who is let in, and remembers as what.
+  package var gate: (any HandshakeGate)?
   /// For the owner's use.
   public var tag: UInt64 = 0
   /// The name that was dialled has other addresses, too.
@@ -129,8 +139,19 @@ public final class Connection: ChannelInboundHandler {
     }
     local = context.channel.localAddress?.ip
     remote = context.channel.remoteAddress?.address
+    if !awaitsTLS { shakeHands(binding: nil) }
+  }
+
+  public func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if let settled = event as? TLSHandler.Settled { shakeHands(binding: settled.binding) }
+  }
+
+  private func shakeHands(binding: Hash256?) {
+    isSecure = binding != nil
     handshake = makeHandshake?(self)
     makeHandshake = nil
+    handshake?.binding = binding
+    handshake?.gate = gate
     perform(handshake?.start() ?? [])
     flush()
   }
@@ -167,6 +188,7 @@ public final class Connection: ChannelInboundHandler {
         splitter.bytesMax = result.role.frameBytesMax
         owner?.connectionEstablished(self, result)
       case .refuse(let refusal):
+        ownRefusal = refusal
         write(type: HandshakeFrame.refusal.rawValue, body: refusal.body)
         close(reason: "refused: \(refusal)")
       case .fail(let refusal):
@@ -185,12 +207,14 @@ public final class Connection: ChannelInboundHandler {
   }
 
   public func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    tlsError = error as? TLSError
     abort(reason: "\(error)")
   }
 
   public func channelInactive(context: ChannelHandlerContext) {
     timeout?.cancel()
     self.context = nil
+    makeHandshake = nil
     isClosing = true
     owner?.connectionClosed(self, reason: closeReason)
     context.fireChannelInactive()

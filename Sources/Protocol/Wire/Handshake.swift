@@ -7,8 +7,8 @@ import Primitives
 /// a member initiator → proof                     responder → welcome
 /// ```
 ///
-/// A client proves nothing, so its welcome follows the responder's proof at once. Either side may end it with a
-/// refusal.
+/// On a plain connection a client proves nothing, so its welcome follows the responder's proof at once. Either side may
+/// end it with a refusal.
 ///
 /// A proof is an Ed25519 signature over
 ///
@@ -21,9 +21,9 @@ import Primitives
 /// initiator elsewhere: each of the impostor's two hellos would have to hold the nonce that only the answer to the
 /// other one tells.
 ///
-/// It is not TLS. Who can read the wire reads everything; who can write on it (a relay between the two) may let the
-/// proofs pass and then alter or add frames, boot number and listen address included; clients name an account and
-/// nobody checks it. Good enough on loopback or a trusted network.
+/// Over TLS a proof also signs the session's binding, so a relay between the two cannot let it pass. There both sides
+/// add evidence to it, a client sends a proof frame of evidence alone, and the welcome begins with a reply to that: see
+/// `HandshakeGate`. On a plain connection, a relay can read and alter everything after the proofs.
 public struct Handshake: Sendable {
   /// What the shell has to do, in order.
   public enum Action: Equatable, Sendable {
@@ -78,7 +78,7 @@ public struct Handshake: Sendable {
     case initiatorAwaitsProof(peer: Hello)
     /// Can transition to: `established`, `closed`.
     case initiatorAwaitsWelcome(peer: Hello)
-    /// Can transition to: `responderAwaitsProof` (a member), `established` (a client), `closed`.
+    /// Can transition to: `responderAwaitsProof` (a member, or over TLS), `established`, `closed`.
     case responderAwaitsHello
     /// Can transition to: `established`, `closed`.
     case responderAwaitsProof(peer: Hello)
@@ -89,6 +89,10 @@ public struct Handshake: Sendable {
   }
 
   private(set) var state = State.idle
+  /// Of the TLS session below; nil on a plain connection. Set before `start`.
+  package var binding: Hash256?
+  /// Nil shows nothing, and lets everybody in.
+  package var gate: (any HandshakeGate)?
   private let own: Hello
   private let signatures: any Signatures
   private let admits: @Sendable (PublicKey) -> Bool
@@ -218,8 +222,10 @@ extension Handshake {
     case .member:
       state = .responderAwaitsProof(peer: peer)
       return greeting
-    case .client(let account, let name):
-      return greeting + admit(peer, as: .client(account: account, name: name), by: responder)
+    case .client where binding != nil:
+      state = .responderAwaitsProof(peer: peer)
+      return greeting
+    case .client: return greeting + admit(peer, evidence: [], by: responder)
     }
   }
 
@@ -253,48 +259,66 @@ extension Handshake {
   private func proof(for peer: Hello) -> Action {
     let message = Proof.message(
       clusterID: agreedCluster(peer), verifierNonce: peer.nonce, signerNonce: own.nonce,
-      signerKey: signatures.publicKey, verifierRole: peer.sender.role)
-    return .send(type: HandshakeFrame.proof.rawValue, body: signatures.sign(message).bytes)
+      signerKey: signatures.publicKey, verifierRole: peer.sender.role, binding: binding)
+    return .send(type: HandshakeFrame.proof.rawValue, body: signatures.sign(message).bytes + evidence(for: peer))
   }
+
+  private func evidence(for peer: Hello) -> [UInt8] { binding.flatMap { gate?.evidence(for: peer, binding: $0) } ?? [] }
 
   private mutating func receiveProof(_ body: UnsafeRawBufferPointer, of peer: Hello) -> [Action] {
-    guard let signature = Signature(bytes: [UInt8](body)) else {
-      return refuse(.malformed, "a proof has \(Signature.byteCount) bytes, this one has \(body.count)")
+    guard case .member(let key, _, _) = peer.sender else {
+      guard let responder else { return refuse(.malformed, "only a node may answer a hello") }
+      return admit(peer, evidence: Array(body), by: responder)
     }
-    guard case .member(let key, let boot, let address) = peer.sender else {
-      return refuse(.malformed, "a client proves nothing")
-    }
+    let evidence = Array(body.dropFirst(Signature.byteCount))
+    guard let signature = Signature(bytes: Array(body.prefix(Signature.byteCount))), binding != nil || evidence.isEmpty
+    else { return refuse(.malformed, "a proof has \(Signature.byteCount) bytes, this one has \(body.count)") }
     let message = Proof.message(
       clusterID: agreedCluster(peer), verifierNonce: own.nonce, signerNonce: peer.nonce, signerKey: key,
-      verifierRole: own.sender.role)
+      verifierRole: own.sender.role, binding: binding)
     guard signatures.isValid(signature, of: message, by: key) else {
       let node = key.nodeID.hash.prefix(8)
-      return refuse(.badProof, "the proof of node \(node)… does not fit its key and this challenge")
+      let hint = binding == nil ? "" : ": does something stand between the two that ends TLS?"
+      return refuse(.badProof, "the proof of node \(node)… does not fit its key and this challenge\(hint)")
     }
-    guard let responder else {
-      state = .initiatorAwaitsWelcome(peer: peer)
-      return own.sender.role == .member ? [proof(for: peer)] : []
-    }
-    let member = Established.Peer.member(publicKey: key, boot: boot, listenAddress: address)
-    return admit(peer, as: member, by: responder)
+    if let responder { return admit(peer, evidence: evidence, by: responder) }
+    do throws(Refusal) { _ = try gate?.examine(peer, evidence, binding: binding) } catch { return refuse(error) }
+    state = .initiatorAwaitsWelcome(peer: peer)
+    if own.sender.role == .member { return [proof(for: peer)] }
+    return binding == nil ? [] : [.send(type: HandshakeFrame.proof.rawValue, body: self.evidence(for: peer))]
   }
 
-  private mutating func admit(_ hello: Hello, as peer: Established.Peer, by responder: Responder) -> [Action] {
-    if let refusal = responder.admission(hello) { return refuse(refusal) }
+  private mutating func admit(_ hello: Hello, evidence: [UInt8], by responder: Responder) -> [Action] {
+    var welcome = ByteWriter()
+    do throws(Refusal) {
+      let reply = try gate?.examine(hello, evidence, binding: binding) ?? []
+      if let refusal = responder.admission(hello) { throw refusal }
+      if binding != nil { welcome.writePrefixed(reply) }
+    } catch {
+      return refuse(error)
+    }
+    welcome.write(responder.welcome.body)
     state = .established
+    let peer: Established.Peer =
+      switch hello.sender {
+      case .member(let key, let boot, let address): .member(publicKey: key, boot: boot, listenAddress: address)
+      case .client(let account, let name): .client(account: account, name: name)
+      }
     let established = Established(peer: peer, clusterID: own.clusterID, isInitiator: false, welcome: nil)
-    return [
-      .send(type: HandshakeFrame.welcome.rawValue, body: responder.welcome.body), .established(established),
-    ]
+    return [.send(type: HandshakeFrame.welcome.rawValue, body: welcome.bytes), .established(established)]
   }
 
   private mutating func receiveWelcome(_ body: UnsafeRawBufferPointer, from peer: Hello) -> [Action] {
     let welcome: Welcome
+    var reader = ByteReader(body)
+    var reply: [UInt8] = []
     do throws(CodecError) {
-      welcome = try Welcome(body: body)
+      if binding != nil { reply = try reader.readPrefixed("reply", max: Limits.handshakeFrameBytesMax) }
+      welcome = try Welcome(body: UnsafeRawBufferPointer(rebasing: body.suffix(reader.remaining)))
     } catch {
       return refuse(.malformed, "the welcome \(error)")
     }
+    do throws(Refusal) { try gate?.confirm(reply, of: peer, binding: binding) } catch { return refuse(error) }
     guard case .member(let key, let boot, let address) = peer.sender else {
       return refuse(.malformed, "only a node may welcome")
     }

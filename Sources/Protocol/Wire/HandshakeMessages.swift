@@ -167,8 +167,10 @@ enum Proof {
   static let tag: [UInt8] = Array("rialto.handshake.1".utf8)
 
   static func message(
-    clusterID: Hash256, verifierNonce: [UInt8], signerNonce: [UInt8], signerKey: PublicKey, verifierRole: PeerRole
+    clusterID: Hash256, verifierNonce: [UInt8], signerNonce: [UInt8], signerKey: PublicKey, verifierRole: PeerRole,
+    binding: Hash256? = nil
   ) -> [UInt8] {
     tag + clusterID.bytes + verifierNonce + signerNonce + signerKey.bytes + [verifierRole.rawValue]
+      + (binding?.bytes ?? [])
   }
 }

@@ -1,0 +1,17 @@
+import Primitives
+
+/// What one side of a handshake shows besides its key, and what it asks of the other side.
+///
+/// Evidence travels only over TLS, and whatever proves a secret covers the session's binding. So it is worth nothing on
+/// any other connection.
+package protocol HandshakeGate: Sendable {
+  func evidence(for peer: Hello, binding: Hash256) -> [UInt8]
+
+  /// Called once the other side has proved the key in its hello, if it has one.
+  /// - Parameter binding: nil on a plain connection; there is no evidence then.
+  /// - Returns: what a responder replies in its welcome.
+  func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8]
+
+  /// The initiator's last word.
+  func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal)
+}
