@@ -17,6 +17,7 @@ public actor Gateway {
   var market: MarketRoom
   let accounts: AccountRooms
   var keys: KeyRing
+  var trust: GatewayTrust
   var limits: RateLimits
   var listenKeys = ListenKeys()
   var events = EventRoom()
@@ -36,8 +37,9 @@ public actor Gateway {
     loop = group.next()
     accounts = AccountRooms(loop, nodes: configuration.nodes.count)
     keys = KeyRing(configuration.keys)
+    trust = GatewayTrust(configuration)
     limits = RateLimits(configuration)
-    survey = ClusterSurvey(seeds: configuration.nodes, demo: configuration.demo)
+    survey = ClusterSurvey(seeds: configuration.nodes, demo: configuration.demo, credential: configuration.credential)
   }
 
   /// Listens at once; until a node answers, requests that need one are refused with the reason.

@@ -9,6 +9,10 @@ public struct GatewayConfiguration: Sendable {
   public var nodes: [Address]
   /// Who may sign requests; nil takes the demo keys.
   public var keys: [AccountKey]?
+  /// With which it connects to its nodes; it must be good for every account.
+  public var credential: Credential?
+  /// With it, clients must speak TLS.
+  package var tls: TLSContext?
   /// Pages of other origins that may sign requests.
   public var origins: [String] = []
   /// Of every asset, what an account begins with.
@@ -26,26 +30,5 @@ public struct GatewayConfiguration: Sendable {
     self.listen = listen
     self.nodes = nodes
     self.logger = logger
-  }
-}
-
-/// Signs requests in the name of an account.
-public struct AccountKey: Hashable, Sendable {
-  public struct Scopes: OptionSet, Hashable, Sendable {
-    public let rawValue: UInt8
-    public init(rawValue: UInt8) { self.rawValue = rawValue }
-    public static let read = Scopes(rawValue: 1)
-    public static let trade = Scopes(rawValue: 2)
-  }
-  public var key: String
-  public var secret: [UInt8]
-  public var account: AccountID
-  public var scopes: Scopes
-
-  public init(key: String, secret: [UInt8], account: AccountID, scopes: Scopes) {
-    self.key = key
-    self.secret = secret
-    self.account = account
-    self.scopes = scopes
   }
 }

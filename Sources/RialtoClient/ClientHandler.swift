@@ -14,6 +14,8 @@ final class ClientHandler: ChannelInboundHandler {
   }
 
   static let tickMilliseconds: Int64 = 250
+  static let withoutTLS = ClientError.refused(
+    Refusal(.version, "the other side does not speak TLS: is it a node, and one of a version that knows keys?"))
 
   private var phase: Phase
   private var splitter = FrameSplitter()
@@ -28,6 +30,8 @@ final class ClientHandler: ChannelInboundHandler {
   private let established: EventLoopPromise<Handshake.Established>
   /// Where callers put what they ask; nil after the end.
   var outbox: Outbox?
+  /// A `TLSHandler` stands before it, and says when the handshake may begin.
+  var awaitsTLS = false
 
   init(
     handshake: Handshake, address: Address, timeouts: ClientTimeouts,
@@ -94,9 +98,19 @@ final class ClientHandler: ChannelInboundHandler {
   }
 
   func channelActive(context: ChannelHandlerContext) {
-    guard case .handshake(var handshake) = phase else { return }
+    guard case .handshake = phase else { return }
     let late = ClientError.connectTimedOut(address, milliseconds: timeouts.connectMilliseconds)
     schedule(in: timeouts.connectMilliseconds, context) { $0.end(late) }
+    if !awaitsTLS { shakeHands(binding: nil, context) }
+  }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if let settled = event as? TLSHandler.Settled { shakeHands(binding: settled.binding, context) }
+  }
+
+  private func shakeHands(binding: Hash256?, _ context: ChannelHandlerContext) {
+    guard case .handshake(var handshake) = phase else { return }
+    handshake.binding = binding
     let actions = handshake.start()
     phase = .handshake(handshake)
     perform(actions, context)
@@ -148,7 +162,7 @@ final class ClientHandler: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    end(.connectionLost(reason: ErrorText.words(error)))
+    end(error as? TLSError == .notSpoken ? Self.withoutTLS : .connectionLost(reason: ErrorText.words(error)))
   }
 
   private func perform(_ actions: [Handshake.Action], _ context: ChannelHandlerContext) {

@@ -63,7 +63,7 @@ extension ByteReader {
 
 extension [UInt8] {
   /// Reads all of them.
-  func decode<Value>(_ body: (inout ByteReader) throws(CodecError) -> Value) throws(CodecError) -> Value {
+  package func decode<Value>(_ body: (inout ByteReader) throws(CodecError) -> Value) throws(CodecError) -> Value {
     try withUnsafeBytes { raw -> Result<Value, CodecError> in
       var reader = ByteReader(raw)
       do throws(CodecError) {

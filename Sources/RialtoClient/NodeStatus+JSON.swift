@@ -27,7 +27,8 @@ extension NodeStatus {
       "scrub_passes": self.scrubPasses, "scrub_ended_ms": self.scrubEndedMilliseconds,
       "findings_open": self.findingsOpen, "findings_total": self.findingsTotal, "last_finding": self.lastFinding,
       "fsync_p50_us": self.fsyncP50Microseconds, "fsync_p99_us": self.fsyncP99Microseconds,
-      "uptime_seconds": self.uptimeSeconds, "version": self.version,
+      "uptime_seconds": self.uptimeSeconds, "version": self.version, "secure": self.isSecure ?? false,
+      "exposure": self.exposure,
     ])
   }
 

@@ -182,6 +182,12 @@ extension NodeStatus {
     public var queues = QueueStatus()
     /// Nil from a node that does not measure them.
     public var latencies: NodeLatencies?
+    /// Connections and requests that it has refused for want of a right or over a limit, by reason.
+    public var refusals: [String: UInt64]?
+    /// Whether it lets in only those who may; nil from a node that knows no such thing.
+    public var isSecure: Bool?
+    /// What strangers can do, in words, if other hosts reach a node that is not secure.
+    public var exposure: String?
   }
 }
 

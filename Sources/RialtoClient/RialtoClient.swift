@@ -91,14 +91,39 @@ extension RialtoClient {
   ///   - timeoutMilliseconds: for the TCP connection, and again for the handshake. Looking up a host name is the
   ///     system's affair and may take longer.
   ///   - requestTimeoutMilliseconds: after which a call that was not answered fails.
+  ///   - credential: for nodes that ask for one. Without it, the connection speaks TLS unless it stays on this host
+  ///     or the node is too old for it, and nothing proves who the node is.
   ///   - onUpdates: takes the updates instead of `updates`, on the event loop, frame by frame; must not block.
   /// - Throws: `connectFailed`, `connectTimedOut`, `refused`, `connectionLost`, `protocolViolation`.
   public static func connect(
     to address: Address, account: AccountID, name: String = "client", clusterID: Hash256? = nil,
     group: (any EventLoopGroup)? = nil, timeoutMilliseconds: Int64 = 5_000, requestTimeoutMilliseconds: Int64 = 10_000,
-    onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
+    credential: Credential? = nil, onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
   ) async throws(ClientError) -> RialtoClient {
     precondition(timeoutMilliseconds > 0 && requestTimeoutMilliseconds > 0)
+    let timeouts = ClientTimeouts(
+      connectMilliseconds: timeoutMilliseconds, requestMilliseconds: requestTimeoutMilliseconds)
+    let makeHandshake = { @Sendable in
+      var made = try handshake(clusterID, account, name)
+      made.gate = credential
+      return made
+    }
+    let isHere = address.host == "localhost" || IPAddress(address.host)?.isLoopback == true
+    if credential != nil || !isHere {
+      do throws(ClientError) {
+        return try await connect(to: address, account, group, timeouts, overTLS: true, makeHandshake, onUpdates)
+      } catch {
+        guard credential == nil, error == ClientHandler.withoutTLS else { throw error }
+      }
+    }
+    return try await connect(to: address, account, group, timeouts, overTLS: false, makeHandshake, onUpdates)
+  }
+
+  private static func connect(
+    to address: Address, _ account: AccountID, _ group: (any EventLoopGroup)?, _ timeouts: ClientTimeouts,
+    overTLS: Bool, _ makeHandshake: @escaping @Sendable () throws -> Handshake,
+    _ onUpdates: (@Sendable ([OrderUpdate]) -> Void)?
+  ) async throws(ClientError) -> RialtoClient {
     let (updates, reader) = AsyncStream.makeStream(
       of: OrderUpdate.self, bufferingPolicy: .bufferingNewest(ClientLimits.updatesBufferedMax))
     let dropped = Counter()
@@ -109,10 +134,8 @@ extension RialtoClient {
           if case .dropped = reader.yield(update) { dropped.value.add(1, ordering: .relaxed) }
         }
       }
-    let timeouts = ClientTimeouts(
-      connectMilliseconds: timeoutMilliseconds, requestMilliseconds: requestTimeoutMilliseconds)
     let bootstrap = ClientBootstrap(group: group ?? MultiThreadedEventLoopGroup.singleton)
-      .connectTimeout(.milliseconds(timeoutMilliseconds))
+      .connectTimeout(.milliseconds(timeouts.connectMilliseconds))
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256 * 1024))
       .channelOption(.writeBufferWaterMark, value: .init(low: 256 * 1024, high: 1024 * 1024))
@@ -120,19 +143,22 @@ extension RialtoClient {
     do {
       link = try await bootstrap.connect(host: address.host, port: Int(address.port)) { channel in
         channel.eventLoop.makeCompletedFuture {
+          if overTLS { try channel.pipeline.syncOperations.addHandler(TLSHandler(try .dialling())) }
+          let handshake = try makeHandshake()
           let established = channel.eventLoop.makePromise(of: Handshake.Established.self)
           let handler = ClientHandler(
-            handshake: try handshake(clusterID, account, name), address: address, timeouts: timeouts,
+            handshake: handshake, address: address, timeouts: timeouts,
             established: established, onUpdates: take, onEnd: { reader.finish() })
           let bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
           let outbox = Outbox(eventLoop: channel.eventLoop) { bound.value.drain() }
           handler.outbox = outbox
+          handler.awaitsTLS = overTLS
           try channel.pipeline.syncOperations.addHandler(handler)
           return Link(channel: channel, handler: bound, outbox: outbox, established: established.futureResult)
         }
       }
     } catch ChannelError.connectTimeout {
-      throw .connectTimedOut(address, milliseconds: timeoutMilliseconds)
+      throw .connectTimedOut(address, milliseconds: timeouts.connectMilliseconds)
     } catch {
       throw .connectFailed(address, reason: ErrorText.words(error))
     }

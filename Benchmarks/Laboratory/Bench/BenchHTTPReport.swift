@@ -79,7 +79,8 @@ struct HTTPReport: Sendable {
     }
     func words(_ rate: HTTPRate) -> String {
       "\(rate.perSecond.grouped) a second, answered after \(rate.latency.percentile(permille: 500).short) (p50), "
-        + "\(rate.latency.percentile(permille: 990).short) (p99); \((rate.cpuNanoseconds / 1_000).grouped) µs of CPU each"
+        + "\(rate.latency.percentile(permille: 990).short) (p99); "
+        + "\((rate.cpuNanoseconds / 1_000).grouped) µs of CPU each"
     }
     if let latency {
       lines += [

@@ -1,11 +1,11 @@
 import Commands
 import Foundation
-import Gateway
 import Pipeline
 import RialtoClient
 import Synchronization
 
-/// Signed orders, as a trading program sends them. They have no client order id, so each one is new when it comes again.
+/// Signed orders, as a trading program sends them. With a demo key and no client order id, each is new when it comes
+/// again.
 struct SignedOrders {
   static let account = 7
   /// Their timestamps are good for a minute.

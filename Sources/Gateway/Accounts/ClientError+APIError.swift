@@ -5,7 +5,8 @@ extension APIError {
 
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
-    switch refusal.code {
+    if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }
+    return switch refusal.code {
     case .unknownSymbol: .symbol
     case .timedOut: .timeout
     case .notReady, .tailFull, .stampAhead, .malformed, .busy, .shuttingDown, .notFound, .tooMany, .unsupported,

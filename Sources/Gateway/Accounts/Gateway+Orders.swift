@@ -16,8 +16,13 @@ extension Gateway {
   }
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
-    try OrderRequest(
+    var request = try OrderRequest(
       call.parameters, market, account: try call.signer(), nowMilliseconds: self.market.milliseconds)
+    // Whoever has recorded the request and sends it again, to whichever node, only repeats the order.
+    if request.order.clientOrderID.isNone, let signature = signature(call.parameters) {
+      request.order.clientOrderID = ClientOrderID(signature.word0 | 1 << 63)
+    }
+    return request
   }
 
   func place(_ request: OrderRequest, _ market: Market) async throws(APIError) -> Answer {
@@ -146,6 +151,7 @@ extension Gateway {
     let market = try await self.market(call)
     let within = try call.parameters.finalWithin()
     let account = try call.signer()
+    try refuseIfSentAgain(call.parameters)
     let all = CancelAll(account: account, instrument: market.dot)
     switch await submit(.cancelAll(all), market, within: within, try await room(account)) {
     case .final(let entry, let wasSentBefore):

@@ -60,7 +60,7 @@ extension Gateway {
     let connection = room.connection
     let client = try await RialtoClient.connect(
       to: address, account: room.account, name: "gateway", group: loop,
-      timeoutMilliseconds: Self.connectMillisecondsMax
+      timeoutMilliseconds: Self.connectMillisecondsMax, credential: configuration.credential
     ) { room.take($0, connection) }
     try await client.followRejections()
     room.begin(client)

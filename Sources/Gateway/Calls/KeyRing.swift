@@ -1,5 +1,4 @@
-import OrderBook
-import Primitives
+import RialtoClient
 
 /// Keys that may sign, and whether they have. Belongs to one thread.
 struct KeyRing {
@@ -20,6 +19,9 @@ struct KeyRing {
     return AccountKey(key: name, secret: Array(name.utf8), account: AccountID(number), scopes: [.read, .trade])
   }
 
+  /// Whether a key is still what it was when somebody signed with it.
+  func isValid(_ key: AccountKey) -> Bool { self[key.key]?.grantsSame(as: key) == true }
+
   /// - Throws: -2014 without a key; -2015 if it is unknown, or not good for this.
   func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
     guard let name, !name.isEmpty else { throw .noKey }
@@ -30,33 +32,8 @@ struct KeyRing {
   /// - Throws: -1102 without a signature, -1022 if it is not that of the payload.
   func check(_ signature: String?, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
     guard let signature else { throw .missing("signature") }
-    guard let given = Hash256(hex: signature) else { throw .signature }
-    let right = hmac.code(of: payload, secret: key.secret)
-    // All words are compared, wherever the first difference is: time tells nothing of the right one.
-    let difference =
-      (given.word0 ^ right.word0) | (given.word1 ^ right.word1) | (given.word2 ^ right.word2)
-      | (given.word3 ^ right.word3)
-    guard difference == 0 else { throw .signature }
-  }
-}
-
-/// HMAC-SHA256, as RFC 2104 defines it. Belongs to one thread.
-package final class HMAC {
-  private let sha = SHA256()
-
-  package init() {}
-
-  package func code(of payload: [ArraySlice<UInt8>], secret: [UInt8]) -> Hash256 {
-    var block = secret.count > 64 ? sha.hash(secret).bytes : secret
-    block += repeatElement(0, count: 64 - block.count)
-    sha.begin()
-    sha.update(block.map { $0 ^ 0x36 })
-    for part in payload { part.withUnsafeBytes { sha.update($0) } }
-    let inner = sha.finish()
-    sha.begin()
-    sha.update(block.map { $0 ^ 0x5c })
-    sha.update(inner)
-    return sha.finish()
+    guard let given = Hash256(hex: signature), given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
+    else { throw .signature }
   }
 }
 

@@ -1,3 +1,5 @@
+import RialtoClient
+
 /// Everything that can be asked, whichever way the question comes.
 enum Operation: CaseIterable, Sendable {
   case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines
@@ -17,8 +19,8 @@ enum Operation: CaseIterable, Sendable {
     /// What a key must be good for.
     var scopes: AccountKey.Scopes {
       switch self {
-      case .anybody, .key: []
-      case .read: .read
+      case .anybody: []
+      case .key, .read: .read
       case .trade: .trade
       }
     }

@@ -30,12 +30,14 @@ package actor ClusterSurvey {
 
   private let seeds: [Address]
   private let demo: (any DemoCluster)?
+  private let credential: Credential?
   private var places: [Place]
   /// Nodes of other clusters may listen where members once did.
   private var cluster: Hash256?
   private var isClosed = false
 
-  package init(seeds: [Address], demo: (any DemoCluster)? = nil) {
+  package init(seeds: [Address], demo: (any DemoCluster)? = nil, credential: Credential? = nil) {
+    self.credential = credential
     self.seeds = seeds
     self.demo = demo
     places = seeds.map { Place(address: $0) }
@@ -83,7 +85,8 @@ package actor ClusterSurvey {
     if client?.isConnected != true {
       client = try? await RialtoClient.connect(
         to: address, account: AccountID(0), name: "survey", clusterID: cluster,
-        timeoutMilliseconds: Self.patienceMilliseconds, requestTimeoutMilliseconds: Self.patienceMilliseconds)
+        timeoutMilliseconds: Self.patienceMilliseconds, requestTimeoutMilliseconds: Self.patienceMilliseconds,
+        credential: credential)
     }
     let reading = if let client { await ClusterPicture.Reading(of: client) } else { nil as ClusterPicture.Reading? }
     guard !isClosed, let index = places.firstIndex(where: { $0.address == address }) else { return }

@@ -54,9 +54,16 @@ extension Gateway {
       response["X-Accel-Buffering"] = "no"
       allowOrigin(of: request, isSigned: key != nil, &response)
       guard request.head.method != .HEAD else { return connection.finish(response) }
-      guard let channel = connection.beginStream(response) else { return }
+      if let key {
+        // It may have been removed while the node was asked.
+        guard keys.isValid(key) else { throw .permission }
+        try attach(key, to: connection) { connection.stop() }
+      }
+      guard let channel = connection.beginStream(response) else { return trust.detach(connection) }
+      channel.closeFuture.whenComplete { [self] _ in assumeIsolated { $0.trust.detach(connection) } }
       return add(EventStream(channel, wantsCluster: names.contains("cluster")), room)
     } catch {
+      note(error, from: connection.address)
       response = HTTPResponse(error)
       allowOrigin(of: request, isSigned: names.contains("orders"), &response)
     }

@@ -84,6 +84,7 @@ final class Door: @unchecked Sendable {
 
   private func check() {
     let now = NIODeadline.now()
+    gateway.assumeIsolated { $0.checkTrust(now) }
     var slow: [(bytes: Int, channel: any Channel)] = []
     for (channel, connection) in connections.values {
       connection.check(now)
@@ -100,6 +101,9 @@ final class Door: @unchecked Sendable {
   private func take(_ channel: any Channel) throws {
     guard connections.count < connectionsMax else { throw GatewayError("too many connections") }
     let connection = HTTPConnection(gateway, self, ClientAddress(channel.remoteAddress))
+    if let tls = gateway.assumeIsolated({ $0.trust.tls }) {
+      try channel.pipeline.syncOperations.addHandler(TLSHandler(tls))
+    }
     try channel.pipeline.syncOperations.addHandlers([connection.decoder, connection])
     watch(channel, connection)
     let id = ObjectIdentifier(channel)

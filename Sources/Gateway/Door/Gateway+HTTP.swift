@@ -45,6 +45,7 @@ extension Gateway {
 
   /// Refuses what was not read as a call. Its path may be unknown, so the weight is always told.
   func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
+    note(error, from: address)
     var response = HTTPResponse(error)
     response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
     return response
@@ -62,6 +63,7 @@ extension Gateway {
       response = HTTPResponse(answer.status, answer.json)
       if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = "\(count)" }
     } catch {
+      note(error, from: address)
       response = HTTPResponse(error)
     }
     response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
@@ -90,6 +92,7 @@ extension Gateway {
           }
       }
     } catch {
+      note(error, from: address)
       response = HTTPResponse(error)
     }
     allowOrigin(of: request, isSigned: isSigned, &response)
@@ -110,7 +113,7 @@ extension Gateway {
     _ request: HTTPRequest, _ permission: Operation.Permission
   ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
     let (query, body) = (Form(request.query), Form(Array(request.body.readableBytesView)))
-    let parameters = Parameters(request.method == .GET ? query.pairs : query.pairs + body.pairs)
+    var parameters = Parameters(request.method == .GET ? query.pairs : query.pairs + body.pairs)
     var signer: AccountKey?
     if permission != .anybody {
       guard trusts(request.head.headers) else { throw .permission }
@@ -118,7 +121,9 @@ extension Gateway {
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
       let key = try keys.key(name, for: permission.scopes)
       if permission != .key {
-        try keys.check(query.signature ?? body.signature, of: query.signed + body.signed, by: key)
+        let signature = query.signature ?? body.signature
+        try keys.check(signature, of: query.signed + body.signed, by: key)
+        parameters["signature"] = signature
         try parameters.checkTime(now: market.milliseconds)
       }
       signer = key

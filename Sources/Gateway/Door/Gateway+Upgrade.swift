@@ -13,7 +13,7 @@ extension Gateway {
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
       if parts[0] == "stream" { names += (query["streams"] ?? "").split(separator: "/").map(String.init) }
       guard names.count <= StreamSession.streamsMax else { throw .invalid("streams") }
-      session = StreamSession(names, isCombined: parts[0] == "stream")
+      session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
     case "ws-api" where parts == ["ws-api", "v3"]:
       guard trusts(request.head.headers) else { throw .foreignPage }
       session = CallSession(connection.address, returnsLimits: query["returnRateLimits"] != "false")

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOHTTP1
 import NIOWebSocket
+import RialtoClient
 
 /// One connection that speaks HTTP: its requests are answered one after the other. Belongs to the gateway's event loop.
 final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unchecked Sendable {
@@ -10,9 +11,9 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   static let headerBytesMax = 16 * 1024
   static let bodyBytesMax = 64 * 1024
-  /// Requests that wait for earlier ones. Reading stops while any does, so two chunks of the smallest requests are the
-  /// most that comes: further ones end the connection.
-  static let waitingMax = 512
+  /// Requests that wait for earlier ones. Reading stops while any does, so two chunks and a TLS record of the
+  /// smallest requests are the most that comes: further ones end the connection.
+  static let waitingMax = 2_048
   static let restSeconds: Int64 = 300
   static let receivingSeconds: Int64 = 30
   static let endingSeconds: Int64 = 2
@@ -115,6 +116,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     case is HTTPParserError: refuse(.unreadable)
     // The decoder complains of all that follows what it could not read.
     case is ByteToMessageDecoderError: break
+    case is TLSError: gateway.assumeIsolated { $0.note(.withoutTLS, from: address) }
     default: context.close(promise: nil)
     }
   }
@@ -128,6 +130,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if let settled = event as? TLSHandler.Settled, settled.binding == nil { refuse(.withoutTLS) }
     if event as? ChannelEvent == .inputClosed {
       // Some clients say that they have sent all, and wait for the answer.
       isLast = true

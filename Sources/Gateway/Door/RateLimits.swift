@@ -73,8 +73,13 @@ struct WindowCounter<Key: Hashable> {
 }
 
 /// Whom requests are counted for: an IPv4 address, or the network of an IPv6 address, of which its user has them all.
-struct ClientAddress: Hashable, Sendable {
+struct ClientAddress: Hashable, Sendable, CustomStringConvertible {
   private let network: UInt64
+
+  var description: String {
+    if network >> 32 == 0 { return [24, 16, 8, 0].map { "\(network >> $0 & 0xff)" }.joined(separator: ".") }
+    return [48, 32, 16, 0].map { String(network >> $0 & 0xffff, radix: 16) }.joined(separator: ":") + "::/64"
+  }
 
   init(_ address: SocketAddress?) {
     switch address {

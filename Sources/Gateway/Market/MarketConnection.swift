@@ -59,7 +59,8 @@ extension Gateway {
     to address: Address, _ end: AsyncStream<ClientError>.Continuation
   ) async throws(ClientError) -> RialtoClient {
     let client = try await RialtoClient.connect(
-      to: address, account: AccountID(0), name: "gateway", clusterID: market.cluster, group: loop)
+      to: address, account: AccountID(0), name: "gateway", clusterID: market.cluster, group: loop,
+      credential: configuration.credential)
     market.cluster = client.clusterID
     client.setUpdates(false)
     market.clock = try await client.clock()

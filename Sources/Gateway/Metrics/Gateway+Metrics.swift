@@ -12,6 +12,9 @@ extension Gateway {
     metrics.family(
       "rialto_http_requests_total", "counter", "HTTP requests that were answered, by status code.",
       (door?.answers ?? [:]).sorted { $0.key < $1.key }.map { (["code": "\($0.key)"], "\($0.value)") })
+    metrics.refusals(
+      "rialto_http_refusals_total", "Requests that were refused for want of a right or over a limit.",
+      trust.refusals.totals)
     metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", door?.connectionCount ?? 0)
     metrics.addProcess()
     return HTTPResponse(type: MetricsText.contentType, Array(metrics.text.utf8))
@@ -28,12 +31,21 @@ extension MetricsText {
     addLog(status)
     addCluster(status)
     addHealth(status)
+    gauge("rialto_exposed", "Whether other hosts reach the node, and it is not secure.", status.exposure != nil)
+    refusals(
+      "rialto_refusals_total",
+      "Connections and commands that the node has refused for want of a right or over a limit.",
+      status.refusals ?? [:])
     guard let latencies = status.latencies else { return }
     histogram(
       "rialto_accepted_latency_seconds", "Time from the arrival of a command until it is on this node's disk.",
       latencies.accepted)
     histogram("rialto_final_latency_seconds", "Time from the arrival of a command until it is final.", latencies.final)
     histogram("rialto_sync_duration_seconds", "Time to write and sync one commit.", latencies.sync)
+  }
+
+  fileprivate mutating func refusals(_ name: String, _ help: String, _ counts: [String: UInt64]) {
+    family(name, "counter", help, counts.sorted { $0.key < $1.key }.map { (["reason": $0.key], "\($0.value)") })
   }
 
   private mutating func addLog(_ status: NodeStatus) {

@@ -10,6 +10,8 @@ let connectionTimer = 0;
 let isWatching = false;
 let heartbeats = 0;
 let heardAt = 0;
+/** What strangers can do at this node; empty if nothing. */
+let exposure = "";
 
 function connect() {
   disconnect();
@@ -45,7 +47,12 @@ async function onSignOfLife() {
   if (isWatching) watchOrders();
 }
 
-function onHeartbeat() {
+function onHeartbeat(event) {
+  const told = JSON.parse(event.data).exposure ?? "";
+  if (told !== exposure) {
+    exposure = told;
+    drawNow(drawConnection);
+  }
   heartbeats += 1;
   if (isWatching) {
     refreshMarket();
@@ -81,6 +88,8 @@ function drawConnection() {
     }
   } else if (servingMember()?.finality_stopped) {
     parts = [element("b", "", "Finality has stopped."), ` Orders stay tentative until ${node} reaches a majority.`];
+  } else if (exposure) {
+    parts = [element("b", "", "Not secure:"), ` ${exposure}.`];
   }
   // Screen readers announce every change of the banner, so it changes only with its words.
   const banner = byId("banner"), next = element("div", "", ...parts);

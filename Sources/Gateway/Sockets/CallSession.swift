@@ -29,6 +29,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   func close(_ gateway: isolated Gateway) {
     socket = nil
+    gateway.trust.detach(self)
     end(gateway) { _ in true }
   }
 
@@ -58,6 +59,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       (status, result) = try await answer(
         method.hasPrefix("v3/") ? String(method.dropFirst(3)) : method, signed, gateway)
     } catch {
+      gateway.note(error, from: address)
       (status, result) = (error.status, error.json)
     }
     let showsLimits = parameters["returnRateLimits"].map { $0 != "false" } ?? returnsLimits
@@ -83,7 +85,9 @@ final class CallSession: SocketSession, @unchecked Sendable {
   ) async throws(APIError) -> (Int, JSON) {
     switch method {
     case "session.logon":
-      logon = (try key(signed, for: [], gateway), gateway.market.milliseconds)
+      let key = try key(signed, for: [], gateway)
+      try gateway.refuseIfSentAgain(signed.parameters)
+      logon = (key, gateway.market.milliseconds)
       return (200, status(gateway))
     case "session.status": return (200, status(gateway))
     case "session.logout":
@@ -116,11 +120,13 @@ final class CallSession: SocketSession, @unchecked Sendable {
     _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ gateway: isolated Gateway
   ) throws(APIError) -> AccountKey {
     let (name, signature) = (signed.parameters["apiKey"], signed.parameters["signature"])
+    if let logon, !gateway.keys.isValid(logon.key) { throw .permission }
     let key = try gateway.keys.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {
       try gateway.keys.check(signature, of: [signed.payload[...]], by: key)
     }
     try signed.parameters.checkTime(now: gateway.market.milliseconds)
+    if let socket { try gateway.attach(key, to: self) { socket.close(.policyViolation, "its key has changed") } }
     return key
   }
 

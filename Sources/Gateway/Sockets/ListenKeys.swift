@@ -1,4 +1,5 @@
 import NIOCore
+import RialtoClient
 
 /// Names by which older clients follow an account's events: whoever knows one may.
 struct ListenKeys {
@@ -43,6 +44,10 @@ struct ListenKeys {
   mutating func end(_ name: String, of owner: AccountKey) throws(APIError) {
     guard self.owner(of: name)?.key == owner.key else { throw .listenKey }
     remove(name, of: owner)
+  }
+
+  mutating func keep(where isValid: (AccountKey) -> Bool) {
+    for (name, (owner, _)) in all where !isValid(owner) { remove(name, of: owner) }
   }
 
   private mutating func remove(_ name: String, of owner: AccountKey) {

@@ -1,10 +1,12 @@
 import NIOCore
+import RialtoClient
 
 /// What is said on `/ws` and `/stream`: events of the streams that the client names. Belongs to the gateway's event
 /// loop.
 final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   static let streamsMax = 1_024
 
+  private let address: ClientAddress
   private var socket: WebSocket?
   private var isCombined: Bool
   /// What the client calls them, and their place in its order.
@@ -16,7 +18,8 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   /// By listen key.
   private var accounts: [String: AccountSink] = [:]
 
-  init(_ names: [String], isCombined: Bool) {
+  init(_ address: ClientAddress, _ names: [String], isCombined: Bool) {
+    self.address = address
     unknown = Set(names)
     self.isCombined = isCombined
   }
@@ -57,6 +60,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   func close(_ gateway: isolated Gateway) {
     gateway.unfollowAll(self)
+    gateway.trust.detach(self)
     for sink in accounts.values { sink.end(gateway) }
     accounts = [:]
     socket = nil
@@ -80,6 +84,12 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   private func follow(_ owner: AccountKey, _ name: String, _ gateway: isolated Gateway) {
     guard let socket, accounts[name] == nil else { return }
+    do throws(APIError) {
+      try gateway.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
+    } catch {
+      gateway.note(error, from: address)
+      return socket.close(.unknown(1013), "the account has all the sockets that it may have")
+    }
     let sink = AccountSink(owner.account, socket) { [weak self] event in
       self?.isCombined == true ? event.wrapped(in: name) : event.frame
     }

@@ -1,0 +1,113 @@
+import NIOCore
+import RialtoClient
+
+/// What a gateway remembers of who has used which key, and of what it has refused.
+struct GatewayTrust {
+  /// With more signatures that may not come again, further such requests are refused.
+  private static let signaturesMax = 100_000
+  /// The longest time in which a signed request is fresh.
+  private static let signatureMilliseconds = Int64(Parameters.windowMillisecondsMax) + 1_000
+
+  var tls: TLSContext?
+  /// Looked up only.
+  var limits: [AccountID: AccountLimits]
+  var refusals = RefusalTally(reasons: APIError.reasons.values.sorted())
+  /// Sockets and streams that have used a key.
+  private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
+  private var socketCounts: [AccountID: Int] = [:]
+  private var signatures: [Hash256: NIODeadline] = [:]
+
+  init(_ configuration: GatewayConfiguration) {
+    tls = configuration.tls
+    limits = AccountLimits.of(configuration.keys ?? [])
+  }
+
+  // MARK: Sockets
+
+  /// - Throws: -1015 if the account has all the sockets that it may have.
+  fileprivate mutating func attach(
+    _ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void
+  ) throws(APIError) {
+    let keys = sockets[ObjectIdentifier(socket)]?.keys ?? []
+    if keys.contains(where: { $0.key == key.key }) { return }
+    if !keys.contains(where: { $0.account == key.account }) {
+      if let limit = limits[key.account]?.sockets, socketCounts[key.account, default: 0] >= limit {
+        throw .refused(
+          RequestRefusal(.busy, limitOf: key.account, "\(limit.counted("socket")); come again when one is closed"))
+      }
+      socketCounts[key.account, default: 0] += 1
+    }
+    sockets[ObjectIdentifier(socket)] = (keys + [key], close)
+  }
+
+  mutating func detach(_ socket: AnyObject) {
+    for account in Set(sockets.removeValue(forKey: ObjectIdentifier(socket))?.keys.map(\.account) ?? []) {
+      socketCounts[account] = socketCounts[account].flatMap { $0 > 1 ? $0 - 1 : nil }
+    }
+  }
+
+  /// How to close those that have used a key which is not valid any more.
+  fileprivate func closers(outside ring: KeyRing) -> [() -> Void] {
+    sockets.values.filter { !$0.keys.allSatisfy(ring.isValid) }.map(\.close)
+  }
+
+  // MARK: Signatures
+
+  fileprivate mutating func spend(_ signature: Hash256) throws(APIError) {
+    guard signatures[signature] == nil else { throw .signature }
+    guard signatures.count < Self.signaturesMax else { throw .unavailable("Too many such requests.") }
+    signatures[signature] = .now() + .milliseconds(Self.signatureMilliseconds)
+  }
+
+  fileprivate mutating func forgetSignatures(_ now: NIODeadline) { signatures = signatures.filter { $0.value > now } }
+}
+
+extension Gateway {
+  /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
+  public func setKeys(_ new: [AccountKey]) {
+    keys = KeyRing(new)
+    trust.limits = AccountLimits.of(new)
+    listenKeys.keep(where: keys.isValid)
+    for close in trust.closers(outside: keys) { close() }
+  }
+
+  /// For connections from now on.
+  package func setTLS(_ tls: TLSContext) { trust.tls = tls }
+
+  /// Notes that a socket uses a key, until `trust.detach`. Demo keys have no limits, and never change.
+  func attach(_ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void) throws(APIError) {
+    if !keys.takesDemoKeys { try trust.attach(key, to: socket, close: close) }
+  }
+
+  /// Of a request that was signed with a secret key.
+  func signature(_ parameters: Parameters) -> Hash256? {
+    keys.takesDemoKeys ? nil : parameters["signature"].flatMap { Hash256(hex: $0) }
+  }
+
+  /// For requests that would do harm a second time, and name no order.
+  /// - Throws: -1022 if this gateway has seen the request before.
+  func refuseIfSentAgain(_ parameters: Parameters) throws(APIError) {
+    if let signature = signature(parameters) { try trust.spend(signature) }
+  }
+
+  /// Counts an error, if it is for want of a right or over a limit.
+  func note(_ error: APIError, from address: ClientAddress) {
+    if let reason = APIError.reasons[error.code] { trust.refusals.count(reason, from: address.description) }
+  }
+
+  /// Called once a second.
+  func checkTrust(_ now: NIODeadline) {
+    trust.forgetSignatures(now)
+    if let line = trust.refusals.takeLine() { logger.warning("the gateway has \(line)") }
+  }
+}
+
+extension APIError {
+  /// Names of refusals in metrics and the log, by code.
+  fileprivate static let reasons = [
+    noKey.code: "no_key", permission.code: "permission", signature.code: "signature", late.code: "time",
+    withoutTLS.code: "tls", -1003: "address_limit", -1015: "account_limit",
+  ]
+
+  static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
+}

@@ -1,0 +1,108 @@
+/// What a client proves that it may connect with. The secret itself never travels.
+///
+/// ```swift
+/// let client = try await RialtoClient.connect(
+///   to: address, account: AccountID(7), credential: Credential(key: "market-bot", secret: secret))
+/// ```
+///
+/// With one, a client speaks TLS or nothing. The node proves that it knows the secret, too: so nobody else can pass for
+/// it.
+public struct Credential: Sendable {
+  fileprivate enum Kind {
+    case account(key: String, secret: [UInt8])
+    case node(Ed25519, expected: PublicKey?)
+  }
+
+  fileprivate let kind: Kind
+
+  /// - Parameters:
+  ///   - key: its name in the nodes' file of keys.
+  ///   - secret: as it stands there.
+  public init(key: String, secret: String) { kind = .account(key: key, secret: Array(secret.utf8)) }
+
+  package init(_ key: AccountKey) { kind = .account(key: key.key, secret: key.secret) }
+
+  /// A node's own key, which may do everything at the nodes of its cluster.
+  /// - Parameter expected: the key of the node that is dialled; nil believes any.
+  package init(node: Ed25519, expected: PublicKey? = nil) { kind = .node(node, expected: expected) }
+}
+
+extension Credential: CustomStringConvertible, CustomReflectable {
+  public var description: String { "a credential" }
+  public var customMirror: Mirror { Mirror(self, children: []) }
+}
+
+extension Credential: HandshakeGate {
+  package func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
+    switch kind {
+    case .account(let key, let secret):
+      ClientEvidence.account(key: key, code: ClientEvidence.code(of: .client, secret, binding)).bytes
+    case .node(let key, _):
+      ClientEvidence.node(key.publicKey, key.sign(ClientEvidence.message(of: .client, binding))).bytes
+    }
+  }
+
+  package func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
+    guard binding != nil else { throw Refusal(.version, "a key is proved over TLS only") }
+    if case .node(_, let expected?) = kind, case .member(let key, _, _) = peer.sender, key != expected {
+      throw Refusal(.notAMember, "another node listens there")
+    }
+    return []
+  }
+
+  package func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {
+    guard case .account(_, let secret) = kind else { return }
+    guard let binding, reply.count == Hash256.byteCount,
+      reply.withUnsafeBytes({ Hash256(bytes: $0) }).equalsInConstantTime(
+        ClientEvidence.code(of: .member, secret, binding))
+    else { throw Refusal(.badProof, "this node does not know the secret of the key: is it one of the cluster?") }
+  }
+}
+
+/// The body of a client's proof frame; an empty one shows nothing.
+///
+/// ```
+/// 1 · name of the key prefixed · HMAC-SHA256 of the message, keyed with the secret
+/// 2 · a node's public key · its signature of the message
+/// message = "rialto.client.1" ‖ role of the prover u8 ‖ binding
+/// ```
+///
+/// To kind 1 the node replies with the same code for its own role.
+package enum ClientEvidence: Hashable, Sendable {
+  case account(key: String, code: Hash256)
+  case node(PublicKey, Signature)
+
+  package static func message(of role: PeerRole, _ binding: Hash256) -> [UInt8] {
+    Array("rialto.client.1".utf8) + [role.rawValue] + binding.bytes
+  }
+
+  package static func code(of role: PeerRole, _ secret: [UInt8], _ binding: Hash256) -> Hash256 {
+    HMAC().code(of: [message(of: role, binding)[...]], secret: secret)
+  }
+
+  package var bytes: [UInt8] {
+    var writer = ByteWriter()
+    switch self {
+    case .account(let key, let code):
+      writer.write(1)
+      writer.writeText(key.clipped(utf8Max: AccountKey.nameBytesMax))
+      writer.write(code)
+    case .node(let key, let signature):
+      writer.write(2)
+      writer.write(key.bytes)
+      writer.write(signature.bytes)
+    }
+    return writer.bytes
+  }
+
+  package init(bytes: [UInt8]) throws(CodecError) {
+    self = try bytes.decode { (reader) throws(CodecError) in
+      switch try reader.readByte("kind of evidence") {
+      case 1:
+        .account(key: try reader.readText("key", max: AccountKey.nameBytesMax), code: try reader.readHash("code"))
+      case 2: .node(try reader.readPublicKey(), try reader.readSignature())
+      default: throw .invalid(field: "kind of evidence")
+      }
+    }
+  }
+}
