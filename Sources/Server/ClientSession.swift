@@ -15,6 +15,8 @@ final class ClientSession {
   let connection: Connection
   let account: AccountID
   let name: String
+  /// Nil if it may do everything.
+  let key: AccountKey?
   var wantsReports = true
   /// Where it wants no reports: of what the book has rejected for good, it does.
   var wantsRejections = false
@@ -29,6 +31,7 @@ final class ClientSession {
     self.account = account
     self.name = name
     self.server = server
+    key = if case .account(let key)? = connection.visit?.standing { key } else { nil }
   }
 
   func say(_ message: NodeMessage) {

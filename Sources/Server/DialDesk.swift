@@ -13,6 +13,16 @@ struct DialDesk {
   private var turns: [String: Int] = [:]
   /// What was last said of an address that leads nowhere: once is enough.
   private var complaints: [String: String] = [:]
+  /// Where a node of an earlier version has answered, which speaks no TLS.
+  private var plain: Set<String> = []
+
+  mutating func tryPlain(_ text: String) {
+    if plain.count >= Limits.peerAddressesMax { plain.removeAll() }
+    plain.insert(text)
+  }
+
+  /// True once after `tryPlain`: by the next time, that node may have been upgraded.
+  mutating func takePlain(_ text: String) -> Bool { plain.remove(text) != nil }
 
   mutating func meet(_ key: PublicKey, at place: Address?) {
     guard let place else { return }

@@ -3,6 +3,7 @@ import Gossip
 import Logging
 import Membership
 import Primitives
+import RialtoClient
 import Wire
 
 /// All that a node needs to know before it starts.
@@ -18,6 +19,12 @@ public struct NodeConfiguration: Sendable {
   public var wantsMembership = true
   /// Of a cluster to try things with: it takes injected faults from clients.
   public var isDemo = false
+  /// Lets in only members, invited nodes and clients with a key, and only over TLS.
+  public var isSecure = false
+  /// Of accounts; nil without a file of them. With one, clients on other hosts need a key.
+  public var keys: [AccountKey]?
+  /// With which it has come, if it is not in the member list.
+  package var invitation: AcceptedInvitation?
   public var key: Ed25519
   public var dataDirectory: String
   /// On all addresses of its host. Port 0 lets the system pick one.

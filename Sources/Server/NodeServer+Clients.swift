@@ -46,6 +46,8 @@ extension NodeServer {
       return
     }
     dropIfSlow(session)
+    defer { scheduleTurn() }
+    guard permits(request, session) else { return }
     switch request {
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, number, session)
@@ -59,7 +61,6 @@ extension NodeServer {
       session.say(.pong(nonce: nonce))
     case .ownUpdates(let isOn): session.wantsReports = isOn
     }
-    scheduleTurn()
   }
 
   private func receive(_ submit: SubmitRequest, _ session: ClientSession) {
@@ -71,16 +72,21 @@ extension NodeServer {
     session.lastRequest = submit.firstRequest + UInt64(count) - 1
     guard !phase.isDiskFull else { return session.refuse(submit.firstRequest, count: count, .storage, silenceText) }
     guard submit.commands.allSatisfy({ $0.account == nil || $0.account == session.account }) else {
+      self.count(.scope, from: session.connection)
       session.refuse(
         submit.firstRequest, count: count, .wrongAccount,
         "this connection acts for account \(session.account); a command names another one")
       return
     }
-    session.arrivals.add(submit.firstRequest..<session.lastRequest + 1, at: .now())
-    self.submit(
-      Submission(
-        session: session.id, firstRequest: submit.firstRequest, after: submit.after, commands: submit.commands,
-        wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
+    for run in runsWithinLimits(submit, session) {
+      let first = submit.firstRequest + UInt64(run.lowerBound)
+      session.arrivals.add(first..<first + UInt64(run.count), at: .now())
+      self.submit(
+        Submission(
+          session: session.id, firstRequest: first, after: submit.after,
+          commands: run.count == count ? submit.commands : Array(submit.commands[run]),
+          wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
+    }
   }
 }
 

@@ -41,6 +41,7 @@ extension NodeServer {
     }
     logger.debug("dialling", metadata: ["address": "\(text)", "at": "\(chosen)"])
     let here = NIOLoopBound(self, eventLoop: loop)
+    let usesTLS = configuration.isSecure || place.ip?.isLoopback != true && !network.dials.takePlain(text)
     Sockets.dial(place, group: group, timeoutMilliseconds: Self.dialMilliseconds) { channel in
       let server = here.value
       let connection = Connection(dialedAddress: text, owner: server) { connection in
@@ -50,7 +51,7 @@ extension NodeServer {
           admits: { here.value.cut(from: $0) == nil })
       }
       connection.isOneOfSeveral = places.count > 1
-      server.add(connection, to: channel)
+      server.add(connection, to: channel, mayUseTLS: usesTLS)
     }.whenFailure { [self] error in
       logger.debug(
         "cannot reach a peer",

@@ -17,6 +17,7 @@ extension NodeServer {
         return inject(try bytes.withReader { (reader) throws(CodecError) in try LogFault(&reader) }, number, session)
       }
       if bytes.first == HistoryQuestion.mark { return answer(try HistoryQuestion(bytes: bytes), number, session) }
+      if bytes.first == MemberRequest.mark { return answer(try MemberRequest(bytes: bytes), number, session) }
       question = try Question(bytes: bytes)
     } catch {
       return session.refuse(number, .unsupported, "not a question that this version knows: \(error)")

@@ -24,7 +24,6 @@ extension NodeServer: ConnectionOwner {
       Handshake.responder(
         clusterID: cluster, boot: boot, listenAddress: told(over: connection),
         welcome: Welcome(nodeName: name, origin: replica.member, stamp: replica.clockStamp), nonce: nonce(),
-        // Whoever follows may; without certificates there is nobody to ask.
         signatures: configuration.key, admits: { _ in true },
         admission: { hello in
           switch hello.sender {
@@ -33,14 +32,22 @@ extension NodeServer: ConnectionOwner {
           }
         })
     }
-    add(connection, to: channel)
+    add(connection, to: channel, mayUseTLS: true)
   }
 
-  func add(_ connection: Connection, to channel: any Channel) {
+  /// - Parameter mayUseTLS: one that was dialled does then; of one that was accepted, its first bytes decide.
+  func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
     network.connections[ObjectIdentifier(connection)] = connection
+    connection.gate = Visit(connection, at: self)
+    connection.awaitsTLS = mayUseTLS
     do {
+      if mayUseTLS {
+        let tls = try connection.dialedAddress == nil ? TLSContext.listening() : TLSContext.dialling()
+        try channel.pipeline.syncOperations.addHandler(TLSHandler(tls))
+      }
       try channel.pipeline.syncOperations.addHandler(connection)
     } catch {
+      logger.error("cannot take a connection", metadata: ["error": "\(error)"])
       network.connections[ObjectIdentifier(connection)] = nil
       channel.close(promise: nil)
     }
@@ -83,13 +90,14 @@ extension NodeServer: ConnectionOwner {
     }
   }
 
-  /// Wherever this process asks, another one with its key is there already.
-  private func noteTwin(_ refusal: Refusal) {
+  /// Wherever this process asks, another one with its key is there already, or it has no right to come.
+  private func noteRefusal(_ refusal: Refusal) {
     let now = NIODeadline.now()
-    let since = network.twinSince ?? now
-    network.twinSince = since
+    let since = network.refusedSince ?? now
+    network.refusedSince = since
     let isAlone = replica.member != nil && replica.status.members.count == 1
-    guard !isAlone, network.links.allSatisfy({ $0 == nil }), now - since >= .milliseconds(Self.twinPatienceMilliseconds)
+    guard !isAlone, network.links.allSatisfy({ $0 == nil }),
+      now - since >= .milliseconds(Self.refusedPatienceMilliseconds)
     else {
       return
     }
@@ -104,7 +112,7 @@ extension NodeServer: ConnectionOwner {
       connection.close(reason: "another process with the same key is connected from \(twin.remoteAddress)")
       return
     }
-    network.twinSince = nil
+    network.refusedSince = nil
     let known = network.links.firstIndex { $0?.established?.publicKey == key }
     if let place = known, let old = network.links[place] {
       let isReplaced = LinkRules.replaces(
@@ -129,6 +137,7 @@ extension NodeServer: ConnectionOwner {
     input(.linkUp(peer, key: key, address: connection.dialedAddress ?? "", ends))
     logger.info("link up", metadata: ["node": "\(name(of: peer))", "from": "\(connection.remoteAddress)"])
     warnIfHidden(from: connection)
+    tellExpelled(to: connection)
   }
 
   /// The place of a connection among the links; nil if it is none, or not any more.
@@ -149,7 +158,13 @@ extension NodeServer: ConnectionOwner {
     case .member:
       guard let peer = peer(of: connection), cut(from: connection.established?.publicKey) == nil else { return }
       do throws(CodecError) {
+        if frame.type == Self.expelledFrameType { return try receiveExpelled(frame, from: connection) }
         let message = try frame.decodePeerMessage()
+        if case .view(let signed) = message, let standing = connection.visit?.standing,
+          let denial = trust.doorkeeper.denial(of: signed, from: standing, replica.viewValue)
+        {
+          return deny(connection, denial)
+        }
         input(.message(from: peer, message))
       } catch {
         logger.warning("unreadable frame", metadata: ["node": "\(name(of: peer))", "error": "\(error)"])
@@ -191,9 +206,15 @@ extension NodeServer: ConnectionOwner {
       if !phase.isStopping { input(.linkDown(peer)) }
     case nil:
       let refusal = connection.refusal
-      if let refusal, refusal.code == .duplicate, !phase.isStopping { noteTwin(refusal) }
+      countFailure(of: connection)
+      // A member that is not let in waits until the others have heard of it.
+      let isUninvited =
+        refusal?.code == .notAMember && connection.dialedAddress != nil && watch.isNew && replica.member == nil
+      if let refusal, refusal.code == .duplicate || isUninvited, !phase.isStopping { noteRefusal(refusal) }
       if let dialed = connection.dialedAddress {
-        if refusal?.code == .yourself {
+        if connection.tlsError == .notSpoken, !configuration.isSecure {
+          network.dials.tryPlain(dialed)
+        } else if refusal?.code == .yourself {
           // Everybody may be given the same list of peers, with itself in it.
           network.dials.meet(configuration.key.publicKey, at: connection.remote)
         } else {
@@ -216,6 +237,7 @@ extension NodeServer: ConnectionOwner {
     }
     guard now - clients.lastSweep > .seconds(1) else { return }
     clients.lastSweep = now
+    reviewVisits()
     for session in clients.sessions.values
     where now - session.connection.lastRead > .milliseconds(Self.clientSilenceMilliseconds) {
       session.drop("nothing heard for \(Self.clientSilenceMilliseconds / 1000) s; send pings when idle")

@@ -75,7 +75,8 @@ extension NodeServer {
         do {
           let client = try await RialtoClient.connect(
             to: member.address, account: account, name: Self.askerName, clusterID: cluster, group: group,
-            timeoutMilliseconds: Self.connectMilliseconds, requestTimeoutMilliseconds: Self.answerMilliseconds)
+            timeoutMilliseconds: Self.connectMilliseconds, requestTimeoutMilliseconds: Self.answerMilliseconds,
+            credential: member.credential)
           let found: Value?
           do {
             found = try await ask(client)
@@ -101,12 +102,15 @@ extension NodeServer {
     }
   }
 
-  private var othersWithAddress: [(name: String, address: Address)] {
+  private var othersWithAddress: [(name: String, address: Address, credential: Credential?)] {
     replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
       guard let registered = replica.registered(origin), cut(from: registered.publicKey) == nil,
         let address = replica.address(of: origin).flatMap({ Address($0) })
       else { return nil }
-      return (registered.name, address)
+      return (
+        registered.name, address,
+        credential == nil ? nil : Credential(node: configuration.key, expected: registered.publicKey)
+      )
     }
   }
 }

@@ -82,6 +82,9 @@ extension NodeServer {
       return event
     }
     status.latencies = latencies
+    status.refusals = trust.refusals.totals
+    status.isSecure = configuration.isSecure
+    status.exposure = exposure
     status.pauses = history.pauses
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true

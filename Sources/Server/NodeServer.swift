@@ -20,8 +20,8 @@ import Wire
 public final class NodeServer: @unchecked Sendable {
   /// A process that was heard so lately runs.
   static let twinMilliseconds: Int64 = 600
-  /// So long a node that everybody refuses because of another one with its key goes on asking.
-  static let twinPatienceMilliseconds: Int64 = 3_000
+  /// So long a node that everybody refuses goes on asking.
+  static let refusedPatienceMilliseconds: Int64 = 3_000
   /// Clients ping when idle.
   static let clientSilenceMilliseconds: Int64 = 60_000
 
@@ -41,6 +41,7 @@ public final class NodeServer: @unchecked Sendable {
   let runtime: Runtime<NodeServer>
   var network: NodeNetwork
   var clients: NodeClients
+  var trust: NodeTrust
   var tables = NodeTables()
   var phase = NodePhase()
   var ticks = NodeTicks()
@@ -50,7 +51,7 @@ public final class NodeServer: @unchecked Sendable {
 
   private init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, disk: NodeDisk,
-    settings: ReplicaConfiguration, listeners: Listeners
+    settings: ReplicaConfiguration, listeners: Listeners, expelled: [PublicKey]
   ) {
     self.configuration = configuration
     self.group = group
@@ -66,6 +67,7 @@ public final class NodeServer: @unchecked Sendable {
     runtime.retainedEntries = configuration.retainedEntries
     network = NodeNetwork(listeners: listeners, advertised: configuration.advertised(port: listeners.port))
     clients = NodeClients(inspectionReader: InspectionReader(directory: configuration.dataDirectory))
+    trust = NodeTrust(configuration, expelled: expelled)
     runtime.host = self
     disk.onFailure = { [unowned self] in cannotWrite($0, $1) }
   }
@@ -112,13 +114,15 @@ public final class NodeServer: @unchecked Sendable {
   private static func open(
     _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, listeners: Listeners
   ) throws -> NodeServer {
+    let expelled = try ExpelledFile.load(configuration.dataDirectory)
     let (disk, settings) = try openWhole(configuration) { try replicaSettings(configuration, $0, listeners) }
     // Who joins has a log to fetch first; it has time for this later.
     let isFounder = configuration.genesis.members.contains { $0.publicKey == configuration.key.publicKey }
     if configuration.reservesLog, isFounder { try disk.store.reserveLog() }
     try disk.store.beginMovingLog()
     let server = NodeServer(
-      configuration: configuration, group: group, disk: disk, settings: settings, listeners: listeners)
+      configuration: configuration, group: group, disk: disk, settings: settings, listeners: listeners,
+      expelled: expelled)
     server.watch.reservesLater = configuration.reservesLog && !isFounder
     do {
       try server.recoverWhole(settings)

@@ -40,8 +40,8 @@ struct NodeNetwork {
   var connections: [ObjectIdentifier: Connection] = [:]
   /// When it was last said that there are too many connections.
   var lastCrowd: NIODeadline?
-  /// Since when nobody lets this process in because another one has its key.
-  var twinSince: NIODeadline?
+  /// Since when nobody lets this process in for a reason that will not pass.
+  var refusedSince: NIODeadline?
 
   // What was written to and not flushed yet. Peers come first: orders become final by them.
   var touchedLinks: [Connection] = []

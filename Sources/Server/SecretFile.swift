@@ -6,7 +6,14 @@ public enum SecretFile {
   ///
   /// The file appears with its whole content or not at all.
   /// - Returns: false if there is such a file already. It stays as it is: of two processes, the first one counts.
-  static func create(_ path: String, _ text: String) throws(StartError) -> Bool {
+  package static func create(_ path: String, _ text: String) throws(StartError) -> Bool {
+    try write(path, text, replaces: false)
+  }
+
+  /// The same, in the place of what is there.
+  static func replace(_ path: String, _ text: String) throws(StartError) { _ = try write(path, text, replaces: true) }
+
+  private static func write(_ path: String, _ text: String, replaces: Bool) throws(StartError) -> Bool {
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
     guard makeDirectory(directory) else { throw cannotWrite(path) }
     let temporary = "\(path).\(String(UInt64.random(in: 0 ... .max), radix: 16)).partial"
@@ -18,7 +25,9 @@ public enum SecretFile {
     close(descriptor)
     errno = reason
     guard isWritten else { throw cannotWrite(path) }
-    if link(temporary, path) != 0 {
+    if replaces {
+      guard rename(temporary, path) == 0 else { throw cannotWrite(path) }
+    } else if link(temporary, path) != 0 {
       guard errno != EEXIST else { return false }
       // Some file systems know no second names.
       guard access(path, F_OK) != 0, rename(temporary, path) == 0 else { throw cannotWrite(path) }

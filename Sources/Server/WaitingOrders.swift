@@ -1,4 +1,6 @@
 import NIOCore
+import OrderBook
+import Primitives
 import Replica
 
 /// Orders that wait for the write lock of the node's file.
@@ -15,6 +17,13 @@ struct WaitingOrders {
   private var waiting: [(submission: Submission, received: NIODeadline)] = []
 
   var isEmpty: Bool { waiting.isEmpty }
+
+  /// New orders of an account.
+  func count(of account: AccountID) -> Int {
+    waiting.lazy.flatMap(\.submission.commands).count {
+      if case .order(let order) = $0 { order.account == account } else { false }
+    }
+  }
 
   /// - Parameter isLocked: whether another program has the lock.
   /// - Returns: false if too many wait.

@@ -58,6 +58,7 @@ final class RawConnection {
   private var descriptor: Int32 { line.descriptor }
   private var splitter = FrameSplitter(bytesMax: Limits.peerFrameBytesMax)
   private var isClosed = false
+  private var tls: TLSSession?
 
   init(to address: Address) throws {
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
@@ -78,7 +79,23 @@ final class RawConnection {
 
   /// - Returns: false if the other side has closed.
   @discardableResult
-  func send(_ bytes: [UInt8]) -> Bool { line.send(bytes) }
+  func send(_ bytes: [UInt8]) -> Bool {
+    guard let tls else { return line.send(bytes) }
+    return (try? tls.send(ByteBuffer(bytes: bytes))).map { line.send(Array($0.readableBytesView)) } ?? false
+  }
+
+  /// From its return on, `send` and `next` speak TLS.
+  /// - Returns: the session's binding.
+  func beginTLS() async throws -> Hash256 {
+    let session = try TLSSession(.dialling())
+    tls = session
+    _ = try session.receive(ByteBuffer())
+    return try await eventually("a TLS session") {
+      _ = try nextNow()
+      _ = line.send(Array(session.takeOutput().readableBytesView))
+      return session.binding
+    }
+  }
 
   /// Sends this ten times a second until the connection is over, on a thread of its own: who says nothing is closed.
   func keepSaying(_ bytes: [UInt8]) {
@@ -123,7 +140,8 @@ final class RawConnection {
       var chunk = [UInt8](repeating: 0, count: 65_536)
       let count = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
       if count < 0, errno == EAGAIN || errno == EWOULDBLOCK { return nil }
-      if count <= 0 { isClosed = true } else { splitter.append(ByteBuffer(bytes: chunk[..<count])) }
+      let bytes = ByteBuffer(bytes: chunk.prefix(max(0, count)))
+      if count <= 0 { isClosed = true } else { splitter.append(try tls?.receive(bytes) ?? bytes) }
     }
   }
 

@@ -71,7 +71,8 @@ final class TestCluster: Sendable {
   func start(
     _ name: String, peers: [String] = [], at addresses: [Address] = [], fanout: Int = 3, follows: Bool = false,
     isDemo: Bool = true, snapshotSeconds: UInt64 = 0, retainedEntries: UInt64? = nil, auditBacklogMax: Int = 50_000,
-    wallClock: @escaping @Sendable () -> UInt64 = NodeConfiguration.systemMilliseconds
+    wallClock: @escaping @Sendable () -> UInt64 = NodeConfiguration.systemMilliseconds,
+    configure: (inout NodeConfiguration) -> Void = { _ in }
   ) async throws -> NodeServer {
     let known = servers.withLock { servers in peers.compactMap { servers[$0]?.address } }
     try #require(known.count == peers.count, "a peer does not run")
@@ -91,6 +92,7 @@ final class TestCluster: Sendable {
     configuration.retainedEntries = retainedEntries
     configuration.auditBacklogMax = auditBacklogMax
     configuration.wallClock = wallClock
+    configure(&configuration)
     let server = try await NodeServer.start(configuration)
     servers.withLock { $0[name] = server }
     return server

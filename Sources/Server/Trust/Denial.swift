@@ -1,0 +1,45 @@
+import Wire
+
+/// Why somebody may not. Its text repeats nothing that the other side has sent.
+struct Denial: Error, Hashable {
+  /// As metrics and the log name it.
+  enum Reason: String, CaseIterable {
+    case plain, tls, proof, scope, expelled, sockets
+    case noKey = "no_key"
+    case wrongKey = "wrong_key"
+    case noInvitation = "no_invitation"
+    case falseInvitation = "false_invitation"
+    case expiredInvitation = "expired_invitation"
+    case usedInvitation = "used_invitation"
+    case otherName = "other_name"
+    case ordersPerSecond = "orders_per_second"
+    case openOrders = "open_orders"
+  }
+
+  let reason: Reason
+  let refusal: Refusal
+
+  init(_ reason: Reason, _ code: RefusalCode, _ text: String) { (self.reason, refusal) = (reason, Refusal(code, text)) }
+}
+
+extension Denial {
+  private static let invite = "get one with `rialto invite` at a member, and give it to --join"
+  private static let key = "give a credential; commands read one from the file that RIALTO_KEY_FILE names"
+
+  static let plainNode = Denial(
+    .plain, .notAMember, "this cluster is secure: a member needs --secure, a new node an invitation: \(invite)")
+  static let noInvitation = Denial(.noInvitation, .notAMember, "only members and invited nodes are let in: \(invite)")
+  static let falseInvitation = Denial(
+    .falseInvitation, .notAMember, "the invitation is not from a member of this cluster, or not for this node's key")
+  static let expiredInvitation = Denial(.expiredInvitation, .notAMember, "the invitation has expired: \(invite)")
+  static let usedInvitation = Denial(.usedInvitation, .notAMember, "another node has used the invitation: \(invite)")
+  static let otherName = Denial(.otherName, .notAMember, "the invitation is for another name")
+  static let expelled = Denial(
+    .expelled, .notAMember, "the node with this key was expelled; only an empty directory and an invitation let it in")
+
+  static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
+  static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
+  static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or its secret is another one")
+  static let noKeys = Denial(
+    .wrongKey, .badProof, "this node has no file of keys: start it with --keys, or connect without a key")
+}

@@ -1,0 +1,158 @@
+import Foundation
+import Membership
+import Primitives
+import RialtoClient
+import Wire
+
+/// As what somebody was let in.
+enum Standing: Hashable {
+  /// Has shown nothing, at a node that asks for nothing. May do everything.
+  case stranger
+  /// A node that a view has admitted, or a client with the key of one. May do everything.
+  case node(PublicKey)
+  /// A node that has not joined yet.
+  case guest(PublicKey, Warrant)
+  case account(AccountKey)
+}
+
+/// Decides who may connect, and who may stay. It has neither clock nor socket.
+struct Doorkeeper {
+  private let cluster: Hash256
+  private let own: Ed25519
+  let isSecure: Bool
+  private let introduction: Introduction?
+  /// What this node shows to others; empty if it was not invited.
+  let evidence: [UInt8]
+  /// By name; nil without a file of them.
+  private(set) var keys: [String: AccountKey]?
+  /// In the order in which they became known here.
+  private(set) var expelled: [PublicKey]
+
+  init(_ configuration: NodeConfiguration, expelled: [PublicKey]) {
+    (cluster, own, isSecure) = (configuration.genesis.clusterID, configuration.key, configuration.isSecure)
+    introduction = configuration.invitation?.introduction
+    evidence = configuration.invitation?.pass.bytes ?? []
+    self.expelled = expelled
+    if let keys = configuration.keys { setKeys(keys) }
+  }
+
+  mutating func setKeys(_ keys: [AccountKey]) {
+    self.keys = Dictionary(keys.map { ($0.key, $0) }) { first, _ in first }
+  }
+
+  /// - Returns: whether one of them is new.
+  mutating func expel(_ nodes: [PublicKey]) -> Bool {
+    let count = expelled.count
+    for node in nodes where node != own.publicKey && !expelled.contains(node) && expelled.count < Limits.originsMax {
+      expelled.append(node)
+    }
+    return expelled.count > count
+  }
+
+  // MARK: Nodes
+
+  /// Whether a view has admitted this key, and it was not expelled since.
+  func knows(_ node: PublicKey, _ view: ViewValue) -> Bool {
+    if node == own.publicKey { return true }
+    if expelled.contains(node) { return false }
+    // A new node knows only the founders at first, and has not heard which of them were expelled.
+    if let introduction, view.number < introduction.warrant.view {
+      return introduction.members.contains { $0.key == node }
+    }
+    return view.origins.contains { $0.publicKey == node }
+  }
+
+  /// - Parameters:
+  ///   - node: it has proved this key.
+  ///   - now: milliseconds since 1970.
+  func admit(
+    node: PublicKey, _ evidence: [UInt8], overTLS: Bool, _ view: ViewValue, now: UInt64
+  ) throws(Denial) -> Standing {
+    guard !expelled.contains(node) else { throw .expelled }
+    guard isSecure else { return .stranger }
+    guard overTLS else { throw .plainNode }
+    if knows(node, view) { return .node(node) }
+    guard !evidence.isEmpty else { throw .noInvitation }
+    guard let pass = try? Pass(bytes: evidence), pass.warrant.isSigned(cluster: cluster, own),
+      pass.isFor(node, cluster: cluster, own)
+    else { throw .falseInvitation }
+    return try review(.guest(node, pass.warrant), view, now: now)
+  }
+
+  /// What it has become since it was let in.
+  func review(_ standing: Standing, _ view: ViewValue, now: UInt64) throws(Denial) -> Standing {
+    switch standing {
+    case .stranger: break
+    case .node(let node): if expelled.contains(node) { throw .expelled }
+    case .account(let key): guard keys?[key.key]?.grantsSame(as: key) == true else { throw .wrongKey }
+    case .guest(let node, let warrant):
+      guard !expelled.contains(node) else { throw .expelled }
+      if knows(node, view) { return .node(node) }
+      guard knows(warrant.inviter, view) else { throw .falseInvitation }
+      let isUsed = view.origins.contains {
+        $0.name == warrant.name && $0.origin.incarnation > warrant.view && $0.publicKey != node
+      }
+      guard !isUsed else { throw .usedInvitation }
+      guard now < warrant.expiry else { throw .expiredInvitation }
+    }
+    return standing
+  }
+
+  /// A guest asks to join for nobody else, and under no other name.
+  func denial(of message: SignedViewMessage, from standing: Standing, _ view: ViewValue) -> Denial? {
+    guard case .guest(let node, let warrant) = standing, case .join(_, _, let name, _, _) = message.message,
+      !knows(node, view)
+    else { return nil }
+    return message.sender == .node(node) && name == warrant.name ? nil : .otherName
+  }
+
+  // MARK: Clients
+
+  /// - Returns: with the proof that this node knows the client's secret, if it has one.
+  func admit(
+    client evidence: [UInt8], binding: Hash256?, isOnSameHost: Bool, _ view: ViewValue
+  ) throws(Denial) -> (standing: Standing, reply: [UInt8]) {
+    let takesStrangers = !isSecure && (keys == nil || isOnSameHost)
+    guard let binding, !evidence.isEmpty else {
+      if takesStrangers { return (.stranger, []) }
+      throw isSecure && binding == nil ? .plainClient : .noKey
+    }
+    switch try? ClientEvidence(bytes: evidence) {
+    case .account(let name, let code):
+      guard let keys else { throw .noKeys }
+      // An unknown name takes as long as a wrong secret.
+      let secret = keys[name]?.secret ?? []
+      guard code.equalsInConstantTime(ClientEvidence.code(of: .client, secret, binding)), let key = keys[name] else {
+        throw .wrongKey
+      }
+      return (.account(key), ClientEvidence.code(of: .member, secret, binding).bytes)
+    case .node(let node, let signature):
+      guard own.isValid(signature, of: ClientEvidence.message(of: .client, binding), by: node) else { throw .wrongKey }
+      if knows(node, view) { return (.node(node), []) }
+      guard takesStrangers else { throw expelled.contains(node) ? .expelled : .wrongKey }
+      return (.stranger, [])
+    case nil: throw .wrongKey
+    }
+  }
+}
+
+/// The keys of expelled nodes as a file: 64 hexadecimal digits on each line.
+enum ExpelledFile {
+  private static func path(_ directory: String) -> String { directory + "/expelled" }
+
+  static func load(_ directory: String) throws(StartError) -> [PublicKey] {
+    let path = path(directory)
+    guard FileManager.default.fileExists(atPath: path) else { return [] }
+    let words = FileManager.default.contents(atPath: path).map {
+      SavedText.trimmed($0).split(whereSeparator: \.isWhitespace)
+    }
+    guard let words, case let keys = words.compactMap({ PublicKey(hex: String($0)) }), keys.count == words.count else {
+      throw StartError("\(path) is damaged or cannot be read; copy it from another member")
+    }
+    return keys
+  }
+
+  static func save(_ keys: [PublicKey], in directory: String) throws(StartError) {
+    try SecretFile.replace(path(directory), keys.map { "\($0)\n" }.joined())
+  }
+}

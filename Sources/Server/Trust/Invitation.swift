@@ -1,0 +1,180 @@
+import EventLog
+import Foundation
+import Membership
+import Primitives
+import RialtoClient
+
+/// All that a new node has to know of its cluster. It holds no secret.
+///
+/// ```
+/// Warrant · secure u8 · founders (public key · name · token u64)… · members (public key · address)…
+/// ```
+package struct Introduction: Hashable, Sendable {
+  package struct Member: Hashable, Sendable {
+    var key: PublicKey
+    /// Empty if the inviter does not know it.
+    var address: String
+  }
+
+  private static let addressBytesMax = 300
+
+  package var warrant: Warrant
+  /// Whether the inviter is. The new node is the same.
+  package var isSecure: Bool
+  package var genesis: Genesis
+  /// Of the warrant's view.
+  var members: [Member]
+
+  package var addresses: [Address] { members.compactMap { Address($0.address) } }
+
+  var bytes: [UInt8] {
+    var writer = ByteWriter()
+    warrant.write(to: &writer)
+    writer.write(isSecure ? 1 : 0)
+    writer.writeList(genesis.members) { writer, founder in
+      writer.write(founder.publicKey.bytes)
+      writer.writeText(founder.name)
+      writer.writeFixed(founder.token.value)
+    }
+    writer.writeList(members) { writer, member in
+      writer.write(member.key.bytes)
+      writer.writeText(member.address)
+    }
+    return writer.bytes
+  }
+}
+
+extension Introduction {
+  package init(bytes: [UInt8]) throws(CodecError) {
+    self = try bytes.decode { (reader) throws(CodecError) in
+      let (warrant, isSecure) = (try Warrant(&reader), try reader.readFlag("secure"))
+      let founders = try reader.readList("founders", max: Limits.membersMax) { (reader) throws(CodecError) in
+        Genesis.Member(
+          publicKey: try reader.readPublicKey(), name: try reader.readText("name", max: Limits.nameBytesMax),
+          token: StoreToken(try reader.readFixed("token")))
+      }
+      guard let genesis = try? Genesis(members: founders) else { throw .invalid(field: "founders") }
+      let members = try reader.readList("members", max: Limits.membersMax) { (reader) throws(CodecError) in
+        Member(key: try reader.readPublicKey(), address: try reader.readText("address", max: Self.addressBytesMax))
+      }
+      return Introduction(warrant: warrant, isSecure: isSecure, genesis: genesis, members: members)
+    }
+  }
+}
+
+/// What `rialto invite` prints: a secret, until it is used or expires.
+///
+/// `rialto1:`, then in base64url: the seed of the ticket's key · `Introduction` · 4 bytes of the SHA-256 of both.
+package struct Invitation: Sendable {
+  package static let prefix = "rialto1:"
+  private static let checkByteCount = 4
+
+  private let seed: [UInt8]
+  private let ticket: Ed25519
+  package var introduction: Introduction
+
+  /// Makes a ticket, and asks a member for a warrant. The ticket's secret does not leave this process.
+  package init(name: String, milliseconds: UInt64, from client: RialtoClient) async throws {
+    seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
+    guard let ticket = Ed25519(seed: seed) else { throw StartError("no key can be made") }
+    self.ticket = ticket
+    let request = MemberRequest.invite(name: name, milliseconds: milliseconds, ticket: ticket.publicKey)
+    introduction = try Introduction(bytes: try await client.inspect(request.bytes))
+  }
+
+  package var line: String {
+    let bytes = seed + introduction.bytes
+    let text = Data(bytes + SHA256().hash(bytes).bytes.prefix(Self.checkByteCount)).base64EncodedString()
+    return Self.prefix + text.compactMap { $0 == "=" ? nil : $0 == "+" ? "-" : $0 == "/" ? "_" : $0 }
+  }
+
+  /// - Parameter line: may have been wrapped on its way.
+  /// - Returns: nil if it is none, or not whole.
+  package init?(line: String) {
+    let compact = line.filter { !$0.isWhitespace }
+    guard compact.hasPrefix(Self.prefix) else { return nil }
+    var text = String(compact.dropFirst(Self.prefix.count).map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 })
+    text += String(repeating: "=", count: (4 - text.utf8.count % 4) % 4)
+    guard let all = Data(base64Encoded: text).map([UInt8].init) else { return nil }
+    let bytes = Array(all.dropLast(Self.checkByteCount))
+    seed = Array(bytes.prefix(Ed25519.seedByteCount))
+    guard SHA256().hash(bytes).bytes.prefix(Self.checkByteCount) == all.suffix(Self.checkByteCount),
+      let ticket = Ed25519(seed: seed),
+      let introduction = try? Introduction(bytes: Array(bytes.dropFirst(Ed25519.seedByteCount)))
+    else { return nil }
+    (self.ticket, self.introduction) = (ticket, introduction)
+  }
+
+  package func accepted(by node: PublicKey) -> AcceptedInvitation {
+    let pass = Pass(introduction.warrant, ticket: ticket, for: node, cluster: introduction.genesis.clusterID)
+    return AcceptedInvitation(introduction: introduction, signature: pass.signature)
+  }
+}
+
+/// What a node keeps of its invitation. As a file: the signature of its `Pass` and the `Introduction`, in hexadecimal.
+package struct AcceptedInvitation: Hashable, Sendable {
+  private static let fileName = "invitation"
+
+  package var introduction: Introduction
+  let signature: Signature
+
+  var pass: Pass { Pass(introduction.warrant, signature: signature) }
+
+  package func save(in directory: String) throws(StartError) {
+    try SecretFile.replace(directory + "/" + Self.fileName, (signature.bytes + introduction.bytes).hex + "\n")
+  }
+
+  /// - Returns: nil if there is no such file.
+  package static func load(from directory: String) throws(StartError) -> AcceptedInvitation? {
+    let path = directory + "/" + fileName
+    guard FileManager.default.fileExists(atPath: path) else { return nil }
+    guard let data = FileManager.default.contents(atPath: path), let bytes = [UInt8](hex: SavedText.trimmed(data)),
+      let signature = Signature(bytes: Array(bytes.prefix(Signature.byteCount))),
+      let introduction = try? Introduction(bytes: Array(bytes.dropFirst(Signature.byteCount)))
+    else { throw StartError("\(path) is damaged or cannot be read; start with --join and a new invitation") }
+    return AcceptedInvitation(introduction: introduction, signature: signature)
+  }
+}
+
+/// What an administrator asks of a member, in the bytes of an `inspect` query: `254 · kind u8 · name · …`.
+package enum MemberRequest: Hashable, Sendable {
+  /// 1: `milliseconds · the ticket's public key`. The answer is an `Introduction`.
+  case invite(name: String, milliseconds: UInt64, ticket: PublicKey)
+  /// 2. The answer is empty.
+  case expel(name: String)
+
+  static let mark: UInt8 = 254
+  /// Ten years.
+  package static let millisecondsMax: UInt64 = 3_650 * 86_400_000
+
+  package var bytes: [UInt8] {
+    var writer = ByteWriter()
+    writer.write(Self.mark)
+    switch self {
+    case .invite(let name, let milliseconds, let ticket):
+      writer.write(1)
+      writer.writeText(name)
+      writer.writeVarint(milliseconds)
+      writer.write(ticket.bytes)
+    case .expel(let name):
+      writer.write(2)
+      writer.writeText(name)
+    }
+    return writer.bytes
+  }
+
+  init(bytes: [UInt8]) throws(CodecError) {
+    self = try bytes.decode { (reader) throws(CodecError) in
+      _ = try reader.readByte("mark")
+      let (kind, name) = (try reader.readByte("kind"), try reader.readText("name", max: Limits.nameBytesMax))
+      switch kind {
+      case 1 where !name.isEmpty:
+        return .invite(
+          name: name, milliseconds: try reader.readVarint("time", max: Self.millisecondsMax),
+          ticket: try reader.readPublicKey())
+      case 2: return .expel(name: name)
+      default: throw .invalid(field: "kind")
+      }
+    }
+  }
+}

@@ -1,0 +1,106 @@
+import EventLog
+import Logging
+import Membership
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Transport
+import Wire
+
+/// Inviting nodes, and expelling them.
+extension NodeServer {
+  /// From member to member, over TLS: `count · public key…` of all nodes that the sender knows to be expelled.
+  static let expelledFrameType: UInt8 = 0x3f
+
+  func answer(_ request: MemberRequest, _ number: UInt64, _ session: ClientSession) {
+    do throws(RequestRefusal) {
+      guard replica.member != nil else {
+        throw RequestRefusal(.notReady, "this node is no member now: ask another one")
+      }
+      let answer: [UInt8]
+      switch request {
+      case .invite(let name, let milliseconds, let ticket): answer = try invite(name, milliseconds, ticket).bytes
+      case .expel(let name):
+        try expel(named: name)
+        answer = []
+      }
+      session.say(.answer(request: number, .inspection(answer)))
+    } catch {
+      session.refuse(number, error.code, error.text)
+    }
+  }
+
+  private var members: [(index: OriginIndex, node: RegisteredOrigin)] {
+    replica.viewValue.members.compactMap { member in replica.registered(member.origin).map { (member.origin, $0) } }
+      .filter { !trust.doorkeeper.expelled.contains($0.1.publicKey) }
+  }
+
+  private func invite(
+    _ name: String, _ milliseconds: UInt64, _ ticket: PublicKey
+  ) throws(RequestRefusal) -> Introduction {
+    guard !members.contains(where: { $0.node.name == name }) else {
+      throw RequestRefusal(.malformed, "a member has that name: choose another one")
+    }
+    let own = configuration.told(network.listeners) ?? address
+    let isLocal = HostReach(host: own.host) == .sameHost
+    let warrant = Warrant(
+      name: name, view: replica.viewValue.number, expiry: timeOfDay + milliseconds, ticket: ticket, cluster: cluster,
+      by: configuration.key)
+    logger.notice("a node is invited", metadata: ["name": "\(name.debugDescription)"])
+    return Introduction(
+      warrant: warrant, isSecure: configuration.isSecure, genesis: configuration.genesis,
+      members: members.map { index, node in
+        let address = index == replica.member ? own.description : replica.address(of: index, onSameHost: isLocal)
+        return Introduction.Member(key: node.publicKey, address: address ?? "")
+      })
+  }
+
+  /// Members stop talking to it. Then they go on without it, as without any member that has failed.
+  private func expel(named name: String) throws(RequestRefusal) {
+    guard configuration.isSecure else {
+      throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
+    }
+    guard let node = replica.viewValue.origins.last(where: { $0.name == name })?.publicKey else {
+      throw RequestRefusal(.notFound, "no node of that name was ever a member; `rialto status --cluster` lists them")
+    }
+    guard node != configuration.key.publicKey else {
+      throw RequestRefusal(.malformed, "that is the node that was asked: ask another one, or use `rialto leave`")
+    }
+    let linked = network.links.compactMap { $0?.established?.publicKey } + [configuration.key.publicKey]
+    let rest = members.count { $0.node.publicKey != node && linked.contains($0.node.publicKey) }
+    guard rest > replica.viewValue.members.count / 2 else {
+      throw RequestRefusal(
+        .notReady, "the other members that are connected are no majority, and would stop: add or start one first")
+    }
+    do { try expel([node]) } catch { throw RequestRefusal(.storage, "\(error)") }
+  }
+
+  private func expel(_ nodes: [PublicKey]) throws(StartError) {
+    guard trust.doorkeeper.expel(nodes) else { return }
+    logger.notice("a node is expelled", metadata: ["in_all": "\(trust.doorkeeper.expelled.count)"])
+    reviewVisits()
+    for link in network.links { if let link { tellExpelled(to: link) } }
+    try ExpelledFile.save(trust.doorkeeper.expelled, in: configuration.dataDirectory)
+  }
+
+  /// On every new link, too: so a member that was down learns it.
+  func tellExpelled(to link: Connection) {
+    guard link.isSecure, !trust.doorkeeper.expelled.isEmpty else { return }
+    var writer = ByteWriter()
+    writer.writeList(trust.doorkeeper.expelled) { $0.write($1.bytes) }
+    link.write(ByteBuffer(bytes: [UInt8].frame(type: Self.expelledFrameType, body: writer.bytes)))
+    link.flush()
+  }
+
+  func receiveExpelled(_ frame: Frame, from link: Connection) throws(CodecError) {
+    let nodes = try [UInt8](frame.body.readableBytesView).decode { (reader) throws(CodecError) in
+      try reader.readList("expelled nodes", max: Limits.originsMax) { (reader) throws(CodecError) in
+        try reader.readPublicKey()
+      }
+    }
+    guard link.isSecure, let sender = link.established?.publicKey, trust.doorkeeper.knows(sender, replica.viewValue)
+    else { return }
+    do { try expel(nodes) } catch { logger.error("\(error)") }
+  }
+}
