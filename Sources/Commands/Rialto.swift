@@ -19,7 +19,8 @@ package struct Rialto: AsyncParsableCommand {
       OrderCommand.self, BookCommand.self, TradesCommand.self, StatusCommand.self, TopCommand.self,
       InstrumentCommand.self,
       KeyCommand.self, GenesisCommand.self, DiffCommand.self, HashCommand.self, ExplainCommand.self,
-      FindingsCommand.self, VerifyCommand.self, LogCommand.self, LeaveCommand.self, LaboratoryCommands.Bench.self,
+      FindingsCommand.self, VerifyCommand.self, LogCommand.self, LeaveCommand.self, InviteCommand.self,
+      ExpelCommand.self, AccountCommand.self, LaboratoryCommands.Bench.self,
       LaboratoryCommands.Simulate.self, LaboratoryCommands.Maelstrom.self,
     ])
 

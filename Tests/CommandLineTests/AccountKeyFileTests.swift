@@ -40,7 +40,9 @@ final class AccountKeyFileTests {
     ("bot 7 hidden read", "line 2: the third word is no account number"),
     ("bot x -7 read", "line 2: the third word is no account number"),
     ("bot x 7 hidden", "line 2: something after the account"), ("bøt x 7 read", "line 2: the key has characters"),
-    ("bot x 7 read\nbot hidden 8 read", "line 3: the same key as on line 2"), ("# bot hidden 7 read", "has no keys"),
+    ("bot x 7 read\nbot hidden 8 read", "line 3: the same key as on line 2"), ("bot hidden 7 orders=1", "no scope"),
+    ("bot hidden 7 read open=0", "open= needs a number"),
+    ("bot hidden 7 read sockets=hidden", "sockets= needs a number"),
   ])
   func aFlawIsNamedByItsLine(_ text: String, _ flaw: String) throws {
     try write("\n" + text)
@@ -59,7 +61,8 @@ final class AccountKeyFileTests {
   /// Whoever can connect could trade with them.
   @Test func demoKeysAreForThisHostOnly() throws {
     func keys(_ listen: String, _ arguments: String...) throws -> [String]? {
-      try GatewayOptions.parse(arguments).configuration(listen: listen, logger: .standardError("warning")).keys?
+      try GatewayOptions.parse([]).configuration(listen: listen, .parse(arguments), logger: .standardError("warning"))
+        .keys?
         .map(\.key)
     }
     for listen in ["127.0.0.1:0", "[::1]:8080", "localhost:8080"] { #expect(try keys(listen) == nil) }

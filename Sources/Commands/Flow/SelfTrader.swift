@@ -7,15 +7,16 @@ struct SelfTrader {
   static let accountBase: UInt64 = 1_000_000
 
   var address: Address
+  var credential: Credential?
   var symbol: String
   var every: TimeSpan
   var seed: UInt64
 
   func run() async throws {
-    let probe = try await Connecting.connect(to: address, account: AccountID(Self.accountBase))
+    let probe = try await Connecting.connect(to: address, account: AccountID(Self.accountBase), credential: credential)
     let account = AccountID(Self.accountBase + UInt64((probe.welcome.origin?.value ?? 0)))
     await probe.close()
-    let client = try await Connecting.connect(to: address, account: account)
+    let client = try await Connecting.connect(to: address, account: account, credential: credential)
     let instrument = try Instruments.standard(parseSymbol(symbol))
     let record = try await retrying { try await Instruments.findOrDefine(instrument, at: [client]) }
     let reader = Task { for await update in client.updates { Self.print(update, record.instrument) } }

@@ -10,7 +10,8 @@ struct GatewayCommand: AsyncParsableCommand {
     abstract: "Answer HTTP and WebSocket in front of one node or several.",
     discussion: """
       A gateway is a client of its nodes. It talks to one of them, and to the next when it loses that one. A node can \
-      run a gateway of its own instead: `rialto node --http`.
+      run a gateway of its own instead: `rialto node --http`. If the nodes ask for a key, RIALTO_KEY_FILE names a file \
+      with one of the scope admin.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it, after the answers that are under way. After `nohup` it ignores \
       SIGHUP.
@@ -23,16 +24,27 @@ struct GatewayCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Where to listen; port 0 lets the system pick.", valueName: "host:port")) var http: String
   @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
   var to: AddressList
+  @OptionGroup var access: AccessOptions
   @OptionGroup var options: GatewayOptions
   @Option(help: "Least level that is logged, on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
   @Flag(help: "Print one line of JSON on stdout once the gateway listens.") var json = false
 
   func run() async throws {
-    let configuration = try options.configuration(
-      listen: http, nodes: to.addresses, logger: .standardError(logLevel))
+    var configuration = try options.configuration(
+      listen: http, access, nodes: to.addresses, logger: .standardError(logLevel))
+    configuration.credential = try OwnKey.given()?.credential
+    guard !access.secure || configuration.credential != nil else {
+      throw CommandError(
+        "a secure gateway needs a key for its nodes",
+        advice: "Make one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
+    }
     ConnectionPlaces.raiseFilesMax()
     let open = try await OpenGateway(configuration)
+    let watches = [
+      options.watchCertificate(for: open.gateway, logger: configuration.logger),
+      access.watchKeys(logger: configuration.logger) { await open.gateway.setKeys($0) },
+    ]
     let (stops, stop) = AsyncStream.makeStream(of: Never.self)
     let signals = StopSignals { _ in stop.finish() }
     open.tell()
@@ -41,6 +53,7 @@ struct GatewayCommand: AsyncParsableCommand {
     manager?.ready("answers HTTP at \(open.listening)")
     for await _ in stops {}
     manager?.stopping()
+    await watches.end()
     await open.gateway.stop()
     signals.cancel()
   }

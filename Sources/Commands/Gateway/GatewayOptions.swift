@@ -3,15 +3,31 @@ import Gateway
 import Logging
 import RialtoClient
 
-/// How a gateway serves: the same options in a node's process and in front of several nodes.
-struct GatewayOptions: ParsableArguments {
+/// Who may come: the same options for a node and a gateway.
+struct AccessOptions: ParsableArguments {
+  @Flag(help: "Let in only members, invited nodes and clients with a key, and only over TLS.") var secure = false
   @Option(
     help: ArgumentHelp(
       """
-      Keys that may sign requests: on each line a key, its secret, an account, and read, trade or both. (default: demo \
-      keys, while only this host can connect)
+      Keys of accounts, from `rialto account add`; read again when the file changes. (default: demo keys over HTTP, \
+      while only this host can connect)
       """, valueName: "file"))
   var keys: String?
+
+  func watchKeys(logger: Logger, _ take: @escaping @Sendable ([AccountKey]) async -> Void) -> Task<Void, Never>? {
+    keys.map { path in FileWatch.start([path], logger: logger) { await take(try AccountKeyFile.load(path)) } }
+  }
+}
+
+/// How a gateway serves: the same options in a node's process and in front of several nodes.
+struct GatewayOptions: ParsableArguments, Sendable {
+  @Option(
+    help: ArgumentHelp(
+      "Serve HTTPS with this certificate and those of its authorities, in PEM; read again when it changes.",
+      valueName: "file"))
+  var tlsCert: String?
+  @Option(help: ArgumentHelp("The certificate's key, in PEM and without a passphrase.", valueName: "file"))
+  var tlsKey: String?
   @Option(
     name: .customLong("http-origin"),
     help: "Let web pages of this origin sign requests, such as https://example.org; may be repeated.",
@@ -25,6 +41,7 @@ struct GatewayOptions: ParsableArguments {
   var ordersPerTenSeconds: Int?
 
   func validate() throws {
+    guard (tlsCert == nil) == (tlsKey == nil) else { throw ValidationError("--tls-cert and --tls-key go together") }
     guard requestsPerMinute ?? 1 > 0, ordersPerTenSeconds ?? 1 > 0 else {
       throw ValidationError("--requests-per-minute and --orders-per-ten-seconds must be at least 1")
     }
@@ -32,7 +49,7 @@ struct GatewayOptions: ParsableArguments {
 
   /// Whether nothing was asked for that needs a gateway.
   var isEmpty: Bool {
-    keys == nil && origins.isEmpty && !checkFunds && credit == nil && requestsPerMinute == nil
+    tlsCert == nil && origins.isEmpty && !checkFunds && credit == nil && requestsPerMinute == nil
       && ordersPerTenSeconds == nil
   }
 
@@ -46,12 +63,38 @@ struct GatewayOptions: ParsableArguments {
     return origin
   }
 
-  /// - Throws: `CommandError` for what is wrong with the address or the keys.
-  func configuration(listen: String, nodes: [Address] = [], logger: Logger) throws -> GatewayConfiguration {
+  private func tls() throws -> TLSContext? {
+    guard let tlsCert, let tlsKey else { return nil }
+    do {
+      return try .serving(chain: tlsCert, key: tlsKey)
+    } catch {
+      throw CommandError(
+        "\(tlsCert) and \(tlsKey) cannot be used: \(error)",
+        advice: "Give a certificate and its key, in PEM and without a passphrase.")
+    }
+  }
+
+  /// Gives a gateway its certificate again whenever that is renewed.
+  func watchCertificate(for gateway: Gateway, logger: Logger) -> Task<Void, Never>? {
+    guard let tlsCert, let tlsKey else { return nil }
+    return FileWatch.start([tlsCert, tlsKey], logger: logger) { if let tls = try tls() { await gateway.setTLS(tls) } }
+  }
+
+  /// - Throws: `CommandError` for what is wrong with the address, the keys or the certificate.
+  func configuration(
+    listen: String, _ access: AccessOptions, nodes: [Address] = [], logger: Logger
+  ) throws -> GatewayConfiguration {
     let listen = try Address.listening(listen, option: "--http")
     var configuration = GatewayConfiguration(listen: listen, nodes: nodes, logger: logger)
+    let isLocal = HostReach(host: listen.host) == .sameHost
     // Whoever can connect could trade with demo keys.
-    configuration.keys = try keys.map(AccountKeyFile.load) ?? (HostReach(host: listen.host) == .sameHost ? nil : [])
+    configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (isLocal && !access.secure ? nil : [])
+    configuration.tls = try tls()
+    guard !access.secure || isLocal || configuration.tls != nil else {
+      throw CommandError(
+        "--http \(listen) would serve other hosts without TLS, which a secure cluster does not",
+        advice: "Give --tls-cert and --tls-key, or listen on 127.0.0.1 behind a proxy.")
+    }
     configuration.origins = origins
     configuration.checksFunds = checkFunds
     if let credit { configuration.credit = credit }
@@ -67,11 +110,13 @@ struct OpenGateway {
   /// As it was asked for, with the port that it has.
   let listening: Address
   private let keys: [AccountKey]?
+  private let scheme: String
 
   /// - Throws: `GatewayError` if it cannot listen.
   init(_ configuration: GatewayConfiguration) async throws {
     (gateway, listening) = try await Gateway.start(configuration)
     keys = configuration.keys
+    scheme = configuration.tls == nil ? "http" : "https"
   }
 
   /// Where a client on this host reaches it.
@@ -82,13 +127,15 @@ struct OpenGateway {
 
   /// Says where it is, and whom it trusts.
   func tell() {
-    let here = address == listening ? "" : ", here http://\(address)"
-    Output.note("HTTP and WebSocket: http://\(listening)\(here)")
-    Output.note("live page: http://\(address)/, metrics: http://\(address)/metrics")
+    let here = address == listening ? "" : ", here \(scheme)://\(address)"
+    Output.note("HTTP and WebSocket: \(scheme)://\(listening)\(here)")
+    Output.note("live page: \(scheme)://\(address)/, metrics: \(scheme)://\(address)/metrics")
     if keys == nil {
       Output.note("demo keys are accepted: demo-7, which is its own secret, trades for account 7; end that with --keys")
     } else if keys?.isEmpty == true {
-      Output.note("no key is accepted, since other hosts can connect: clients only see the market; give --keys a file")
+      Output.note("no key is accepted: clients only see the market; add one with `rialto account add`, and give --keys")
+    } else if scheme == "http", HostReach(host: listening.host) != .sameHost {
+      Output.note("without --tls-cert, whoever sees the network reads orders and balances, and can send requests again")
     }
   }
 }

@@ -12,7 +12,8 @@ struct NodeCommand: AsyncParsableCommand {
     discussion: """
       A node needs the member list of its cluster (`rialto genesis`), its own key (made at the first start) and, \
       unless it is the only one, the address of any other member; it finds the rest by itself. One that is not in the \
-      list joins as a new member, under the name that --name gives it.
+      list joins as a new member, under the name that --name gives it. With the line that `rialto invite` prints, \
+      --join is all that a new node needs, and a secure cluster takes no other.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it at once. It stays a member: the others go on without it after half a \
       second or so, and it takes its place again when it is back. After `nohup` it goes on at SIGHUP. A service \
@@ -27,8 +28,7 @@ struct NodeCommand: AsyncParsableCommand {
         rialto node --data n2 --genesis genesis.json --peer 127.0.0.1:7001
         rialto node --data n3 --genesis genesis.json --peer 127.0.0.1:7001 \\
           --flow random --every 5s
-        rialto node --data n4 --genesis genesis.json --peer 127.0.0.1:7001 \\
-          --name n4
+        rialto node --data n4 --join rialto1:…
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001 \\
           --http 127.0.0.1:8080
       """)
@@ -43,7 +43,17 @@ struct NodeCommand: AsyncParsableCommand {
       """)
   var name: String?
   @Flag(help: "Only follow: hold everything, serve reads, never become a member.") var observe = false
-  @Option(help: "Where to listen, on all addresses of a name; port 0 lets the system pick.") var listen = "127.0.0.1:0"
+  @Option(
+    help: """
+      Where to listen, on all addresses of a name; port 0 lets the system pick. (default: 127.0.0.1:0, or 0.0.0.0:0 if \
+      it was invited by other hosts)
+      """)
+  var listen: String?
+  @Option(
+    help: ArgumentHelp(
+      "The line from `rialto invite`, a file with it, or - for stdin. Later starts do not need it.", valueName: "line"))
+  var join: String?
+  @OptionGroup var access: AccessOptions
   @Option(help: "What others should dial, if it is not an address of this host.") var advertise: String?
   @Option(
     name: .customLong("peer"),
@@ -64,10 +74,7 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(help: "Least level that is logged, on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
   @Option(help: "Seed of the node's random choices. (default: drawn)") var seed: UInt64?
-  @Option(help: "Trade by itself and print each order and fill; 'random' is the only flow.") var flow: String?
-  @Option(help: "With --flow: time between two orders, such as 5s or 200ms.") var every = TimeSpan(milliseconds: 5_000)
-  @Option(help: "With --flow: the instrument to trade; defined if the cluster has none of that name.")
-  var symbol = "BTC-USD"
+  @OptionGroup var trading: SelfTradingOptions
   @Flag(help: "Print one line of JSON on stdout once the node listens.") var json = false
   @Flag(help: "Part of a cluster to try things with: takes injected faults, such as partitions, from any client.")
   var demo = false
@@ -86,15 +93,17 @@ struct NodeCommand: AsyncParsableCommand {
     guard snapshotEvery.milliseconds % 1_000 == 0 else {
       throw ValidationError("--snapshot must be whole seconds, such as 60s")
     }
-    guard flow == nil || flow == "random" else { throw ValidationError("--flow must be 'random'") }
     guard http != nil || gateway.isEmpty else {
-      throw ValidationError("--keys and the other options for HTTP and WebSocket need --http")
+      throw ValidationError("the options for HTTP and WebSocket need --http")
     }
+    guard !demo || !access.secure else { throw ValidationError("--demo and --secure exclude each other") }
   }
 
   func run() async throws {
     let configuration = try makeConfiguration()
-    var offer = try http.map { try gateway.configuration(listen: $0, logger: configuration.logger) }
+    var access = access
+    access.secure = configuration.isSecure
+    var offer = try http.map { try gateway.configuration(listen: $0, access, logger: configuration.logger) }
     if demo, let clusterDir { offer?.demo = ClusterControls(path: clusterDir) }
     ConnectionPlaces.raiseFilesMax()
     let manager = ServiceNotifier()
@@ -102,12 +111,19 @@ struct NodeCommand: AsyncParsableCommand {
     defer { starting?.cancel() }
     let server = try await NodeServer.start(configuration)
     let open = try await Self.openGateway(offer, to: server)
+    let watches = [
+      open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: configuration.logger) },
+      access.watchKeys(logger: configuration.logger) { keys in
+        server.setKeys(keys)
+        await open?.gateway.setKeys(keys)
+      },
+    ]
     let stop = { @Sendable in
       manager?.stopping()
-      guard let gateway = open?.gateway else { return server.stop() }
-      Task {
+      _ = Task {
+        await watches.end()
         // The answers that are under way come from the node.
-        await gateway.stop()
+        await open?.gateway.stop()
         server.stop()
       }
     }
@@ -121,7 +137,7 @@ struct NodeCommand: AsyncParsableCommand {
     starting?.cancel()
     manager?.ready("\(server.name) listens on \(server.listening)")
     var trader: Task<Void, Never>?
-    if flow != nil { trader = Task { await trade(server) } }
+    if trading.flow != nil { trader = Task { await trade(server) } }
     let failure = try await server.waitUntilStopped()
     trader?.cancel()
     signals.cancel()
@@ -136,6 +152,7 @@ struct NodeCommand: AsyncParsableCommand {
   private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> OpenGateway? {
     guard var offer else { return nil }
     offer.nodes = [server.address]
+    offer.credential = server.credential
     do {
       return try await OpenGateway(offer)
     } catch {
@@ -146,7 +163,9 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   private func makeConfiguration() throws -> NodeConfiguration {
-    let listen = try Address.listening(listen, option: "--listen")
+    let invitation = try join.map(Joining.read)
+    let listen = try listen.map { try Address.listening($0, option: "--listen") }
+    let keys = try access.keys.map(AccountKeyFile.load)
     let peers = try peers.map { try Self.dialable($0, of: "--peer") }
     var logger = try Logger.standardError(logLevel)
     do {
@@ -156,9 +175,16 @@ struct NodeCommand: AsyncParsableCommand {
         "the data directory \(data) cannot be made: \(error.localizedDescription)", advice: "Choose another --data.")
     }
     let files = NodeDirectory(path: data)
-    let members = try GenesisFile.load(genesis ?? files.genesisPath)
+    let members = try invitation?.introduction.genesis ?? GenesisFile.load(genesis ?? files.genesisPath)
     let secret = try KeyFile.loadOrCreate(key ?? files.keyPath)
-    let listed = members.members.first { $0.publicKey == secret.publicKey }?.name
+    if let invited = invitation?.introduction.warrant.name, let name, name != invited {
+      throw CommandError("the invitation is for \(invited), not for \(name)", advice: "Leave --name out.")
+    }
+    if let invitation { try Joining.keep(invitation, key: secret.publicKey, in: files) }
+    let accepted = try AcceptedInvitation.load(from: data)
+    let addresses = accepted?.introduction.addresses ?? []
+    let isFar = addresses.contains { HostReach(host: $0.host) == .network }
+    let listed = members.members.first { $0.publicKey == secret.publicKey }?.name ?? accepted?.introduction.warrant.name
     let own = listed ?? name ?? URL(fileURLWithPath: data).lastPathComponent
     guard !own.isEmpty, own.utf8.count <= Limits.nameBytesMax else {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")
@@ -166,13 +192,18 @@ struct NodeCommand: AsyncParsableCommand {
     logger[metadataKey: "node"] = "\(own)"
     var generator = SystemRandomNumberGenerator()
     var configuration = NodeConfiguration(
-      genesis: members, name: own, key: secret, dataDirectory: data, listen: listen, peers: peers,
+      genesis: members, name: own, key: secret, dataDirectory: data,
+      listen: listen ?? Address(host: isFar ? "0.0.0.0" : "127.0.0.1", port: 0),
+      peers: peers + addresses.filter { !peers.contains($0) },
       seed: seed ?? UInt64.random(in: 0 ... .max, using: &generator), logger: logger)
     // Containers have their data in directories of one name: nobody has chosen that.
     let other = own + "-" + secret.publicKey.description.prefix(4)
     if listed == nil, name == nil, other.utf8.count <= Limits.nameBytesMax { configuration.otherName = other }
     configuration.wantsMembership = !observe
     configuration.isDemo = demo
+    configuration.isSecure = access.secure || accepted?.introduction.isSecure == true
+    configuration.keys = keys
+    configuration.invitation = accepted
     configuration.snapshotSeconds = snapshotEvery.milliseconds / 1_000
     configuration.snapshotBehindEntries = joinEntries
     configuration.scrubMicroseconds = scrubInterval.milliseconds * 1_000
@@ -211,17 +242,32 @@ struct NodeCommand: AsyncParsableCommand {
     } else {
       Output.note("node \(server.name) of cluster \(server.clusterID.prefix(12)) listens on \(server.listening)")
     }
+    if let exposure = server.exposure { Output.note("warning: " + exposure) }
     open?.tell()
   }
 
   private func trade(_ server: NodeServer) async {
     do {
-      try await SelfTrader(address: server.address, symbol: symbol, every: every, seed: seed ?? UInt64(getpid())).run()
+      try await SelfTrader(
+        address: server.address, credential: server.credential, symbol: trading.symbol, every: trading.every,
+        seed: seed ?? UInt64(getpid())
+      ).run()
     } catch is CancellationError {
       return
     } catch {
       if !Task.isCancelled { Output.errorLine("the flow has ended: \(error)") }
     }
+  }
+}
+
+struct SelfTradingOptions: ParsableArguments {
+  @Option(help: "Trade by itself and print each order and fill; 'random' is the only flow.") var flow: String?
+  @Option(help: "With --flow: time between two orders, such as 5s or 200ms.") var every = TimeSpan(milliseconds: 5_000)
+  @Option(help: "With --flow: the instrument to trade; defined if the cluster has none of that name.")
+  var symbol = "BTC-USD"
+
+  func validate() throws {
+    guard flow == nil || flow == "random" else { throw ValidationError("--flow must be 'random'") }
   }
 }
 

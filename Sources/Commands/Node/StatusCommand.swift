@@ -123,6 +123,13 @@ private struct Survey {
         let open = node.status.findingsOpen
         return open == 0 ? nil : "\(node.status.name) has \(open.counted("open finding")): see `rialto findings`"
       }
+      + exposure
+  }
+
+  private var exposure: [String] {
+    let exposed = found.map(\.status).filter { $0.exposure != nil }
+    guard let text = exposed.first?.exposure else { return [] }
+    return ["\(exposed.map(\.name).joined(separator: ", ")): \(text)"]
   }
 
   /// Those at which nothing new becomes final.

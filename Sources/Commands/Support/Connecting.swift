@@ -21,19 +21,12 @@ package struct NodeOptions: ParsableArguments {
 
   @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
   package var to: AddressList
-  @Option(help: "Account in whose name orders are placed and asked for.") package var account: UInt64 = 1
+  @Option(help: "Account in whose name orders are placed and asked for; with RIALTO_KEY_FILE, that of its key.")
+  package var account = Connecting.ownAccount.value
 
   /// Connects to the first node that answers.
   package func connectToAny() async throws -> RialtoClient {
-    var last: (any Error)?
-    for address in to.addresses {
-      do {
-        return try await connect(to: address)
-      } catch {
-        last = error
-      }
-    }
-    throw last ?? CommandError("no address was given", advice: "name a node with --to host:port")
+    try await Connecting.connect(toAny: to.addresses, account: AccountID(account))
   }
 
   package func connect(to address: Address) async throws(ClientError) -> RialtoClient {
@@ -42,10 +35,29 @@ package struct NodeOptions: ParsableArguments {
 }
 
 package enum Connecting {
+  static var ownAccount: AccountID { (try? OwnKey.given()?.account) ?? AccountID(1) }
+
+  /// - Parameter credential: instead of that of `OwnKey`.
   package static func connect(
-    to address: Address, account: AccountID = AccountID(1)
+    to address: Address, account: AccountID = AccountID(1), credential: Credential? = nil
   ) async throws(ClientError) -> RialtoClient {
-    try await RialtoClient.connect(to: address, account: account, name: "rialto")
+    var credential = credential
+    do { credential = try credential ?? OwnKey.given()?.credential } catch {
+      throw .refused(Refusal(.badProof, "\(error)"))
+    }
+    return try await RialtoClient.connect(to: address, account: account, name: "rialto", credential: credential)
+  }
+
+  static func connect(toAny addresses: [Address], account: AccountID) async throws -> RialtoClient {
+    var last: (any Error)?
+    for address in addresses {
+      do {
+        return try await connect(to: address, account: account)
+      } catch {
+        last = error
+      }
+    }
+    throw last ?? CommandError("no address was given", advice: "name a node with --to host:port")
   }
 
   /// Whether a flow has not too many accounts: each needs a connection to each node.

@@ -70,7 +70,7 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   private func survey() throws -> ClusterSurvey {
-    if let to { return ClusterSurvey(seeds: to.addresses) }
+    if let to { return ClusterSurvey(seeds: to.addresses, credential: try OwnKey.given()?.credential) }
     guard place.directory.exists(place.directory.settingsPath) else {
       throw CommandError(
         "there is no cluster in \(place.dir)",

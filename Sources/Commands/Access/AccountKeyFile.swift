@@ -1,0 +1,107 @@
+import Glibc
+import RialtoClient
+import Server
+
+/// Who may connect and sign requests: on each line a key, its secret, an account, its scopes and the account's limits.
+///
+/// ```
+/// # key        secret            account  scopes
+/// market-bot   9f2c41d07b5e88a3  7        read trade  orders=100 open=1000 sockets=4
+/// ```
+enum AccountKeyFile {
+  private static let form =
+    "Each line has a key, its secret, an account, `read`, `trade` or `admin`, and limits such as orders=100."
+  static let limitMax = 1_000_000_000
+
+  /// - Throws: `CommandError` if the file cannot be read, if other users can read it, or if a line is wrong.
+  static func load(_ path: String) throws -> [AccountKey] { try parse(read(path), path: path) }
+
+  static func read(_ path: String) throws -> String {
+    guard !SecretFile.isExposed(path) else {
+      throw CommandError(
+        "other users can read the keys in \(path)",
+        advice: "Keep them to yourself: chmod 600 \(path.quotedForShell)")
+    }
+    return try Files.readText(path)
+  }
+
+  static func parse(_ text: String, path: String) throws -> [AccountKey] {
+    var keys: [AccountKey] = []
+    var lines: [String: Int] = [:]
+    for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+      let words = line.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }
+      if words.isEmpty { continue }
+      // Messages repeat nothing of the line: whatever is out of place in it may be a secret.
+      func flaw(_ text: String) -> CommandError { CommandError("\(path), line \(index + 1): \(text)", advice: form) }
+      guard words.count >= 4 else { throw flaw("\(words.count) words, and at least 4 are needed") }
+      let name = String(words[0])
+      guard name.utf8.count <= AccountKey.nameBytesMax else {
+        throw flaw("the key has more than \(AccountKey.nameBytesMax) characters")
+      }
+      guard name.utf8.allSatisfy({ (33...126).contains($0) }) else {
+        throw flaw("the key has characters that no HTTP header can carry")
+      }
+      if let first = lines.updateValue(index + 1, forKey: name) { throw flaw("the same key as on line \(first)") }
+      guard let account = UInt64(words[2]) else { throw flaw("the third word is no account number") }
+      var key = AccountKey(key: name, secret: Array(words[1].utf8), account: AccountID(account), scopes: [])
+      for word in words[3...].joined(separator: ",").lowercased().split(separator: ",") {
+        let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        if let scope = AccountKey.Scopes(word: word) {
+          key.scopes.formUnion(scope)
+        } else if parts.count == 2, let limit = AccountLimits.words.first(where: { $0.word == parts[0] }) {
+          guard let value = Int(parts[1]), (1...limitMax).contains(value) else {
+            throw flaw("\(limit.word)= needs a number from 1 to \(limitMax.grouped)")
+          }
+          key.limits[keyPath: limit.path] = value
+        } else {
+          throw flaw("something after the account is neither a scope nor a limit")
+        }
+      }
+      guard !key.scopes.isEmpty else { throw flaw("the key has no scope") }
+      keys.append(key)
+    }
+    return keys
+  }
+
+  static func line(_ key: AccountKey) -> String {
+    ([key.key, String(decoding: key.secret, as: UTF8.self), "\(key.account)"] + key.scopes.words + key.limits.words)
+      .joined(separator: " ")
+  }
+
+  /// Changes the file's lines; it is made if there is none. Who reads it meanwhile sees the old or the new one.
+  static func edit(_ path: String, _ change: (inout [String], _ keys: [AccountKey]) throws -> Void) throws {
+    let lock = try FileLock(path + ".lock", secondsMax: 10)
+    defer { lock.release() }
+    _ = try SecretFile.create(path, "# key, secret, account, scopes, limits: see `rialto account --help`\n")
+    let keys = try load(path)
+    var lines = try Files.readText(path).split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+    while lines.last == "" { lines.removeLast() }
+    try change(&lines, keys)
+    var before = stat()
+    guard stat(path, &before) == 0 else { throw Files.failure("cannot read \(path)") }
+    try AtomicFile.write(Array(lines.map { $0 + "\n" }.joined().utf8), to: path)
+    // Root may change the file of a service.
+    guard before.st_uid == geteuid() || chown(path, before.st_uid, before.st_gid) == 0 else {
+      throw Files.failure("cannot give \(path) back to its owner")
+    }
+  }
+}
+
+extension AccountKey.Scopes {
+  private static let all: [(word: String, scopes: Self)] = [("read", .read), ("trade", .trade), ("admin", .admin)]
+
+  init?(word: some StringProtocol) {
+    guard let found = Self.all.first(where: { $0.word == word }) else { return nil }
+    self = found.scopes
+  }
+
+  var words: [String] { isSuperset(of: .admin) ? ["admin"] : Self.all.filter { isSuperset(of: $0.scopes) }.map(\.word) }
+}
+
+extension AccountLimits {
+  fileprivate static var words: [(word: String, path: WritableKeyPath<Self, Int?>)] {
+    [("orders", \.ordersPerSecond), ("open", \.openOrders), ("sockets", \.sockets)]
+  }
+
+  var words: [String] { Self.words.compactMap { word, path in self[keyPath: path].map { "\(word)=\($0)" } } }
+}

@@ -1,0 +1,40 @@
+import Glibc
+import Logging
+
+/// Reads files again when they have changed. A signal would not do: SIGHUP stops a node.
+enum FileWatch {
+  /// - Parameter read: if it throws, that is logged, and what was read before stays in force.
+  static func start(
+    _ paths: [String], logger: Logger, _ read: @escaping @Sendable () async throws -> Void
+  ) -> Task<Void, Never> {
+    Task {
+      // A change between the first reading and this look must not be missed, so the first look reads, too.
+      var seen: [[Int]]?
+      while (try? await Task.sleep(for: .milliseconds(500))) != nil {
+        let now = paths.map(state)
+        guard now != seen else { continue }
+        do {
+          try await read()
+          if seen != nil { logger.notice("\(paths[0]) has changed, and is in force") }
+        } catch {
+          logger.error("what was read before stays in force: \(error)")
+        }
+        seen = now
+      }
+    }
+  }
+
+  private static func state(of path: String) -> [Int] {
+    var status = stat()
+    guard stat(path, &status) == 0 else { return [] }
+    return [Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
+  }
+}
+
+extension [Task<Void, Never>?] {
+  /// Returns once none of them runs: what they call may end after this.
+  func end() async {
+    for task in self { task?.cancel() }
+    for task in self { await task?.value }
+  }
+}

@@ -1,0 +1,45 @@
+import Foundation
+import Membership
+import RialtoClient
+import Server
+
+/// What `rialto node --join` does before the node starts.
+enum Joining {
+  /// - Parameter text: a line, a file with one, or `-`.
+  static func read(_ text: String) throws -> Invitation {
+    let isLine = text != "-" && !FileManager.default.fileExists(atPath: text)
+    if isLine { hideArgument(text) }
+    // The message does not repeat it: most of it may be right, and a secret.
+    guard let invitation = Invitation(line: isLine ? text : try Files.readText(text)) else {
+      throw CommandError(
+        "--join is neither a whole invitation nor a file with one",
+        advice: "Copy all that `rialto invite` prints, from \(Invitation.prefix) to the end.")
+    }
+    return invitation
+  }
+
+  /// Keeps in the data directory what later starts need, so that they need no --join.
+  static func keep(_ invitation: Invitation, key: PublicKey, in files: NodeDirectory) throws {
+    let genesis = invitation.introduction.genesis
+    if !FileManager.default.fileExists(atPath: files.genesisPath) {
+      try AtomicFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
+    } else if try GenesisFile.load(files.genesisPath) != genesis {
+      throw CommandError(
+        "\(files.path) belongs to another cluster than the invitation", advice: "Choose another --data.")
+    }
+    try invitation.accepted(by: key).save(in: files.path)
+  }
+
+  /// Overwrites it where `ps` reads this process's arguments.
+  private static func hideArgument(_ secret: String) {
+    guard secret.utf8.count > Invitation.prefix.utf8.count,
+      let text = try? Files.readText("/proc/self/stat"), let end = text.lastIndex(of: ")"),
+      // After the name: from the third field on. The 48th and 49th bound the arguments.
+      case let fields = text[end...].split(separator: " ").dropFirst(46).prefix(2).compactMap({ UInt($0) }),
+      fields.count == 2, fields[1] > fields[0], let start = UnsafeMutablePointer<UInt8>(bitPattern: fields[0])
+    else { return }
+    let arguments = UnsafeMutableBufferPointer(start: start, count: Int(fields[1] - fields[0]))
+    guard let range = arguments.firstRange(of: Array(secret.utf8)) else { return }
+    for place in range.dropFirst(Invitation.prefix.utf8.count) { arguments[place] = 0 }
+  }
+}
