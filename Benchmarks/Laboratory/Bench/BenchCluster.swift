@@ -40,7 +40,7 @@ enum BenchCluster {
   /// Runs on a new cluster of this machine, in a temporary directory unless one is named; ends it afterwards.
   /// - Parameter further: more arguments for each node.
   static func run<Value: Sendable>(
-    nodes: Int, fanout: Int = 3, seed: UInt64, directory: String?, further: [String] = [],
+    nodes: Int, fanout: Int = 3, seed: UInt64, directory: String?, further: [String] = [], isSecure: Bool = false,
     _ work: @escaping @Sendable (LocalCluster) async throws -> Value
   ) async throws -> Value {
     let path = BenchFiles.place(directory)
@@ -50,11 +50,20 @@ enum BenchCluster {
     let cluster = LocalCluster(directory: ClusterDirectory(path: path))
     return try await cleaningUp {
       try cluster.directory.create(.init(nodes: nodes, fanout: fanout, seed: seed, logLevel: "info"))
-      try await cluster.startAll(nodes, further: further)
+      try await cluster.startAll(nodes, further: further + (isSecure ? secure(at: path) : []))
       return try await work(cluster)
     } finally: {
       await cluster.end(removing: directory == nil)
     }
+  }
+
+  static let secureHelp = ArgumentHelp("Run the nodes with --secure: every connection speaks TLS.")
+
+  /// From now on this process and its children connect with the key of the cluster's first node.
+  /// - Returns: more arguments for each node.
+  static func secure(at path: String) -> [String] {
+    setenv(OwnKey.variable, ClusterDirectory(path: path).node("n1").keyPath, 1)
+    return ["--secure"]
   }
 
   /// Asks `isDone` every so often until it says yes.

@@ -70,6 +70,7 @@ extension BenchCommand {
     var peers: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
     @Option(help: "Directory for all files, kept; without it, a temporary one that is removed.") var dir: String?
+    @Flag(help: BenchCluster.secureHelp) var secure = false
     @Flag(help: "A goal that is missed is a failure.") var strict = false
     @OptionGroup var files: BenchFiles
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -100,7 +101,7 @@ extension BenchCommand {
         let plan = LatencyPlan(orders: orders, warmUp: warmUp, block: block, seed: seed)
         let cluster = LocalCluster(directory: ClusterDirectory(path: path))
         let report = try await BenchCluster.cleaningUp {
-          try await LatencyRun(plan: plan, cluster: cluster, peers: systems).run()
+          try await LatencyRun(plan: plan, cluster: cluster, peers: systems, isSecure: secure).run()
         } finally: {
           for (_, system) in systems { system.stop() }
           await cluster.end(removing: dir == nil)
@@ -131,11 +132,12 @@ struct LatencyRun {
   let plan: LatencyPlan
   let cluster: LocalCluster
   let peers: [(name: String, system: any PeerSystem)]
+  var isSecure = false
 
   func run() async throws -> OrderLatencyReport {
     Output.note("starting \(Self.nodes) nodes")
     try cluster.directory.create(.init(nodes: Self.nodes, fanout: 3, seed: plan.seed, logLevel: "warning"))
-    try await cluster.startAll(Self.nodes)
+    try await cluster.startAll(Self.nodes, further: isSecure ? BenchCluster.secure(at: cluster.directory.path) : [])
     for (name, system) in peers {
       Output.note("starting \(name)")
       try await system.start()

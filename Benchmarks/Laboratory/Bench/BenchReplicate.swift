@@ -101,6 +101,7 @@ extension BenchCommand {
     var beside: [ReplicatePeer] = []
     @Option(help: "Where Scripts/peers has put the programs. (default: rialto-peers in the user's cache directory)")
     var peers: String?
+    @Flag(help: BenchCluster.secureHelp) var secure = false
     @Option(help: "Peers that a batch is pushed to.") var fanout = 3
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
     @Option(help: "Directory for the nodes' files, kept; without it, a temporary one that is removed.") var dir: String?
@@ -128,7 +129,9 @@ extension BenchCommand {
           window: window ?? max(512, ReplicatePlan.underWay / nodes), reads: reads,
           searchMilliseconds: search ? limitMs : nil, measuresLatency: !noLatency, drains: !noDrain, seed: seed)
         let systems = try peerSystems()
-        var report = try await BenchCluster.run(nodes: nodes, fanout: fanout, seed: seed, directory: dir) { cluster in
+        var report = try await BenchCluster.run(
+          nodes: nodes, fanout: fanout, seed: seed, directory: dir, isSecure: secure
+        ) { cluster in
           try await ReplicateRun(plan: plan, cluster: cluster).run()
         }
         let encodedBytes = report.bytesPerCopy

@@ -13,11 +13,14 @@ struct NodeSocket {
   let descriptor: Int32
   private let address: Address
   private var splitter = FrameSplitter()
+  private var tls: TLSSession?
   private var output: [UInt8] = []
   private var outputStart = 0
+  /// Frames that are still to be encrypted.
+  private var plain: [UInt8] = []
   private var chunk = [UInt8](repeating: 0, count: readBytes)
 
-  var unsentBytes: Int { output.count - outputStart }
+  var unsentBytes: Int { output.count - outputStart + plain.count }
 
   /// Connects and shakes hands. Blocks until told otherwise, and never longer than `patienceSeconds` at a time.
   init(_ address: Address, account: AccountID, name: String, patienceSeconds: Int) throws {
@@ -52,11 +55,15 @@ struct NodeSocket {
     guard let signatures = Ed25519(seed: nonce) else { throw CommandError("no key could be made") }
     var handshake = Handshake.client(
       clusterID: nil, account: account.value, name: name, nonce: nonce, signatures: signatures)
+    if let key = try OwnKey.given() {
+      handshake.gate = key.credential
+      handshake.binding = try beginTLS()
+    }
     var actions = handshake.start()
     while true {
       for action in actions {
         switch action {
-        case .send(let type, let body): output += [UInt8].frame(type: type, body: body)
+        case .send(let type, let body): put { $0.write([UInt8].frame(type: type, body: body)) }
         case .established:
           splitter.bytesMax = PeerRole.client.frameBytesMax
           return
@@ -75,6 +82,19 @@ struct NodeSocket {
     }
   }
 
+  /// - Returns: the session's binding.
+  private mutating func beginTLS() throws -> Hash256 {
+    let session = try TLSSession(.dialling())
+    tls = session
+    _ = try session.receive(ByteBuffer())
+    while true {
+      output += session.takeOutput().readableBytesView
+      try flush()
+      if let binding = session.binding { return binding }
+      guard try fill() else { throw CommandError("\(address) does not answer") }
+    }
+  }
+
   func stopBlocking() throws {
     guard fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0 else { throw Self.failure("a socket that blocks") }
   }
@@ -90,13 +110,17 @@ struct NodeSocket {
   /// Puts frames behind what waits to be sent.
   mutating func put(_ write: (inout ByteWriter) -> Void) {
     var writer = ByteWriter()
-    swap(&writer.bytes, &output)
+    if tls == nil { swap(&writer.bytes, &output) } else { swap(&writer.bytes, &plain) }
     write(&writer)
-    swap(&writer.bytes, &output)
+    if tls == nil { swap(&writer.bytes, &output) } else { swap(&writer.bytes, &plain) }
   }
 
   /// Sends what waits, or as much of it as there is room for.
   mutating func flush() throws {
+    if let tls, !plain.isEmpty {
+      try tls.send(ByteBuffer(bytes: plain)).withUnsafeReadableBytes { output += $0 }
+      plain.removeAll(keepingCapacity: true)
+    }
     while outputStart < output.count {
       let count = output.withUnsafeBytes {
         send(descriptor, $0.baseAddress! + outputStart, $0.count - outputStart, Int32(MSG_NOSIGNAL))
@@ -126,7 +150,8 @@ struct NodeSocket {
     while true {
       let count = chunk.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress, $0.count, 0) }
       if count > 0 {
-        splitter.append(ByteBuffer(bytes: chunk[..<count]))
+        let bytes = ByteBuffer(bytes: chunk[..<count])
+        splitter.append(try tls?.receive(bytes) ?? bytes)
         return true
       }
       if count < 0, errno == EINTR { continue }
