@@ -22,6 +22,7 @@ let package = Package(
       name: "COpenSSL", path: "Rialto/System/COpenSSL", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(
       name: "CSodium", path: "Rialto/System/CSodium", pkgConfig: "libsodium", providers: [.apt(["libsodium-dev"])]),
+    .target(name: "CTLS", path: "Rialto/System/CTLS", linkerSettings: [.linkedLibrary("ssl")]),
     .target(name: "CMemory", path: "Rialto/System/CMemory"),
     decoder("Primitives", ["COpenSSL", "CSodium"]),
     decoder("OrderBook", ["Primitives", "CMemory"]),
@@ -29,12 +30,12 @@ let package = Package(
     decoder("EventLog", ["Primitives", "OrderBook"]),
     decoder("Membership", ["Primitives", "EventLog"]),
     decoder("Gossip", ["Primitives", "EventLog", "Membership"]),
-    decoder("Wire", ["Primitives", nioCore], path: "Rialto/Protocol/Wire"),
+    decoder("Wire", ["Primitives", "CTLS", nioCore], path: "Rialto/Protocol/Wire"),
     decoder(
       "RialtoClient", ["Primitives", "OrderBook", "Wire", nioCore, nioPosix], path: "Rialto/RialtoClient"),
     // Of these three only the files that read what comes from outside.
     decoder("Commands", ["OrderBook"], path: "Edge/Commands"),
-    decoder("Server", ["Primitives", "EventLog", "Membership"], path: "Edge/Server"),
+    decoder("Server", ["Primitives", "EventLog", "Membership", "RialtoClient"], path: "Edge/Server"),
     decoder("Inspect", ["Primitives", "OrderBook", "EventLog"], path: "Edge/Inspect"),
     .target(
       name: "FuzzChecks",

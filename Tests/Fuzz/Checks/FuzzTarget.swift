@@ -73,6 +73,8 @@ public struct FuzzTarget: Sendable {
     FuzzTarget("decimal", input: "increment 9 bytes, count 16 bytes, text", bytesMax: 256, check: TextChecks.decimal),
     FuzzTarget("text", input: "which reader u8, limit u8, text", bytesMax: 512, check: TextChecks.text),
     FuzzTarget("genesis", input: "a member list in JSON", bytesMax: 2048, check: TextChecks.genesis),
+    FuzzTarget(
+      "access", input: "which u8 (evidence, pass, introduction, request, line), its bytes", check: AccessChecks.any),
   ]
 }
 

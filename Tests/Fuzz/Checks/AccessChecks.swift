@@ -1,0 +1,28 @@
+import Primitives
+import RialtoClient
+
+@testable import Server
+
+/// What somebody shows who wants to be let in, and what a member gives out for that.
+enum AccessChecks {
+  @Sendable static func any(_ input: [UInt8]) throws(Finding) -> Bool {
+    guard let which = input.first else { return false }
+    let bytes = Array(input.dropFirst())
+    switch which % 5 {
+    case 0: return try survives(bytes, { try? ClientEvidence(bytes: $0) }, \.bytes)
+    case 1: return try survives(bytes, { try? Pass(bytes: $0) }, \.bytes)
+    case 2: return try survives(bytes, { try? Introduction(bytes: $0) }, \.bytes)
+    case 3: return try survives(bytes, { try? MemberRequest(bytes: $0) }, \.bytes)
+    default:
+      return try survives(bytes, { Invitation(line: String(decoding: $0, as: UTF8.self))?.line }, { Array($0.utf8) })
+    }
+  }
+
+  private static func survives<Value: Equatable>(
+    _ bytes: [UInt8], _ decode: ([UInt8]) -> Value?, _ encode: (Value) -> [UInt8]
+  ) throws(Finding) -> Bool {
+    guard let value = decode(bytes) else { return false }
+    try expect(decode(encode(value)) == value, "\(value) does not survive its encoding")
+    return true
+  }
+}

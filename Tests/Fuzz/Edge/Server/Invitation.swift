@@ -1,0 +1,1 @@
+../../../../Sources/Server/Trust/Invitation.swift
