@@ -11,6 +11,7 @@ public actor Gateway {
   let configuration: GatewayConfiguration
   private let group: MultiThreadedEventLoopGroup
   nonisolated let loop: any EventLoop
+  nonisolated let executor: LoopExecutor
   nonisolated let logger: Logger
 
   /// Instruments, books, trades and candles.
@@ -26,7 +27,7 @@ public actor Gateway {
   var demoActions = 0
   private(set) var door: Door?
 
-  public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.executor.asUnownedSerialExecutor() }
+  public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
   private init(_ configuration: GatewayConfiguration) {
     precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
@@ -35,6 +36,7 @@ public actor Gateway {
     logger = configuration.logger
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
+    executor = LoopExecutor(loop)
     accounts = AccountRooms(loop, nodes: configuration.nodes.count)
     keys = KeyRing(configuration.keys)
     trust = GatewayTrust(configuration)

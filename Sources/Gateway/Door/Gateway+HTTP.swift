@@ -30,10 +30,9 @@ extension Gateway {
 
   func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
     guard request["Upgrade"]?.lowercased() == "websocket" else {
-      Task {
-        if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
-        connection.finish(await respond(to: request, from: connection.address))
-      }
+      // The rest asks other nodes and starts processes, which must not hold up the loop.
+      let preferred = request.path.hasPrefix("/api/") ? executor : nil
+      Task(executorPreference: preferred) { await self.answer(request, on: connection) }
       return
     }
     do throws(APIError) {
@@ -41,6 +40,11 @@ extension Gateway {
     } catch {
       connection.finish(refusal(error, to: connection.address))
     }
+  }
+
+  private func answer(_ request: HTTPRequest, on connection: HTTPConnection) async {
+    if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
+    connection.finish(await respond(to: request, from: connection.address))
   }
 
   /// Refuses what was not read as a call. Its path may be unknown, so the weight is always told.

@@ -186,7 +186,9 @@ final class CallSession: SocketSession, @unchecked Sendable {
 }
 
 extension Gateway {
-  fileprivate func serve(_ request: JSONValue, of session: CallSession) { Task { await session.answer(request, self) } }
+  fileprivate func serve(_ request: JSONValue, of session: CallSession) {
+    Task(executorPreference: executor) { await session.answer(request, self) }
+  }
 
   fileprivate func requestLimits(of address: ClientAddress) -> JSON {
     JSON.array {

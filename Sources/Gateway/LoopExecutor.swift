@@ -1,0 +1,20 @@
+import NIOCore
+
+/// Runs the gateway, and the tasks that prefer it, on one event loop.
+///
+/// An actor's executor is not enough. A task that waits for a continuation is resumed on its own executor first. Unless
+/// it prefers this one, that is a thread of the global pool: two more changes of thread for each order.
+final class LoopExecutor: SerialExecutor, TaskExecutor {
+  private let loop: any EventLoop
+
+  init(_ loop: any EventLoop) { self.loop = loop }
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    loop.execute { [self] in
+      job.runSynchronously(isolatedTo: asUnownedSerialExecutor(), taskExecutor: asUnownedTaskExecutor())
+    }
+  }
+
+  func checkIsolated() { loop.preconditionInEventLoop() }
+}
