@@ -43,7 +43,7 @@ struct MarketDesk {
   var owesHash = false
 
   mutating func collect(_ run: AppliedRun) {
-    guard !subscriptions.isEmpty else { return }
+    guard subscriptions.contains(where: { $0.content.contains(.trades) }) else { return }
     for index in run.items.indices {
       for event in run.events(at: index) {
         if case .filled(let fill) = event { trades.append((fill.instrument, fill, run.items[index].entry.stamp)) }

@@ -48,7 +48,7 @@ public struct AppliedRun: Sendable {
   /// The events of the item at `index`, in the order in which they happened.
   public func events(at index: Int) -> ArraySlice<OrderEvent> {
     let start = index == 0 ? 0 : items[index - 1].eventsEnd
-    return ArraySlice(events[start..<items[index].eventsEnd])
+    return events[start..<items[index].eventsEnd]
   }
 
   public func dropFirst(_ count: Int) -> AppliedRun {
