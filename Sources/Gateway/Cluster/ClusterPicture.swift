@@ -74,12 +74,16 @@ package struct ClusterPicture: Sendable {
     return ends.filter { newest - $0 <= slackSeconds }.min()
   }
 
-  /// Whether no node that answers has another history than the rest, or a book that it cannot trust.
-  package var agrees: Bool { !nodes.contains { $0.verdict == .differs || $0.reading?.status.serves == false } }
+  /// Whether a node answers, and none has another history than the rest, or a book that it cannot trust.
+  package var agrees: Bool {
+    answers && !nodes.contains { $0.verdict == .differs || $0.reading?.status.serves == false }
+  }
 
   package var holdsSameEntries: Bool {
-    nodes.allSatisfy { $0.reading == nil || $0.reading?.status.vector == home?.vector }
+    answers && nodes.allSatisfy { $0.reading == nil || $0.reading?.status.vector == home?.vector }
   }
+
+  private var answers: Bool { nodes.contains { $0.reading != nil } }
 
   /// Of all nodes, oldest first.
   package var findings: [(node: String, finding: NodeFinding)] {

@@ -61,6 +61,7 @@ function drawMembers() {
   const agreeing = up.filter(member => member.verdict === "agrees").length;
   const [verdict, tone] = !cluster.agreement ? ["books differ", "bad"]
     : !agreeing && !cluster.checkpoint ? ["no checkpoint to compare yet", ""]
+    : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} cut off`, "warn"]
     : agreeing === cluster.members.length ? [agreeing > 1 ? `all ${agreeing} books agree` : "one node", "good"]
     : [`${agreeing} of ${cluster.members.length} books agree`, "warn"];
   show(byId("agreement"), verdict, `badge live ${tone}`);

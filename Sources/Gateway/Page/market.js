@@ -23,8 +23,12 @@ function emptyMarket(instrument) {
 
 // Data
 
+/** Why the instruments are not known; empty if they are. */
+let marketTrouble = "";
+
 async function loadInstruments() {
   const info = await request("/api/v3/exchangeInfo").catch(() => null);
+  marketTrouble = info ? "" : "The node does not show its market now. See its state under Cluster.";
   if (!info) return;
   // The answer's travel time makes this clock slightly late, which is the side that the node tolerates.
   clockOffsetMilliseconds = info.serverTime - Date.now();
@@ -174,7 +178,7 @@ function drawMarket() {
 function drawTicker() {
   const [last, change, high, low, volume] = byId("ticker").querySelectorAll("dd");
   const ticker = +market.ticker?.o ? market.ticker : null;
-  const percent = ticker ? (ticker.c / ticker.o - 1) * 100 : 0;
+  const percent = ticker ? +((ticker.c / ticker.o - 1) * 100).toFixed(3) : 0;
   show(last, market.trades.at(-1)?.p ?? "–");
   show(change, ticker ? `${percent < 0 ? "−" : "+"}${Math.abs(percent).toFixed(3)} %` : "–",
     !percent ? "" : percent < 0 ? "bad" : "good");

@@ -168,7 +168,7 @@ function drawTicket() {
 
 async function placeOrder() {
   if (connection === "gone") return noteOrder("The node is gone. Use the page of another node.", "bad");
-  if (!market.instrument) return noteOrder("Define an instrument first.", "bad");
+  if (!market.instrument) return noteOrder(marketTrouble || "Define an instrument first.", "bad");
   const clientId = ticket.client.value || `page-${hex(crypto.getRandomValues(new Uint8Array(5)))}`;
   const parameters = {
     symbol: market.instrument.symbol, side: ticket.side.value, type: ticket.type.value,

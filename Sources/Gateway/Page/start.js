@@ -17,7 +17,10 @@ function connect() {
   disconnect();
   clusterSource = new EventSource("/rialto/v1/events?cluster");
   clusterSource.addEventListener("cluster", event => {
-    takeCluster(JSON.parse(event.data));
+    const picture = JSON.parse(event.data);
+    // A gateway answers without a node, too.
+    if (picture.node === null) return onLost();
+    takeCluster(picture);
     onSignOfLife();
   });
   clusterSource.addEventListener("status", onHeartbeat);
