@@ -29,6 +29,7 @@ extension NodeStatus {
       "fsync_p50_us": self.fsyncP50Microseconds, "fsync_p99_us": self.fsyncP99Microseconds,
       "uptime_seconds": self.uptimeSeconds, "version": self.version, "secure": self.isSecure ?? false,
       "exposure": self.exposure,
+      "former_members": (self.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) },
     ])
   }
 

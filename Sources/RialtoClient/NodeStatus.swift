@@ -188,7 +188,18 @@ extension NodeStatus {
     public var isSecure: Bool?
     /// What strangers can do, in words, if other hosts reach a node that is not secure.
     public var exposure: String?
+    /// Of a secure node: those that were members and are not expelled, so that they may come back. The newest 256.
+    public var formerMembers: [FormerMember]?
   }
+}
+
+/// A node that was a member once.
+public struct FormerMember: Codable, Hashable, Sendable {
+  public var name: String
+  /// The first digits of its node id.
+  public var id: String
+
+  public init(name: String, id: String) { (self.name, self.id) = (name, id) }
 }
 
 /// The join mutex as one member sees it.

@@ -210,7 +210,10 @@ extension NodeServer: ConnectionOwner {
       // A member that is not let in waits until the others have heard of it.
       let isUninvited =
         refusal?.code == .notAMember && connection.dialedAddress != nil && watch.isNew && replica.member == nil
-      if let refusal, refusal.code == .duplicate || isUninvited, !phase.isStopping { noteRefusal(refusal) }
+      let isExpelled = refusal == Denial.expelled.refusal && connection.dialedAddress != nil
+      if let refusal, refusal.code == .duplicate || isUninvited || isExpelled, !phase.isStopping {
+        noteRefusal(refusal)
+      }
       if let dialed = connection.dialedAddress {
         if connection.tlsError == .notSpoken, !configuration.isSecure {
           network.dials.tryPlain(dialed)

@@ -85,6 +85,9 @@ extension NodeServer {
     status.refusals = trust.refusals.totals
     status.isSecure = configuration.isSecure
     status.exposure = exposure
+    if configuration.isSecure {
+      status.formerMembers = formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
+    }
     status.pauses = history.pauses
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true

@@ -71,7 +71,7 @@ import Wire
       let (reader, blind) = try await (connect(cluster, Self.reader), connect(cluster, Self.blind))
       #expect(try await refusals(reader, [order]) == [.wrongAccount])
       let taken = try await blind.accepted(order)
-      try await reader.order(taken.dot, is: .open)
+      for client in [reader, blind] { try await client.order(taken.dot, is: .open) }
       #expect(try await blind.book(symbol: TestCluster.symbol, depth: 1).sides.bids.count == 1)
       #expect(try await isDenied { _ = try await blind.openOrders() })
       #expect(try await isDenied { _ = try await blind.holdings() })

@@ -104,7 +104,7 @@ import Wire
       try await cluster.waitForMembers(["n1", "n2", "n4"])
       _ = try await cluster.administrator().inspect(MemberRequest.expel(name: "n4").bytes)
       try await cluster.waitForMembers(["n1", "n2"])
-      try await cluster.stop("n4")
+      #expect(try await cluster.waitUntilStopped("n4")?.contains("was expelled") == true)
       // One remembers it over a restart, one was told, and one was down.
       try await cluster.stop("n1")
       try await cluster.startSecure("n1", peers: [])
@@ -119,6 +119,44 @@ import Wire
       await #expect(throws: ClientError.refused(Denial.expelled.refusal)) {
         _ = try await cluster.connect("n1", with: Credential(node: cluster.key("n4")))
       }
+    }
+  }
+
+  @Test(arguments: [true, false]) func formerMembersAreListedAndExpelled(byName: Bool) async throws {
+    try await withSecureCluster(3) { cluster in
+      try await cluster.stop("n3")
+      try await cluster.waitForMembers(["n1", "n2"])
+      let invitation = try await cluster.invite("n3")
+      try await cluster.start(
+        "successor", peers: ["n1"],
+        configure: {
+          ($0.name, $0.isSecure, $0.invitation) = ("n3", true, invitation.accepted(by: $0.key.publicKey))
+        })
+      try await cluster.waitForMembers(["n1", "n2", "n3"])
+      let client = try await cluster.administrator()
+      let former = try #require(try await client.status().formerMembers)
+      #expect(former == [FormerMember(name: "n3", id: cluster.key("n3").publicKey.nodeID.hash.prefix(12))])
+      _ = try await client.inspect(MemberRequest.expel(name: byName ? "n3" : former[0].id).bytes)
+      #expect(try await cluster.knock(as: "n3") == Denial.expelled.refusal)
+      try await cluster.waitForMembers(byName ? ["n1", "n2"] : ["n1", "n2", "n3"])
+      #expect(try await client.status().formerMembers == [])
+    }
+  }
+
+  @Test func anExpelledObserverLosesItsInvitation() async throws {
+    try await withSecureCluster(1) { cluster in
+      let invitation = try await cluster.invite("observer")
+      try await cluster.start(
+        "observer", peers: ["n1"], follows: true,
+        configure: {
+          ($0.isSecure, $0.invitation) = (true, invitation.accepted(by: $0.key.publicKey))
+        })
+      let client = try await cluster.administrator()
+      _ = try await eventually("it is connected") {
+        try? await client.inspect(MemberRequest.expel(name: "observer").bytes)
+      }
+      #expect(try await cluster.knock(as: "observer", with: invitation) == Denial.expelled.refusal)
+      #expect(try await cluster.knock(as: "another key", with: invitation) == Denial.usedInvitation.refusal)
     }
   }
 

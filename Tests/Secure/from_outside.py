@@ -8,7 +8,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cluster import FOUNDERS, TLS, Cluster, make_certificate, relay, run, wait_for
+from cluster import FOUNDERS, PATIENCE_SECONDS, TLS, Cluster, make_certificate, relay, run, wait_for
 
 ORDER = {"symbol": "BTCUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "1"}
 
@@ -62,6 +62,10 @@ def commands_with_and_without_keys(cluster):
     placed = json.loads(cluster.rialto(*place, "--json", key="trader.key"))["id"]
     shown = cluster.rialto("order", "show", placed, "--to", cluster.address("n2"), "--json", key="reader.key")
     assert json.loads(shown)["account"] == 7, shown
+    cluster.add_key("blind", 7, "--scopes", "trade")
+    cluster.rialto("order", "cancel", placed, "--to", cluster.address("n2"), key="blind.key")
+    gateway = ("gateway", "--http=127.0.0.1:0", "--to", cluster.address("n2"))
+    assert "scope admin" in cluster.rialto(*gateway, key="trader.key", code=2)
     assert "scope admin" in cluster.rialto("invite", "--name=x", "--to", cluster.address("n2"), key="trader.key", code=2)
 
 
@@ -145,11 +149,15 @@ def joining_and_expelling(cluster):
     cluster.wait_for_members((*FOUNDERS, "n4"))
     assert cluster.status("n4")["secure"]
     assert "the members are" in cluster.rialto("expel", "n4", "--data", "n1")
-    cluster.stop("n4")
-    before = cluster.refusals("rialto_refusals_total", "expelled")
-    cluster.start("n4", "node", "--data", "n4", "--join", line)
-    wait_for("it is refused", lambda: cluster.refusals("rialto_refusals_total", "expelled") > before)
+    assert cluster.processes["n4"].wait(PATIENCE_SECONDS) == 2
+    assert "was expelled" in cluster.rialto("node", "--data", "n4", "--join", line, code=2)
     cluster.wait_for_members(FOUNDERS)
+
+
+def a_forgotten_flag(cluster):
+    cluster.stop("n3")
+    cluster.start("n3", "node", "--data=n3", "--genesis=genesis.json", "--keys=keys", "--peer", cluster.address("n1"))
+    assert cluster.status("n3")["secure"]
 
 
 def no_secret_in_a_log(cluster):
@@ -173,6 +181,7 @@ def main(program):
                 limits_and_removal,
                 the_file_of_keys,
                 joining_and_expelling,
+                a_forgotten_flag,
                 no_secret_in_a_log,
             ):
                 case(cluster)

@@ -7,7 +7,7 @@ struct AccountCommand: ParsableCommand {
     commandName: "account", abstract: "Add, list and remove the keys of accounts.",
     discussion: """
       The keys are in one file, which nodes and gateways take with --keys. They read it again within a second when it \
-      changes; whoever is connected with a key that is gone is dropped. Every host needs its copy.
+      changes, and close the connections of keys that are gone. Every host needs its copy.
 
       A line has a key, its secret, an account, scopes and limits. `#` begins a comment.
 
@@ -39,7 +39,7 @@ struct AccountCommand: ParsableCommand {
           rialto account add bot --account 7 --orders-per-second 100 --keys keys
         """)
 
-    @Argument(help: "What the key is for. The key begins with it, and goes on with digits that nobody can guess.")
+    @Argument(help: "What the key is for. The key is this label, followed by random digits.")
     var label: String
     @Option(help: "The account for which it acts.") var account: UInt64
     @Option(help: "Any of read, trade and admin, with commas between them.") var scopes = "read,trade"

@@ -78,7 +78,7 @@ struct ExpelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "expel", abstract: "Throw a node out of a secure cluster, for good.",
     discussion: """
-      The members stop talking to it and go on without it. Its key is never let in again, and invitations that it has \
+      The members stop talking to it and continue without it. Its key is never let in again, and invitations that it has \
       given are void. What was final stays. A member that is down learns of it when it is back.
 
       The node had the file of keys: replace those, too.
@@ -89,7 +89,8 @@ struct ExpelCommand: AsyncParsableCommand {
 
   private static let secondsMax = 20
 
-  @Argument(help: "Its name, as `rialto status --cluster` shows it.") var name: String
+  @Argument(help: "A name, for all nodes that ever had it; or the id of one former member. `rialto status` shows both.")
+  var name: String
   @OptionGroup var member: MemberOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 

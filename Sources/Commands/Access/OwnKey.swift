@@ -9,6 +9,7 @@ package struct OwnKey: Sendable {
   package let credential: Credential
   /// Nil for the key of a node.
   let account: AccountID?
+  private(set) var isAdmin = true
 
   /// - Returns: nil if the environment names no file.
   package static func given() throws -> OwnKey? {
@@ -27,5 +28,6 @@ package struct OwnKey: Sendable {
       throw CommandError("\(path) has \(keys.count) keys", advice: "`rialto account add --out` writes a file with one.")
     }
     (credential, account) = (Credential(keys[0]), keys[0].account)
+    isAdmin = keys[0].scopes == .admin
   }
 }

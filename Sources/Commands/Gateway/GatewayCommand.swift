@@ -33,10 +33,13 @@ struct GatewayCommand: AsyncParsableCommand {
   func run() async throws {
     var configuration = try options.configuration(
       listen: http, access, nodes: to.addresses, logger: .standardError(logLevel))
-    configuration.credential = try OwnKey.given()?.credential
-    guard !access.secure || configuration.credential != nil else {
+    let key = try OwnKey.given()
+    configuration.credential = key?.credential
+    // Demo keys would trade for everybody at nodes that ask for keys.
+    if key != nil { configuration.keys = configuration.keys ?? [] }
+    guard key?.isAdmin ?? !access.secure else {
       throw CommandError(
-        "a secure gateway needs a key for its nodes",
+        "this gateway needs a key with the scope admin for its nodes",
         advice: "Make one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
     ConnectionPlaces.raiseFilesMax()

@@ -5,7 +5,8 @@ import RialtoClient
 
 /// Who may come: the same options for a node and a gateway.
 struct AccessOptions: ParsableArguments {
-  @Flag(help: "Let in only members, invited nodes and clients with a key, and only over TLS.") var secure = false
+  @Flag(help: "Need TLS from everybody, keys from clients, and invitations from new nodes. A node remembers it.")
+  var secure = false
   @Option(
     help: ArgumentHelp(
       """
@@ -135,7 +136,7 @@ struct OpenGateway {
     } else if keys?.isEmpty == true {
       Output.note("no key is accepted: clients only see the market; add one with `rialto account add`, and give --keys")
     } else if scheme == "http", HostReach(host: listening.host) != .sameHost {
-      Output.note("without --tls-cert, whoever sees the network reads orders and balances, and can send requests again")
+      Output.note("without --tls-cert, anybody on the network can read orders and balances, and replay requests")
     }
   }
 }

@@ -6,7 +6,7 @@ struct LeaveCommand: AsyncParsableCommand {
     commandName: "leave", abstract: "Make a node leave its cluster, and end it; its files stay.",
     discussion: """
       A node that is only stopped stays a member: the others keep its place, and it takes it again when it is back. \
-      This command gives the place up. What the node took becomes final first, then the others go on without it. \
+      This command gives the place up. What the node took becomes final first, then the others continue without it. \
       Started again, it joins as a new member.
 
       Example:

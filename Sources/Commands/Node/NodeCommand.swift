@@ -15,8 +15,8 @@ struct NodeCommand: AsyncParsableCommand {
       list joins as a new member, under the name that --name gives it. With the line that `rialto invite` prints, \
       --join is all that a new node needs, and a secure cluster takes no other.
 
-      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it at once. It stays a member: the others go on without it after half a \
-      second or so, and it takes its place again when it is back. After `nohup` it goes on at SIGHUP. A service \
+      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it at once. It stays a member: the others continue without it after half a \
+      second or so, and it takes its place again when it is back. After `nohup` it ignores SIGHUP. A service \
       manager that asks for it (`Type=notify`) is told when the node listens and has read its log.
 
       A node that listens on all addresses of its host (0.0.0.0 or [::]) tells each of the others the one under which \
@@ -96,7 +96,6 @@ struct NodeCommand: AsyncParsableCommand {
     guard http != nil || gateway.isEmpty else {
       throw ValidationError("the options for HTTP and WebSocket need --http")
     }
-    guard !demo || !access.secure else { throw ValidationError("--demo and --secure exclude each other") }
   }
 
   func run() async throws {
@@ -201,7 +200,9 @@ struct NodeCommand: AsyncParsableCommand {
     if listed == nil, name == nil, other.utf8.count <= Limits.nameBytesMax { configuration.otherName = other }
     configuration.wantsMembership = !observe
     configuration.isDemo = demo
-    configuration.isSecure = access.secure || accepted?.introduction.isSecure == true
+    // One forgotten flag would show the whole log to anybody.
+    if access.secure || invitation?.introduction.isSecure == true { _ = try SecretFile.create(files.securePath, "") }
+    configuration.isSecure = FileManager.default.fileExists(atPath: files.securePath)
     configuration.keys = keys
     configuration.invitation = accepted
     configuration.snapshotSeconds = snapshotEvery.milliseconds / 1_000

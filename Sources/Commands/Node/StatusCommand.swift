@@ -123,7 +123,16 @@ private struct Survey {
         let open = node.status.findingsOpen
         return open == 0 ? nil : "\(node.status.name) has \(open.counted("open finding")): see `rialto findings`"
       }
-      + exposure
+      + exposure + formerMembers
+  }
+
+  private var formerMembers: [String] {
+    let former = found.map(\.status).max { $0.view < $1.view }?.formerMembers ?? []
+    guard !former.isEmpty else { return [] }
+    return [
+      "former members, which may come back unless they are expelled: "
+        + former.map { "\($0.name) (\($0.id))" }.joined(separator: ", ")
+    ]
   }
 
   private var exposure: [String] {

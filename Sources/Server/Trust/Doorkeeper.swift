@@ -25,7 +25,7 @@ struct Doorkeeper {
   let evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
-  /// In the order in which they became known here.
+  /// Nodes, and tickets of invitations; in the order in which they became known here.
   private(set) var expelled: [PublicKey]
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey]) {
@@ -88,6 +88,7 @@ struct Doorkeeper {
     case .guest(let node, let warrant):
       guard !expelled.contains(node) else { throw .expelled }
       if knows(node, view) { return .node(node) }
+      guard !expelled.contains(warrant.ticket) else { throw .usedInvitation }
       guard knows(warrant.inviter, view) else { throw .falseInvitation }
       let isUsed = view.origins.contains {
         $0.name == warrant.name && $0.origin.incarnation > warrant.view && $0.publicKey != node

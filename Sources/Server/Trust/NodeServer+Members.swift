@@ -36,6 +36,23 @@ extension NodeServer {
       .filter { !trust.doorkeeper.expelled.contains($0.1.publicKey) }
   }
 
+  /// One for each key that may come back, oldest first.
+  var formerMembers: [RegisteredOrigin] {
+    var seen = Set(members.map(\.node.publicKey) + trust.doorkeeper.expelled)
+    return replica.viewValue.origins.reversed().filter { seen.insert($0.publicKey).inserted }.reversed()
+  }
+
+  /// All that were ever admitted under a name, and guests that are connected under it, with their invitations' tickets.
+  /// A former member may also be named by its id.
+  private func keys(named name: String) -> [PublicKey] {
+    let guests = network.links.flatMap { link -> [PublicKey] in
+      guard case .guest(let node, let warrant)? = link?.visit?.standing, warrant.name == name else { return [] }
+      return [node, warrant.ticket]
+    }
+    let admitted = replica.viewValue.origins.filter { $0.name == name } + formerMembers.filter { $0.shortID == name }
+    return admitted.map(\.publicKey) + guests
+  }
+
   private func invite(
     _ name: String, _ milliseconds: UInt64, _ ticket: PublicKey
   ) throws(RequestRefusal) -> Introduction {
@@ -61,19 +78,21 @@ extension NodeServer {
     guard configuration.isSecure else {
       throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
     }
-    guard let node = replica.viewValue.origins.last(where: { $0.name == name })?.publicKey else {
-      throw RequestRefusal(.notFound, "no node of that name was ever a member; `rialto status --cluster` lists them")
+    let nodes = keys(named: name)
+    guard !nodes.isEmpty else {
+      throw RequestRefusal(
+        .notFound, "no member, former member or connected guest has that name: see `rialto status --cluster`")
     }
-    guard node != configuration.key.publicKey else {
+    guard !nodes.contains(configuration.key.publicKey) else {
       throw RequestRefusal(.malformed, "that is the node that was asked: ask another one, or use `rialto leave`")
     }
     let linked = network.links.compactMap { $0?.established?.publicKey } + [configuration.key.publicKey]
-    let rest = members.count { $0.node.publicKey != node && linked.contains($0.node.publicKey) }
+    let rest = members.count { !nodes.contains($0.node.publicKey) && linked.contains($0.node.publicKey) }
     guard rest > replica.viewValue.members.count / 2 else {
       throw RequestRefusal(
         .notReady, "the other members that are connected are no majority, and would stop: add or start one first")
     }
-    do { try expel([node]) } catch { throw RequestRefusal(.storage, "\(error)") }
+    do { try expel(nodes) } catch { throw RequestRefusal(.storage, "\(error)") }
   }
 
   private func expel(_ nodes: [PublicKey]) throws(StartError) {
@@ -103,4 +122,8 @@ extension NodeServer {
     else { return }
     do { try expel(nodes) } catch { logger.error("\(error)") }
   }
+}
+
+extension RegisteredOrigin {
+  var shortID: String { origin.node.hash.prefix(12) }
 }

@@ -138,7 +138,11 @@ extension NodeServer {
 
   /// Refuses what a client's key is not good for.
   func permits(_ request: ClientRequest, _ session: ClientSession) -> Bool {
-    guard let lack = session.key?.lack(of: request.scopes, for: session.account) else { return true }
+    guard let key = session.key else { return true }
+    var needed = request.scopes
+    // A cancel or an amend begins with a look at its order.
+    if case .query(_, .order) = request, key.scopes == .trade { needed = .trade }
+    guard let lack = key.lack(of: needed, for: session.account) else { return true }
     count(.scope, from: session.connection)
     session.refuse(request.numbers.first, count: request.numbers.count, .wrongAccount, lack)
     return false
