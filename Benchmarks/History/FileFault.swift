@@ -17,7 +17,7 @@ public struct FileFault: Hashable, Sendable {
     case dropRun = "drop-run"
     /// Of several that follow each other, some are altered and the others gone; the first is altered.
     case mixedRun = "mixed-run"
-    /// An entry is another one, and the chain was made anew over it; signatures are as they were.
+    /// An entry is another one, and the chain was rebuilt over it; signatures are as they were.
     case alterEntry = "alter-entry"
     /// As `alterEntry`, signed anew by the author's key.
     case equivocate = "equivocate"

@@ -22,14 +22,14 @@ extension NodeServer {
       bytesMax: isIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy, passMicroseconds: configuration.scrubMicroseconds)
   }
 
-  /// Some of what the audit tables say came from a book that was wrong: they are written anew from the whole log. A log
+  /// Some of what the audit tables say came from a book that was wrong: they are rewritten from the whole log. A log
   /// that does not begin at its start cannot give them again; they keep what they have, and the log says so.
   func auditAnew(_ run: AppliedRun) {
     // What they were told of final entries may be wrong.
     dropFollowers()
     guard disk.store.logBase.isEmpty else {
       logger.error(
-        "audit tables may be wrong above \(run.anew?.above ?? .zero): the log does not reach back to write them anew")
+        "audit tables may be wrong above \(run.anew?.above ?? .zero): the log does not reach back to rewrite them")
       // What waits may overlap with it; they go on from where they end.
       return fallBehind(tables.audit.waiting + run.items.count)
     }
@@ -39,7 +39,7 @@ extension NodeServer {
       return cannotWrite("the audit tables cannot be erased", error)
     }
     tables.audit = AuditDesk()
-    logger.notice("audit tables are written anew from the log")
+    logger.notice("audit tables are rewritten from the log")
     mustRecover()
   }
 
@@ -90,7 +90,7 @@ extension NodeServer {
       let orders = replica.status.isReady ? "orders are taken and stay tentative" : "no orders are taken"
       logger.warning("finality has stopped\(missing); \(orders)")
     } else {
-      logger.notice("finality goes on")
+      logger.notice("finality has resumed")
     }
   }
 

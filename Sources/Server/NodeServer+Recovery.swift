@@ -92,7 +92,7 @@ extension NodeServer {
     for place in network.links.indices {
       let link = network.links[place]
       network.links[place] = nil
-      link?.close(reason: "starting anew")
+      link?.close(reason: "restarting")
     }
     runtime.dropEverything()
     clients.market = MarketDesk()
@@ -151,18 +151,18 @@ extension NodeServer {
 
   private static func salvage(_ configuration: NodeConfiguration, after error: StoreError) throws -> Store {
     let logger = configuration.logger
-    logger.error("pages of the file are damaged; it is written anew from what can be read: \(error)")
+    logger.error("pages of the file are damaged; it is rewritten from what can be read: \(error)")
     let directory = configuration.dataDirectory
     let salvage: Salvage
     do {
       salvage = try FileSalvage.run(
         directory, identity: identity(configuration), genesis: configuration.genesis, after: error)
     } catch {
-      logger.error("the file cannot be written anew, and stays as it is: \(error)")
+      logger.error("the file cannot be rewritten, and stays as it is: \(error)")
       throw error
     }
     logger.notice(
-      "the file is written anew",
+      "the file is rewritten",
       metadata: [
         "log": salvage.isLogDamaged ? "a part is lost and is fetched again" : "whole",
         "records": salvage.areRecordsDamaged ? "some are lost: it joins again under a new name" : "whole",

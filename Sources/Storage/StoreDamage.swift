@@ -9,7 +9,7 @@ extension Store {
     case flippedBit
     /// Its row is deleted.
     case droppedRow
-    /// An order in it has another price or quantity, and its hash is made anew: it looks right, but nobody signed it.
+    /// An order in it has another price or quantity, and its hash is recomputed: it looks right, but nobody signed it.
     case alteredOrder
   }
 
@@ -43,7 +43,7 @@ extension Store {
         switch kind {
         case .flippedBit: "a bit of each is flipped"
         case .droppedRow: "their rows are deleted"
-        case .alteredOrder: "an order in each is altered, and its hash made anew"
+        case .alteredOrder: "an order in each is altered, and its hash recomputed"
         }
       return "\((others.count + 1).counted("neighbouring batch")) with entries \(first.origin)-\(first.first) to "
         + "\((others.last ?? first).last): \(what)"
@@ -176,6 +176,6 @@ extension Store {
       "UPDATE log SET bytes = ?, hash = ? WHERE rowid = ?",
       [altered.bytes, HashChain.link(previous: before, bytes: altered.bytes, sha), victim.row])
     return "entry \(victim.origin)-\(victim.first + UInt64(altered.place)) in the stored batch with \(victim.name) was "
-      + "\(altered.was) and is \(altered.now); the batch's hash is made anew"
+      + "\(altered.was) and is \(altered.now); the batch's hash is recomputed"
   }
 }

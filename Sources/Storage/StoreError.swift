@@ -128,7 +128,7 @@ extension StoreError: CustomStringConvertible {
       """
       this node's own log is damaged: \(damage); it is its cluster's only member, so nobody can give it back, and the \
       node does not start; keep a copy of the directory as evidence, check the disk, and restore it from its newest \
-      copy; without one the cluster has to be made anew
+      copy; without one the cluster has to be founded again
       """
     case .damagedBatch(let damage):
       "the stored log is damaged: \(damage); restart this node, which drops the damaged part and fetches it from peers"

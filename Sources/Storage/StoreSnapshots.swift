@@ -36,7 +36,7 @@ extension Store {
   ///
   /// Logs that reach as far as the snapshot, without a gap, stay as they are; of the others everything goes, and they
   /// begin anew where the snapshot ends. What was beyond the end of a sealed log moves into `void_log`. The audit
-  /// tables are written anew: they have the instruments and the open orders, and the history from here on.
+  /// tables are rewritten: they have the instruments and the open orders, and the history from here on.
   /// - Parameters:
   ///   - ends: after which sequence an origin's log ends for ever.
   ///   - counts: of final entries, orders and fills that the snapshot stands for.

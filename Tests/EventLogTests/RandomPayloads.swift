@@ -156,7 +156,7 @@ func refusal(_ bytes: [UInt8]) -> CodecError? {
   return nil
 }
 
-/// The bytes that header and entries have when they are written anew; none if no author could write them.
+/// The bytes that header and entries have when they are rewritten; none if no author could write them.
 func encode(_ header: BatchHeader, _ entries: some Sequence<Entry>) -> [UInt8] {
   var builder = BatchBuilder(origin: header.origin, firstSequence: header.firstSequence)
   for entry in entries {

@@ -78,7 +78,7 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "pause", abstract: "Let a node of a background cluster stand still, as a stopped process does.",
       discussion: """
-        The others notice after about 1.5 s of silence and go on without it; once resumed it finds out, and comes back \
+        The others notice after about 1.5 s of silence and continue without it; once resumed it finds out, and comes back \
         as a new member.
         """)
     @Argument(help: "The node, such as n2.") var name: String
@@ -88,13 +88,13 @@ extension ClusterCommand {
       let node = try ClusterCommand.signal(name, place, SIGSTOP)
       // On a busy machine that takes a moment.
       for _ in 0..<500 where !ProcessTable.isStopped(node.pid) { Thread.sleep(forTimeInterval: 0.001) }
-      Output.result("\(name) stands still")
+      Output.result("\(name) is paused")
     }
   }
 
   struct Resume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "resume", abstract: "Let a paused node go on.",
+      commandName: "resume", abstract: "Resume a paused node.",
       discussion: "It is told of a partition that was made or ended meanwhile.")
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption
@@ -102,7 +102,7 @@ extension ClusterCommand {
     func run() async throws {
       let node = try ClusterCommand.signal(name, place, SIGCONT)
       try await ClusterCommand.tellMissedPartition(node, place.directory)
-      Output.result("\(name) goes on")
+      Output.result("\(name) is resumed")
     }
   }
 
@@ -120,7 +120,7 @@ extension ClusterCommand {
     } catch {
       throw CommandError(
         "\(node.name) does not answer, so nothing was changed: \(error)",
-        advice: "If it was paused, let it go on first: `rialto cluster resume \(node.name)`.")
+        advice: "If it was paused, resume it first: `rialto cluster resume \(node.name)`.")
     }
   }
 

@@ -15,7 +15,7 @@ extension ClusterCommand {
 
         It replaces an earlier partition and lasts until `rialto cluster heal`. Every node keeps to it by itself, and \
         one that is restarted does not know of it any more: it stays cut off from those who do. With --one-way only \
-        the second group keeps to it. A node that is paused is told when `rialto cluster resume` lets it go on; the \
+        the second group keeps to it. A node that is paused is told when `rialto cluster resume` resumes it; the \
         others keep to it at once.
 
         Examples:
@@ -38,7 +38,7 @@ extension ClusterCommand {
       for node in nodes { await node.client.close() }
       let text = groups.map { $0.joined(separator: ", ") }
       Output.result(
-        oneWay ? "messages from \(text[0]) to \(text[1]) are lost" : "cut apart: " + text.joined(separator: " | "))
+        oneWay ? "messages from \(text[0]) to \(text[1]) are lost" : "partitioned: " + text.joined(separator: " | "))
       ClusterCommand.tell(ofPaused: paused)
     }
   }
@@ -49,7 +49,7 @@ extension ClusterCommand {
       discussion: """
         Waits until the nodes that run are connected and new entries become final, \(Reunion.secondsMax) seconds at \
         most. A node that the others had given up joins again meanwhile, and sends again what it had taken. A paused \
-        node is told when `rialto cluster resume` lets it go on.
+        node is told when `rialto cluster resume` resumes it.
 
         Exit codes: 0 every node that runs knows, or will when it is resumed; 2 could not.
         """)
@@ -97,7 +97,7 @@ extension ClusterCommand {
   }
 
   private static func tell(ofPaused names: [String]) {
-    for name in names { Output.result("\(name) stands still: `rialto cluster resume \(name)` will tell it") }
+    for name in names { Output.result("\(name) is paused: `rialto cluster resume \(name)` will tell it") }
   }
 
   /// Tells a node that goes on of the partition that was made or ended meanwhile.
@@ -110,7 +110,7 @@ extension ClusterCommand {
       await client.close()
     } catch {
       throw CommandError(
-        "\(node.name) goes on, and could not be told who is cut off from whom: \(error)",
+        "\(node.name) is resumed, and could not be told who is cut off from whom: \(error)",
         advice: "Try again with `rialto cluster resume \(node.name)`.")
     }
     try note(nil, missedBy: node, directory)

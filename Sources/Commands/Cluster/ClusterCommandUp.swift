@@ -6,7 +6,7 @@ extension ClusterCommand {
   struct Up: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "up",
-      abstract: "Start a cluster in the background, in a directory; what ran there before goes on from its files.",
+      abstract: "Start a cluster in the background, in a directory; an earlier one there continues from its files.",
       discussion: """
         On another port of this host, each node serves a live page, metrics, and HTTP and WebSocket with demo keys.
 

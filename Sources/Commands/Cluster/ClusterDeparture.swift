@@ -44,7 +44,7 @@ struct ClusterDeparture {
     if isGone != nil { return nil }
     return CommandError(
       "\(name) is a member still, and its files are gone",
-      advice: "More than half of the members have to run: then they go on without it in some seconds, and it can be "
+      advice: "More than half of the members have to run: then they continue without it in some seconds, and it can be "
         + "removed. `rialto cluster status\(directory.option)` shows who runs.")
   }
 

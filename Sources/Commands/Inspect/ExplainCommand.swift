@@ -202,7 +202,7 @@ struct ExplainCommand: AsyncParsableCommand {
     if let fork = life.fork { lines += Self.lines(fork, life.dot, text) }
     lines.append("")
     var table = TextTable([
-      ("node", .left), ("got it", .left), ("from", .left), ("final", .left), ("taken back", .right),
+      ("node", .left), ("got it", .left), ("from", .left), ("final", .left), ("rolled back", .right),
     ])
     for trace in life.traces {
       let taken = trace.rollbacks.isEmpty ? "-" : "\(trace.rollbacks.count)×"
@@ -219,7 +219,7 @@ struct ExplainCommand: AsyncParsableCommand {
     for trace in life.traces {
       for rollback in trace.rollbacks {
         lines.append(
-          "               \(trace.name): taken back and applied again among \(rollback.entries.counted("entry")), "
+          "               \(trace.name): rolled back and applied again among \(rollback.entries.counted("entry")), "
             + time(rollback.milliseconds))
       }
     }

@@ -20,13 +20,13 @@ extension ExplainCommand {
     var now: Stamp
 
     /// What becomes of an order that is void in a log that was signed twice.
-    static let notAgain = "not sent again, since its node has signed that log twice: place it anew"
+    static let notAgain = "not sent again, since its node has signed that log twice: place it again"
 
     /// Why there is no other entry for it; nil if there is one.
     var reason: String? {
       guard again == nil else { return nil }
       guard let entry else { return "nobody who was asked keeps what it was: ask the node that took it" }
-      guard case .command(let command) = entry.payload else { return "what it says is published anew" }
+      guard case .command(let command) = entry.payload else { return "what it says is published again" }
       if isForked { return Self.notAgain }
       switch command {
       case .order(let order):

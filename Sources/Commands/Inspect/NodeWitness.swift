@@ -63,7 +63,7 @@ package struct NodeWitness: Witness {
     case .connectionLost, .goodbye, .closed, .timedOut:
       CommandError(
         "\(label) ended the connection while it was compared",
-        advice: "A node that makes its book or its tables anew does so: try again in a second.")
+        advice: "A node does that while it rebuilds its book or tables: try again in a second.")
     case .connectFailed, .connectTimedOut, .refused, .requestRefused, .void, .protocolViolation, .tooManyWaiting,
       .cancelled:
       error

@@ -14,12 +14,12 @@ struct VerifyCommand: AsyncParsableCommand {
     discussion: """
       DIR is a node's data directory. Nothing in it is changed, and its node may run. Every batch is checked by itself \
       and in its chain; then the history is derived again from the log, and held against what the file says of it. The \
-      derived tables are written anew beside it, into a temporary directory as large as they are.
+      derived tables are rewritten beside it, into a temporary directory as large as they are.
 
       With --repair the node must not run. Batches that are damaged or missing are fetched from running nodes; they \
       are believed only if the chain and their author's signature say that they are right. What was there is kept \
-      aside, in the table void_log. Derived tables are written anew, damaged snapshots dropped. Then all is checked \
-      again. A file with damaged pages is written anew from what can be read; it stays beside the new one, as \
+      aside, in the table void_log. Derived tables are rewritten, damaged snapshots dropped. Then all is checked \
+      again. A file with damaged pages is rewritten from what can be read; it stays beside the new one, as \
       node.sqlite.damaged.
 
       Examples:
@@ -59,7 +59,7 @@ struct VerifyCommand: AsyncParsableCommand {
       if let damaged = report.damagedPages {
         let genesis = try NodePlace.genesis(genesis, near: directory)
         _ = try FileSalvage.run(directory, identity: owner(genesis), genesis: genesis, after: damaged)
-        done.append("file: written anew from what can be read; the old one is \(Store.damagedFileName) beside it")
+        done.append("file: rewritten from what can be read; the old one is \(Store.damagedFileName) beside it")
         (file, report) = try look(options)
         file?.store.close()
       }

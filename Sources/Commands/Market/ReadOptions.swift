@@ -13,7 +13,7 @@ extension Stamp: ExpressibleByArgument {
 
 struct ReadOptions: ParsableArguments {
   @Flag(help: "Show only what is final: no node will ever take it back.") var final = false
-  @Flag(help: "Show what is applied, also what may still be taken back.") var tentative = false
+  @Flag(help: "Show what is applied, also what may still be rolled back.") var tentative = false
   @Option(
     help: ArgumentHelp(
       "Show what is final, once everything up to this stamp is; 'place --json' prints the stamp of an order.",

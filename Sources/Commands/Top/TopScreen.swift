@@ -106,7 +106,7 @@ struct TopScreen {
     case .suspected: "\(member) does not answer"
     case .heardAgain: "\(member) answers again"
     case .added: "\(member) joined, in view \(event.view)"
-    case .removed: "\(member) is no member any more, in view \(event.view)"
+    case .removed: "\(member) is out of the cluster, in view \(event.view)"
     case .sealed: "the others went on without \(member)"
     case .gaveUp, .wedged, .entered, .joined: nil
     }

@@ -221,7 +221,7 @@ extension Replica {
     if isOwn(origin), equivocations[origin] != nil, orderedLog.logs[place].final > head.sequence {
       return halt(
         "two logs were signed with this node's key as origin \(origin), and the one that is final here is not the "
-          + "one that the others go on from. Keep this directory as evidence; with its key alone in a new one the "
+          + "one that the others continue. Keep this directory as evidence; with its key alone in a new one the "
           + "node joins again")
     }
     guard orderedLog.logs[place].final <= head.sequence else {

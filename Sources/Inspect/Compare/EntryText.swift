@@ -134,7 +134,7 @@ public struct EntryText: Sendable {
       words.append("to \(quantity(lots, of: instrument))" + (amend.quantityMeaning == .open ? " open" : " in all"))
     }
     if let ticks = amend.priceTicks { words.append("at \(price(ticks, of: instrument))") }
-    if amend.forfeitsPriority { words.append("entered anew") }
+    if amend.forfeitsPriority { words.append("entered again") }
     return words.joined(separator: " ") + ", account \(amend.account)"
   }
 

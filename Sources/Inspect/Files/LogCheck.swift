@@ -304,7 +304,7 @@ struct LogCheck {
           kind: .signature, origin: cursor.origin, first: job.batch.firstSequence, last: job.batch.lastSequence,
           text:
             "log of \(file.name(cursor.origin)), batch \(job.batch.firstSequence)–\(job.batch.lastSequence): its "
-            + "author has not signed this; the chain was made anew from here on, or another key signed"))
+            + "author has not signed this; the chain was rebuilt from here on, or another key signed"))
     }
   }
 }

@@ -156,7 +156,7 @@ public struct Repair {
       if report.count(.derivedRow) + report.count(.derivedCounts) > 0 {
         if isLogSound, let derived = now.store.derived {
           let rows = try store.replaceTables(with: derived)
-          done.append("derived tables: written anew, \(rows.counted("row"))")
+          done.append("derived tables: rewritten, \(rows.counted("row"))")
         } else {
           done.append("derived tables: not repaired, for the log is damaged; they follow from it")
         }
@@ -195,7 +195,7 @@ public struct Repair {
     var writer = ByteWriter(reserving: 160)
     newest.write(to: &writer)
     try store.commit(batches: [], records: [(RecordKey.checkpoint, writer.bytes)], checkpoints: checkpoints)
-    done.append("checkpoints: written anew, \(checkpoints.kept.count.counted("row"))")
+    done.append("checkpoints: rewritten, \(checkpoints.kept.count.counted("row"))")
   }
 
   /// Lets the directory go.
