@@ -174,7 +174,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package enum Name: String, CaseIterable, Sendable {
     case calm
     case network
-    /// Single links are cut for long, and all else is well: finality has resumed.
+    /// Single links are cut for long, and all else is well: finality continues.
     case links
     case clocks
     /// All go by one clock, which is set back while nodes come and go.

@@ -105,7 +105,7 @@ struct CheckpointTests {
     expectEverythingSaidOnce(cluster, expected)
   }
 
-  /// When finality has resumed after standing still, many seconds are closed at once.
+  /// When finality resumes after standing still, many seconds are closed at once.
   @Test func whoIsLateTakesNothingBackForEachSecond() throws {
     let cluster = try VirtualCluster(nodes: 3, observers: 1, seed: 8)
     cluster.link(2, 3)

@@ -2,7 +2,7 @@ import Primitives
 import Simulator
 import Testing
 
-/// Who dies while somebody joins, and when, makes no difference: orders are taken all the time, finality has resumed soon,
+/// Who dies while somebody joins, and when, makes no difference: orders are taken all the time, finality resumes soon,
 /// and the next joiner comes in.
 ///
 /// With 20 ms from node to node a join takes about a quarter of a second: lease asked for, lent, sponsor asked, wedge,

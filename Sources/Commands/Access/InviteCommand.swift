@@ -78,8 +78,8 @@ struct ExpelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "expel", abstract: "Throw a node out of a secure cluster, for good.",
     discussion: """
-      The members stop talking to it and continue without it. Its key is never let in again, and invitations that it has \
-      given are void. What was final stays. A member that is down learns of it when it is back.
+      The members stop talking to it and continue without it. Its key is never let in again, and its \
+      invitations are void. What was final stays. A member that is down learns of it when it is back.
 
       The node had the file of keys: replace those, too.
 

@@ -78,8 +78,8 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "pause", abstract: "Let a node of a background cluster stand still, as a stopped process does.",
       discussion: """
-        The others notice after about 1.5 s of silence and continue without it; once resumed it finds out, and comes back \
-        as a new member.
+        The others notice after about 1.5 s of silence and continue without it; once resumed it finds out, and \
+        comes back as a new member.
         """)
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption

@@ -15,8 +15,8 @@ struct NodeCommand: AsyncParsableCommand {
       list joins as a new member, under the name that --name gives it. With the line that `rialto invite` prints, \
       --join is all that a new node needs, and a secure cluster takes no other.
 
-      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it at once. It stays a member: the others continue without it after half a \
-      second or so, and it takes its place again when it is back. After `nohup` it ignores SIGHUP. A service \
+      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it at once. It stays a member: the others continue without it after \
+      half a second or so, and it takes its place again when it is back. After `nohup` it ignores SIGHUP. A service \
       manager that asks for it (`Type=notify`) is told when the node listens and has read its log.
 
       A node that listens on all addresses of its host (0.0.0.0 or [::]) tells each of the others the one under which \
