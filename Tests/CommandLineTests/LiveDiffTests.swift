@@ -74,6 +74,14 @@ struct LiveDiffTests {
     #expect(said { $0.entry?.dot = Dot("1-36")! }?.contains("another place") == true)
   }
 
+  @Test(arguments: [
+    "the row of entry 2-254 is deleted from the table log", "the row of entries 2-254 to 260 is deleted",
+    "entry 2-255 in the stored batch with entries 2-254 to 260 was", "entry 2-254 in the stored batch with entry 2-254",
+  ])
+  func aBatchIsKnownByItsFirstEntry(_ done: String) {
+    #expect(LiveDiffTruth(.dropEntry, done: done, log: "", origin: 0).dots == ["2-254"])
+  }
+
   private static func disagreement(_ truth: LiveDiffTruth, _ finding: NodeFinding) -> String? {
     truth.disagreement(with: finding, report(finding), victim: "n1")
   }

@@ -40,9 +40,9 @@ struct LiveDiffTruth {
       if !isSum, let flipped { dots = [flipped] }
       if let match = text.firstMatch(of: #/at (\d+) ticks/#) { price = Int64(match.1) }
     case .bitflipLog, .dropEntry, .alterEntry:
-      parts = text.matches(of: #/entries (\d+-\d+) to (\d+)/#).compactMap { match in
-        guard let first = Dot(String(match.1)), let last = UInt64(match.2) else { return nil }
-        return (first, last)
+      // Batches, of one entry or of several; not the entry that was altered in one.
+      parts = text.matches(of: #/entr(?:y|ies) (\d+-\d+)(?: to (\d+))?(?!\d| in the stored)/#).compactMap { match in
+        Dot(String(match.1)).map { first in (first, match.2.flatMap { UInt64($0) } ?? first.sequence) }
       }
       dots = parts.map(\.first.description)
     case .equivocate:
