@@ -1,6 +1,7 @@
 import ArgumentParser
 import RialtoClient
 import Storage
+import Synchronization
 
 extension ClusterCommand {
   struct Up: AsyncParsableCommand {
@@ -38,14 +39,17 @@ extension ClusterCommand {
     func run() async throws {
       let directory = place.directory
       try directory.claim(making: true)
-      let idle = try settle(directory).filter { directory.node($0).running == nil }
-      try directory.set(http: !isWithoutHTTP)
-      ScratchPlace.warnIfInMemory(directory.path)
+      let idle = Mutex<[String]>([])
       let failed = try await Interruption.cancelling {
-        try await Self.start(idle, directory)
+        try await Self.start(idle.withLock { $0 }, directory)
       } cleanUp: {
-        let ended = try await directory.stop(idle)
+        let ended = try await directory.stop(idle.withLock { $0 })
         Output.note("interrupted; ended \(ClusterCommand.nodes(ended.count)) that it had started")
+      } prepare: {
+        let names = try settle(directory).filter { directory.node($0).running == nil }
+        idle.withLock { $0 = names }
+        try directory.set(http: !isWithoutHTTP)
+        ScratchPlace.warnIfInMemory(directory.path)
       }
       let running = try directory.running()
       tell(running, failed, directory)

@@ -127,14 +127,18 @@ package final class Interruption: Sendable {
   }
 
   /// Runs `work`. The first signal that would end this process cancels it instead.
-  /// - Parameter cleanUp: for what it has left behind, if it was cancelled.
+  /// - Parameters:
+  ///   - prepare: runs first, and to its end: a signal that comes meanwhile cancels `work`.
+  ///   - cleanUp: for what it has left behind, if it was cancelled.
   /// - Throws: `ExitCode.notGood` then; else what `work` throws.
   package static func cancelling<Value: Sendable>(
-    _ work: @escaping @Sendable () async throws -> Value, cleanUp: () async throws -> Void
+    _ work: @escaping @Sendable () async throws -> Value, cleanUp: () async throws -> Void,
+    prepare: () throws -> Void = {}
   ) async throws -> Value {
     let interruption = Interruption()
     let signals = StopSignals { _ in interruption.interrupt() }
     defer { signals.cancel() }
+    try prepare()
     let result: Result<Value, any Error>
     do { result = .success(try await interruption.cancels(work)) } catch { result = .failure(error) }
     guard interruption.isInterrupted else { return try result.get() }
