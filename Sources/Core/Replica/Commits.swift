@@ -6,6 +6,8 @@ import Primitives
 struct Commits: Sendable {
   /// A new ceiling is this far ahead of what is wanted.
   static let ceilingAheadMilliseconds: UInt64 = 200
+  /// One that the disk writes, and one behind it. What comes then waits for a later one.
+  static let underWayMax = 2
 
   private struct UnderWay: Sendable {
     let number: CommitNumber
@@ -16,6 +18,8 @@ struct Commits: Sendable {
   private(set) var next: CommitNumber = 1
   /// Something waits for the next commit.
   var isDue = false
+  /// The next commit ends a log, or comes before a snapshot is installed: nothing later may join it.
+  private var isClosing = false
   private var heads: [(origin: OriginIndex, sequence: UInt64)] = []
   private var underWay: [UnderWay] = []
   /// No promise above this was ever sent.
@@ -29,6 +33,12 @@ struct Commits: Sendable {
   /// The commit that makes durable whatever was asked for so far.
   var last: CommitNumber { isDue ? next : next - 1 }
 
+  /// Whether the next commit is to begin now.
+  var mayStart: Bool { isDue && (isClosing || underWay.count < Self.underWayMax) }
+
+  /// The next commit does not wait for those before it.
+  mutating func close() { isClosing = isDue }
+
   mutating func take(_ batch: Batch) {
     heads.append((batch.origin, batch.lastSequence))
     isDue = true
@@ -39,6 +49,7 @@ struct Commits: Sendable {
     heads.removeAll(keepingCapacity: true)
     pendingCeiling = nil
     isDue = false
+    isClosing = false
     next += 1
     return next - 1
   }

@@ -246,6 +246,7 @@ extension Replica {
       noteVoided(orderedLog.logs[place].batches.filter { $0.firstSequence > cut })
     }
     // All of it is on disk before what is installed sets a part of it aside.
+    commits.close()
     commitIfDue()
     // It holds the base of this view once it has fetched what is above the snapshot, and says nothing before. What of
     // its own log is set aside by that is sent again: the record of it has to come in the same transaction.

@@ -155,7 +155,7 @@ extension Replica {
     commits.isDue = true
   }
 
-  mutating func commitIfDue() { if commits.isDue { effects.append(.commit(commits.start())) } }
+  mutating func commitIfDue() { if commits.mayStart { effects.append(.commit(commits.start())) } }
 
   mutating func committed(_ number: CommitNumber) {
     let heads = commits.finish(through: number)

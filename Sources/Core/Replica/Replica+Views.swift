@@ -235,6 +235,7 @@ extension Replica {
     let batches = orderedLog.logs[place].cut(to: Head(sequence: head.sequence, hash: end))
     effects.append(.void(origin, after: head.sequence))
     commits.isDue = true
+    commits.close()
     notify(.voided(origin, after: head.sequence, entries: before - head.sequence))
     // Of two stories of one author nobody can say what its clients were told: neither is sent again.
     if isOwn(origin), equivocations[origin] == nil { wasVoided(batches) }
