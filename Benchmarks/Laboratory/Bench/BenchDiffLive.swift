@@ -315,9 +315,11 @@ private struct LiveDiffKind {
           isHealed = isMember && origin != nil && origin != run.origin
         } else {
           run.healedMilliseconds = max(finding.changedAt, run.start / 1_000) - run.start / 1_000
-          // Of neighbours in several logs there are several findings.
+          // Of neighbours in several logs there are several findings, and one may be repaired before the next is made.
           let all = await findings(node) ?? []
-          isHealed = finding.state == "repaired" && all.allSatisfy { !["noticed", "rebuilding"].contains($0.state) }
+          isHealed =
+            finding.state == "repaired" && all.allSatisfy { !["noticed", "rebuilding"].contains($0.state) }
+            && run.truth?.isFoundEverywhere(by: all.filter { $0.number >= number }) != false
         }
         if isHealed { return }
       }

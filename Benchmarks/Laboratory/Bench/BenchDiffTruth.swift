@@ -100,6 +100,11 @@ struct LiveDiffTruth {
     return isNamed(by: found) ? nil : "while it was there, diff names another place: \(report.json.text)"
   }
 
+  /// Whether each log that was damaged has a finding.
+  func isFoundEverywhere(by findings: [NodeFinding]) -> Bool {
+    !isPlaceKnown || parts.allSatisfy { part in findings.contains { Dot($0.entry)?.origin == part.first.origin } }
+  }
+
   private func isDamaged(_ dot: Dot) -> Bool {
     parts.contains { $0.first.origin == dot.origin && ($0.first.sequence...$0.last).contains(dot.sequence) }
   }
