@@ -61,6 +61,8 @@ let package = Package(
     .target(
       name: "EventLog", dependencies: ["Primitives", "OrderBook"], path: "Sources/Core/EventLog", swiftSettings: strict),
     .target(
+      name: "Journal", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Journal", swiftSettings: strict),
+    .target(
       name: "Membership", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Membership",
       swiftSettings: strict),
     .target(
@@ -76,7 +78,7 @@ let package = Package(
     .target(name: "Flow", dependencies: ["Primitives", "OrderBook"], swiftSettings: strict),
     // Shells: they interpret effects.
     .target(
-      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "CSQLite"], swiftSettings: strict),
+      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSQLite"], swiftSettings: strict),
     .target(
       name: "Wire", dependencies: ["Primitives", "CTLS", nioCore], path: "Sources/Protocol/Wire", swiftSettings: strict),
     .target(
@@ -93,7 +95,7 @@ let package = Package(
     .target(
       name: "Server",
       dependencies: [
-        "CMemory", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire", "RialtoClient", nioCore, nioPosix,
+        "CMemory", "Journal", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire", "RialtoClient", nioCore, nioPosix,
         log,
       ],
       swiftSettings: strict),
@@ -130,7 +132,7 @@ let package = Package(
     .target(
       name: "Simulator",
       dependencies: [
-        "Primitives", "OrderBook", "EventLog", "Membership", "Gossip", "Replica", "Runtime", "Oracle", heap,
+        "Primitives", "OrderBook", "EventLog", "Membership", "Gossip", "Journal", "Replica", "Runtime", "Oracle", heap,
       ],
       path: "Benchmarks/Simulator", swiftSettings: strict),
     // Figures come from here.
@@ -138,7 +140,7 @@ let package = Package(
       name: "Pipeline",
       dependencies: [
         "Replica", "Runtime", "Simulator", "Storage", "Gossip", "Flow", "OrderBook", "EventLog", "Membership",
-        "Primitives",
+        "Primitives", "Journal",
         "RialtoClient",
         "Wire", "COpenSSL", "CSodium", "CSQLite", nioCore,
       ],
@@ -198,7 +200,7 @@ let package = Package(
         "Commands", "TestSupport",
       ],
       swiftSettings: tests),
-    .testTarget(name: "StorageTests", dependencies: ["Storage", "CSQLite", "TestSupport"], swiftSettings: tests),
+    .testTarget(name: "StorageTests", dependencies: ["Storage", "Journal", "CSQLite", "TestSupport"], swiftSettings: tests),
     .testTarget(name: "ClientTests", dependencies: ["RialtoClient", "TestSupport"], swiftSettings: tests),
     .testTarget(
       name: "CommandLineTests",

@@ -12,8 +12,7 @@ struct DamagedRows: Hashable, Sendable {
 
 /// One machine's disk: what a node's store keeps there, as bytes, with the faults that disks have.
 ///
-/// A transaction is one commit of the store: it is there whole or not at all, as SQLite's write-ahead log makes it; one
-/// whose sync never returned may be either after a crash.
+/// A commit is there whole or not at all. Of one whose sync never returned, `SimulatedJournal` decides it.
 package struct SimulatedDisk {
   /// Batches of each origin, by its place in the register, in order.
   var logs: [[LogRow]] = []

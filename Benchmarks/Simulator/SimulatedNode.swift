@@ -16,6 +16,7 @@ package final class SimulatedNode {
 
   let index: Int
   let file = MemoryDisk()
+  var journal: SimulatedJournal
   var clock: SimulatedClock
   var condition = Condition.down
   var process: SimulatedProcess?
@@ -51,8 +52,9 @@ package final class SimulatedNode {
   /// What came while it was paused.
   var parked: [WorldEvent] = []
 
-  init(index: Int, clock: SimulatedClock) {
+  init(index: Int, clock: SimulatedClock, seed: UInt64) {
     self.index = index
+    journal = SimulatedJournal(seed: seed &* 1_009 &+ UInt64(index))
     self.clock = clock
   }
 

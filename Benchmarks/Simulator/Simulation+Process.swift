@@ -66,8 +66,9 @@ extension Simulation {
   func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false) {
     guard let process = node.process else { return }
     process.end()
-    let wasSynced = process.runtime.isCommitting && generator.chance(1, of: 2)
-    if wasSynced { node.disk.sync() } else { node.disk.forgetUnsynced() }
+    let (isThere, fault) = node.journal.crash(isWritten: process.runtime.isCommitting && generator.chance(1, of: 2))
+    if let fault { fail("journal", fault, node: node.index) }
+    if isThere { node.disk.sync() } else { node.disk.forgetUnsynced() }
     noteView(node)
     node.process = nil
     node.condition = isOut ? .out(why) : .down
@@ -130,12 +131,13 @@ extension Simulation {
 
   /// A write begins; its sync ends later, unless the process does.
   func write(_ write: DiskWrite, to node: SimulatedNode) -> DiskProgress {
-    guard let process = node.process else { return .blocked }
+    guard let process = node.process else { return .failed }
     // A node goes on answering reads; to the others it is as if it had ended.
     if node.disk.isFull {
       end(node, "the disk is full")
-      return .blocked
+      return .failed
     }
+    node.journal.begin(write)
     node.disk.begin(write)
     process.writeHistory()
     let duration = profile.syncMin + generator.below(profile.syncMax - profile.syncMin + 1) + node.disk.slowness
@@ -153,6 +155,7 @@ extension Simulation {
       node.disk.failsNextSync = false
       return end(node, "a sync failed")
     }
+    node.journal.sync()
     node.disk.sync()
     noteView(node)
     node.timeline.note(.synced, at: now)

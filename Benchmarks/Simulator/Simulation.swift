@@ -93,7 +93,7 @@ package final class Simulation {
       let clock = SimulatedClock(
         offsetMilliseconds: Int64(generator.pick(0...skew)) - Int64(skew / 2),
         driftPerMillion: Int64(generator.pick(0...Int(2 * profile.driftPerMillion))) - Int64(profile.driftPerMillion))
-      let node = SimulatedNode(index: index, clock: clock)
+      let node = SimulatedNode(index: index, clock: clock, seed: seed)
       // The members' stores were made before the member list was.
       if index < profile.nodes { node.disk.putNow(.store(genesis.members[index].token)) }
       node.isWanted = index < profile.nodes

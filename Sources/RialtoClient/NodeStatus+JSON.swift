@@ -28,7 +28,8 @@ extension NodeStatus {
       "findings_open": self.findingsOpen, "findings_total": self.findingsTotal, "last_finding": self.lastFinding,
       "fsync_p50_us": self.fsyncP50Microseconds, "fsync_p99_us": self.fsyncP99Microseconds,
       "uptime_seconds": self.uptimeSeconds, "version": self.version, "secure": self.isSecure ?? false,
-      "exposure": self.exposure,
+      "exposure": self.exposure, "journal_bytes": self.journalBytes ?? 0, "journal_lag": self.journalLag ?? 0,
+      "tables_lock": self.tablesLock,
       "former_members": (self.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) },
     ])
   }

@@ -123,6 +123,11 @@ extension NodeStatus {
     public var rollbackDepthMax: UInt64 = 0
     /// Final entries that are not in the audit tables yet.
     public var auditLag: UInt64 = 0
+    /// Bytes written to the journal since the node started, and commits that the tables lack; nil from a node without.
+    public var journalBytes: UInt64?
+    public var journalLag: UInt64?
+    /// Which other program keeps the node from writing its tables, and what to do; nil if none does.
+    public var tablesLock: String?
     /// The newest snapshot on disk, and how many final entries it stands for; 0 while there is none.
     public var snapshotNumber: UInt64 = 0
     public var snapshotEntries: UInt64 = 0

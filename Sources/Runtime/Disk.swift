@@ -3,15 +3,13 @@ import Gossip
 import Primitives
 import Replica
 
-/// What one transaction writes: the effects of a commit, or of several that found the file locked.
+/// What one commit writes: all of it, or nothing.
 package struct DiskWrite: Sendable {
   package var batches: [Batch] = []
   /// After the batches: here logs end for ever. What is stored beyond is kept aside.
   package var ends: [(origin: OriginIndex, sequence: UInt64)] = []
   package var records: [(key: String, value: [UInt8])] = []
   package var checkpoints: CheckpointList?
-  /// The commits that it makes durable; nil while it grows.
-  package var commits: ClosedRange<CommitNumber>?
 
   package init() {}
 }
@@ -21,8 +19,8 @@ package enum DiskProgress: Sendable {
   case durable
   /// Under way. `Runtime.commitEnded` follows, and until then the node does nothing else.
   case underWay
-  /// Nothing is written, and the same may be tried again.
-  case blocked
+  /// The host knows, and does not run on.
+  case failed
 }
 
 /// What a node keeps: logs, records, snapshots, and the history that follows from them.
@@ -90,7 +88,7 @@ package protocol Disk: AnyObject {
 
   func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8]?
   func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool
-  /// Makes a snapshot whose pieces are written one of those that are kept.
+  /// Makes a snapshot whose pieces are written one of those that are kept. It is asked again until it is.
   func finish(_ snapshot: Snapshot) -> Bool
   func dropSnapshots(after number: UInt64) -> Bool
   /// Puts a snapshot of other nodes in the place of what is missing here.

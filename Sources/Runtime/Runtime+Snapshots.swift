@@ -11,7 +11,7 @@ extension Runtime {
 
   /// Goes on with the snapshot that is to be written, and drops entries that nobody needs to restart.
   package func keepSnapshots() {
-    guard !isCommitting, !isBlocked else { return }
+    guard !isCommitting else { return }
     writeSnapshot()
     let now = host.now()
     guard let retainedEntries, now.monotonicMicroseconds >= lastCompactionMicroseconds + Self.compactionMicroseconds

@@ -24,9 +24,11 @@ package final class Runtime<Machine: Host> {
   var effects: [Effect] = []
   private var next = 0
   private var gate = CommitGate()
-  var writes = Writes()
+  /// What the next commit writes.
+  private var write = DiskWrite()
   /// A commit that takes its time: nothing else is done meanwhile.
-  package private(set) var isCommitting = false
+  private var underWay: CommitNumber?
+  package var isCommitting: Bool { underWay != nil }
 
   // The log, besides new entries
   var snapshotUnderWay: (snapshot: Snapshot, pieces: Int)?
@@ -74,13 +76,11 @@ package final class Runtime<Machine: Host> {
       next += 1
       guard isHasty(effect) || gate.admit(effect) else { continue }
       switch effect {
-      case .append(let batch): writes.add { $0.batches.append(batch) }
-      case .void(let origin, let sequence): writes.add { $0.ends.append((origin, sequence)) }
-      case .persist(let key, let value): writes.add { $0.records.append((key, value)) }
-      case .keepCheckpoints(let list): writes.add { $0.checkpoints = list }
-      case .commit(let number):
-        writes.commit(number)
-        writeCommits()
+      case .append(let batch): write.batches.append(batch)
+      case .void(let origin, let sequence): write.ends.append((origin, sequence))
+      case .persist(let key, let value): write.records.append((key, value))
+      case .keepCheckpoints(let list): write.checkpoints = list
+      case .commit(let number): commit(number)
       default: perform(effect)
       }
     }
@@ -135,39 +135,29 @@ package final class Runtime<Machine: Host> {
 
   /// Effects that wait for a commit.
   package var uncommitted: Int { gate.count }
-  /// Entries that wait to be written.
-  package var unwrittenEntries: Int { writes.entries }
-  /// Whether a commit waits for the disk to take it.
-  package var isBlocked: Bool { !isCommitting && writes.due != nil }
 
-  /// Makes durable what waits for it, then carries out what waited for that.
-  package func writeCommits() {
-    while !isCommitting, let part = writes.due {
-      // What waits for no commit, or for an earlier one, need not wait for this sync.
-      host.flush()
-      switch host.disk.write(part) {
-      case .durable: finishCommit()
-      case .underWay: isCommitting = true
-      case .blocked: return
-      }
+  private func commit(_ number: CommitNumber) {
+    // What waits for no commit, or for an earlier one, need not wait for this sync.
+    host.flush()
+    let whole = write
+    write = DiskWrite()
+    switch host.disk.write(whole) {
+    case .durable: finishCommit(number)
+    case .underWay: underWay = number
+    case .failed: break
     }
   }
 
   /// The write that was under way is durable.
   package func commitEnded() {
-    precondition(isCommitting)
-    isCommitting = false
-    finishCommit()
+    guard let number = underWay.take() else { preconditionFailure("a commit is under way") }
+    finishCommit(number)
     endTurn()
   }
 
-  private func finishCommit() {
-    guard let commits = writes.due?.commits else { return }
-    writes.written()
-    for number in commits {
-      for effect in gate.open(through: number) where host.isRunning { perform(effect) }
-      replica.step(.committed(number), now: host.now(), &effects)
-    }
+  private func finishCommit(_ number: CommitNumber) {
+    for effect in gate.open(through: number) where host.isRunning { perform(effect) }
+    replica.step(.committed(number), now: host.now(), &effects)
   }
 
   /// Nothing that waits is ever written or said.
@@ -175,8 +165,8 @@ package final class Runtime<Machine: Host> {
     effects.removeAll()
     next = 0
     gate = CommitGate()
-    writes = Writes()
-    isCommitting = false
+    write = DiskWrite()
+    underWay = nil
     snapshotUnderWay = nil
     reader = nil
   }

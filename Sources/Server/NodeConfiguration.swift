@@ -44,9 +44,9 @@ public struct NodeConfiguration: Sendable {
   public var retainedEntries: UInt64?
   /// Final entries that may wait in memory for the audit tables; beyond it they are made from the log, when there is
   /// time.
-  public var auditBacklogMax = 50_000
-  /// Whether the store's write-ahead log is made as long as it gets at the first start: commits take half the time.
-  public var reservesLog = true
+  public var auditBacklogMax = 200_000
+  /// Whether the journal gets its length at the first start: commits take half the time.
+  public var reservesJournal = true
   /// What this node's own clock shows, in milliseconds since 1970. It may jump, back as well: nothing that lasts may be
   /// worked out from it.
   public var wallClock: @Sendable () -> UInt64 = NodeConfiguration.systemMilliseconds

@@ -5,51 +5,44 @@ import RialtoClient
 import Runtime
 import Storage
 
-/// What becomes of a node that cannot write, and of orders while another program holds the file's write lock.
+/// What becomes of a node that cannot write, and of one whose tables another program has locked.
 extension NodeServer {
-  private static let reservedAtOnce = 1 << 20
-  /// Nothing new becomes final anywhere while a member cannot write, so after this the others go on without it.
-  private static let lockMilliseconds: Int64 = 90_000
-  /// Likewise if more entries wait than this.
-  private static let unwrittenEntriesMax = 500_000
+  /// A lock that others hold for longer is logged: nearly all are gone before.
+  private static let lockNoticeMilliseconds: Int64 = 500
+  /// If the tables lack more of the journal, the node steps aside until they have it.
+  private static let journalBytesMax = 4 << 30
+  private static let unfiledBatchesMax = 2_000_000
 
-  // MARK: Writing
+  // MARK: Other programs
 
-  /// Makes durable what waits for it, if the file can be written to.
-  func writeCommits() {
-    // If nothing has to be written that would show it, look whether another program's lock is gone.
-    if disk.isLocked, !runtime.isBlocked, clients.orders.isEmpty { _ = disk.isFree() }
-    runtime.writeCommits()
-    // The others cannot make anything final without this node while it is a member.
-    guard runtime.isBlocked, let milliseconds = disk.lockMilliseconds, !phase.isDiskFull,
-      milliseconds > Self.lockMilliseconds || runtime.unwrittenEntries > Self.unwrittenEntriesMax
-    else { return }
-    stepAside()
+  func watchLock(_ now: NIODeadline) {
+    if let lock = disk.report.lock {
+      guard !tables.isLockLogged, now - lock.since >= .milliseconds(Self.lockNoticeMilliseconds) else { return }
+      tables.isLockLogged = true
+      logger.warning("\(lock.error). Until then orders go on, and the tables fall behind")
+    } else if tables.isLockLogged {
+      tables.isLockLogged = false
+      logger.notice("the file can be written to again")
+    }
   }
 
-  /// Of a node that has joined, the write-ahead log gets its length while there is nothing else to do.
-  func reserveSome() {
-    guard watch.reservesLater, replica.member != nil, replica.isAtEase else { return }
-    do throws(StoreError) {
-      watch.reservesLater = try disk.store.reserveLog(atMost: Self.reservedAtOnce) > 0
-    } catch {
-      cannotWrite("the log cannot be made longer", error)
+  func stepAsideIfJournalIsFull() {
+    guard disk.journal.byteCount > Self.journalBytesMax || disk.journal.batchCount > Self.unfiledBatchesMax else {
+      return
     }
+    logger.error("the journal has reached its limit")
+    stepAside()
   }
 
   /// Other programs may have changed what the tables say, also while this node was stopped.
   func restoreTables() {
-    guard !phase.isDiskFull else { return }
-    let store = disk.store
-    do throws(StoreError) {
-      let rows = try store.withoutWaiting { () throws(StoreError) in try store.restoreChangedRows() }
-      guard rows > 0 else { return }
-      logger.warning(
-        "another program had changed \(rows.counted("row")) of the tables that follow from the log; all is restored")
-    } catch {
-      // It is writing to them now.
-      if !error.isLocked { cannotWrite("the audit tables cannot be written", error) }
+    guard !phase.isDiskFull, (try? disk.store.hasChangedRows()) == true else { return }
+    let rows = disk.ifUnlocked("the audit tables cannot be written") { (store) throws(StoreError) in
+      try store.restoreChangedRows()
     }
+    guard let rows, rows > 0 else { return }
+    logger.warning(
+      "another program had changed \(rows.counted("row")) of the tables that follow from the log; all is restored")
   }
 
   // MARK: Failure
@@ -105,39 +98,13 @@ extension NodeServer {
 
   /// - Returns: whether the node starts anew.
   func returnIfUnlocked() -> Bool {
-    guard phase.isLockedOut, !phase.isStartingAnew, disk.isFree() else { return false }
+    guard phase.isLockedOut, !phase.isStartingAnew, disk.isFiled, disk.report.lock == nil,
+      disk.ifUnlocked("the log cannot be written", { (store) throws(StoreError) in try store.checkUnlocked() }) != nil
+    else { return false }
     phase.isLockedOut = false
     phase.isDiskFull = false
     logger.notice("starting again from what is on disk")
     mustRecover()
     return true
-  }
-
-  // MARK: Orders
-
-  func submit(_ submission: Submission) {
-    if !clients.orders.add(submission, isLocked: disk.isLocked) { refuse(submission) }
-  }
-
-  /// Gives the replica what clients have sent, once this node has the lock for the commit that follows.
-  func takeSubmissions() {
-    guard !clients.orders.isEmpty else { return }
-    let isFree = !runtime.isBlocked && disk.reserve()
-    guard !phase.isDiskFull else { return }
-    guard isFree else {
-      for submission in clients.orders.takeLate() { refuse(submission) }
-      return
-    }
-    for var submission in clients.orders.takeAll() {
-      if clients.sessions[submission.session] == nil { submission.wantsReports = false }
-      runtime.input(.submit(submission))
-    }
-  }
-
-  private func refuse(_ submission: Submission) {
-    clients.sessions[submission.session]?.refuse(
-      submission.firstRequest, count: submission.commands.count, .notReady,
-      "another program holds the write lock of this node's file, so it can take no orders; send it to another node, or "
-        + "see this node's log for who it is")
   }
 }

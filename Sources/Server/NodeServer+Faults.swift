@@ -70,15 +70,16 @@ extension NodeServer {
       return session.refuse(number, .busy, "this node is \(replica.healthState): wait until it is sound")
     }
     let done: String?
-    do throws(StoreError) {
-      done =
+    do {
+      done = try disk.withFile { store in
         switch fault.kind {
-        case .bitflipLog: try disk.store.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
-        case .dropEntry: try disk.store.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
-        case .alterEntry: try disk.store.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
-        case .badSector: try disk.store.damageSector(seed: fault.seed, run: fault.run)
-        case .lostPage: try disk.store.losePages(seed: fault.seed, count: fault.run)
+        case .bitflipLog: try store.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
+        case .dropEntry: try store.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
+        case .alterEntry: try store.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
+        case .badSector: try store.damageSector(seed: fault.seed, run: fault.run)
+        case .lostPage: try store.losePages(seed: fault.seed, count: fault.run)
         }
+      }
     } catch {
       return session.refuse(number, .storage, "the store cannot be damaged: \(error)")
     }

@@ -23,7 +23,7 @@ extension NodeServer {
       return session.say(.answer(request: number, .inspection(TapeUpdate(through: clients.followers.trades).bytes)))
     }
     if clients.followers.ledger.follows(account) { return open(nil, number, session) }
-    onceTablesHave(replica.finalEntries, for: session, number) { [self] session in
+    onceTablesHaveFinal(for: session, number) { [self] session in
       readFile(for: session, number) { store in
         try store.withTables { (try AccountHistory(of: account, store).ledger(), try store.fillsMissing()) }
       } then: { [self] read, session in

@@ -13,7 +13,7 @@ extension NodeServer {
     if case .checkpoints(let last) = question {
       return session.say(.answer(request: number, .inspection(checkpoints(through: last).bytes)))
     }
-    onceTablesHave(replica.finalEntries, for: session, number) { [self] session in
+    onceTablesHaveFinal(for: session, number) { [self] session in
       do {
         if case .order(let reference) = question {
           try answer(question, number, session, here: finalOrder(reference, session.account))
@@ -65,7 +65,8 @@ extension NodeServer {
   /// An order of the account by any of its names, and what it traded as it came.
   private func finalOrder(_ reference: OrderReference, _ account: AccountID) throws -> HistoryAnswer {
     guard let now = try dot(of: reference, account).map({ try present($0, account).dot }),
-      let detail = try detail(of: now, withFills: false, isFinal: true), detail.isFinal, detail.account == account
+      let detail = try detail(of: now, withFills: false, isFinal: true, unwritten: nil), detail.isFinal,
+      detail.account == account
     else { return .order(nil, []) }
     let history = AccountHistory(of: account, disk.store)
     guard let stored = try disk.store.order(now) else {

@@ -123,7 +123,7 @@ extension NodeServer: Host {
   // MARK: The node itself
 
   package func becameFinal() { collectFinal() }
-  package func willReadLog() { tables.audit = AuditDesk() }
+  package func willReadLog() { forgetBacklog() }
   package func halt(_ reason: String) { fail(reason) }
   package func left() { hasLeft() }
 

@@ -23,10 +23,7 @@ extension NodeServer {
       return session.refuse(number, .unsupported, "not a question that this version knows: \(error)")
     }
     switch question {
-    case .overview:
-      // It names fills and the newest checkpoint: what the one counts the other one has.
-      catchUpAudit()
-      say(.overview(overview()), number, session)
+    case .overview: sayOverview(number, session.id)
     case .checkpoints(let after, let through):
       let kept = replica.checkpoints.kept.filter { $0.number > after && $0.number <= through }
       say(
@@ -72,17 +69,30 @@ extension NodeServer {
     session.say(.answer(request: number, .inspection(bytes)))
   }
 
+  /// It names fills and the newest checkpoint: what the one counts the other one has, unless the tables are far behind.
+  private func sayOverview(_ number: UInt64, _ id: SessionID) {
+    let (whole, milliseconds) = (overview(), unknownEntries() == 0 ? Self.tablesWaitedMilliseconds / 2 : 0)
+    onceTables(milliseconds: milliseconds) {
+      $0.counts.entries >= whole.finalEntries
+    } then: { [self] _ in
+      var overview = whole
+      overview.fills = min(whole.fills, disk.tables.counts.fills)
+      overview.tables = min(whole.tables, disk.tables.auditPosition)
+      if let session = clients.sessions[id] { say(.overview(overview), number, session) }
+    }
+  }
+
+  /// As if the tables had all that is final.
   private func overview() -> Overview {
     let status = replica.status
-    let counts = disk.store.counts()
     return Overview(
       name: name, node: configuration.key.publicKey.nodeID, cluster: cluster, isRunning: true, view: status.view,
       members: status.members.count, finalStamp: replica.finalThrough, finalEntries: replica.finalEntries,
       finalVector: replica.finalVectorHash(), checkpoint: replica.checkpoints.newest,
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
         ? replica.newestAttestedNumber : 0,
-      logBegins: disk.store.logBegins, fills: counts.fills, snapshots: disk.store.snapshots.map(\.number),
-      tables: disk.store.auditPosition,
+      logBegins: disk.store.logBegins, fills: status.finalFills, snapshots: disk.snapshots.map(\.number),
+      tables: replica.finalKey,
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
 
@@ -190,8 +200,23 @@ extension NodeServer {
     }
   }
 
+  /// Once the file has what the journal has now.
   private func readFile(_ question: Question, _ number: UInt64, _ session: ClientSession) {
-    let (final, register, cluster) = (replica.finalThrough, replica.viewValue.register, cluster)
+    let (id, commit, final) = (session.id, disk.journal.number, replica.finalThrough)
+    onceTables {
+      $0.filed >= commit
+    } then: { [self] isThere in
+      guard let session = clients.sessions[id] else { return }
+      guard isThere else {
+        let reason = disk.report.lock.map { "\($0.error)" } ?? "ask again in a few seconds"
+        return say(.unavailable("the file of \(name) is behind its journal: \(reason)"), number, session)
+      }
+      readFile(question, through: final, number, session)
+    }
+  }
+
+  private func readFile(_ question: Question, through final: Stamp, _ number: UInt64, _ session: ClientSession) {
+    let (register, cluster) = (replica.viewValue.register, cluster)
     readFile(for: session, number) { store in
       // Origins may have come since, and logs may begin elsewhere.
       try store.refresh()

@@ -17,7 +17,7 @@ extension NodeServer {
 
   func scrubLog() {
     guard configuration.scrubMicroseconds > 0, isRunning else { return }
-    let isIdle = NIODeadline.now() - tables.lastBusy > .milliseconds(Self.auditIdleMilliseconds)
+    let isIdle = tables.pace.isIdle(at: .now())
     runtime.scrubLog(
       bytesMax: isIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy, passMicroseconds: configuration.scrubMicroseconds)
   }
@@ -31,14 +31,15 @@ extension NodeServer {
       logger.error(
         "audit tables may be wrong above \(run.anew?.above ?? .zero): the log does not reach back to rewrite them")
       // What waits may overlap with it; they go on from where they end.
-      return fallBehind(tables.audit.waiting + run.items.count)
+      forgetBacklog()
+      return fallBehind(run.items.count)
     }
-    do throws(StoreError) {
-      try disk.store.eraseAudit()
+    forgetBacklog()
+    do {
+      try disk.withFile { try $0.eraseAudit() }
     } catch {
       return cannotWrite("the audit tables cannot be erased", error)
     }
-    tables.audit = AuditDesk()
     logger.notice("audit tables are rewritten from the log")
     mustRecover()
   }

@@ -151,8 +151,6 @@ extension NodeServer: ConnectionOwner {
 
   public func connection(_ connection: Connection, received frame: Frame) {
     guard !phase.isStopping else { return }
-    let started = NIODeadline.now()
-    defer { tables.audit.worked(.now() - started) }
     switch connection.established?.peer {
     case .client: receiveRequest(frame, on: connection)
     case .member:

@@ -20,7 +20,7 @@ extension NodeServer {
       session.refuse(number, .unknownSymbol, "no instrument \(symbol)")
       return
     }
-    let lag = catchUpAudit()
+    let lag = unknownEntries()
     var trades: [MarketTrade] = []
     if !isFinal {
       trades = replica.tentativeTrades(of: dot, newest: count).map { fill, stamp in
@@ -52,11 +52,13 @@ extension NodeServer {
   func answerOrder(
     _ reference: OrderReference, _ number: UInt64, _ session: ClientSession, isFinal: Bool
   ) throws {
-    let lag = catchUpAudit()
+    let lag = unknownEntries()
     let account = session.account
     let named = try dot(of: reference, account)
     let now = try named.map { try present($0, account) }
-    let found = try now.flatMap { try detail(of: $0.dot, withFills: true, isFinal: isFinal) }
+    let found = try now.flatMap {
+      try detail(of: $0.dot, withFills: true, isFinal: isFinal, unwritten: unwrittenRows())
+    }
     if found == nil, let named, let end = replica.end(ofSealed: named.origin), named.sequence > end {
       return session.refuse(
         number, .notFound, "\(named) is void: the log of origin \(named.origin) was sealed after entry \(end)")
@@ -88,7 +90,9 @@ extension NodeServer {
     case .client(let id):
       // What the book remembers is the order that has the id; then comes what asked for it.
       try replica.withBook { $0.order(account: account, clientOrderID: id) }
-        ?? disk.store.order(account: account, clientOrderID: id)?.dot
+        ?? namesake(disk.store.order(account: account, clientOrderID: id)) {
+          !id.isNone && $0.account == account && $0.clientOrderID == id
+        }?.dot
         ?? disk.store.voidOrder(account: account, clientOrderID: id)
     }
   }
@@ -96,7 +100,7 @@ extension NodeServer {
   func answerOpenOrders(
     _ after: Dot, _ number: UInt64, _ session: ClientSession, isFinal: Bool
   ) throws {
-    if isFinal { catchUpAudit() }
+    if isFinal { _ = unknownEntries() }
     let account = session.account
     let stamp = replica.viewStamp
     var orders =
@@ -107,15 +111,16 @@ extension NodeServer {
     orders.sort { $0.dot < $1.dot }
     let isTruncated = orders.count > ClientLimits.ordersPerPageMax
     let page = orders.prefix(ClientLimits.ordersPerPageMax)
+    let unwritten = page.isEmpty ? nil : unwrittenRows()
     let details = try page.compactMap { resting in
-      var detail = try detail(of: resting.dot, withFills: false, isFinal: isFinal)
+      var detail = try detail(of: resting.dot, withFills: false, isFinal: isFinal, unwritten: unwritten)
       detail?.openLots = resting.openLots
       detail?.filledLots = resting.filledLots
       return detail
     }
     let lag = pendingAudit
     // Of final ones only the tables know all.
-    guard details.count == page.count || lag == 0 || phase.isDiskFull else {
+    guard details.count == page.count || lag == 0 else {
       return refuse(number, session, tablesBehind: lag)
     }
     session.say(.answer(request: number, .orders(details, isTruncated: isTruncated)))
@@ -129,17 +134,19 @@ extension NodeServer {
 
   // MARK: One order
 
-  /// What the tables will say once everything final is in them; nil if it is, or is too much to look through.
-  func unwrittenRows() -> UnwrittenRows? {
-    guard tables.audit.waiting > 0, tables.audit.waiting <= Self.auditItemsAsked else { return nil }
-    return UnwrittenRows(tables.audit.oldest(tables.audit.waiting))
+  /// The order that a name stands for, in the tables or on its way there.
+  private func namesake(_ stored: AuditOrder?, where hasName: (Order) -> Bool) -> AuditOrder? {
+    unwrittenRows().map { $0.order(besides: stored, where: hasName) } ?? stored
   }
 
   /// An order as it stands now: what the tables say of it, or the log if it is younger, what tentative entries have
   /// made of it since, and whether its date is final.
-  /// - Parameter wantsFinal: leaves out what tentative entries have done; nil for an order that is one itself.
-  func detail(of dot: Dot, withFills: Bool, isFinal wantsFinal: Bool) throws -> OrderDetail? {
-    let unwritten = unwrittenRows()
+  /// - Parameters:
+  ///   - wantsFinal: leaves out what tentative entries have done; nil for an order that is one itself.
+  ///   - unwritten: what is final and not in the tables.
+  func detail(
+    of dot: Dot, withFills: Bool, isFinal wantsFinal: Bool, unwritten: UnwrittenRows?
+  ) throws -> OrderDetail? {
     let written = try disk.store.order(dot)
     let stored = unwritten.map { $0.order(dot, stored: written) } ?? written
     let void = stored == nil && replica.entry(dot) == nil ? try disk.store.voidEntry(dot) : nil
@@ -197,7 +204,8 @@ extension NodeServer {
 
   /// The order that a dot stands for now: another one if that was void and was sent again, or only repeats it.
   func present(_ dot: Dot, _ account: AccountID) throws -> (dot: Dot, isRepetition: Bool) {
-    let stored = try disk.store.order(dot)
+    let written = try disk.store.order(dot)
+    let stored = unwrittenRows().map { $0.order(dot, stored: written) } ?? written
     if stored != nil || replica.entry(dot) != nil {
       let remembered = replica.withBook { $0.order(account: account, named: dot) }
       let first = stored?.rejectReason == .repeated ? stored?.refersTo : remembered
@@ -205,7 +213,10 @@ extension NodeServer {
       return (first, true)
     }
     if let now = replica.withBook({ $0.order(account: account, named: dot) }) { return (now, false) }
-    guard let again = try disk.store.order(account: account, firstDot: dot) else { return (dot, false) }
+    let again = namesake(try disk.store.order(account: account, firstDot: dot)) {
+      !dot.isNone && $0.account == account && $0.firstDot == dot
+    }
+    guard let again else { return (dot, false) }
     return (again.rejectReason == .repeated ? again.refersTo : again.dot, false)
   }
 

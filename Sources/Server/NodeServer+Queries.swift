@@ -107,7 +107,7 @@ extension NodeServer {
       return session.refuse(
         number, .notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
-    let stored = try disk.store.soundBatches(
+    let stored = try disk.log.soundBatches(
       of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
     var batches: [LoggedBatch] = []
     var bytes = 0
@@ -120,7 +120,7 @@ extension NodeServer {
     if batches.isEmpty, !stored.isEmpty {
       return session.refuse(number, .tooMany, "the batch with entry \(origin)-\(from) is too long for a frame")
     }
-    session.say(.answer(request: number, .log(batches, held: disk.store.heads[origin]?.sequence ?? 0)))
+    session.say(.answer(request: number, .log(batches, held: disk.end(of: origin))))
   }
 
   private func sayJSON(_ answer: ClientAnswer?, _ number: UInt64, _ session: ClientSession) {

@@ -2,6 +2,7 @@ import EventLog
 import Inspect
 import Logging
 import Membership
+import NIOCore
 import Primitives
 import Replica
 import Runtime
@@ -19,20 +20,27 @@ extension NodeServer {
 
   /// - Parameter read: what a replica starts from. It is read again if that meets damaged pages.
   static func openWhole<Value>(
-    _ configuration: NodeConfiguration, _ read: (NodeDisk) throws -> Value
+    _ configuration: NodeConfiguration, on loop: any EventLoop, _ read: (NodeDisk) throws -> Value
   ) throws -> (NodeDisk, Value) {
     var opened: Store?
+    func begin(_ store: Store) throws -> (NodeDisk, Value) {
+      let disk = try NodeDisk(store, configuration, loop: loop)
+      do {
+        return (disk, try read(disk))
+      } catch {
+        disk.close()
+        throw error
+      }
+    }
     do {
       let store = try Store.open(directory: configuration.dataDirectory, identity: identity(configuration))
       opened = store
       try store.checkPages(bytesMax: checkedBytesMax)
-      let disk = NodeDisk(store, logger: configuration.logger)
-      return (disk, try read(disk))
+      return try begin(store)
     } catch {
       opened?.close()
-      guard let damage = damage(opened, error) else { throw error }
-      let disk = NodeDisk(try salvage(configuration, after: damage), logger: configuration.logger)
-      return (disk, try read(disk))
+      guard let damage = damage(error) ?? opened?.pageDamage else { throw error }
+      return try begin(try salvage(configuration, after: damage))
     }
   }
 
@@ -67,7 +75,7 @@ extension NodeServer {
     do {
       try recover(settings)
     } catch {
-      guard let damage = Self.damage(disk.store, error) else { throw error }
+      guard let damage = Self.damage(error) ?? disk.pageDamage else { throw error }
       try replaceStore(after: damage)
       phase.isStartingAnew = false
       try recover(try Self.replicaSettings(configuration, disk, network.listeners))
@@ -106,13 +114,13 @@ extension NodeServer {
   }
 
   /// Whoever meets damaged pages, the store takes note of it.
-  func startsAnewIfDamaged() -> Bool { disk.store.pageDamage.map { startsAnew(after: $0) } ?? false }
+  func startsAnewIfDamaged() -> Bool { disk.pageDamage.map { startsAnew(after: $0) } ?? false }
 
   /// - Returns: whether the error says that pages are damaged; then the node starts anew from what can be read.
   func startsAnew(after error: StoreError) -> Bool {
     // A store that has met them does not write any more, and says only that.
-    let error = disk.store.pageDamage ?? error
-    guard case .corrupt = error, !phase.isStopping, !phase.hasFailed else { return false }
+    let error = disk.pageDamage ?? error
+    guard error.needsSalvage, !phase.isStopping, !phase.hasFailed else { return false }
     guard !phase.isStartingAnew else { return true }
     phase.isStartingAnew = true
     loop.execute { [self] in
@@ -140,18 +148,21 @@ extension NodeServer {
     StoreIdentity(cluster: configuration.genesis.clusterID, node: configuration.key.publicKey.nodeID)
   }
 
-  /// What was wrong with the file itself, if that is why something failed: what came of it may be another error, such
-  /// as a store that does not write any more.
-  private static func damage(_ store: Store?, _ error: any Error) -> StoreError? {
-    switch error as? StoreError {
-    case .corrupt?, .damagedRecord?: error as? StoreError
-    default: store?.pageDamage
-    }
+  /// What is wrong with the files themselves, if the error says so. What comes of damage may be another error, such as
+  /// a store that does not write any more.
+  private static func damage(_ error: any Error) -> StoreError? {
+    guard let error = error as? StoreError else { return nil }
+    if case .damagedRecord = error { return error }
+    return error.needsSalvage ? error : nil
   }
 
   private static func salvage(_ configuration: NodeConfiguration, after error: StoreError) throws -> Store {
     let logger = configuration.logger
-    logger.error("pages of the file are damaged; it is rewritten from what can be read: \(error)")
+    let what =
+      if case .damagedJournal = error { "the journal is damaged; the file" } else {
+        "pages of the file are damaged; it"
+      }
+    logger.error("\(what) is rewritten from what can be read: \(error)")
     let directory = configuration.dataDirectory
     let salvage: Salvage
     do {

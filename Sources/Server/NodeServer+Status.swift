@@ -10,10 +10,13 @@ import Storage
 /// What a node says of itself.
 extension NodeServer {
   /// - Parameter isOnSameHost: whether who asks is on this host, and can dial loopback addresses.
-  func status(isOnSameHost: Bool) throws(StoreError) -> NodeStatus {
+  func status(isOnSameHost: Bool) throws -> NodeStatus {
     restoreTables()
     let inner = replica.status
-    let trades = try disk.store.tradesHash()
+    // From the first time on, the thread of the tables keeps it up.
+    let trades = try disk.tables.tradesHash ?? disk.withFile(filing: false) { try $0.tradesHash().hash }
+    let auditLag = pendingAudit
+    if !replica.isBusy { tables.isUrgent = true }
     let now = now()
     // By the time that stamps go by: this node's clock may be off, and what waits may have come from another one.
     let time = replica.time(now).wallMilliseconds
@@ -27,10 +30,13 @@ extension NodeServer {
       fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
       finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),
       bookHash: (replica.healthState.serves ? replica.bookHash() : .zero).description,
-      tradesHash: trades.hash.description, vector: sequences(inner.vector), peers: peers(isOnSameHost: isOnSameHost),
+      tradesHash: trades.description, vector: sequences(inner.vector), peers: peers(isOnSameHost: isOnSameHost),
       uptimeSeconds: UInt64((NIODeadline.now() - started).nanoseconds / 1_000_000_000),
       version: NodeConfiguration.version)
-    status.auditLag = pendingAudit
+    status.auditLag = auditLag
+    status.journalBytes = disk.journal.writtenBytes
+    status.journalLag = disk.journal.number - disk.tables.filed
+    status.tablesLock = tables.isLockLogged ? disk.report.lock.map { "\($0.error)" } : nil
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries

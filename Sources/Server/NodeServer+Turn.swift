@@ -40,10 +40,8 @@ extension NodeServer {
     }
     let started = NIODeadline.now()
     expectAudit()
-    writeCommits()
     takeSubmissions()
     runtime.endTurn()
-    disk.release()
     history.endTurn(final: replica.finalStamp, isWaiting: replica.isBusy)
     watchHealth()
     serveReads()
@@ -59,7 +57,15 @@ extension NodeServer {
     }
     flushTouched()
     tickSoonIfDue()
-    tables.audit.worked(.now() - started)
+  }
+
+  func submit(_ submission: Submission) { clients.orders.add(submission) }
+
+  private func takeSubmissions() {
+    for var submission in clients.orders.takeAll() {
+      if clients.sessions[submission.session] == nil { submission.wantsReports = false }
+      runtime.input(.submit(submission))
+    }
   }
 
   /// What was said leaves now.
@@ -99,23 +105,25 @@ extension NodeServer {
     guard !phase.isStopping, !phase.isStartingAnew else { return }
     // Before the turn, which may sync for long: the loop has just read what there was.
     closeSilentConnections()
-    guard !phase.isDiskFull else { return turn() }
+    guard !phase.isDiskFull else {
+      tendTables()
+      return turn()
+    }
     if startsAnewIfDamaged() { return }
     watchFinality()
     runtime.input(.tick)
     turn()
-    writeAuditIfDue()
-    runtime.keepSnapshots()
+    if isRunning { runtime.keepSnapshots() }
+    tendTables()
+    if isRunning { stepAsideIfJournalIsFull() }
     scrubLog()
     publishMarket()
     sendWaiting()
-    reserveSome()
     flushTouched()
   }
 
   private var isAtEase: Bool {
-    replica.isAtEase && tables.audit.waiting == 0 && !tables.audit.isBehind && !runtime.isKeepingSnapshot
-      && clients.reads.isEmpty
+    replica.isAtEase && !runtime.isKeepingSnapshot && clients.reads.isEmpty
   }
 
   /// Something may have begun that does not wait for an easy tick.

@@ -115,25 +115,22 @@ public final class NodeServer: @unchecked Sendable {
     _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, listeners: Listeners
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
-    let (disk, settings) = try openWhole(configuration) { try replicaSettings(configuration, $0, listeners) }
-    // Who joins has a log to fetch first; it has time for this later.
-    let isFounder = configuration.genesis.members.contains { $0.publicKey == configuration.key.publicKey }
-    if configuration.reservesLog, isFounder { try disk.store.reserveLog() }
-    try disk.store.beginMovingLog()
+    let (disk, settings) = try openWhole(configuration, on: group.next()) {
+      try replicaSettings(configuration, $0, listeners)
+    }
     let server = NodeServer(
       configuration: configuration, group: group, disk: disk, settings: settings, listeners: listeners,
       expelled: expelled)
-    server.watch.reservesLater = configuration.reservesLog && !isFounder
     do {
       try server.recoverWhole(settings)
     } catch {
       server.phase.hasStopped = true
       server.stopped.fail(error)
       server.clients.inspectionReader.close()
-      disk.store.close()
+      disk.close()
       throw error
     }
-    server.watch.isNew = disk.store.heads.isEmpty
+    server.watch.isNew = disk.tables.heads.isEmpty
     server.checkListening()
     server.startTicking()
     return server
@@ -169,7 +166,7 @@ public final class NodeServer: @unchecked Sendable {
       if !phase.hasStopped {
         phase.hasStopped = true
         clients.inspectionReader.close()
-        disk.store.close()
+        disk.close()
         stopped.succeed(failure)
       }
     }

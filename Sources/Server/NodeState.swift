@@ -74,14 +74,6 @@ struct NodeClients {
   var followFinal: Bool { !market.subscriptions.isEmpty || !followers.isEmpty }
 }
 
-/// The tables that follow from the log, and when the node was busy last.
-struct NodeTables: ~Copyable {
-  var audit = AuditDesk()
-  var acceptedBefore: UInt64 = 0
-  var next: NIODeadline?
-  var lastBusy = NIODeadline.now()
-}
-
 /// What a node watches of itself.
 struct NodeWatch {
   var health = Health.sound
@@ -92,6 +84,4 @@ struct NodeWatch {
   var injected = ""
   /// Its log was empty when it started.
   var isNew = false
-  /// The write-ahead log is still to be made as long as it gets.
-  var reservesLater = false
 }

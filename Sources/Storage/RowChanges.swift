@@ -69,7 +69,7 @@ extension Store {
     return rows
   }
 
-  private func hasChangedRows() throws(StoreError) -> Bool {
+  package func hasChangedRows() throws(StoreError) -> Bool {
     try database.integer("SELECT 1 FROM \(RowChanges.table) LIMIT 1") != nil
   }
 

@@ -18,14 +18,16 @@ public struct StoreIdentity: Hashable, Sendable {
 
 /// One node's SQLite file: its log, its protocol records, and the audit tables derived from final entries.
 ///
-/// A single connection writes, so that log and audit never wait for each other's locks. Anybody may look into the file
-/// with `sqlite3` while the node runs; only one `Store` may write.
+/// While a node runs, commits go into its journal first and are filed from there. Anybody may look into the file with
+/// `sqlite3` meanwhile; only one `Store` may write.
 /// - Important: used from one thread at a time.
 public final class Store {
   public static let fileName = "node.sqlite"
   public static let lockFileName = "node.lock"
   /// Kept in `user_version`.
   public static let formatVersion = 8
+  /// In its place while the journal may have commits that the file lacks.
+  static let journalFormat = 9
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.
@@ -33,11 +35,10 @@ public final class Store {
   /// Of a new file. A commit writes each page it touches whole, so large pages cost small commits and audit runs more
   /// than they save batches of 8 to 35 kB: measured from 4 to 32 kB, this is the least or close to it in all three.
   static let pageBytes = 8_192
-  /// Write-ahead log pages at which a commit moves them into the main file: 32 MB.
-  static let checkpointPages = 4_000
   static let cacheKilobytes = 65_536
 
   public let path: String
+  var directory: String { String(path.dropLast(Self.fileName.count + 1)) }
   public let isReadOnly: Bool
   public let identity: StoreIdentity
   /// Last sequence and chain hash of every origin that has a batch here.
@@ -58,14 +59,18 @@ public final class Store {
   public var auditPosition: OrderKey { audit.position }
 
   let database: SQLiteConnection
-  private(set) var mover: LogMover?
+  let mover: LogMover?
   private let lock: StoreLock?
   /// Set by a failed write: what is on disk is not known any more.
   var isStopped = false
-  /// SQLite's write lock is held for the next write.
-  private var isReserved = false
-  /// Transactions that have begun to write, since it was opened.
-  public private(set) var transactions: UInt64 = 0
+  /// The journal that this store files.
+  var journal: Filing?
+  /// Of a store that only reads: SQLite's count of changes when it last looked.
+  var dataVersion: Int64?
+  /// Whether a write waits some seconds while another program holds the lock.
+  package var waitsForLock = true {
+    didSet { database.wait(milliseconds: waitsForLock ? SQLiteConnection.busyMilliseconds : 0) }
+  }
   var audit = AuditState()
   /// What the tables began with.
   var auditSeed = AuditCounts()
@@ -84,6 +89,7 @@ public final class Store {
     self.isReadOnly = isReadOnly
     self.identity = identity
     self.lock = lock
+    mover = isReadOnly ? nil : LogMover(database)
   }
 
   deinit { close() }
@@ -98,9 +104,9 @@ public final class Store {
   /// Opens a node's file, or creates it and its directory.
   ///
   /// Nothing is changed in a file that is not this node's. Whatever is read from the store is on disk, also after a
-  /// sync that failed before.
+  /// sync that failed before. Commits that are only in the journal are filed.
   /// - Throws: `StoreError`; its description says what to do.
-  /// - Complexity: O(origins), plus what it takes to read the write-ahead log and to write it once more.
+  /// - Complexity: O(origins), plus what it takes to read the write-ahead log and the journal, and to write both again.
   public static func open(directory: String, identity: StoreIdentity) throws(StoreError) -> Store {
     let path = directory + "/" + fileName
     do {
@@ -129,11 +135,18 @@ public final class Store {
     // A new file is only there for good when the directories say so.
     for place in [directory, directory + "/.."] { try syncDirectory(place) }
     let store = Store(database, isReadOnly: false, identity: identity, lock: lock)
-    try store.load()
+    do throws(StoreError) {
+      try store.load()
+      try store.settleJournal(in: directory)
+    } catch {
+      store.close()
+      throw store.pageDamage ?? error
+    }
     return store
   }
 
-  /// Opens a file to look at, whether its node runs or not. Takes no lock; sees what was committed last.
+  /// Opens a file to look at, whether its node runs or not, and changes nothing. Of a node that runs it sees what was
+  /// filed last; of one that does not, what is in the journal as well.
   /// - Parameter holdingStill: sees only what is committed now, whatever is written while it is open; a node that runs
   ///   cannot shorten its write-ahead log meanwhile.
   public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> Store {
@@ -151,8 +164,12 @@ public final class Store {
     store.countsPrevented = try StoreSchema.countsPrevented(database)
     if holdingStill { try store.holdStill() }
     try store.load()
+    if !isInUse(directory: directory) { try store.shadowJournal() }
     return store
   }
+
+  /// Whether somebody has a directory open for writing.
+  package static func isInUse(directory: String) -> Bool { StoreLock.isHeld(directory + "/" + lockFileName) }
 
   private func holdStill() throws(StoreError) {
     let scratch = try ScratchTables()
@@ -168,19 +185,10 @@ public final class Store {
   /// - Parameter movingLog: first move it into the main file, which may take seconds; then that file is all there is.
   public func close(movingLog: Bool = false) {
     guard database.isOpen else { return }
-    mover?.end()
     if movingLog, mover?.failure == nil { try? database.moveLog() }
     database.close()
     scratch = nil
     lock?.release()
-  }
-
-  /// From here on the write-ahead log is moved into the main file beside the commits, and not by one of them. For a
-  /// node that runs for long.
-  public func beginMovingLog() throws(StoreError) {
-    guard mover == nil, !isReadOnly, let writer = database.handle, let mover = LogMover(path: path) else { return }
-    self.mover = mover
-    mover.watch(writer)
   }
 
   // MARK: Transactions
@@ -188,10 +196,9 @@ public final class Store {
   /// Runs `body` in one transaction. A failure within it rolls back and stops all writing.
   func write(_ body: () throws -> Void) throws(StoreError) {
     try checkWritable()
-    var hasBegun = isReserved
-    isReserved = false
+    var hasBegun = false
     do throws(StoreError) {
-      if !hasBegun { try beginWriting() }
+      try database.run("BEGIN IMMEDIATE")
       hasBegun = true
       try database.commit(after: body)
     } catch {
@@ -213,34 +220,17 @@ public final class Store {
 
   /// Runs a write that does not wait for another program's lock: it throws `locked` at once, and nothing is written.
   public func withoutWaiting<Value>(_ body: () throws(StoreError) -> Value) throws(StoreError) -> Value {
-    database.wait(milliseconds: 0)
-    defer { database.wait(milliseconds: SQLiteConnection.busyMilliseconds) }
+    let before = waitsForLock
+    waitsForLock = false
+    defer { waitsForLock = before }
     return try body()
   }
 
   /// Makes the next reads see what is in the file, not what is left in memory of earlier ones.
   public func forgetPages() throws(StoreError) { try database.execute("PRAGMA shrink_memory") }
 
-  /// Takes SQLite's write lock for the next write, so that it cannot find the file locked; `release` gives it back if
-  /// there is none.
-  /// - Throws: `locked` if another program has it.
-  public func reserve() throws(StoreError) {
-    guard !isReserved else { return }
-    try checkWritable()
-    try beginWriting()
-    isReserved = true
-  }
-
-  private func beginWriting() throws(StoreError) {
-    try database.run("BEGIN IMMEDIATE")
-    transactions += 1
-  }
-
-  public func release() throws(StoreError) {
-    guard isReserved else { return }
-    isReserved = false
-    try database.run("ROLLBACK")
-  }
+  /// - Throws: `locked` if another program has the write lock.
+  package func checkUnlocked() throws(StoreError) { try withoutWaiting { () throws(StoreError) in try write {} } }
 
   // MARK: Opening
 
@@ -275,7 +265,6 @@ public final class Store {
     try database.set("journal_mode", "WAL", reads: "wal")
     try database.set("synchronous", "FULL", reads: "2")
     try database.set("foreign_keys", "OFF", reads: "0")
-    try database.set("wal_autocheckpoint", "\(checkpointPages)", reads: "\(checkpointPages)")
     try database.set("cache_size", "-\(cacheKilobytes)", reads: "-\(cacheKilobytes)")
     // Debian compiles SQLite so that it overwrites what it deletes; nothing here is secret enough to pay for that.
     try database.set("secure_delete", "OFF", reads: "0")

@@ -7,7 +7,7 @@ extension Store {
   ///
   /// Idempotent: items at or below `auditPosition` are skipped, so a run may be repeated after a restart. The tables
   /// are derived and can be had again from the log, so this transaction alone is not synced: a power cut may take the
-  /// newest ones back, position and all. The next `commit` syncs them as well.
+  /// newest ones back, position and all. The next synced transaction syncs them as well.
   /// - Parameter run: final entries in ascending key order; the longer, the less an order costs, since an order that
   ///   changes several times in a run is written once. Some 100,000 entries make a good one.
   /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
@@ -62,8 +62,8 @@ extension Store {
     _ instruments: [(dot: Dot, instrument: Instrument)], _ open: [RestingOrder], stamp: Stamp
   ) throws(StoreError) {
     for (dot, instrument) in instruments { try writeInstrument(dot, instrument, stamp) }
-    let insert = try database.statement(Self.insertOrderSQL)
-    for resting in open {
+    try Self.newOrders.run(open.count, in: database) { place, row in
+      let resting = open[place]
       let order = Order(
         instrument: resting.instrument, account: resting.account, side: resting.side, type: resting.type,
         timeInForce: resting.timeInForce, priceTicks: resting.priceTicks,
@@ -73,7 +73,7 @@ extension Store {
       var change = OrderChange(
         dot: resting.dot, item: nil, openLots: resting.openLots, changedBy: resting.dot, changedStamp: stamp)
       change.filledMore = resting.filledLots
-      try Self.run(insert, change, order, stamp: .zero)
+      row.put(change, order, stamp: .zero)
     }
   }
 
@@ -82,8 +82,6 @@ extension Store {
   /// Turns the sync at commit off for one transaction, and on again whatever happens.
   func writeUnsynced(_ body: () throws -> Void) throws(StoreError) {
     if isReadOnly || isStopped { throw .stopped }
-    // Not within a transaction.
-    try release()
     try database.execute("PRAGMA synchronous = NORMAL")
     let result = Result { () throws(StoreError) in try write(body) }
     do throws(StoreError) {
@@ -135,21 +133,28 @@ extension Store {
   }
 
   private func writeOrders(_ tally: AuditTally, _ run: AppliedRun) throws(StoreError) {
-    let insert = try database.statement(Self.insertOrderSQL)
+    // Origin by origin, so that each row comes right behind the one before.
+    var byOrigin: [[(change: Int, item: Int)]] = []
     let update = try database.statement(Self.updateOrderSQL)
-    for change in tally.changes {
+    for (place, change) in tally.changes.enumerated() {
       if let item = change.item {
-        guard case .command(.order(let order)) = run.items[item].entry.payload else { continue }
-        try Self.run(insert, change, order, stamp: run.items[item].entry.stamp)
-      } else {
-        // No row means that the order is older than this node's audit history, which began with a snapshot.
-        try update.run(integers: [
-          change.dot.stored, change.openLots, change.filledMore, change.unfilledLots, change.status?.rawValue.stored,
-          change.reason.stored, change.priceTicks, change.quantityBeyondFilled, change.reducedMore,
-          change.refersTo.stored, change.changedBy.stored, change.changedStamp.stored, change.triggered?.stored,
-          change.preventedMore, change.isResized ? 1 : 0,
-        ])
+        while byOrigin.count <= change.dot.origin.int { byOrigin.append([]) }
+        byOrigin[change.dot.origin.int].append((place, item))
+        continue
       }
+      // No row means that the order is older than this node's audit history, which began with a snapshot.
+      try update.run(integers: [
+        change.dot.stored, change.openLots, change.filledMore, change.unfilledLots, change.status?.rawValue.stored,
+        change.reason.stored, change.priceTicks, change.quantityBeyondFilled, change.reducedMore,
+        change.refersTo.stored, change.changedBy.stored, change.changedStamp.stored, change.triggered?.stored,
+        change.preventedMore, change.isResized ? 1 : 0,
+      ])
+    }
+    let new = Array(byOrigin.joined())
+    try Self.newOrders.run(new.count, in: database) { place, row in
+      let entry = run.items[new[place].item].entry
+      guard case .command(.order(let order)) = entry.payload else { preconditionFailure("an order has placed it") }
+      row.put(tally.changes[new[place].change], order, stamp: entry.stamp)
     }
   }
 
@@ -165,38 +170,20 @@ extension Store {
     WHERE dot = ?1
     """
 
-  private static let insertOrderSQL = """
-    INSERT INTO orders (
-      dot, stamp, account, instrument, side, type, time_in_force, self_trade, post_only, price, stop_price, quantity,
-      display, expiry, open, filled, unfilled, reduced, status, reason, refers_to, changed_by, changed_stamp, triggered,
-      first_dot, prevented, client_order_id
-    ) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?27)
+  private static let newOrders = BulkInsert(
+    into: "orders",
     """
-
-  private static func run(
-    _ insert: SQLiteStatement, _ change: OrderChange, _ order: Order, stamp: Stamp
-  ) throws(StoreError) {
-    _ = order.clientOrderID.bind(to: insert.handle, at: 27)
-    let status = change.status ?? (change.filledMore > 0 ? .partiallyFilled : .open)
-    try insert.run(integers: [
-      change.dot.stored, stamp.stored, order.account.stored, order.instrument.stored, order.side.rawValue.stored,
-      order.type.rawValue.stored, order.timeInForce.rawValue.stored, order.selfTradePrevention.rawValue.stored,
-      order.postOnly ? 1 : 0, change.priceTicks ?? order.priceTicks, order.stopPriceTicks,
-      change.quantityBeyondFilled ?? order.quantityLots, order.displayLots, order.expiry.stored, change.openLots,
-      change.filledMore, change.unfilledLots, change.reducedMore, status.rawValue.stored, change.reason.stored,
-      change.refersTo.stored, change.changedBy.stored, change.changedStamp.stored, (change.triggered ?? .zero).stored,
-      order.firstDot.stored, change.preventedMore,
-    ])
-  }
+    dot, stamp, account, instrument, side, type, time_in_force, self_trade, post_only, price, stop_price, quantity,
+    display, expiry, open, filled, unfilled, reduced, status, reason, refers_to, changed_by, changed_stamp, triggered,
+    first_dot, prevented, client_order_id
+    """)
+  static let newFills = BulkInsert(into: "fills", StoredFill.columns)
 
   private func writeFills(_ tally: AuditTally, after last: UInt64) throws(StoreError) {
-    let insert = try database.statement(Self.insertFillSQL)
-    for (place, (fill, stamp)) in tally.fills.enumerated() {
-      try insert.run(integers: StoredFill(fill, number: last + UInt64(place) + 1, stamp: stamp).values)
+    try Self.newFills.run(tally.fills.count, in: database) { place, row in
+      row.put(StoredFill(tally.fills[place].fill, number: last + UInt64(place) + 1, stamp: tally.fills[place].stamp))
     }
   }
-
-  static let insertFillSQL = "INSERT INTO fills (\(StoredFill.columns)) VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
 
   private func writeRejections(_ tally: AuditTally, _ run: AppliedRun) throws(StoreError) {
     for (index, reason, target) in tally.rejections {
@@ -223,5 +210,38 @@ extension Store {
     case .command(.cancelAll(let cancelAll)): (.cancelAll, cancelAll.account, .dot(cancelAll.instrument))
     case .command(.instrument), .command(.order), .fill, .checkpoint: (.instrument, AccountID(0), .dot(.none))
     }
+  }
+}
+
+extension BulkInsert.Row {
+  /// As `Store.newOrders` has the columns.
+  fileprivate mutating func put(_ change: OrderChange, _ order: Order, stamp: Stamp) {
+    put(change.dot.stored, stamp.stored, order.account.stored, order.instrument.stored)
+    put(
+      order.side.rawValue.stored, order.type.rawValue.stored, order.timeInForce.rawValue.stored,
+      order.selfTradePrevention.rawValue.stored)
+    put(
+      order.postOnly ? 1 : 0, change.priceTicks ?? order.priceTicks, order.stopPriceTicks,
+      change.quantityBeyondFilled ?? order.quantityLots)
+    put(order.displayLots, order.expiry.stored, change.openLots, change.filledMore)
+    let status = change.status ?? (change.filledMore > 0 ? .partiallyFilled : .open)
+    put(change.unfilledLots, change.reducedMore, status.rawValue.stored, change.reason.stored)
+    put(change.refersTo.stored, change.changedBy.stored, change.changedStamp.stored, (change.triggered ?? .zero).stored)
+    put(order.firstDot.stored)
+    put(change.preventedMore)
+    put(value: order.clientOrderID)
+  }
+
+  /// As `StoredFill.columns`.
+  mutating func put(_ fill: StoredFill) {
+    put(fill.number.stored, fill.instrument.stored, fill.maker.stored, fill.taker.stored)
+    put(fill.takerSide.rawValue.stored, fill.priceTicks, fill.quantityLots, fill.stamp.stored)
+  }
+
+  @inline(__always) private mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
+    put(first)
+    put(second)
+    put(third)
+    put(fourth)
   }
 }

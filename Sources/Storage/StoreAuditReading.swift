@@ -133,12 +133,6 @@ extension AuditOrder {
 extension StoredFill {
   /// In the order in which a row is read and inserted.
   static let columns = "number, instrument, maker, taker, taker_side, price, quantity, stamp"
-  var values: [Int64?] {
-    [
-      number.stored, instrument.stored, maker.stored, taker.stored, takerSide.rawValue.stored, priceTicks, quantityLots,
-      stamp.stored,
-    ]
-  }
 
   init(_ row: SQLiteStatement) throws(StoreError) {
     self.init(

@@ -29,6 +29,8 @@ public enum StoreError: Error, Equatable, Sendable {
   // Reading
   /// SQLite finds its own structure damaged.
   case corrupt(path: String, message: String)
+  /// A commit in the journal is not what was written, and it is not the newest one.
+  case damagedJournal(path: String, commit: UInt64)
   /// A batch of this node's own log is damaged.
   case damagedOwnLog(LogDamage)
   /// A batch that was to be served to a peer is damaged.
@@ -64,6 +66,14 @@ public enum StoreError: Error, Equatable, Sendable {
 }
 
 extension StoreError {
+  /// The disk has lost a part of the file or of the journal: see `Store.salvage`.
+  public var needsSalvage: Bool {
+    switch self {
+    case .corrupt, .damagedJournal: true
+    default: false
+    }
+  }
+
   /// Nothing was written, since another program holds the lock.
   public var isLocked: Bool { if case .locked = self { true } else { false } }
 }
@@ -123,6 +133,11 @@ extension StoreError: CustomStringConvertible {
       \(path) is damaged (\(message)); check the disk, move the file away as evidence, and start the node again: it \
       joins as a new member and fetches everything from the others; only a node without others has to be restored from \
       a copy of its directory
+      """
+    case .damagedJournal(let path, let commit):
+      """
+      commit \(commit) in \(path) is damaged; check the disk; a node with peers fetches what is lost when it starts; \
+      a node without others starts once that directory is moved away, and then lacks the orders that were only there
       """
     case .damagedOwnLog(let damage):
       """

@@ -5,9 +5,10 @@ import Foundation
 /// Not SQLite's exclusive locking mode, which would keep out a person with `sqlite3` as well. The kernel drops the lock
 /// when the process ends, however it ends; the file stays.
 final class StoreLock {
+  private static let triesMax = 10
   private var descriptor: Int32
 
-  /// - Throws: `StoreError.inUse` at once if the lock is held; `notWritable` if there can be no file.
+  /// - Throws: `StoreError.inUse` if the lock is held; `notWritable` if there can be no file.
   init(path: String, protecting database: String) throws(StoreError) {
     descriptor = Foundation.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o644)
     guard descriptor >= 0 else {
@@ -15,13 +16,30 @@ final class StoreLock {
       if SQLiteFailure.isFull(systemError: number) { throw .full(path: path) }
       throw .notWritable(path: path, reason: String(cString: strerror(number)))
     }
+    var tries = 0
     while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
       let reason = errno
       if reason == EINTR { continue }
+      // Who asks whether it is held has it for a moment.
+      if reason == EWOULDBLOCK, tries < Self.triesMax {
+        tries += 1
+        usleep(2_000)
+        continue
+      }
       release()
       if reason == EWOULDBLOCK { throw .inUse(path: database) }
       throw .notWritable(path: path, reason: String(cString: strerror(reason)))
     }
+  }
+
+  /// Whether a store has it now.
+  static func isHeld(_ path: String) -> Bool {
+    let descriptor = Foundation.open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { return false }
+    defer { _ = Foundation.close(descriptor) }
+    guard flock(descriptor, LOCK_SH | LOCK_NB) == 0 else { return errno == EWOULDBLOCK }
+    _ = flock(descriptor, LOCK_UN)
+    return false
   }
 
   deinit { release() }

@@ -1,4 +1,5 @@
 import EventLog
+import Journal
 import Primitives
 
 extension Store {
@@ -6,7 +7,7 @@ extension Store {
 
   /// Appends batches and puts protocol records, in one transaction that is on disk when this returns.
   ///
-  /// That sync is what an acknowledgement stands for. Nothing to write means nothing is synced.
+  /// Past the journal: for a start, and for a node that does not run. Nothing to write means nothing is synced.
   /// - Parameters:
   ///   - batches: each follows its origin's head, or the batch of that origin before it here.
   ///   - ends: after which sequence an origin's log ends for ever; what is beyond moves into the table `void_log`,
@@ -20,17 +21,27 @@ extension Store {
     batches: [Batch], ends: [(origin: OriginIndex, sequence: UInt64)] = [],
     records: [(key: String, value: [UInt8])] = [], checkpoints: CheckpointList? = nil
   ) throws(StoreError) {
-    if batches.isEmpty && ends.isEmpty && records.isEmpty && checkpoints == nil { return }
-    let newHeads = try headsAfter(batches)
-    try write {
-      try insert(batches.map { LogRow($0) })
-      for end in ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
-      for record in records { try put(record.key, record.value) }
-      if let checkpoints { try replace(with: checkpoints) }
+    let commit = JournalCommit(batches: batches, ends: ends, records: records, checkpoints: checkpoints)
+    if commit.isEmpty { return }
+    try commit.checkFollows { heads[$0]?.sequence ?? 0 }
+    try write { try insert([commit]) }
+    try inserted([commit])
+  }
+
+  /// In a transaction, after which `inserted` follows.
+  func insert(_ commits: [JournalCommit]) throws(StoreError) {
+    for commit in commits {
+      try insert(commit.rows)
+      for end in commit.ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
+      for record in commit.records { try put(record.key, record.value) }
     }
-    heads = newHeads
-    if let checkpoints { noteRows(checkpoints) }
-    if !ends.isEmpty { try loadHeads() }
+    if let checkpoints = commits.compactMap(\.checkpoints).last { try replace(with: checkpoints) }
+  }
+
+  func inserted(_ commits: [JournalCommit]) throws(StoreError) {
+    for commit in commits { for row in commit.rows { heads[row.originIndex] = row.head } }
+    if let checkpoints = commits.compactMap(\.checkpoints).last { noteRows(checkpoints) }
+    if commits.contains(where: { !$0.ends.isEmpty }) { try loadHeads() }
   }
 
   func put(_ key: String, _ value: [UInt8]) throws(StoreError) {
@@ -70,18 +81,6 @@ extension Store {
     try database.run(copying, range + [reason.rawValue])
     if reason == .sealed, database.changes > 0 { try nameVoidOrders(of: origin, from: sequence) }
     try database.run("DELETE \(rows)", range)
-  }
-
-  private func headsAfter(_ batches: [Batch]) throws(StoreError) -> [OriginIndex: Head] {
-    var heads = heads
-    for batch in batches {
-      let expected = (heads[batch.origin]?.sequence ?? 0) + 1
-      guard batch.firstSequence == expected else {
-        throw .gap(origin: batch.origin, expected: expected, found: batch.firstSequence)
-      }
-      heads[batch.origin] = Head(sequence: batch.lastSequence, hash: batch.hash)
-    }
-    return heads
   }
 
   // MARK: Reading
@@ -193,7 +192,27 @@ extension Store {
   }
 }
 
+extension JournalCommit {
+  /// - Parameter end: last sequence of an origin's log.
+  /// - Throws: `gap` unless every batch goes on where its log ends.
+  func checkFollows(_ end: (OriginIndex) -> UInt64) throws(StoreError) {
+    var ends: [OriginIndex: UInt64] = [:]
+    for row in rows {
+      let origin = row.originIndex
+      let expected = (ends[origin] ?? end(origin)) + 1
+      guard row.firstSequence == expected else {
+        throw .gap(origin: origin, expected: expected, found: row.firstSequence)
+      }
+      ends[origin] = row.lastSequence
+    }
+  }
+}
+
 extension LogRow {
+  /// Of a row that was made of a batch.
+  var originIndex: OriginIndex { OriginIndex(UInt32(clamping: origin)) }
+  var head: Head { Head(sequence: lastSequence, hash: hash ?? .zero) }
+
   /// Of the tables `log` and `void_log`, in the order in which a row is read and inserted.
   static let columns = "origin, first_sequence, last_sequence, first_stamp, last_stamp, view, hash, signature, bytes"
 

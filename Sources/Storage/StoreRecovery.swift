@@ -4,9 +4,8 @@ import Primitives
 extension Store {
   /// Reads the whole log back in order of (first stamp, origin), and checks every batch of it, as `LogRecovery` does.
   ///
-  /// SQLite itself drops the torn tail of its write-ahead log: transactions that were never acknowledged. So a row that
-  /// is there was acknowledged, and one that is not what was written is damage, never a torn tail. The damaged batch
-  /// and everything after it of its origin is not delivered. Of other origins those rows are then moved into
+  /// Only whole commits are filed, so a row that is not what was written is damage, never a torn tail. The damaged
+  /// batch and everything after it of its origin is not delivered. Of other origins those rows are then moved into
   /// `void_log`, because peers have them and the log can only be continued where it is whole; of the own origin they
   /// stay.
   /// - Parameters:
@@ -150,7 +149,7 @@ public struct StoredLogReader {
 }
 
 /// The table `log` as a recovery reads it.
-private struct StoredLog: LogSource {
+struct StoredLog: LogSource {
   let store: Store
 
   func origins() throws(StoreError) -> [OriginIndex] { store.heads.keys.sorted() }

@@ -63,7 +63,7 @@ extension Store {
 
   /// Puts a fill into the table, and counts it nowhere.
   package func add(_ fill: StoredFill) throws(StoreError) {
-    try write { try database.statement(Self.insertFillSQL).run(integers: fill.values) }
+    try write { try Self.newFills.run(1, in: database) { $1.put(fill) } }
   }
 
   /// Gives a fill and the next one each other's number.

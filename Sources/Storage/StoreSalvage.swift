@@ -6,7 +6,7 @@ import Primitives
 public struct Salvage: Sendable {
   /// Some of the log could not be read.
   public var isLogDamaged = false
-  /// Some of the protocol's records could not: what the node has promised is not known any more.
+  /// Some of the protocol's records or of the journal could not: what the node has promised is not known any more.
   public var areRecordsDamaged = false
   /// Logs whose newest batches may be among them: nothing that is left comes after these.
   public var shortenedLogs: [OriginIndex] = []
@@ -62,9 +62,10 @@ extension Store {
     let damaged = try DamagedFile.open(path, identity: identity, scratch: scratch)
     let new = try Store.open(directory: scratch, identity: identity)
     defer { new.close() }
-    let salvage: Salvage
+    var salvage: Salvage
     do throws(StoreError) {
       salvage = try new.takeOver(from: damaged)
+      if try new.settleJournal(in: directory, acceptsLoss: true) { salvage.areRecordsDamaged = true }
     } catch {
       // It is the old file that cannot be read.
       guard case .corrupt(_, let message) = error else { throw error }

@@ -70,7 +70,8 @@ enum StoreSchema {
     if try isEmpty(database) { throw .unfinished(path: path) }
     let application = Int32(truncatingIfNeeded: try database.integer("PRAGMA application_id") ?? 0)
     guard application == Store.applicationID else { throw .otherProgram(path: path, applicationID: application) }
-    let version = Int(try database.integer("PRAGMA user_version") ?? 0)
+    let stored = Int(try database.integer("PRAGMA user_version") ?? 0)
+    let version = stored == Store.journalFormat ? Store.formatVersion : stored
     guard version >= Store.oldestFormat else {
       throw .olderFormat(path: path, found: version, needed: Store.oldestFormat)
     }

@@ -2,8 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What a run of final entries will make of the audit tables once it is written: for answers meanwhile, while the file
-/// is locked or the disk is full.
+/// What a run of final entries will make of the audit tables once it is written: for answers meanwhile.
 public struct UnwrittenRows {
   private let run: AppliedRun
   private let tally: AuditTally
@@ -29,6 +28,22 @@ public struct UnwrittenRows {
     return order
   }
 
+  /// Of several orders with one name, the one that it stands for, as `Store.order(account:clientOrderID:)` has it.
+  /// - Parameters:
+  ///   - stored: the one that the tables give.
+  ///   - hasName: whether an order that is new to them has the name.
+  /// - Complexity: O(entries).
+  public func order(besides stored: AuditOrder?, where hasName: (Order) -> Bool) -> AuditOrder? {
+    var found = stored.flatMap { order($0.dot, stored: $0) }
+    for item in run.items {
+      guard case .command(.order(let placed)) = item.entry.payload, hasName(placed),
+        let later = order(item.dot, stored: nil), later.namesakeRank <= found?.namesakeRank ?? .max
+      else { continue }
+      found = later
+    }
+    return found
+  }
+
   /// Fills of an order or an instrument, or all, that the tables do not have yet, in the order of execution.
   /// - Parameter stored: how many fills they have.
   public func fills(after stored: UInt64, where isMeant: (Fill) -> Bool) -> [StoredFill] {
@@ -46,6 +61,15 @@ extension AuditOrder {
       unfilledLots: 0, reducedLots: 0, cancelReason: nil, rejectReason: nil, refersTo: .none, triggeredStamp: .zero,
       changedBy: dot, changedStamp: stamp)
     self.order.clientTimeMilliseconds = 0
+  }
+
+  /// As `Store.isNamesake`.
+  fileprivate var namesakeRank: Int {
+    switch rejectReason {
+    case nil, .wouldTrade?: 0
+    case .repeated?, .duplicateID?: 2
+    default: 1
+    }
   }
 
   /// As the statement that updates its row.

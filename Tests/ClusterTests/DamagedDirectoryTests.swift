@@ -176,15 +176,23 @@ import Wire
     }
   }
 
-  @Test func aFlippedBitInTheWriteAheadLogLosesNothingUnnoticed() async throws {
+  @Test(arguments: [true, false]) func aFlippedBitInTheWriteAheadLogLosesNothingUnnoticed(hasJournal: Bool) async throws
+  {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       _ = try await cluster.defineInstrument()
       _ = try await trade(cluster, cluster.names, orders: 60)
       try await cluster.stop("n3")
-      // SQLite takes it for a torn tail and drops what follows; only the others know that more was acknowledged.
+      // SQLite takes it for a torn tail and drops what follows.
       try flipBit(cluster, in: "n3", batchOf: "n3", suffix: "-wal")
+      if !hasJournal { try FileManager.default.removeItem(atPath: cluster.directory("n3") + "/journal") }
       try await cluster.start("n3", peers: ["n1"])
+      if hasJournal {
+        _ = try await trade(cluster, cluster.names, orders: 5)
+        #expect(try await cluster.connect("n3").status().origin == cluster.origin("n3").value, "it has lost nothing")
+        return
+      }
+      // Only the others know that more was acknowledged.
       try await expectRenamed(cluster)
       #expect(cluster.log.contains("data was lost"))
     }

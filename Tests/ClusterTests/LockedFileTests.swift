@@ -1,3 +1,4 @@
+import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
@@ -16,64 +17,85 @@ import Testing
     return other
   }
 
-  @Test func ordersWaitAndAreAnsweredOnceTheyAreDurable() async throws {
+  @Test func ordersGoOnAndTheTablesCatchUp() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
       let other = try await cluster.connect("n2")
-      let first = try await client.accepted(.limit(instrument, .buy, 5, 1))
-      _ = try await [client, other].quiet()
-      let view = try await other.status().view
+      let first = try await client.accepted(.limit(instrument, .buy, 5, 2))
+      let view = try await [client, other].expectAgreement().view
 
-      let server = try cluster.server("n1")
-      try await server.loop.submit { server.clients.orders.milliseconds = 10 * Patience.milliseconds }.get()
       let locked = try lock(cluster, "n1")
-      async let waiting = client.submit([.limit(instrument, .buy, 6, 1)])
-      // Others go on, and it hears them; it answers.
-      let theirs = try await other.accepted(.limit(instrument, .buy, 7, 1))
-      let reader = try await cluster.connect("n1")
-      _ = try await reader.order(theirs.dot, is: .open)
-      _ = try await reader.order(first.dot, is: .open)
-      #expect(try await reader.book(symbol: TestCluster.symbol).bids.map(\.priceTicks) == [7, 5])
+      let id = ClientOrderID(77)
+      let second = try await client.accepted(.limit(instrument, .sell, 5, 1, account: 1, id: id))
+      let theirs = try await other.accepted(.limit(instrument, .buy, 4, 1))
+      try await client.waitUntilFinal(theirs, timeoutMilliseconds: UInt64(Patience.milliseconds))
+      // What the tables lack is answered from memory, and the log from the journal.
+      #expect(try await client.order(.client(id), level: .final).dot == second.dot)
+      #expect(try await client.order(.dot(theirs.dot), level: .final).status == .open)
+      #expect(try await client.order(.dot(first.dot), level: .final) == other.order(.dot(first.dot), level: .final))
+      #expect(try await client.status().auditLag >= 2)
       try await eventually("the log says who has the lock") { cluster.log.contains("holds the write lock") }
-      #expect(try await reader.status().peers.allSatisfy(\.connected))
+      let status = try await rialto("status", "--to", cluster.address("n1").description)
+      #expect(
+        status.code == 0 && status.output.contains(/tables of n1 are \d+ entries behind: .* holds the write lock/),
+        "\(status)")
       locked.close()
 
-      guard case .accepted(let second) = try await waiting[0] else {
-        Issue.record("the order was not taken")
-        return
-      }
-      _ = try await other.order(second.dot, is: .open)
-      let after = try await [client, other].expectAgreement()
-      #expect(after.view == view, "nobody was given up")
-      // It was one line.
+      #expect(try await [client, other].expectAgreement().view == view, "nobody was given up")
+      #expect(try await client.status().auditLag == 0)
       #expect(cluster.log.count("holds the write lock") == 1)
     }
   }
 
-  @Test func whatWaitsForTooLongIsRefusedAndWasNeverTaken() async throws {
+  @Test func aNodeThatStopsMeanwhileHasItAllInItsJournal() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")
       let instrument = try await cluster.defineInstrument()
-      let client = try await cluster.connect("n1")
-      _ = try await [client].rested()
       let locked = try lock(cluster, "n1")
-      let id = ClientOrderID(77)
-      guard case .refused(let refusal) = try await client.submit([.limit(instrument, .buy, 6, 1, id: id)])[0] else {
-        Issue.record("an order was taken")
-        return
-      }
-      #expect(refusal.code == .notReady && refusal.text.contains("write lock"))
+      let order = try await cluster.connect("n1").accepted(.limit(instrument, .buy, 6, 1))
+      #expect(try await cluster.stop("n1") == nil)
+      #expect(try locked.integer("SELECT count(*) FROM log WHERE last_sequence >= ?", [order.dot.sequence]) == 0)
       locked.close()
-      let taken = try await client.accepted(.limit(instrument, .buy, 6, 1, id: id))
-      #expect(try await client.order(.client(id)).dot == taken.dot)
-      #expect(try await client.book(symbol: TestCluster.symbol).bids.map(\.quantityLots) == [1])
+      #expect(
+        try await rialto("verify", cluster.directory("n1"), "--genesis", cluster.path + "/genesis.json").code == 0)
+      try await cluster.start("n1")
+      _ = try await cluster.connect("n1").order(order.dot, is: .open)
     }
   }
 
-  /// The others cannot make anything final without it while it is a member.
-  @Test func aNodeThatIsLockedOutForTooLongStepsAsideAndReturns() async throws {
+  /// It has acknowledged what is lost, so it is not the same member any more.
+  @Test func aNodeWhoseJournalIsDamagedJoinsAgain() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      let locked = try lock(cluster, "n3")
+      let client = try await cluster.connect("n3")
+      let id = ClientOrderID(utf8: Array("only in the journal".utf8))!
+      let order = try await client.accepted(.limit(instrument, .buy, 6, 1, id: id))
+      try await client.waitUntilFinal(order, timeoutMilliseconds: UInt64(Patience.milliseconds))
+      _ = try await client.accepted(.limit(instrument, .buy, 7, 1))
+      try await cluster.stop("n3")
+      locked.close()
+      let segment = URL(fileURLWithPath: cluster.directory("n3") + "/journal/0")
+      var bytes = try Data(contentsOf: segment)
+      bytes[try #require(bytes.range(of: Data("only in the journal".utf8))).lowerBound] ^= 1
+      try bytes.write(to: segment)
+
+      try await cluster.start("n3", peers: ["n1"])
+      #expect(cluster.log.contains("the journal is damaged"))
+      let again = try await cluster.connect("n3")
+      try await eventually("it is a new member") {
+        let status = try await again.status()
+        return status.origin == 3 && status.ready
+      }
+      _ = try await [cluster.connect("n1"), again].expectAgreement()
+      #expect(try await again.order(.client(id)).dot == order.dot)
+    }
+  }
+
+  @Test func aNodeThatHasSteppedAsideReturnsOnceTheLockIsGone() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()

@@ -83,8 +83,8 @@ final class TestCluster: Sendable {
       genesis: genesis, name: name, key: key(name), dataDirectory: directory(name),
       listen: Address(host: "127.0.0.1", port: 0),
       peers: known + addresses, seed: UInt64(names.firstIndex(of: name) ?? 90) + 7, logger: logger)
-    // 37 MB for each of many nodes.
-    configuration.reservesLog = false
+    // 8 MB for each of many nodes.
+    configuration.reservesJournal = false
     configuration.gossip.fanout = fanout
     configuration.wantsMembership = !follows
     configuration.isDemo = isDemo
@@ -108,7 +108,7 @@ final class TestCluster: Sendable {
       genesis: genesis, name: name, key: key(name), dataDirectory: directory,
       listen: Address(host: "127.0.0.1", port: 0), peers: known, seed: 77,
       logger: Logger(label: "twin", factory: { _ in RecordingHandler(recorder: log) }))
-    configuration.reservesLog = false
+    configuration.reservesJournal = false
     return try await NodeServer.start(configuration)
   }
 

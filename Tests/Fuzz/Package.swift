@@ -28,6 +28,7 @@ let package = Package(
     decoder("OrderBook", ["Primitives", "CMemory"]),
     decoder("Flow", ["Primitives", "OrderBook"], path: "Rialto/Flow"),
     decoder("EventLog", ["Primitives", "OrderBook"]),
+    decoder("Journal", ["Primitives", "EventLog"]),
     decoder("Membership", ["Primitives", "EventLog"]),
     decoder("Gossip", ["Primitives", "EventLog", "Membership"]),
     decoder("Wire", ["Primitives", "CTLS", nioCore], path: "Rialto/Protocol/Wire"),
@@ -41,7 +42,7 @@ let package = Package(
       name: "FuzzChecks",
       dependencies: [
         "Primitives", "OrderBook", "Flow", "EventLog", "Membership", "Gossip", "Wire", "RialtoClient", "Commands",
-        "Server", "Inspect", nioCore,
+        "Server", "Inspect", "Journal", nioCore,
       ],
       path: "Checks", swiftSettings: [.treatAllWarnings(as: .error), .unsafeFlags(["-enable-testing"])]),
     .target(name: "CAllocations", path: "Allocations"),

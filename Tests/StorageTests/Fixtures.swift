@@ -13,6 +13,8 @@ extension TemporaryDirectory {
   var database: String { path + "/" + Store.fileName }
   var writeAheadLog: String { database + "-wal" }
 
+  var journal: String { path + "/" + JournalFiles.directoryName }
+
   func open(_ identity: StoreIdentity = .ours) throws -> Store {
     try Store.open(directory: path, identity: identity)
   }
@@ -30,6 +32,9 @@ extension TemporaryDirectory {
     try FileManager.default.copyItem(atPath: database, toPath: copy.database)
     if FileManager.default.fileExists(atPath: writeAheadLog) {
       try FileManager.default.copyItem(atPath: writeAheadLog, toPath: copy.writeAheadLog)
+    }
+    if FileManager.default.fileExists(atPath: journal) {
+      try FileManager.default.copyItem(atPath: journal, toPath: copy.journal)
     }
     return copy
   }

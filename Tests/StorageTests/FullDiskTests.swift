@@ -27,7 +27,6 @@ import Testing
   @Test func onlyAFailedSyncEndsTheMovingOfTheLog() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.beginMovingLog()
     let mover = try #require(store.mover)
     mover.note(SQLiteFailure(code: Self.writeFailed, message: "disk I/O error", systemError: EDQUOT))
     #expect(mover.failure == nil)

@@ -6,9 +6,10 @@ import Testing
 
 @testable import Storage
 
-/// The write-ahead log is moved into the main file beside the commits.
+/// The write-ahead log is moved into the main file when it is long.
 @Suite struct LogMoverTests {
-  private let commitBytes = 400_000
+  private let commitBytes = 100_000
+  private let roundBytes = Int(LogMover.pagesAtOnce) * Store.pageBytes
 
   private func size(_ path: String) throws -> Int {
     try FileManager.default.attributesOfItem(atPath: path)[.size] as? Int ?? 0
@@ -23,10 +24,6 @@ import Testing
     return batch
   }
 
-  private func waitUntilIdle(_ mover: LogMover) {
-    while !mover.isIdle { usleep(1_000) }
-  }
-
   private func check(_ store: Store, _ batches: [Batch]) throws {
     let (recovered, report) = try store.recovered(own: OriginIndex(0))
     #expect(recovered.sealed == batches.sealed && report.damages.isEmpty)
@@ -35,61 +32,36 @@ import Testing
 
   @Test func theLogStaysShortAndNothingIsLost() throws {
     let directory = try TemporaryDirectory()
-    var store = try directory.open()
-    try store.reserveLog()
-    try store.beginMovingLog()
-    let mover = try #require(store.mover)
+    let store = try directory.open()
     var log = LogWriter(seed: 21)
     var batches: [Batch] = []
-    // Twice around.
-    while batches.count * commitBytes < 2 * Store.reservedBytes {
+    while batches.count * commitBytes < 3 * roundBytes {
       batches.append(try commit(store, &log, batches.count + 1))
-      if batches.count == 25 {
-        waitUntilIdle(mover)
-        #expect((1...5).contains(mover.count), "10 MB: every 2 MB at most, and by no commit")
-      }
-      // The fastest disk must not make the mover so late that the log grows.
-      if batches.count % 10 == 0 { waitUntilIdle(mover) }
-      if batches.count % 60 == 0 {
-        waitUntilIdle(mover)
-        let copy = try directory.copyLive().open()
-        try check(copy, batches)
-        copy.close()
-      }
+      if batches.count % 25 == 0 { try check(try directory.copyLive().open(), batches) }
     }
-    waitUntilIdle(mover)
-    #expect(mover.count >= 4)
-    #expect(try size(directory.writeAheadLog) == Store.reservedBytes)
+    #expect(try size(directory.writeAheadLog) < roundBytes + 2 * commitBytes)
     store.close()
-    store = try directory.open()
-    try check(store, batches)
-    store.close()
+    try check(try directory.open(), batches)
   }
 
   /// While somebody looks at an old state the log cannot begin anew: it grows, and is short again afterwards.
   @Test func aReaderKeepsItsState() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.beginMovingLog()
-    let mover = try #require(store.mover)
     var log = LogWriter(seed: 22)
     var batches = [try commit(store, &log, 1)]
     let reader = try Store.openReadOnly(directory: directory.path, holdingStill: true)
-    while batches.count * commitBytes < Store.reservedBytes * 3 / 2 {
+    while batches.count * commitBytes < roundBytes * 3 / 2 {
       batches.append(try commit(store, &log, batches.count + 1))
-      if batches.count % 10 == 0 { waitUntilIdle(mover) }
     }
-    waitUntilIdle(mover)
     #expect(try reader.record("count") == counted(1))
     let grown = try size(directory.writeAheadLog)
-    #expect(grown > Store.reservedBytes)
+    #expect(grown > roundBytes)
     reader.close()
-    while batches.count * commitBytes < Store.reservedBytes * 3 {
+    while batches.count * commitBytes < roundBytes * 3 {
       batches.append(try commit(store, &log, batches.count + 1))
-      if batches.count % 10 == 0 { waitUntilIdle(mover) }
     }
     #expect(try size(directory.writeAheadLog) <= grown + 8 * commitBytes, "it went round")
-    waitUntilIdle(mover)
     try check(try directory.copyLive().open(), batches)
     store.close(movingLog: true)
     #expect(try size(directory.writeAheadLog) == 0)
@@ -100,14 +72,12 @@ import Testing
   @Test func aFailedSyncOfTheMainFileStopsAllWriting() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.beginMovingLog()
     let mover = try #require(store.mover)
     var log = LogWriter(seed: 23)
     var batches = [try commit(store, &log, 1)]
     // Somebody reads; the main file cannot grow.
     for code in [SQLITE_BUSY, SQLITE_FULL] { mover.note(SQLiteFailure(code: code, message: "tried again")) }
     batches.append(try commit(store, &log, 2))
-    waitUntilIdle(mover)
     let syncFailed = SQLiteFailure.syncFailed
     mover.note(SQLiteFailure(code: syncFailed, message: "disk I/O error"))
     let before = try fileBytes(directory.writeAheadLog)
@@ -117,13 +87,5 @@ import Testing
     store.close(movingLog: true)
     #expect(try fileBytes(directory.writeAheadLog) == before, "all of it is read at the next start")
     try check(try directory.open(), batches)
-  }
-
-  @Test func readersMoveNothing() throws {
-    let directory = try TemporaryDirectory()
-    try directory.open().close()
-    let reader = try Store.openReadOnly(directory: directory.path)
-    try reader.beginMovingLog()
-    #expect(reader.mover == nil)
   }
 }

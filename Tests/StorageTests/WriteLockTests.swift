@@ -22,7 +22,7 @@ import Testing
       let errors = [
         storeError { try store.withoutWaiting { () throws(StoreError) in try store.commit(batches: [batch]) } },
         storeError { try store.withoutWaiting { () throws(StoreError) in try store.writeAudit(run) } },
-        storeError { try store.withoutWaiting { () throws(StoreError) in try store.reserve() } },
+        storeError { try store.checkUnlocked() },
       ]
       #expect(errors.allSatisfy { $0?.isLocked == true }, "\(errors)")
       // This process, by another connection.
@@ -34,27 +34,6 @@ import Testing
     try store.writeAudit(run)
     #expect(try store.recovered().batches.sealed == [batch.sealed])
     #expect(try store.database.setting("synchronous") == "2")
-  }
-
-  @Test func aReservedWriteCannotFindTheFileLocked() throws {
-    let directory = try TemporaryDirectory()
-    let store = try directory.open()
-    var log = LogWriter(seed: 1)
-    let batches = [log.batch(0), log.batch(0)]
-    try store.reserve()
-    #expect(throws: StoreError.self) { try locked(directory) {} }
-    try store.commit(batches: [batches[0]])
-    // The write has given it back; so does a release.
-    try locked(directory) {}
-    try store.reserve()
-    #expect(try store.batches(of: batches[0].origin, from: 1, bytesMax: 1 << 20) == [batches[0].sealed])
-    try store.release()
-    try locked(directory) {}
-    // What is written without a sync takes it anew.
-    try store.reserve()
-    try store.writeAudit(History(seed: 3).run(entries: 20))
-    try store.commit(batches: [batches[1]])
-    #expect(try store.recovered().batches.sealed == batches.sealed)
   }
 
   private static let lines: [(String, Int?)] = [

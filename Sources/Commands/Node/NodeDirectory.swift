@@ -53,7 +53,7 @@ package struct NodeDirectory {
   }
 
   /// Whether any process works on the node's files: one that does not listen yet, too.
-  package var isInUse: Bool { FileLock.isHeld(lockPath) }
+  package var isInUse: Bool { Store.isInUse(directory: path) }
 
   /// Of the process that runs now, after it has begun to listen.
   ///

@@ -123,7 +123,17 @@ private struct Survey {
         let open = node.status.findingsOpen
         return open == 0 ? nil : "\(node.status.name) has \(open.counted("open finding")): see `rialto findings`"
       }
-      + exposure + formerMembers
+      + lateTables + exposure + formerMembers
+  }
+
+  /// So many entries the tables may lack without a word: a node answers these from memory.
+  private static let tablesLagMax: UInt64 = 30_000
+
+  private var lateTables: [String] {
+    found.map(\.status).filter { $0.tablesLock != nil || $0.auditLag > Self.tablesLagMax }.map { status in
+      "the tables of \(status.name) are \(status.auditLag.counted("entry")) behind"
+        + (status.tablesLock.map { ": \($0)" } ?? "; they catch up when there is time")
+    }
   }
 
   private var formerMembers: [String] {

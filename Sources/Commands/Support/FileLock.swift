@@ -54,18 +54,6 @@ final class FileLock: @unchecked Sendable {
     descriptor = -1
   }
 
-  /// Whether some process has the lock now. Takes nothing from anybody who has it.
-  static func isHeld(_ path: String) -> Bool {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { return false }
-    defer { close(descriptor) }
-    guard flock(descriptor, LOCK_SH | LOCK_NB) != 0 else {
-      _ = flock(descriptor, LOCK_UN)
-      return false
-    }
-    return errno == EWOULDBLOCK
-  }
-
   /// False once the file has been removed, or another one has its name.
   private func isOf(_ path: String) -> Bool {
     var (own, named) = (stat(), stat())

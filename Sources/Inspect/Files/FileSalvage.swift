@@ -16,9 +16,12 @@ public enum FileSalvage {
     _ directory: String, identity: StoreIdentity? = nil, genesis: Genesis?, after error: StoreError
   ) throws -> Salvage {
     let identity = try identity ?? Store.identity(of: directory)
-    return try Store.salvage(directory: directory, identity: identity) { store, salvage in
+    // Of the newest commit only who has written it knows that it was whole.
+    let isJournalDamaged = if case .damagedJournal = error { true } else { false }
+    var salvage = try Store.salvage(directory: directory, identity: identity) { store, salvage in
       if salvage.needsSnapshot { try resumeTables(of: store) }
-      guard salvage.isLogDamaged || salvage.areRecordsDamaged else { return }
+      let arePromisesLost = isJournalDamaged || salvage.areRecordsDamaged
+      guard salvage.isLogDamaged || arePromisesLost else { return }
       var value = genesis.map { Decision(genesis: $0).value }
       if let record = try store.record(ViewRecord.Key.view.rawValue),
         case .view(let decision) = try ViewRecord(key: .view, stored: record)
@@ -30,7 +33,7 @@ public enum FileSalvage {
         guard value.members.count > 1 || value.origins[value.members[0].origin.int].origin.node != identity.node else {
           throw error
         }
-        guard salvage.areRecordsDamaged || mayBeShort(store, salvage, value) else { return }
+        guard arePromisesLost || mayBeShort(store, salvage, value) else { return }
       }
       // Entries that are gone may have been final: others say again what is.
       try store.removeRecord(RecordKey.checkpoint)
@@ -38,6 +41,8 @@ public enum FileSalvage {
       let token = ViewRecord.store(StoreToken(UInt64.random(in: 1 ... .max, using: &generator)))
       try store.commit(batches: [], records: [(token.key.rawValue, token.bytes)])
     }
+    if isJournalDamaged { salvage.areRecordsDamaged = true }
+    return salvage
   }
 
   /// A gap in a log shows when it is read. That the end of one is gone does not: then this node is not the member any

@@ -52,6 +52,7 @@ public struct FuzzTarget: Sendable {
     FuzzTarget(
       "peer", input: "frame type u8, body of a frame between members", bytesMax: 2048, allocationBytesPerByte: 512,
       check: PeerChecks.message),
+    FuzzTarget("journal", input: "a commit; also a segment", bytesMax: 2048, check: JournalChecks.commit),
     FuzzTarget("vector", input: "two version vectors", check: PeerChecks.vectors),
     // An engine has its first memory whatever it holds, and an order far out makes a path in the index of dots.
     FuzzTarget(

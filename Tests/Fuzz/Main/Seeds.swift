@@ -55,6 +55,8 @@ struct Seeds {
     case "command": commands.map(Self.encode)
     case "peer": peerMessages.map { [$0.frameType] + $0.body }
     case "snapshot": snapshotParts
+    // A batch of one byte, the end of a log, and a record.
+    case "journal": [[1, 0, 1, 1, 0] + [UInt8](repeating: 3, count: 112) + [1, 9, 1, 2, 5, 1, 1, 97, 1, 98, 0]]
     case "vector": [[0, 0], [1, 7, 0], [3, 1, 0, 0x80, 1, 2, 5, 6]]
     case "frame": frameStreams
     case "hello": handshakeMessages

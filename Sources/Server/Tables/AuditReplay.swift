@@ -13,7 +13,6 @@ struct AuditReplay: ~Copyable {
   private var replay: HistoryReplay
   /// Of each origin, where reading goes on.
   private var bases: [LogBase]
-  var lastKey: OrderKey { replay.lastKey }
 
   /// - Parameter state: a snapshot of which the tables have everything; nil for the beginning of the log.
   init(from state: consuming SnapshotContents?) {
@@ -27,24 +26,24 @@ struct AuditReplay: ~Copyable {
   ///   - final: everything through this key is final and in the store.
   ///   - position: what entries through it did is known.
   ///   - count: of the run, at most, but for what one more batch gives.
-  /// - Returns: what entries after `position` did, in order; and whether everything through `final` is applied.
+  /// - Returns: what entries after `position` did, in order; and whether the log has no more through `final`.
   /// - Throws: what the store says; `AuditReplayError` if the log is damaged. Then this is of no more use.
   mutating func advance(
     _ store: Store, chainStart: (OriginIndex) -> Hash256, through final: OrderKey, after position: OrderKey,
     atMost count: Int
-  ) throws -> (run: AppliedRun, isDone: Bool) {
+  ) throws -> (run: AppliedRun, isAtEnd: Bool) {
     var recorder = Recorder(position: position)
     // A new one each time: it sees what was written since.
     var reader = try StoredLogReader(store, chainStart: chainStart, base: bases)
     var applied = 0
     while recorder.run.items.count < count, applied < 8 * count {
       let batch = try reader.next()
-      if let damage = reader.damages.first { throw AuditReplayError(damage: "\(damage)") }
+      if let damage = reader.damages.first { throw AuditReplayError("it is damaged: \(damage)") }
       guard let batch, batch.firstKey <= final else {
         // Nothing that is final comes before what is read later.
         let end = OrderKey(stamp: final.stamp, origin: OriginIndex(final.origin.value + 1))
         try replay.apply(below: end, &recorder)
-        return (recorder.run, lastKey == final)
+        return (recorder.run, true)
       }
       try replay.add(batch, &recorder)
       bases.advance(past: batch)
@@ -67,6 +66,6 @@ struct AuditReplay: ~Copyable {
 
 /// The log does not give the tables again.
 struct AuditReplayError: Error, CustomStringConvertible {
-  let damage: String
-  var description: String { "the log is damaged: \(damage)" }
+  let description: String
+  init(_ description: String) { self.description = description }
 }

@@ -1,0 +1,63 @@
+import EventLog
+import Primitives
+
+/// Where a commit is in the journal.
+package struct JournalPlace: Hashable, Sendable {
+  /// Commits count from 1.
+  package let number: UInt64
+  package let segment: Int
+  package let offset: Int
+  package let byteCount: Int
+}
+
+/// A commit as bytes that prove themselves: the journal's id, the commit's number, the length of its content, the
+/// content, and the first eight bytes of the SHA-256 of all that.
+///
+/// The id is drawn anew at each start. It marks where frames begin, and makes void what an earlier start has left.
+package enum JournalFrame {
+  private static let headerBytes = 20
+  private static let checkBytes = 8
+  /// What a commit costs besides its content.
+  package static let overheadBytes = headerBytes + checkBytes
+
+  static func bytes(_ commit: JournalCommit, id: UInt64, number: UInt64, _ sha: SHA256) -> [UInt8] {
+    var writer = ByteWriter(reserving: commit.rows.reduce(256) { $0 + $1.bytes.count + 160 })
+    writer.writeFixed(id)
+    writer.writeFixed(number)
+    writer.writeFixed(UInt32(0))
+    commit.write(to: &writer)
+    var length = ByteWriter(reserving: 4)
+    length.writeFixed(UInt32(writer.bytes.count - headerBytes))
+    writer.bytes.replaceSubrange(headerBytes - 4..<headerBytes, with: length.bytes)
+    writer.writeFixed(sha.hash(writer.bytes).word0)
+    return writer.bytes
+  }
+
+  /// The sound frame of a journal that these bytes begin with, if it has a number above `filed`.
+  static func find(
+    in bytes: UnsafeRawBufferPointer, id: UInt64, after filed: UInt64, _ sha: SHA256
+  ) -> (number: UInt64, byteCount: Int)? {
+    var header = ByteReader(bytes)
+    guard (try? header.readFixed("id", as: UInt64.self)) == id,
+      let number = try? header.readFixed("number", as: UInt64.self),
+      number > filed, let length = try? header.readFixed("length", as: UInt32.self),
+      Int(length) <= bytes.count - overheadBytes
+    else { return nil }
+    let end = headerBytes + Int(length)
+    var check = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[end...]))
+    let hash = sha.hash(UnsafeRawBufferPointer(rebasing: bytes[..<end]))
+    return (try? check.readFixed("check", as: UInt64.self)) == hash.word0 ? (number, end + checkBytes) : nil
+  }
+
+  /// - Parameter bytes: what is at the place.
+  /// - Returns: nil if that is not what was written.
+  package static func commit(in bytes: [UInt8], at place: JournalPlace, id: UInt64, _ sha: SHA256) -> JournalCommit? {
+    bytes.withUnsafeBytes { raw in
+      guard let frame = find(in: raw, id: id, after: place.number - 1, sha), frame.number == place.number else {
+        return nil
+      }
+      var reader = ByteReader(UnsafeRawBufferPointer(rebasing: raw[headerBytes..<frame.byteCount - checkBytes]))
+      return try? JournalCommit(from: &reader, sha)
+    }
+  }
+}

@@ -1,0 +1,49 @@
+import Primitives
+
+/// Finds the commits of a journal that the tables lack, after a crash.
+///
+/// A commit is written only when the one before is durable. So the newest one may be torn, and was never acknowledged:
+/// it is left out. If a sound commit comes after one that is not, the disk has lost what the node has vouched for.
+package struct JournalScan {
+  private let id: UInt64
+  private let filed: UInt64
+  private var found: [JournalPlace] = []
+  private let sha = SHA256()
+
+  /// - Parameter filed: the newest commit that the tables have.
+  package init(id: UInt64, after filed: UInt64) {
+    self.id = id
+    self.filed = filed
+  }
+
+  /// Looks at every byte outside of sound frames: damage may have hit a length.
+  /// - Complexity: O(bytes).
+  package mutating func read(segment: Int, _ bytes: UnsafeRawBufferPointer) {
+    var mark = ByteWriter(reserving: 8)
+    mark.writeFixed(id)
+    let first = mark.bytes.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) }
+    var offset = 0
+    while offset + JournalFrame.overheadBytes <= bytes.count {
+      guard bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self) == first,
+        let frame = JournalFrame.find(in: UnsafeRawBufferPointer(rebasing: bytes[offset...]), id: id, after: filed, sha)
+      else {
+        offset += 1
+        continue
+      }
+      found.append(JournalPlace(number: frame.number, segment: segment, offset: offset, byteCount: frame.byteCount))
+      offset += frame.byteCount
+    }
+  }
+
+  /// After all segments were read.
+  /// - Returns: the commits that follow the tables without a gap; and the first lost one, if later ones are there.
+  package func finish() -> (places: [JournalPlace], lost: UInt64?) {
+    var places: [JournalPlace] = []
+    for place in found.sorted(by: { $0.number < $1.number }) {
+      let next = filed + UInt64(places.count) + 1
+      if place.number > next { return (places, next) }
+      if place.number == next { places.append(place) }
+    }
+    return (places, nil)
+  }
+}

@@ -1,0 +1,50 @@
+import EventLog
+import Primitives
+
+/// Says where each commit is written: behind the one before, or at the start of a free segment if that one's is full.
+///
+/// Segments are written over once the tables have their commits. A file that has its blocks already syncs in half the
+/// time of one that grows. Each commit MUST be durable before the next one is written: see `JournalScan`.
+package struct JournalWriter {
+  package let id: UInt64
+  private let segmentBytes: Int
+  /// Of each segment, the number of its last commit; nil if it is free.
+  private var lastNumbers: [UInt64?] = [0]
+  private var segment = 0
+  private var offset = 0
+  /// Of the newest commit.
+  package private(set) var number: UInt64 = 0
+  private let sha = SHA256()
+
+  /// - Parameter segmentBytes: a commit that is longer has a segment for itself.
+  package init(id: UInt64, segmentBytes: Int) {
+    self.id = id
+    self.segmentBytes = segmentBytes
+  }
+
+  /// Segments that hold commits which are needed.
+  package var segmentsInUse: Int { lastNumbers.count { $0 != nil } }
+
+  package mutating func frame(_ commit: JournalCommit) -> (place: JournalPlace, bytes: [UInt8]) {
+    number += 1
+    let bytes = JournalFrame.bytes(commit, id: id, number: number, sha)
+    if offset > 0, offset + bytes.count > segmentBytes {
+      segment = lastNumbers.firstIndex(of: nil) ?? lastNumbers.count
+      if segment == lastNumbers.count { lastNumbers.append(nil) }
+      offset = 0
+    }
+    let place = JournalPlace(number: number, segment: segment, offset: offset, byteCount: bytes.count)
+    lastNumbers[segment] = number
+    offset += bytes.count
+    return (place, bytes)
+  }
+
+  /// The tables have all commits through this one, durably.
+  /// - Returns: the segments that become free by it.
+  @discardableResult
+  package mutating func release(through synced: UInt64) -> [Int] {
+    let free = lastNumbers.indices.filter { $0 != segment && lastNumbers[$0] ?? .max <= synced }
+    for segment in free { lastNumbers[segment] = nil }
+    return free
+  }
+}

@@ -1,0 +1,26 @@
+import RialtoClient
+
+/// How long commits took.
+struct CommitFigures {
+  private(set) var count: UInt64 = 0
+  private(set) var lastMicroseconds: UInt64 = 0
+  private(set) var all = DurationCounts()
+  private var recent: [UInt64] = []
+  private var next = 0
+  private static let recentMax = 1_024
+
+  mutating func add(microseconds: UInt64) {
+    count += 1
+    lastMicroseconds = microseconds
+    all.add(microseconds: microseconds)
+    if recent.count < Self.recentMax { recent.append(microseconds) } else { recent[next] = microseconds }
+    next = (next + 1) % Self.recentMax
+  }
+
+  /// Of the last commits, at `share` per mille.
+  func microseconds(perMille share: Int) -> UInt64 {
+    guard !recent.isEmpty else { return 0 }
+    let sorted = recent.sorted()
+    return sorted[min(sorted.count - 1, sorted.count * share / 1000)]
+  }
+}

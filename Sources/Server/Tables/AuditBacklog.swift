@@ -1,0 +1,83 @@
+import EventLog
+import Primitives
+
+/// Final entries that the tables of orders and fills may lack.
+///
+/// They are kept in memory up to a limit. Beyond it nothing is kept, and the tables are made from the log.
+struct AuditBacklog: Sendable {
+  /// Oldest first; none is empty.
+  private var runs: [AppliedRun] = []
+  private var items = 0
+  /// What the tables lack through this key is in the log only.
+  private(set) var gap: OrderKey?
+  /// Whether what becomes final is kept.
+  private(set) var isKeeping = true
+
+  /// Whether tables that end there need the log.
+  func isBehind(_ position: OrderKey) -> Bool { !isKeeping || position < gap ?? .zero }
+
+  mutating func append(_ run: AppliedRun) {
+    guard isKeeping, !run.isEmpty else { return }
+    runs.append(run)
+    items += run.items.count
+  }
+
+  mutating func fallBehind() {
+    (runs, items, gap) = ([], 0, nil)
+    isKeeping = false
+  }
+
+  /// Everything through this key is final, and was not kept.
+  /// - Parameter keeps: whether what comes after it is.
+  mutating func skip(through final: OrderKey, keeps: Bool) {
+    precondition(!isKeeping)
+    gap = final
+    isKeeping = keeps
+  }
+
+  /// The tables end there, for everybody who reads them.
+  /// - Returns: whether they need the log no longer.
+  mutating func forget(through position: OrderKey) -> Bool {
+    let written = runs.prefix { $0.lastKey ?? .zero <= position }
+    items -= written.reduce(0) { $0 + $1.items.count }
+    runs.removeFirst(written.count)
+    guard gap != nil, !isBehind(position) else { return false }
+    gap = nil
+    return true
+  }
+
+  /// Entries that are kept.
+  func count(after position: OrderKey) -> Int {
+    var count = items
+    for run in runs {
+      let first = run.first(after: position)
+      count -= first
+      if first < run.items.count { break }
+    }
+    return count
+  }
+
+  /// The oldest of them, as one run.
+  func run(after position: OrderKey, atMost count: Int) -> AppliedRun {
+    var slice = AppliedRun()
+    for run in runs where slice.items.count < count {
+      let first = run.first(after: position)
+      for index in (first..<run.items.count).prefix(count - slice.items.count) {
+        slice.append(dot: run.items[index].dot, entry: run.items[index].entry, events: run.events(at: index))
+      }
+    }
+    return slice
+  }
+}
+
+extension AppliedRun {
+  /// Place of the first item with a later key.
+  fileprivate func first(after position: OrderKey) -> Int {
+    var (low, high) = (0, items.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if items[middle].key <= position { low = middle + 1 } else { high = middle }
+    }
+    return low
+  }
+}

@@ -1,0 +1,58 @@
+import EventLog
+import Primitives
+import Replica
+import Storage
+
+/// Writes the tables of orders and fills, a run at a time: from memory, or from the log.
+struct AuditWriter: ~Copyable {
+  /// Entries in one transaction. An order that changes several times in a run is written once, and so is a page.
+  static let runItems = 5_000
+
+  private var replay: AuditReplay?
+  /// What the last batches of the log have given beyond a run.
+  private var rest = AuditBacklog()
+
+  /// - Parameter chainStarts: by place in the register.
+  /// - Returns: whether there is more.
+  /// - Throws: `StoreError`; `AuditReplayError`.
+  mutating func writeRun(
+    of backlog: AuditBacklog, to store: Store, chainStarts: [Hash256], atMost count: Int = runItems
+  ) throws -> Bool {
+    let position = store.auditPosition
+    guard let gap = backlog.gap, position < gap else {
+      guard backlog.isKeeping else { return false }
+      self = AuditWriter()
+      try store.writeAudit(backlog.run(after: position, atMost: count))
+      // A short rest waits for more.
+      return backlog.count(after: store.auditPosition) >= count
+    }
+    _ = rest.forget(through: position)
+    if rest.count(after: position) == 0 {
+      do {
+        if replay == nil { replay = try Self.begin(store) }
+        let step = try replay?.advance(
+          store, chainStart: { $0.int < chainStarts.count ? chainStarts[$0.int] : .zero }, through: gap,
+          after: position, atMost: count)
+        guard let step, !step.run.isEmpty else { return step?.isAtEnd == false }
+        rest.append(step.run)
+      } catch {
+        self = AuditWriter()
+        throw error
+      }
+    }
+    try store.writeAudit(rest.run(after: position, atMost: count))
+    return true
+  }
+
+  /// From the newest sound snapshot of which the tables have everything, or from the beginning of the log.
+  private static func begin(_ store: Store) throws -> AuditReplay {
+    for info in store.snapshots.reversed() where info.entries <= store.counts().entries {
+      let bytes = try store.snapshot(info).bytes
+      if let state = try? SnapshotContents(info, bytes, cluster: store.identity.cluster, origins: Limits.originsMax) {
+        return AuditReplay(from: state)
+      }
+    }
+    guard store.logBase.isEmpty else { throw AuditReplayError("it does not reach back to where they end") }
+    return AuditReplay(from: nil)
+  }
+}

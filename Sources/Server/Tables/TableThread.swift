@@ -1,0 +1,229 @@
+import EventLog
+import Foundation
+import Journal
+import NIOCore
+import Primitives
+import Storage
+
+/// The thread that writes a node's SQLite file: commits from the journal, snapshots, and what final entries did.
+///
+/// No order waits for it. It has no clock, and works when the node wakes it. For rare changes the node borrows the
+/// store.
+final class TableThread: @unchecked Sendable {
+  /// How far it has come.
+  struct Report: Sendable {
+    var tables: StoreProgress
+    /// All the time that went into orders and fills.
+    var auditTime = TimeAmount.zero
+    /// Another program holds the write lock.
+    var lock: (since: NIODeadline, error: StoreError)?
+    /// Why it writes no more.
+    var failure: StoreError?
+    /// Why orders and fills could not be made from the log; told once.
+    var replayFailure: String?
+    /// Whether it was woken and is not done.
+    var isAwake = false
+    var hasChore = false
+  }
+
+  /// What it may write of orders and fills.
+  struct Audit: Sendable {
+    var backlog = AuditBacklog()
+    var chainStarts: [Hash256] = []
+    /// A run begins as long as some of it is left.
+    var time = TimeAmount.zero
+  }
+
+  /// A node that is told to stop leaves more to its next start.
+  private static let partsAtTheEnd = 8
+
+  typealias Chore = @Sendable (Store) throws(StoreError) -> Void
+
+  // Of who works: this thread, or the node while it has borrowed them.
+  private let store: Store
+  private var writer = AuditWriter()
+
+  // Under the condition's lock.
+  private let condition = NSCondition()
+  private var report: Report
+  private var commits: [JournalPlace] = []
+  private var chore: Chore?
+  private var audit = Audit()
+  /// How often it was woken.
+  private var calls: UInt64 = 0
+  private var onProgress: (@Sendable () -> Void)?
+  private var isWorking = false
+  private var loans = 0
+  private var isEnding = false
+
+  init(_ store: Store) {
+    self.store = store
+    report = Report(tables: store.progress())
+    let thread = Thread { [self] in run() }
+    thread.name = "tables"
+    thread.start()
+  }
+
+  // MARK: For the node
+
+  func takeReport() -> Report {
+    condition.withLock {
+      defer { report.replayFailure = nil }
+      report.hasChore = chore != nil
+      return report
+    }
+  }
+
+  /// It is durable in the journal.
+  func add(_ commit: JournalPlace) { condition.withLock { commits.append(commit) } }
+
+  /// Has something written after the commits so far, at the next waking.
+  /// - Returns: false if another one waits.
+  func offer(_ body: @escaping Chore) -> Bool {
+    condition.withLock {
+      guard chore == nil else { return false }
+      chore = body
+      return true
+    }
+  }
+
+  /// - Parameter onProgress: is called on the thread after each step.
+  func wake(_ audit: Audit, onProgress: (@Sendable () -> Void)?) {
+    condition.withLock {
+      self.audit = audit
+      self.onProgress = onProgress
+      calls += 1
+      report.isAwake = true
+      condition.broadcast()
+    }
+  }
+
+  /// Waits for the step that is under way, and keeps the thread from another one while `body` runs.
+  /// - Parameter filing: first file all commits, and do what waits besides.
+  func borrow<Value>(filing: Bool = true, _ body: (Store) throws -> Value) throws -> Value {
+    condition.withLock {
+      loans += 1
+      while isWorking { condition.wait() }
+    }
+    defer {
+      let progress = store.progress()
+      condition.withLock {
+        report.tables = progress
+        loans -= 1
+        condition.broadcast()
+      }
+    }
+    if filing { try file() }
+    return try body(store)
+  }
+
+  /// The tables are to go on from where they end with another backlog.
+  /// - Precondition: the store is borrowed.
+  func forgetAudit() {
+    writer = AuditWriter()
+    condition.withLock { audit = Audit() }
+  }
+
+  /// Ends the thread and closes the store. If all commits can be filed at once, the journal ends as well.
+  func end() {
+    try? borrow(filing: false) { store in
+      condition.withLock {
+        isEnding = true
+        chore = nil
+      }
+      defer { store.close() }
+      try store.withoutWaiting { () throws(StoreError) in
+        if try file(parts: Self.partsAtTheEnd) { try store.endJournal() }
+      }
+    }
+  }
+
+  // MARK: Work
+
+  /// Files the commits, and then does what waits besides.
+  /// - Parameter parts: at most so many transactions; after a long lock there may be gigabytes.
+  /// - Returns: whether all that was there at the start is done.
+  /// - Precondition: on the thread, or while the store is borrowed.
+  @discardableResult
+  func file(parts: Int = .max) throws(StoreError) -> Bool {
+    var (left, chore) = condition.withLock { (commits.count, self.chore) }
+    for _ in 0..<parts {
+      guard left > 0 else { break }
+      let places = condition.withLock { Array(commits.prefix(left).prefix(bytes: Store.filedBytesMax)) }
+      try store.file(places)
+      condition.withLock { commits.removeFirst(places.count) }
+      left -= places.count
+    }
+    guard left == 0, let chore else { return left == 0 }
+    try chore(store)
+    let progress = store.progress()
+    condition.withLock {
+      report.tables = progress
+      self.chore = nil
+    }
+    return true
+  }
+
+  private func run() {
+    condition.lock()
+    defer { condition.unlock() }
+    while !isEnding {
+      guard report.isAwake, loans == 0, report.failure == nil else {
+        condition.wait()
+        continue
+      }
+      let (task, call) = (audit, calls)
+      isWorking = true
+      condition.unlock()
+      let step = step(task)
+      let progress = store.progress()
+      condition.lock()
+      isWorking = false
+      report.tables = progress
+      note(step)
+      if call == calls {
+        audit.time = audit.time - step.auditTime
+        report.isAwake = step.hasCommits || step.hasMore && audit.time > .zero
+        if !report.isAwake { audit = Audit() }
+      }
+      condition.broadcast()
+      onProgress?()
+    }
+  }
+
+  private struct Step {
+    var hasCommits = false
+    var hasMore = false
+    var auditTime = TimeAmount.zero
+    var error: (any Error)?
+  }
+
+  private func step(_ task: Audit) -> Step {
+    var step = Step()
+    // So that the node hears of another program's lock, and can borrow the store meanwhile.
+    store.waitsForLock = false
+    defer { store.waitsForLock = true }
+    do {
+      step.hasCommits = try !file(parts: 1)
+      guard !step.hasCommits, task.time > .zero else { return step }
+      let started = NIODeadline.now()
+      defer { step.auditTime = .now() - started }
+      step.hasMore = try writer.writeRun(of: task.backlog, to: store, chainStarts: task.chainStarts)
+    } catch LogRecoveryError<StoreError>.source(let error) {
+      step.error = error
+    } catch {
+      step.error = error
+    }
+    return step
+  }
+
+  private func note(_ step: Step) {
+    report.auditTime = report.auditTime + step.auditTime
+    switch step.error {
+    case nil: report.lock = nil
+    case let error as StoreError where error.isLocked: report.lock = (report.lock?.since ?? .now(), error)
+    case let error as StoreError: report.failure = error
+    case let error?: report.replayFailure = "\(error)"
+    }
+  }
+}

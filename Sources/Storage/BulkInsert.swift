@@ -1,0 +1,49 @@
+import CSQLite
+
+/// Inserts rows that come by the million, many with one statement: SQLite then opens the table and its indexes once,
+/// and stays at their ends. That takes half the time.
+struct BulkInsert {
+  private static let rowsAtOnce = 64
+
+  /// Gives a row's values to the statement, in the order of the columns.
+  struct Row {
+    fileprivate let handle: OpaquePointer
+    fileprivate var place: CInt = 0
+
+    @inline(__always) mutating func put(_ value: Int64) {
+      place += 1
+      sqlite3_bind_int64(handle, place, value)
+    }
+
+    mutating func put(value: some SQLiteValue) {
+      place += 1
+      _ = value.bind(to: handle, at: place)
+    }
+  }
+
+  private let one: String
+  private let many: String
+
+  /// - Parameter columns: with commas between them.
+  init(into table: String, _ columns: String) {
+    let row = "(" + columns.split(separator: ",").map { _ in "?" }.joined(separator: ", ") + ")"
+    // To take back one statement SQLite would keep copies of pages; a failure takes back the whole transaction.
+    one = "INSERT OR FAIL INTO \(table) (\(columns)) VALUES \(row)"
+    many = one + String(repeating: ", \(row)", count: Self.rowsAtOnce - 1)
+  }
+
+  /// - Parameter fill: is called for each place from 0 to `count`, in order.
+  func run(_ count: Int, in database: SQLiteConnection, _ fill: (Int, inout Row) -> Void) throws(StoreError) {
+    var next = 0
+    for (sql, rows) in [(many, Self.rowsAtOnce), (one, 1)] where count - next >= rows {
+      let statement = try database.statement(sql)
+      while count - next >= rows {
+        var row = Row(handle: statement.handle)
+        for place in next..<next + rows { fill(place, &row) }
+        _ = try statement.step()
+        statement.reset()
+        next += rows
+      }
+    }
+  }
+}

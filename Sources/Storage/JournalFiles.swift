@@ -1,0 +1,153 @@
+import Foundation
+import Journal
+import Primitives
+
+/// The segments of a node's journal: numbered files in one directory. One thread may write while others read.
+package final class JournalFiles: @unchecked Sendable {
+  package static let directoryName = "journal"
+  package static let segmentBytes = 4 << 20
+  /// So many are there from the first start: one is written while the tables take the other one.
+  private static let segmentsReserved = 2
+  /// So many stay when they are free.
+  private static let segmentsKept = 8
+
+  let path: String
+  /// The segment that was written last. Of the thread that writes.
+  private var open: (segment: Int, descriptor: Int32)?
+
+  /// - Parameter directory: the node's.
+  init(in directory: String) { path = directory + "/" + Self.directoryName }
+
+  deinit { if let open { _ = close(open.descriptor) } }
+
+  private func path(of segment: Int) -> String { "\(path)/\(segment)" }
+
+  /// - Throws: if the directory is there and cannot be read.
+  private func segments() throws(StoreError) -> [Int] {
+    guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
+      if access(path, F_OK) != 0, errno == ENOENT { return [] }
+      throw .notReadable(path: path)
+    }
+    return names.compactMap { name in Int(name).flatMap { $0 >= 0 && "\($0)" == name ? $0 : nil } }.sorted()
+  }
+
+  // MARK: Writing
+
+  /// Before the first commit of a start. What the segments hold is void.
+  /// - Parameter reserves: writes zeros, if there is room: blocks that are only set aside are as slow as none.
+  func prepare(reserves: Bool) throws(StoreError) {
+    if mkdir(path, 0o777) == 0 {
+      try Store.syncDirectory(path + "/..")
+    } else if errno != EEXIST {
+      throw .system(path)
+    }
+    guard access(path, R_OK | W_OK | X_OK) == 0 else { throw .notWritable(path: path, reason: "permission denied") }
+    drop(try segments())
+    guard reserves else { return }
+    for segment in 0..<Self.segmentsReserved {
+      let length = Int(lseek(try descriptor(of: segment), 0, SEEK_END))
+      guard (0..<Self.segmentBytes).contains(length) else { continue }
+      do throws(StoreError) {
+        // Page by page: of one long write the kernel makes large pages, and goes over a whole one at every sync.
+        let page = [UInt8](repeating: 0, count: 4_096)
+        for offset in stride(from: length, to: Self.segmentBytes, by: page.count) {
+          try write(page, to: segment, at: offset, syncs: offset + page.count >= Self.segmentBytes)
+        }
+      } catch {
+        guard case .full = error else { throw error }
+        // The room is worth more than the time.
+        _ = truncate(path(of: segment), off_t(length))
+        return
+      }
+    }
+  }
+
+  /// With a sync, the bytes are on disk when this returns.
+  /// - Throws: `full`; `io`, after which nobody knows whether they are.
+  func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
+    let descriptor = try descriptor(of: segment)
+    var written = 0
+    while written < bytes.count {
+      let count = bytes[written...].withUnsafeBytes {
+        pwrite(descriptor, $0.baseAddress, $0.count, off_t(offset + written))
+      }
+      guard count > 0 || errno == EINTR else { throw .system(path(of: segment)) }
+      written += max(count, 0)
+    }
+    guard !syncs || fdatasync(descriptor) == 0 else { throw .system(path(of: segment)) }
+  }
+
+  private func descriptor(of segment: Int) throws(StoreError) -> Int32 {
+    if let open, open.segment == segment { return open.descriptor }
+    if let open { _ = close(open.descriptor) }
+    open = nil
+    let name = path(of: segment)
+    let descriptor = Foundation.open(name, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
+    guard descriptor >= 0 else { throw .system(name) }
+    open = (segment, descriptor)
+    // Also if it was there: an earlier start may have made it and not synced its name.
+    try Store.syncDirectory(path)
+    return descriptor
+  }
+
+  /// These segments are free.
+  func drop(_ segments: [Int]) {
+    for segment in segments where segment >= Self.segmentsKept { _ = unlink(path(of: segment)) }
+  }
+
+  // MARK: Reading
+
+  /// Reads commits that were written whole.
+  /// - Throws: `damagedJournal` if one is not what was written.
+  package func read(_ places: ArraySlice<JournalPlace>, id: UInt64) throws(StoreError) -> [JournalCommit] {
+    let sha = SHA256()
+    var commits: [JournalCommit] = []
+    var rest = places
+    while let first = rest.first {
+      let run = rest.prefix { $0.segment == first.segment && $0.offset >= first.offset }
+      let end = run.map { $0.offset + $0.byteCount }.max() ?? 0
+      let bytes = try read(first.segment, first.offset..<end)
+      for place in run {
+        let frame = Array(bytes.dropFirst(place.offset - first.offset).prefix(place.byteCount))
+        guard let commit = JournalFrame.commit(in: frame, at: place, id: id, sha) else {
+          throw .damagedJournal(path: path, commit: place.number)
+        }
+        commits.append(commit)
+      }
+      rest = rest.dropFirst(run.count)
+    }
+    return commits
+  }
+
+  /// Finds the commits after one, as `JournalScan` does.
+  /// - Complexity: O(bytes of all segments).
+  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], lost: UInt64?) {
+    var scan = JournalScan(id: id, after: filed)
+    for segment in try segments() { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }
+    return scan.finish()
+  }
+
+  /// As much of a range as the file has; nil for all.
+  private func read(_ segment: Int, _ range: Range<Int>?) throws(StoreError) -> [UInt8] {
+    let name = path(of: segment)
+    let descriptor = Foundation.open(name, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else {
+      if errno == ENOENT { return [] }
+      throw errno == EACCES ? .notReadable(path: name) : .system(name)
+    }
+    defer { _ = close(descriptor) }
+    let range = range ?? 0..<max(0, Int(lseek(descriptor, 0, SEEK_END)))
+    var bytes = [UInt8](repeating: 0, count: range.count)
+    var filled = 0
+    while filled < bytes.count {
+      let count = bytes.withUnsafeMutableBytes {
+        pread(descriptor, $0.baseAddress?.advanced(by: filled), $0.count - filled, off_t(range.lowerBound + filled))
+      }
+      guard count >= 0 || errno == EINTR else { throw .system(name) }
+      if count == 0 { break }
+      filled += max(count, 0)
+    }
+    bytes.removeLast(bytes.count - filled)
+    return bytes
+  }
+}

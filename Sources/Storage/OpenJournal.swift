@@ -1,0 +1,191 @@
+import EventLog
+import Journal
+import Primitives
+
+/// The journal of a node that runs: it takes commits, and knows where the batches are that the tables lack.
+/// - Important: used from one thread.
+package final class OpenJournal {
+  /// The newest part of one origin's log.
+  fileprivate struct Tail {
+    /// Rising.
+    var batches: [(place: LogPlace, head: Head, commit: JournalPlace)] = []
+    /// Where commits have ended the log; what the tables have beyond is no part of it.
+    var cuts: [(commit: UInt64, sequence: UInt64)] = []
+
+    /// The tables have the log up to here, and no further.
+    var tablesEnd: UInt64 {
+      min(cuts.map(\.sequence).min() ?? .max, batches.first.map { $0.place.firstSequence - 1 } ?? .max)
+    }
+
+    /// The batches that begin after a sequence.
+    func batches(after sequence: UInt64) -> ArraySlice<(place: LogPlace, head: Head, commit: JournalPlace)> {
+      var (low, high) = (0, batches.count)
+      while low < high {
+        let middle = (low + high) / 2
+        if batches[middle].place.firstSequence <= sequence { low = middle + 1 } else { high = middle }
+      }
+      return batches[low...]
+    }
+  }
+
+  private var writer: JournalWriter
+  private let files: JournalFiles
+  fileprivate var tails: [OriginIndex: Tail] = [:]
+  /// What the tables are known to have.
+  package private(set) var tables: StoreProgress
+  /// The commit that was read last: its batches are asked for one after the other.
+  private var cached: (number: UInt64, commit: JournalCommit)?
+  package private(set) var writtenBytes: UInt64 = 0
+  /// The newest commit that has ended a log; 0 if none has.
+  package private(set) var lastCut: UInt64 = 0
+  /// Set by a failed write: what is on disk is not known any more.
+  private var isStopped = false
+
+  init(id: UInt64, files: JournalFiles, tables: StoreProgress) {
+    self.tables = tables
+    writer = JournalWriter(id: id, segmentBytes: JournalFiles.segmentBytes)
+    self.files = files
+  }
+
+  /// Of the newest commit.
+  package var number: UInt64 { writer.number }
+  /// About as much as the segments take up that are needed.
+  package var byteCount: Int { writer.segmentsInUse * JournalFiles.segmentBytes }
+  /// Batches that the tables lack.
+  package var batchCount: Int { tails.values.reduce(0) { $0 + $1.batches.count } }
+
+  /// Last sequence of an origin's log.
+  package func end(of origin: OriginIndex) -> UInt64 {
+    tails[origin]?.batches.last?.head.sequence
+      ?? min(tables.heads[origin]?.sequence ?? 0, tails[origin]?.tablesEnd ?? .max)
+  }
+
+  /// Nil if there is no log, or it was cut off and the tables do not know yet.
+  fileprivate func head(of origin: OriginIndex) -> Head? {
+    tails[origin]?.batches.last?.head ?? (tails[origin]?.cuts.isEmpty == false ? nil : tables.heads[origin])
+  }
+
+  /// Makes a commit durable, with one write and one sync. That sync is what an acknowledgement stands for.
+  /// - Throws: `gap` before anything is written; `full` and `io` stop all writing.
+  package func append(_ commit: JournalCommit) throws(StoreError) -> JournalPlace {
+    guard !isStopped else { throw .stopped }
+    try commit.checkFollows(end(of:))
+    let (place, bytes) = writer.frame(commit)
+    isStopped = true
+    try files.write(bytes, to: place.segment, at: place.offset)
+    isStopped = false
+    writtenBytes += UInt64(bytes.count)
+    for row in commit.rows {
+      // No row of the tables is negative.
+      let mark = LogPlace(row: ~row.origin, firstSequence: row.firstSequence, firstStamp: row.firstStamp)
+      tails[row.originIndex, default: Tail()].batches.append((mark, row.head, place))
+    }
+    for (origin, sequence) in commit.ends {
+      tails[origin, default: Tail()].batches.removeAll { $0.place.firstSequence > sequence }
+      tails[origin, default: Tail()].cuts.append((place.number, sequence))
+      lastCut = place.number
+    }
+    return place
+  }
+
+  /// The tables have come this far, and whoever reads them from here on sees it.
+  package func advance(to progress: StoreProgress) {
+    if progress.filed > tables.filed {
+      for origin in Array(tails.keys) {
+        let filed = tails[origin]?.batches.prefix { $0.commit.number <= progress.filed }.count ?? 0
+        tails[origin]?.batches.removeFirst(filed)
+        tails[origin]?.cuts.removeAll { $0.commit <= progress.filed }
+      }
+    }
+    if progress.synced > tables.synced { files.drop(writer.release(through: progress.synced)) }
+    tables = progress
+  }
+
+  /// The batch that begins with a sequence; nil if the tables have it.
+  fileprivate func row(of origin: OriginIndex, first: UInt64) throws(StoreError) -> LogRow? {
+    guard let batch = tails[origin]?.batches(after: first - 1).first, batch.place.firstSequence == first else {
+      return nil
+    }
+    if cached?.number != batch.commit.number {
+      cached = try files.read([batch.commit], id: writer.id).first.map { (batch.commit.number, $0) }
+    }
+    return cached?.commit.rows.first { $0.originIndex == origin && $0.firstSequence == first }
+  }
+}
+
+/// The log of a node that runs: what the tables have of it, and behind that what only the journal has.
+package struct WholeLog: LogSource {
+  package typealias Failure = StoreError
+
+  private let store: Store
+  private let journal: OpenJournal
+
+  /// - Parameter store: sees at least what the journal takes the tables to have.
+  package init(_ store: Store, _ journal: OpenJournal) {
+    self.store = store
+    self.journal = journal
+  }
+
+  private func tail(_ origin: OriginIndex) -> OpenJournal.Tail { journal.tails[origin] ?? OpenJournal.Tail() }
+
+  package func origins() -> [OriginIndex] { Set(journal.tables.heads.keys).union(journal.tails.keys).sorted() }
+
+  package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
+    let tail = tail(origin)
+    let end = tail.tablesEnd
+    let filed = try StoredLog(store: store).places(of: origin, after: sequence, max: max).filter {
+      $0.firstSequence <= end
+    }
+    return filed + tail.batches(after: sequence).prefix(max - filed.count).map(\.place)
+  }
+
+  package func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
+    guard place.row < 0 else { return try StoredLog(store: store).row(place) }
+    // It may have been filed since its place was given.
+    let origin = OriginIndex(UInt32(clamping: ~place.row))
+    if let row = try journal.row(of: origin, first: place.firstSequence) { return row }
+    return try store.logRows(of: origin, after: place.firstSequence - 1, max: 1).first
+  }
+
+  package func extent(
+    of origin: OriginIndex, from sequence: UInt64
+  ) throws(StoreError) -> (batches: Int, entries: UInt64) {
+    let filed = try StoredLog(store: store).extent(of: origin, from: sequence)
+    let more = tail(origin).batches(after: Swift.max(sequence + filed.entries, 1) - 1)
+    guard let last = more.last else { return filed }
+    return (filed.batches + more.count, last.head.sequence - sequence + 1)
+  }
+
+  /// As `Store.soundBatches`.
+  package func soundBatches(
+    of origin: OriginIndex, from sequence: UInt64, through last: UInt64, bytesMax: Int
+  ) throws(StoreError) -> [SealedBatch] {
+    let tail = tail(origin)
+    var batches: [SealedBatch] = []
+    if sequence <= tail.tablesEnd {
+      batches = try store.soundBatches(
+        of: origin, from: sequence, through: min(last, tail.tablesEnd), bytesMax: bytesMax)
+      let end = batches.last.flatMap { try? BatchHeader(canonicalBytes: $0.bytes).lastSequence }
+      guard end == tail.tablesEnd else { return batches }
+    }
+    var bytes = batches.reduce(0) { $0 + $1.bytes.count }
+    // The batch before the first that begins later holds the sequence.
+    for batch in tail.batches[Swift.max(tail.batches(after: sequence).startIndex, 1) - 1..<tail.batches.count]
+    where batch.head.sequence >= sequence {
+      guard batch.place.firstSequence <= last, let row = try row(batch.place), let signature = row.signature else {
+        break
+      }
+      bytes += row.bytes.count
+      if !batches.isEmpty, bytes > bytesMax { break }
+      batches.append(SealedBatch(bytes: row.bytes, view: row.view, signature: signature))
+    }
+    return batches
+  }
+
+  /// As `Store.scrub`.
+  package func scrub(
+    _ scrubber: inout LogScrubber, start: (OriginIndex) -> Head, isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
+  ) throws(StoreError) -> [LogHole] {
+    try scrubber.step(self, start: start, end: journal.head(of:), isSigned: isSigned, bytesMax: bytesMax, store.sha)
+  }
+}
