@@ -14,7 +14,10 @@ import Wire
   private static let releases = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .deletingLastPathComponent().appendingPathComponent("Released").path
 
-  @Test(arguments: ["46244c0"]) func aReleasedDirectoryOpensWhole(release: String) async throws {
+  /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
+  @Test(arguments: ["46244c0"], [false, true]) func aReleasedDirectoryOpensWhole(
+    release: String, isKilled: Bool
+  ) async throws {
     let recorded = "\(Self.releases)/\(release)"
     let scratch = try TemporaryDirectory()
     let unpacked = try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)'")
@@ -26,6 +29,7 @@ import Wire
     let changes = try Self.changes(in: verified, since: Self.lines("\(recorded)/verify.json")[0])
     #expect(changes == [])
 
+    if isKilled { try await killStarts(directory) }
     let server = try await start(directory)
     try await attempt {
       for question in try Self.lines("\(recorded)/answers.json") {
@@ -43,12 +47,26 @@ import Wire
     #expect(after.code == 0, "\(after)")
   }
 
+  private func killStarts(_ directory: String) async throws {
+    var microseconds = 2_000
+    while true {
+      let process = try RialtoProcess(node: [
+        "--data", directory, "--genesis", directory + "/genesis.json", "--key", directory + "/key", "--json",
+      ])
+      try await Task.sleep(for: .microseconds(microseconds))
+      process.signal(SIGKILL)
+      try #require(try await process.exitCode() == -SIGKILL, "\(process.errors)")
+      if !process.output.isEmpty { return }
+      microseconds += microseconds / 6
+    }
+  }
+
   private func start(_ directory: String) async throws -> NodeServer {
     var configuration = NodeConfiguration(
       genesis: try GenesisFile.load(directory + "/genesis.json"), name: "n1",
       key: try KeyFile.load(directory + "/key"), dataDirectory: directory, listen: Address(host: "127.0.0.1", port: 0),
       seed: 1, logger: Logger(label: "n1", factory: { _ in SwiftLogNoOpLogHandler() }))
-    configuration.reservesLog = false
+    configuration.reservesJournal = false
     return try await NodeServer.start(configuration)
   }
 

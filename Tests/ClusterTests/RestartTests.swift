@@ -142,7 +142,7 @@ import Wire
 }
 
 /// Acknowledged orders with their client order ids.
-private final class AcceptedOrders: Sendable {
+final class AcceptedOrders: Sendable {
   private let orders = Mutex<[(id: UInt64, acceptance: Acceptance)]>([])
   var all: [(id: UInt64, acceptance: Acceptance)] { orders.withLock { $0 } }
   var count: Int { orders.withLock { $0.count } }
