@@ -1,16 +1,32 @@
 import Foundation
+import Synchronization
 
-/// What a small synced write costs on a disk: 100 bytes appended, then `fdatasync`.
+/// What a small synced write costs on a disk: some bytes, then `fdatasync`.
 public final class SyncProbe: Sendable {
-  public static let bytes = 100
+  public enum Kind: Sendable {
+    /// 100 bytes make the file longer.
+    case appending
+    /// As many bytes as the commit of one order has, into a file that has its length already.
+    case overwriting
+  }
+
+  private static let reservedBytes = 1 << 20
   private let descriptor: Int32
   private let path: String
-  private let content = [UInt8](repeating: 0x5a, count: SyncProbe.bytes)
+  private let kind: Kind
+  private let content: [UInt8]
+  private let offset = Mutex(0)
 
-  public init(directory: String) throws {
-    path = directory + "/sync-probe"
-    descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0o600)
+  public init(directory: String, _ kind: Kind = .appending) throws {
+    self.kind = kind
+    path = directory + "/sync-probe-\(kind)"
+    content = [UInt8](repeating: 0x5a, count: kind == .appending ? 100 : 200)
+    descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw PeerError("\(path): \(String(cString: strerror(errno)))") }
+    guard kind == .overwriting else { return }
+    let page = [UInt8](repeating: 0, count: 4_096)
+    for offset in stride(from: 0, to: Self.reservedBytes, by: page.count) { try write(page, at: offset, syncs: false) }
+    try write(page, at: 0, syncs: true)
   }
 
   deinit {
@@ -19,9 +35,15 @@ public final class SyncProbe: Sendable {
   }
 
   public func write() throws {
-    let count = content.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
-    guard count == Self.bytes, fdatasync(descriptor) == 0 else {
-      throw PeerError("\(path): \(String(cString: strerror(errno)))")
+    try offset.withLock { offset in
+      if kind == .overwriting, offset + content.count > Self.reservedBytes { offset = 0 }
+      try write(content, at: offset, syncs: true)
+      offset += content.count
     }
+  }
+
+  private func write(_ bytes: [UInt8], at offset: Int, syncs: Bool) throws {
+    guard pwrite(descriptor, bytes, bytes.count, off_t(offset)) == bytes.count, !syncs || fdatasync(descriptor) == 0
+    else { throw PeerError("\(path): \(String(cString: strerror(errno)))") }
   }
 }

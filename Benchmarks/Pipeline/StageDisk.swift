@@ -1,6 +1,7 @@
 import CSQLite
 import EventLog
-import Glibc
+import Foundation
+import Journal
 import Primitives
 import Storage
 
@@ -11,17 +12,21 @@ struct StageDisk {
 
   private func place(_ name: String) -> String { "\(directory)/stage-\(name)-\(getpid())" }
 
-  /// Commits them all, some at once.
+  /// Commits them all, some at once, and files them.
   func store() throws(PipelineError) -> UInt64 {
     let path = place("log")
     defer { Self.remove(path) }
     do throws(StoreError) {
       let store = try Self.open(path)
       defer { store.close() }
+      let journal = try store.beginJournal(reserves: true)
+      var places: [JournalPlace] = []
       let start = CPUTime.ofProcess()
       for first in stride(from: 0, to: batches.count, by: CostMeasurement.commitBatches) {
-        try store.commit(batches: Array(batches[first..<min(batches.count, first + CostMeasurement.commitBatches)]))
+        let some = Array(batches.dropFirst(first).prefix(CostMeasurement.commitBatches))
+        places.append(try journal.append(JournalCommit(batches: some)))
       }
+      try store.file(places)
       return CPUTime.ofProcess() - start
     } catch {
       throw .system("\(error)")
@@ -32,13 +37,7 @@ struct StageDisk {
     try Store.open(directory: path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
   }
 
-  /// What a directory of `open` holds is known.
-  static func remove(_ path: String) {
-    for name in [Store.fileName, Store.fileName + "-wal", Store.fileName + "-shm", Store.lockFileName] {
-      unlink("\(path)/\(name)")
-    }
-    rmdir(path)
-  }
+  static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
 
   /// Inserts a blob for each batch into a table of nothing else, in transactions of the same size.
   func insert() throws(PipelineError) -> UInt64 {

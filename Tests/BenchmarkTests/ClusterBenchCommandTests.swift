@@ -158,8 +158,9 @@ struct ClusterBenchCommandTests {
       OrderLatencyReport.Peer(name: "nats", title: "NATS", client: "own", writes: [450_000, 800_000], pings: [20_000])
     ]
     report.commits = [120, 340, 230]
+    report.syncInPlace = [100_000]
     #expect(report.lines.contains { $0.contains(" 120 µs") && $0.contains(" 230 µs") })
-    #expect(report.goals.map(\.isMet) == [true, true, true, false])
+    #expect(report.goals.map(\.isMet) == [true, true, true, false, true])
     let object = try Self.object(report.json)
     #expect((object["rialto"] as? [String: Any])?["final_per_sync"] as? Int == 600)
     let peer = try #require((object["peers"] as? [[String: Any]])?.first)

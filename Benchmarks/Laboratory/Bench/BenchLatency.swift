@@ -32,12 +32,15 @@ extension BenchCommand {
 
         The programs come from Scripts/peers, or are on the PATH.
 
-        Goals: final after 0.4 ms (p50) and 1.5 ms (p99) where the sync takes 0.05 ms, and sooner than both peers. A \
-        goal that is missed is shown, and is a failure with --strict only: another machine has another disk.
+        Goals: final after 0.4 ms (p50) and 1.5 ms (p99) where the sync takes 0.05 ms, and sooner than both peers; \
+        a commit within 1.2 times the sync in place. A goal that is missed is shown, and is a failure with --strict \
+        only: another machine has another disk.
 
         Fields of --json, all times in microseconds:
           orders, warm_up, block, seed  as asked for
-          sync                  p50_us, p99_us of 100 bytes and fdatasync
+          sync                  p50_us, p99_us of 100 bytes and fdatasync;
+                                in_place_p50_us of 200 bytes in a file that stays
+                                as long as it is
           rialto                title, client, accepted_p50_us, accepted_p99_us,
                                 final_p50_us, final_p99_us, ping_p50_us, final_per_sync
                                 (p50 by p50, in hundredths), author_commit_p50_us,
@@ -143,6 +146,7 @@ struct LatencyRun {
       try await system.start()
     }
     let probe = try SyncProbe(directory: cluster.directory.path)
+    let inPlace = try SyncProbe(directory: cluster.directory.path, .overwriting)
     let trader = try await SingleOrders(cluster: cluster, seed: plan.seed)
     let value = [UInt8](repeating: 0x61, count: Self.valueBytes)
     Output.note("warming up: \(plan.warmUp) each")
@@ -160,6 +164,7 @@ struct LatencyRun {
       let count = min(plan.block, left)
       left -= count
       report.sync += try await Self.repeated(count) { try probe.write() }
+      report.syncInPlace += try await Self.repeated(count) { try inPlace.write() }
       try await trader.trade(count)
       try await trader.ping(Self.pings)
       for (index, peer) in peers.enumerated() {

@@ -19,6 +19,7 @@ struct OrderLatencyReport: Sendable {
 
   let plan: LatencyPlan
   var sync: [UInt64] = []
+  var syncInPlace: [UInt64] = []
   var accepted: [UInt64] = []
   var final: [UInt64] = []
   var pings: [UInt64] = []
@@ -45,6 +46,9 @@ struct OrderLatencyReport: Sendable {
       goals.append(
         BenchGoal(name: "final_p99_us, \(peer.name)'s", limit: Self.p99(peer.writes), value: Self.p99(final)))
     }
+    if let commit = commits.first, !syncInPlace.isEmpty {
+      goals.append(BenchGoal(name: "author_commit_p50_us", limit: Self.p50(syncInPlace) * 12 / 10, value: commit))
+    }
     return goals
   }
 
@@ -66,6 +70,7 @@ struct OrderLatencyReport: Sendable {
       ])
     }
     add("100 bytes and fdatasync", self.sync, [])
+    add("200 bytes in place and fdatasync", syncInPlace, [])
     add("Rialto, accepted: one disk", accepted, pings)
     add("Rialto, final: a majority", final, pings)
     for peer in peers { add(peer.title, peer.writes, peer.pings) }
@@ -93,6 +98,7 @@ struct OrderLatencyReport: Sendable {
     var probe = JSONLine()
     probe.add("p50_us", Self.p50(sync))
     probe.add("p99_us", Self.p99(sync))
+    probe.add("in_place_p50_us", Self.p50(syncInPlace))
     line.add("sync", probe)
     var own = JSONLine()
     own.add("title", Self.title)

@@ -61,7 +61,9 @@ extension BenchCommand {
                                 (entries at the end of sending, each node), drain_us,
                                 drain_cpu_ns_per_entry, reads, read_us_p50,
                                 read_us_p99, commit_us_p99 (of the last thousand
-                                commits, at the node where it was most)
+                                commits, at the node where it was most), audit_lag_max
+                                (looked at every 5 s), journal_bytes_per_order and
+                                file_bytes (of one node)
           peers                 each: system, title, writes_per_second,
                                 cpu_ns_per_write, encoded_bytes,
                                 encoded_writes_per_second, per_rialto (rate of the peak
@@ -305,10 +307,15 @@ struct ReplicateRun: Sendable {
     let diskBefore = DiskFigures.writtenBytes(under: cluster.directory.path)
     let loadBefore = try ProcessFigures(child.pid)
     let progress = Task {
+      var lagMax: UInt64 = 0
       for second in stride(from: Self.noteSeconds, to: seconds, by: Self.noteSeconds) {
-        try await Task.sleep(for: .seconds(Self.noteSeconds))
-        Output.note("\(second) of \(seconds) s")
+        guard (try? await Task.sleep(for: .seconds(Self.noteSeconds))) != nil else { break }
+        let lag = (try? await watch.statuses(cluster.names))?.map(\.status.auditLag).max() ?? 0
+        lagMax = max(lagMax, lag)
+        let memory = (try? figures())?.map(\.peakResidentBytes).max() ?? 0
+        Output.note("\(second) of \(seconds) s; tables \(lag.counted("entry")) behind; \(memory >> 20) MiB at most")
       }
+      return lagMax
     }
     defer { progress.cancel() }
     try expect("measured")
@@ -316,6 +323,8 @@ struct ReplicateRun: Sendable {
     let diskAfter = DiskFigures.writtenBytes(under: cluster.directory.path)
     let loadAfter = try ProcessFigures(child.pid)
     run.auditLag = try await watch.statuses(cluster.names).map(\.status.auditLag)
+    progress.cancel()
+    run.auditLagMax = max(await progress.value, run.auditLag.max() ?? 0)
     let words = try child.nextWords()
     guard run.read(words) else { throw child.nonsense(words) }
     try child.finish()
@@ -330,6 +339,7 @@ struct ReplicateRun: Sendable {
       "\(run.ordersPerSecond.grouped) orders a second, final after \(run.finality?.text ?? "?"); "
         + "the audit tables lag by \(run.auditLag.max() ?? 0)")
     if plan.drains { try await drain(&run) }
+    run.fileBytes = DiskFigures.bytes(in: cluster.directory.node(cluster.names[0]).path)
     // The most is needed while the last orders become final, and while the tables catch up.
     run.peakResidentBytes = try figures().map(\.peakResidentBytes)
     return run

@@ -55,6 +55,12 @@ struct ReplicateReport: Sendable {
     var commitMicroseconds: UInt64 = 0
     var peakResidentBytes: [UInt64] = []
     var auditLag: [UInt64] = []
+    /// The most of any node, looked at every five seconds.
+    var auditLagMax: UInt64 = 0
+    /// Of all nodes together.
+    var journalBytes: UInt64?
+    /// Of the first node's directory, at the end.
+    var fileBytes: UInt64 = 0
     var drainMicroseconds: UInt64 = 0
     var drainNanosecondsPerEntry: UInt64 = 0
 
@@ -65,6 +71,10 @@ struct ReplicateReport: Sendable {
     func perOrder(_ value: UInt64) -> UInt64? { orders == 0 ? nil : value / UInt64(orders) }
     var cpuNanosecondsPerOrder: UInt64? { perOrder(cpuMicroseconds * 1_000) }
     var wireBytesPerOrder: UInt64? { accepted == 0 ? nil : counts.map { $0.wireBytes / UInt64(accepted) } }
+    /// At one node.
+    var journalBytesPerOrder: UInt64? {
+      accepted == 0 ? nil : journalBytes.map { $0 / UInt64(accepted * max(1, auditLag.count)) }
+    }
     var reapplicationsPerThousand: UInt64? {
       counts.flatMap { $0.entries == 0 ? nil : $0.undone * 1_000 / ($0.entries * UInt64(max(1, auditLag.count))) }
     }
@@ -122,6 +132,7 @@ struct ReplicateReport: Sendable {
   static let nanosecondsPerOrderGoal: UInt64 = 1_600
   /// Of the run at half the peak.
   static let finalTailGoalMicroseconds: UInt64 = 20_000
+  static let journalBytesGoal: UInt64 = 20
   static let reapplicationsGoal: UInt64 = 500
   /// Rialto is to take eight times what NATS JetStream takes as it comes.
   static let natsPerThousandGoal: UInt64 = 125
@@ -135,6 +146,7 @@ struct ReplicateReport: Sendable {
     }
     add("cpu_ns_per_order", Self.nanosecondsPerOrderGoal, peak.cpuNanosecondsPerOrder)
     add("reapplications_per_1000", Self.reapplicationsGoal, peak.reapplicationsPerThousand)
+    add("journal_bytes_per_order", Self.journalBytesGoal, peak.journalBytesPerOrder)
     if plan.measuresLatency {
       add("final_us_p99 at half the rate", Self.finalTailGoalMicroseconds, runs.last?.finality?.p99)
     }
@@ -206,6 +218,7 @@ extension ReplicateReport.Run {
         return sum + new - old
       }
     }
+    journalBytes = sum(names) { $0.journalBytes ?? 0 }
     counts = nil
     let first = Array(names.prefix(1))
     guard sealed.isEmpty, let entries = sum(first, \.entries), let fills = sum(first, \.fills),
@@ -233,6 +246,8 @@ extension ReplicateReport.Run {
     add("load_cpu_ns_per_order", perOrder(loadCPUMicroseconds * 1_000))
     add("wire_bytes_per_order", wireBytesPerOrder)
     add("disk_bytes_per_order", perOrder(diskBytes))
+    add("journal_bytes_per_order", journalBytesPerOrder)
+    add("file_bytes", fileBytes)
     add("reapplications_per_1000", reapplicationsPerThousand)
     add("commit_us_p99", commitMicroseconds)
     add("fills", counts?.fills)
@@ -240,6 +255,7 @@ extension ReplicateReport.Run {
     line.add("sealed", sealed)
     line.add("peak_rss", peakResidentBytes.map { "\($0)" })
     line.add("audit_lag", auditLag.map { "\($0)" })
+    add("audit_lag_max", auditLagMax)
     line.add("drain_us", drainMicroseconds)
     line.add("drain_cpu_ns_per_entry", drainNanosecondsPerEntry)
     line.add("reads", read?.count ?? 0)
@@ -261,7 +277,9 @@ extension ReplicateReport.Run {
       "  \(text(counts?.entries)) entries, \(text(counts?.fills)) fills; applied again: "
         + "\(text(reapplicationsPerThousand)) of 1,000; "
         + "peak memory a node \(peakResidentBytes.map { "\($0 >> 20)" }.joined(separator: ", ")) MiB",
-      "  audit tables: \(auditLag.map(\.grouped).joined(separator: ", ")) entries behind"
+      "  a node: \(text(journalBytesPerOrder)) B an order in its journal; \((fileBytes >> 20).grouped) MiB of files",
+      "  audit tables: \(auditLag.map(\.grouped).joined(separator: ", ")) entries behind, "
+        + "at most \(auditLagMax.grouped)"
         + (drainMicroseconds == 0
           ? ""
           : "; the rest took \(drainMicroseconds / 1_000) ms and \(drainNanosecondsPerEntry.grouped) ns of CPU an "

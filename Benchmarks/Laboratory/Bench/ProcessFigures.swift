@@ -36,6 +36,15 @@ struct ProcessFigures: Hashable, Sendable {
 
 /// What the kernel has counted for one disk, whoever used it.
 enum DiskFigures {
+  /// Of all files in a directory and below it.
+  static func bytes(in directory: String) -> UInt64 {
+    let names = (try? FileManager.default.subpathsOfDirectory(atPath: directory)) ?? []
+    return names.reduce(0) { sum, name in
+      var information = stat()
+      return stat(directory + "/" + name, &information) == 0 ? sum + UInt64(information.st_size) : sum
+    }
+  }
+
   /// Bytes written since the machine started to the device on which a file is; nil if that is no disk or the kernel
   /// does not tell.
   static func writtenBytes(under path: String) -> UInt64? {
