@@ -152,9 +152,9 @@ extension NodeServer {
     case .ready(let captured): answer(captured, number, session)
     case .pending:
       clients.inspections.wait(
-        InspectionDesk.Waiting(
+        HeldBooks.Waiting(
           book: book, session: session.id, number: number,
-          deadline: .now() + .milliseconds(InspectionDesk.waitMilliseconds)))
+          deadline: .now() + .milliseconds(HeldBooks.waitMilliseconds)))
     case .passed(let stamp): say(.unavailable("\(name) is at stamp \(stamp) already"), number, session)
     case .tooMany: say(.unavailable("\(name) is asked for too many books at once"), number, session)
     }

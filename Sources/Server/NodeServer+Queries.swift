@@ -12,12 +12,12 @@ extension NodeServer {
   func receive(_ query: ClientQuery, _ number: UInt64, _ session: ClientSession) {
     guard mayAnswer(query) else { return session.refuse(number, .rebuilding) }
     if isFetchingLog, query.isOfBook, !query.waits { return session.refuse(number, .fetchingLog) }
-    let read = ReadDesk.Read(session: session.id, number: number, query: query)
+    let read = WaitingReads.Read(session: session.id, number: number, query: query)
     switch query.level {
     case .atLeast(let stamp, let wait)? where replica.viewStamp < stamp:
       let deadline = NIODeadline.now() + .milliseconds(Int64(wait))
       guard clients.reads.wait(read, for: stamp, until: deadline) else {
-        session.refuse(number, .busy, "\(ReadDesk.waitingMax) reads wait at this node already; try another one")
+        session.refuse(number, .busy, "\(WaitingReads.waitingMax) reads wait at this node already; try another one")
         return
       }
     case .final?, .atLeast?: answerFinal(read, session)
@@ -55,13 +55,13 @@ extension NodeServer {
   }
 
   /// - Precondition: the stamp that it asks for, if any, has been reached.
-  private func answerFinal(_ read: ReadDesk.Read, _ session: ClientSession) {
+  private func answerFinal(_ read: WaitingReads.Read, _ session: ClientSession) {
     switch read.query {
     case .book, .openOrders:
       // With a tentative tail, it has to be taken back for this and put on again.
       guard replica.hasTentative else { return answer(read.query, read.number, session, isFinal: true) }
       if !clients.reads.add(ofBook: read) {
-        session.refuse(read.number, .busy, "\(ReadDesk.waitingMax) reads of the final book wait already")
+        session.refuse(read.number, .busy, "\(WaitingReads.waitingMax) reads of the final book wait already")
       }
     case .order, .trades, .finality, .status, .instruments, .peers, .fault, .inspect, .log, .findings:
       answer(read.query, read.number, session, isFinal: true)

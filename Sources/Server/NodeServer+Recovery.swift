@@ -103,7 +103,7 @@ extension NodeServer {
       link?.close(reason: "restarting")
     }
     runtime.dropEverything()
-    clients.market = MarketDesk()
+    clients.market = MarketSubscriptions()
     clients.followers = FinalFollowers()
     phase.isStartingAnew = false
     do {

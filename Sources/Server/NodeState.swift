@@ -33,7 +33,7 @@ struct NodeNetwork {
   let listeners: Listeners
   /// What everybody is told to dial, if it was given.
   let advertised: Address?
-  var dials = DialDesk()
+  var dials = DialledPlaces()
   let places = ConnectionPlaces()
   /// By peer index.
   var links: [Connection?] = []
@@ -61,12 +61,12 @@ struct NodeClients {
   var nextSession: UInt64 = 1
   var lastSweep = NIODeadline.now()
   var orders = WaitingOrders()
-  var market = MarketDesk()
+  var market = MarketSubscriptions()
   var followers = FinalFollowers()
-  var reads = ReadDesk()
+  var reads = WaitingReads()
   /// Questions that other members are being asked.
   var questions = 0
-  var inspections = InspectionDesk()
+  var inspections = HeldBooks()
   let inspectionReader: InspectionReader
   var leaveRequest: LeaveRequest?
 

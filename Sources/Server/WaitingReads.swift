@@ -4,7 +4,7 @@ import Replica
 import RialtoClient
 
 /// Reads that wait: for a stamp to become final, or for their turn at the book without its tentative tail.
-struct ReadDesk {
+struct WaitingReads {
   /// Of either kind; further ones are refused.
   static let waitingMax = 4_096
   /// Looks at the final book rest for so many times as long as the last one took.

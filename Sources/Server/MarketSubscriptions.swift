@@ -6,7 +6,7 @@ import Replica
 import RialtoClient
 
 /// Subscriptions to market data, and what they have not been told yet.
-struct MarketDesk {
+struct MarketSubscriptions {
   /// Changes are gathered this long before they are sent.
   static let intervalMilliseconds: Int64 = 20
   /// A book hash is worked out at most this often for subscribers.
@@ -87,7 +87,7 @@ extension NodeServer {
     publishNow()
     replica.keepsFinalRun = true
     session.say(.answer(request: request.request, .subscribed))
-    var subscription = MarketDesk.Subscription(
+    var subscription = MarketSubscriptions.Subscription(
       session: session.id, number: request.request, symbol: request.symbol, content: request.content)
     for (dot, instrument) in replica.withBook({ $0.instruments })
     where request.symbol == nil || request.symbol == instrument.symbol {
@@ -97,7 +97,7 @@ extension NodeServer {
   }
 
   private func snapshot(
-    _ dot: Dot, _ symbol: Symbol, _ subscription: inout MarketDesk.Subscription, _ session: ClientSession
+    _ dot: Dot, _ symbol: Symbol, _ subscription: inout MarketSubscriptions.Subscription, _ session: ClientSession
   ) {
     let depth = subscription.content.contains(.levels) ? ClientLimits.levelsPerSideMax : 0
     session.say(
@@ -110,7 +110,7 @@ extension NodeServer {
   func publishMarket() {
     let now = NIODeadline.now()
     guard !clients.market.subscriptions.isEmpty,
-      now - clients.market.lastRound >= .milliseconds(MarketDesk.intervalMilliseconds)
+      now - clients.market.lastRound >= .milliseconds(MarketSubscriptions.intervalMilliseconds)
     else {
       return
     }
@@ -128,7 +128,7 @@ extension NodeServer {
       return
     }
     var hash: Hash256?
-    if now - clients.market.lastHash >= .milliseconds(MarketDesk.bookHashMilliseconds) {
+    if now - clients.market.lastHash >= .milliseconds(MarketSubscriptions.bookHashMilliseconds) {
       clients.market.lastHash = now
       hash = replica.bookHash()
     }
