@@ -78,7 +78,8 @@ let package = Package(
     .target(name: "Flow", dependencies: ["Primitives", "OrderBook"], swiftSettings: strict),
     // Shells: they interpret effects.
     .target(
-      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSQLite"], swiftSettings: strict),
+      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSQLite"],
+      swiftSettings: strict),
     .target(
       name: "Wire", dependencies: ["Primitives", "CTLS", nioCore], path: "Sources/Protocol/Wire", swiftSettings: strict),
     .target(
@@ -95,7 +96,8 @@ let package = Package(
     .target(
       name: "Server",
       dependencies: [
-        "CMemory", "Journal", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire", "RialtoClient", nioCore, nioPosix,
+        "CMemory", "Journal", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire", "RialtoClient", nioCore,
+        nioPosix,
         log,
       ],
       swiftSettings: strict),
@@ -200,7 +202,8 @@ let package = Package(
         "Commands", "TestSupport",
       ],
       swiftSettings: tests),
-    .testTarget(name: "StorageTests", dependencies: ["Storage", "Journal", "CSQLite", "TestSupport"], swiftSettings: tests),
+    .testTarget(
+      name: "StorageTests", dependencies: ["Storage", "Journal", "CSQLite", "TestSupport"], swiftSettings: tests),
     .testTarget(name: "ClientTests", dependencies: ["RialtoClient", "TestSupport"], swiftSettings: tests),
     .testTarget(
       name: "CommandLineTests",
