@@ -330,6 +330,22 @@ import Testing
     #expect(asked.first?.at == ViewLimits.leaseResendMicroseconds)
   }
 
+  /// Else it keeps the one vote that it has while it waits, and another joiner the other one.
+  @Test(arguments: [2, 3]) func votesAreGivenBackOnceThoseWhoAreHeardCannotSuffice(heard: Int) throws {
+    let world = ViewWorld(WorldSettings(members: 3, spares: 1))
+    var machine = world.nodes[3].machine
+    machine.electorsHeard = heard
+    var effects: [ViewEffect] = []
+    func sent() -> [ViewMessage] {
+      effects.compactMap { if case .send(_, let sent, _) = $0 { sent.message } else { nil } }
+    }
+    machine.step(.join(name: "new", token: StoreToken(9)), nowMicroseconds: 0, &effects)
+    guard case .lease(_, let ballot)? = sent().first else { return ViewWorld.fail("\(effects)") }
+    let denial = ViewMessage.denied(view: 0, ballot, highest: ballot, leftMicroseconds: 100)
+    machine.step(.message(world.signed(denial, by: OriginIndex(1))), nowMicroseconds: 1_000, &effects)
+    #expect(sent().contains(.release(view: 0, ballot)) == (heard == 2))
+  }
+
   /// Who was told for how long votes are lent asks again right after, each joiner at a time of its own.
   @Test func whoIsRefusedComesBackAfterTheLease() {
     let world = ViewWorld(WorldSettings(members: 3, spares: 4))

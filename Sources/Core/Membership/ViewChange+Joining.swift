@@ -165,8 +165,9 @@ extension ViewChange {
     guard joiner?.ballot == ballot else { return }
     joiner?.noteDenial(by: member, highest: highest, untilMicroseconds: now + leftMicroseconds)
     guard let joiner, !joiner.isResting else { return }
-    // A later ballot that only some have granted leaves the majority that this one has.
-    if joiner.denials.count > electors.count - view.majority {
+    // A later ballot that only some have granted leaves the majority that this one has. Who is not heard is not waited
+    // for: two joiners would each keep half of the votes, again and again.
+    if joiner.denials.count > min(electors.count, electorsHeard) - view.majority {
       giveBackLease()
     } else if case .holding(let until, _) = joiner.state {
       self.joiner?.state = .holding(untilMicroseconds: until, nextJoinMicroseconds: now)
