@@ -58,7 +58,7 @@ package final class NodeDisk {
   func close() {
     endReading()
     reader.close()
-    thread.end()
+    if !thread.end() { logger.notice("the newest commits stay in the journal until the next start") }
   }
 
   // MARK: The tables

@@ -35,6 +35,7 @@ extension NodeServer {
     do {
       let store = try Store.open(directory: configuration.dataDirectory, identity: identity(configuration))
       opened = store
+      if let fault = store.journalFault { configuration.logger.warning("\(fault)") }
       try store.checkPages(bytesMax: checkedBytesMax)
       return try begin(store)
     } catch {
@@ -176,7 +177,8 @@ extension NodeServer {
       "the file is rewritten",
       metadata: [
         "log": salvage.isLogDamaged ? "a part is lost and is fetched again" : "whole",
-        "records": salvage.areRecordsDamaged ? "some are lost: it joins again under a new name" : "whole",
+        "records": salvage.areRecordsDamaged || salvage.isJournalDamaged
+          ? "some are lost: it joins again under a new name" : "whole",
         "emptied": "\(salvage.emptied.joined(separator: " "))",
         "damaged file": "\(directory)/\(Store.damagedFileName)",
       ])

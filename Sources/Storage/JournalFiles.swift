@@ -26,7 +26,7 @@ package final class JournalFiles: @unchecked Sendable {
   private func segments() throws(StoreError) -> [Int] {
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
       if access(path, F_OK) != 0, errno == ENOENT { return [] }
-      throw .notReadable(path: path)
+      throw access(path, R_OK) == 0 ? .notWritable(path: path, reason: "it is no directory") : .notReadable(path: path)
     }
     return names.compactMap { name in Int(name).flatMap { $0 >= 0 && "\($0)" == name ? $0 : nil } }.sorted()
   }
@@ -41,8 +41,9 @@ package final class JournalFiles: @unchecked Sendable {
     } else if errno != EEXIST {
       throw .system(path)
     }
-    guard access(path, R_OK | W_OK | X_OK) == 0 else { throw .notWritable(path: path, reason: "permission denied") }
     drop(try segments())
+    guard access(path, W_OK | X_OK) == 0 else { throw .notWritable(path: path, reason: "permission denied") }
+    _ = try descriptor(of: 0)
     guard reserves else { return }
     for segment in 0..<Self.segmentsReserved {
       let length = Int(lseek(try descriptor(of: segment), 0, SEEK_END))
@@ -120,11 +121,15 @@ package final class JournalFiles: @unchecked Sendable {
   }
 
   /// Finds the commits after one, as `JournalScan` does.
+  /// - Returns: with them, `damagedJournal` or `missingJournal` if there may have been more.
   /// - Complexity: O(bytes of all segments).
-  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], lost: UInt64?) {
+  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?) {
     var scan = JournalScan(id: id, after: filed)
-    for segment in try segments() { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }
-    return scan.finish()
+    let segments = try segments()
+    for segment in segments { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }
+    let (places, lost) = scan.finish()
+    if let lost { return (places, .damagedJournal(path: path, commit: lost)) }
+    return (places, scan.reachesTables && segments.first == 0 ? nil : .missingJournal(path: path))
   }
 
   /// As much of a range as the file has; nil for all.

@@ -65,6 +65,8 @@ public final class Store {
   var isStopped = false
   /// The journal that this store files.
   var journal: Filing?
+  /// Why commits may be missing that were in the journal when the store was opened.
+  public internal(set) var journalFault: StoreError?
   /// Of a store that only reads: SQLite's count of changes when it last looked.
   var dataVersion: Int64?
   /// Whether a write waits some seconds while another program holds the lock.

@@ -31,6 +31,8 @@ public enum StoreError: Error, Equatable, Sendable {
   case corrupt(path: String, message: String)
   /// A commit in the journal is not what was written, and it is not the newest one.
   case damagedJournal(path: String, commit: UInt64)
+  /// The file names a journal that is not there, or ends before the tables do.
+  case missingJournal(path: String)
   /// A batch of this node's own log is damaged.
   case damagedOwnLog(LogDamage)
   /// A batch that was to be served to a peer is damaged.
@@ -137,7 +139,12 @@ extension StoreError: CustomStringConvertible {
     case .damagedJournal(let path, let commit):
       """
       commit \(commit) in \(path) is damaged; check the disk; a node with peers fetches what is lost when it starts; \
-      a node without others starts once that directory is moved away, and then lacks the orders that were only there
+      for a node without others, `rialto verify --repair` keeps the commits before it and gives up the rest
+      """
+    case .missingJournal(let path):
+      """
+      \(path) is missing or not whole, so the newest orders may be missing; that is to be expected of a copy of \
+      \(Store.fileName) that was made while its node ran; else restore the whole directory
       """
     case .damagedOwnLog(let damage):
       """

@@ -99,21 +99,19 @@ extension Store {
   /// - Parameters:
   ///   - directory: where the journal is.
   ///   - acceptsLoss: files what comes before damage.
-  /// - Returns: whether commits were lost.
   /// - Throws: `damagedJournal` unless loss is accepted; nothing is changed then.
-  @discardableResult
-  func settleJournal(in directory: String, acceptsLoss: Bool = false) throws(StoreError) -> Bool {
-    guard let mark = try journalMark() else { return false }
+  func settleJournal(in directory: String, acceptsLoss: Bool = false) throws(StoreError) {
+    guard let mark = try journalMark() else { return }
     let files = JournalFiles(in: directory)
-    let (places, lost) = try files.scan(id: mark.id, after: mark.filed)
-    if let lost, !acceptsLoss { throw .damagedJournal(path: files.path, commit: lost) }
+    let (places, fault) = try files.scan(id: mark.id, after: mark.filed)
+    if let fault, fault.needsSalvage, !acceptsLoss { throw fault }
+    journalFault = fault
     journal = Filing(mark: mark, files: files)
     try file(places)
     try endJournal()
-    return lost != nil
   }
 
-  /// Lets a store that only reads see what is in the journal as well.
+  /// Lets a store that only reads see what is in the journal as well, up to damage.
   ///
   /// SQLite looks for a name among the connection's temporary tables first. So the tables that the commits change are
   /// copied there, and the commits are filed into the copies.
@@ -121,8 +119,8 @@ extension Store {
   func shadowJournal() throws(StoreError) {
     guard let mark = try journalMark() else { return }
     let files = JournalFiles(in: directory)
-    let (places, lost) = try files.scan(id: mark.id, after: mark.filed)
-    if let lost { throw .damagedJournal(path: files.path, commit: lost) }
+    let (places, fault) = try files.scan(id: mark.id, after: mark.filed)
+    journalFault = fault
     var copied: Set<String> = []
     for first in stride(from: 0, to: places.count, by: Self.shadowedAtOnce) {
       let commits = try files.read(places.dropFirst(first).prefix(Self.shadowedAtOnce), id: mark.id)

@@ -6,8 +6,10 @@ import Primitives
 public struct Salvage: Sendable {
   /// Some of the log could not be read.
   public var isLogDamaged = false
-  /// Some of the protocol's records or of the journal could not: what the node has promised is not known any more.
+  /// Some of the protocol's records could not: what the node has promised is not known any more.
   public var areRecordsDamaged = false
+  /// Commits in the journal are lost, whatever they held.
+  public var isJournalDamaged = false
   /// Logs whose newest batches may be among them: nothing that is left comes after these.
   public var shortenedLogs: [OriginIndex] = []
   /// Tables that lack what they had, and are made again from the log.
@@ -65,7 +67,8 @@ extension Store {
     var salvage: Salvage
     do throws(StoreError) {
       salvage = try new.takeOver(from: damaged)
-      if try new.settleJournal(in: directory, acceptsLoss: true) { salvage.areRecordsDamaged = true }
+      try new.settleJournal(in: directory, acceptsLoss: true)
+      salvage.isJournalDamaged = new.journalFault?.needsSalvage == true
     } catch {
       // It is the old file that cannot be read.
       guard case .corrupt(_, let message) = error else { throw error }

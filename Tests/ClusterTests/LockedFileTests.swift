@@ -17,6 +17,13 @@ import Testing
     return other
   }
 
+  private func damageJournal(_ cluster: TestCluster, _ name: String, at text: String) throws {
+    let segment = URL(fileURLWithPath: cluster.directory(name) + "/journal/0")
+    var bytes = try Data(contentsOf: segment)
+    bytes[try #require(bytes.range(of: Data(text.utf8))).lowerBound] ^= 1
+    try bytes.write(to: segment)
+  }
+
   @Test func ordersGoOnAndTheTablesCatchUp() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
@@ -78,10 +85,7 @@ import Testing
       _ = try await client.accepted(.limit(instrument, .buy, 7, 1))
       try await cluster.stop("n3")
       locked.close()
-      let segment = URL(fileURLWithPath: cluster.directory("n3") + "/journal/0")
-      var bytes = try Data(contentsOf: segment)
-      bytes[try #require(bytes.range(of: Data("only in the journal".utf8))).lowerBound] ^= 1
-      try bytes.write(to: segment)
+      try damageJournal(cluster, "n3", at: "only in the journal")
 
       try await cluster.start("n3", peers: ["n1"])
       #expect(cluster.log.contains("the journal is damaged"))
@@ -92,6 +96,30 @@ import Testing
       }
       _ = try await [cluster.connect("n1"), again].expectAgreement()
       #expect(try await again.order(.client(id)).dot == order.dot)
+    }
+  }
+
+  @Test func aSoleNodeGivesUpItsDamagedJournalOnlyWhenItIsToldTo() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let locked = try lock(cluster, "n1")
+      let client = try await cluster.connect("n1")
+      let ids = ["the first", "the second", "the third"].map { ClientOrderID(utf8: Array($0.utf8))! }
+      for id in ids { try await client.accepted(.limit(instrument, .buy, 6, 1, id: id)) }
+      try await cluster.stop("n1")
+      locked.close()
+      try damageJournal(cluster, "n1", at: "the second")
+
+      await #expect(throws: StoreError.self) { try await cluster.start("n1") }
+      let verify = ["verify", cluster.directory("n1"), "--genesis", cluster.path + "/genesis.json"]
+      let found = try await rialto(verify)
+      #expect(found.code == 1 && found.output.contains("DAMAGED journal"), "\(found)")
+      #expect(try await rialto(verify + ["--repair"]).code == 0)
+      try await cluster.start("n1")
+      let again = try await cluster.connect("n1")
+      #expect(try await again.orderIfAny(.client(ids[0])) != nil)
+      #expect(try await again.orderIfAny(.client(ids[1])) == nil)
     }
   }
 

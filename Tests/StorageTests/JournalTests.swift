@@ -98,10 +98,29 @@ private final class RunningStore {
       let copy = try node.directory.copyLive()
       try change(copy, place) { $0[place.offset + offset] ^= 0x10 }
       let expected = StoreError.damagedJournal(path: copy.journal, commit: 3)
-      #expect(storeError { _ = try Store.openReadOnly(directory: copy.path) } == expected)
+      let reader = try Store.openReadOnly(directory: copy.path)
+      #expect(reader.journalFault == expected)
+      try check(reader, node.batches.prefix(2), "what comes before it can be read")
+      reader.close()
       #expect(storeError { _ = try copy.open() } == expected)
-      #expect(try Store.salvage(directory: copy.path, identity: .ours) { _, _ in }.areRecordsDamaged)
+      #expect(try Store.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
       try check(try copy.open(), node.batches.prefix(2), "what comes before it is kept")
+    }
+  }
+
+  @Test func aJournalThatIsGoneOrShortOrAnothersIsNoticed() throws {
+    let (node, other) = (try RunningStore(), try RunningStore())
+    for one in [node, other] { try one.commit(5) }
+    try node.file(through: 3)
+    let copies = try (0..<4).map { _ in try node.directory.copyLive() }
+    for copy in copies[1...2] { try FileManager.default.removeItem(atPath: copy.journal) }
+    try FileManager.default.copyItem(atPath: other.directory.journal, toPath: copies[2].journal)
+    try change(copies[3], node.places[2]) { $0.removeLast($0.count - node.places[2].offset) }
+    #expect(try copies[0].open().journalFault == nil)
+    for copy in copies.dropFirst() {
+      let store = try copy.open()
+      #expect(store.journalFault == .missingJournal(path: copy.journal))
+      try check(store, node.batches.prefix(3), "what was filed")
     }
   }
 
@@ -119,7 +138,7 @@ private final class RunningStore {
     try node.commit(6)
     try node.file(through: 2)
     let copy = try node.directory.copyLive()
-    #expect(try !Store.salvage(directory: copy.path, identity: .ours) { _, _ in }.areRecordsDamaged)
+    #expect(try !Store.salvage(directory: copy.path, identity: .ours) { _, _ in }.isJournalDamaged)
     try check(try copy.open(), node.batches, "all")
   }
 

@@ -58,7 +58,7 @@ struct VerifyCommand: AsyncParsableCommand {
       if !json { lines(report, file, .now - start).forEach { Output.result($0) } }
       if let damaged = report.damagedPages {
         let genesis = try NodePlace.genesis(genesis, near: directory)
-        _ = try FileSalvage.run(directory, identity: owner(genesis), genesis: genesis, after: damaged)
+        _ = try FileSalvage.run(directory, identity: owner(genesis), genesis: genesis, after: damaged, isAsked: true)
         done.append("file: rewritten from what can be read; the old one is \(Store.damagedFileName) beside it")
         (file, report) = try look(options)
         file?.store.close()
@@ -85,7 +85,7 @@ struct VerifyCommand: AsyncParsableCommand {
   /// - Returns: no file if its pages are damaged.
   private func look(_ options: Verification.Options) throws -> (NodeFile?, VerificationReport) {
     do {
-      let file = try NodePlace.open(directory, genesis: genesis)
+      let file = try NodePlace.open(directory, genesis: genesis, warns: false)
       return (file, try verify(file, options))
     } catch let error as CannotTell {
       guard let damaged = error.damagedPages else { throw error }

@@ -22,7 +22,8 @@ enum NodePlace {
     return nil
   }
 
-  static func open(_ directory: String, genesis given: String?) throws -> NodeFile {
+  /// - Parameter warns: says so if the newest commits may be missing.
+  static func open(_ directory: String, genesis given: String?, warns: Bool = true) throws -> NodeFile {
     guard isDirectory(directory) else {
       throw CommandError("\(directory) is no directory", advice: "give the data directory of a node")
     }
@@ -31,6 +32,7 @@ enum NodePlace {
       throw CommandError(
         "\(directory): nothing says who its members are", advice: "Give the cluster's member list with --genesis.")
     }
+    if warns, let fault = file.store.journalFault { Output.note("\(fault)") }
     return file
   }
 }

@@ -25,7 +25,8 @@ package struct JournalScan {
     var offset = 0
     while offset + JournalFrame.overheadBytes <= bytes.count {
       guard bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self) == first,
-        let frame = JournalFrame.find(in: UnsafeRawBufferPointer(rebasing: bytes[offset...]), id: id, after: filed, sha)
+        let frame = JournalFrame.find(
+          in: UnsafeRawBufferPointer(rebasing: bytes[offset...]), id: id, after: max(filed, 1) - 1, sha)
       else {
         offset += 1
         continue
@@ -34,6 +35,10 @@ package struct JournalScan {
       offset += frame.byteCount
     }
   }
+
+  /// Whether the journal reaches as far as the tables. The newest commit is never written over, so one that does not
+  /// was removed, cut short or replaced.
+  package var reachesTables: Bool { filed == 0 || !found.isEmpty }
 
   /// After all segments were read.
   /// - Returns: the commits that follow the tables without a gap; and the first lost one, if later ones are there.

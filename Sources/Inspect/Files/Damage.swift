@@ -7,6 +7,8 @@ public struct Damage: Hashable, Sendable {
   public enum Kind: String, Hashable, Sendable, CaseIterable {
     /// Of the file itself: SQLite cannot read past them, and nothing else was checked.
     case pages = "pages"
+    /// A commit in it, before others that are sound: the rest was checked without these.
+    case journal = "journal"
     // The log
     case batchMissing = "batch missing"
     case batchOverlaps = "batch overlaps"
@@ -84,8 +86,8 @@ public struct VerificationReport: Sendable {
   var isAttested = true
   /// Entries that the derived tables know and the log, sound as far as it goes, has not: its end is gone.
   public internal(set) var entriesLost: UInt64 = 0
-  /// What SQLite said, if it cannot read past damaged pages of the file.
-  public private(set) var damagedPages: StoreError?
+  /// What SQLite said, if it cannot read past damaged pages of the file; or that the journal is damaged.
+  public internal(set) var damagedPages: StoreError?
   let damagesMax: Int
 
   init(damagesMax: Int) { self.damagesMax = damagesMax }

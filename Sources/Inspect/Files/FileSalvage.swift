@@ -11,16 +11,18 @@ public enum FileSalvage {
   ///   - identity: whose file it is; nil if only the file can say.
   ///   - genesis: the member list, for a file of view 0 that does not know its view.
   ///   - error: what SQLite said.
+  ///   - isAsked: a person has decided that a node without others gives up the damaged end of its journal.
   /// - Throws: `error` if what is lost can be fetched from nobody; then the file stays as it is.
   public static func run(
-    _ directory: String, identity: StoreIdentity? = nil, genesis: Genesis?, after error: StoreError
+    _ directory: String, identity: StoreIdentity? = nil, genesis: Genesis?, after error: StoreError,
+    isAsked: Bool = false
   ) throws -> Salvage {
     let identity = try identity ?? Store.identity(of: directory)
     // Of the newest commit only who has written it knows that it was whole.
     let isJournalDamaged = if case .damagedJournal = error { true } else { false }
     var salvage = try Store.salvage(directory: directory, identity: identity) { store, salvage in
       if salvage.needsSnapshot { try resumeTables(of: store) }
-      let arePromisesLost = isJournalDamaged || salvage.areRecordsDamaged
+      let arePromisesLost = isJournalDamaged || salvage.isJournalDamaged || salvage.areRecordsDamaged
       guard salvage.isLogDamaged || arePromisesLost else { return }
       var value = genesis.map { Decision(genesis: $0).value }
       if let record = try store.record(ViewRecord.Key.view.rawValue),
@@ -31,6 +33,7 @@ public enum FileSalvage {
       if let value {
         // Nobody else has what is lost: a person has to decide.
         guard value.members.count > 1 || value.origins[value.members[0].origin.int].origin.node != identity.node else {
+          if isAsked, !salvage.isLogDamaged, !salvage.areRecordsDamaged { return }
           throw error
         }
         guard arePromisesLost || mayBeShort(store, salvage, value) else { return }
@@ -41,7 +44,7 @@ public enum FileSalvage {
       let token = ViewRecord.store(StoreToken(UInt64.random(in: 1 ... .max, using: &generator)))
       try store.commit(batches: [], records: [(token.key.rawValue, token.bytes)])
     }
-    if isJournalDamaged { salvage.areRecordsDamaged = true }
+    if isJournalDamaged { salvage.isJournalDamaged = true }
     return salvage
   }
 

@@ -7,7 +7,7 @@ import Storage
 /// Why a directory cannot be judged: nothing is said about what it holds.
 public struct CannotTell: Error, Equatable, Sendable, CustomStringConvertible {
   public let description: String
-  /// SQLite cannot read past damaged pages of the file, or the journal is damaged.
+  /// SQLite cannot read past damaged pages of the file.
   public private(set) var damagedPages: StoreError?
 
   public init(_ description: String) { self.description = description }
@@ -19,7 +19,7 @@ public struct CannotTell: Error, Equatable, Sendable, CustomStringConvertible {
       return
     }
     description = "\(error)"
-    if let error = error as? StoreError, error.needsSalvage { damagedPages = error }
+    if case .corrupt? = error as? StoreError { damagedPages = error as? StoreError }
   }
 }
 

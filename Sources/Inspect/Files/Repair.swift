@@ -174,7 +174,8 @@ public struct Repair {
       .beyondEnd,
       .logBase, .decidedBase, .snapshotBase:
       true
-    case .decision, .checkpointRow, .checkpoint, .checkpointMissing, .checkpointExtra, .checkpointRecord, .snapshot,
+    case .journal, .decision, .checkpointRow, .checkpoint, .checkpointMissing, .checkpointExtra, .checkpointRecord,
+      .snapshot,
       .derivedRow, .derivedCounts:
       false
     }

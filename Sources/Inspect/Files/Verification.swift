@@ -37,11 +37,19 @@ public struct Verification {
   }
 
   private mutating func run() throws {
+    checkJournal()
     checkDecision()
     var log = try LogCheck(file, threads: options.threads)
     try log.run(into: &report, progress)
     try checkRecords()
     try replay(soundThrough: log.soundThrough)
+  }
+
+  private mutating func checkJournal() {
+    guard let fault = file.store.journalFault else { return }
+    guard fault.needsSalvage else { return report.notes.append("\(fault)") }
+    report.add(Damage(kind: .journal, text: "\(fault)"))
+    report.damagedPages = fault
   }
 
   // MARK: What was decided

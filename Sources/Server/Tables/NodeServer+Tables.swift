@@ -198,7 +198,8 @@ extension NodeServer {
   ) {
     disk.hear()
     if isThere(disk.tables) { return then(true) }
-    guard tables.waiters.count < Self.waitersMax else { return then(false) }
+    // A lock that has lasted is not gone in a moment.
+    guard tables.waiters.count < Self.waitersMax, !tables.isLockLogged else { return then(false) }
     tables.waiters.append(
       NodeTables.Waiter(isThere: isThere, deadline: .now() + .milliseconds(milliseconds), then: then))
     tables.pace.want(at: .now())

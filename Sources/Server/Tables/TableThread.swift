@@ -125,17 +125,21 @@ final class TableThread: @unchecked Sendable {
   }
 
   /// Ends the thread and closes the store. If all commits can be filed at once, the journal ends as well.
-  func end() {
-    try? borrow(filing: false) { store in
+  /// - Returns: whether the journal has ended.
+  func end() -> Bool {
+    let hasEnded = try? borrow(filing: false) { store in
       condition.withLock {
         isEnding = true
         chore = nil
       }
       defer { store.close() }
-      try store.withoutWaiting { () throws(StoreError) in
-        if try file(parts: Self.partsAtTheEnd) { try store.endJournal() }
+      return try store.withoutWaiting { () throws(StoreError) -> Bool in
+        guard try file(parts: Self.partsAtTheEnd) else { return false }
+        try store.endJournal()
+        return true
       }
     }
+    return hasEnded ?? false
   }
 
   // MARK: Work
