@@ -28,6 +28,8 @@
  *   NO_TOMBSTONE                 a cancel that finds no order is dropped
  *   DUPLICATE_PASSES_TOMBSTONE   a duplicate has no effect, not even that of a tombstone under one of its names
  *   FRESH_ID                     it is resubmitted without its client order id
+ * A variant that must not break anything: RESUBMITTED_TWICE with the first dot. This holds only while the order's
+ * names are remembered (rule 23); the model never forgets them.
  */
 #include "definitions.pml"
 

@@ -1,399 +1,347 @@
-/* terms.pml - a batch leaves its author before the author's sync. Nodes do not use terms yet.
+/* terms.pml - a batch leaves its author before the author's sync, and a crash ends the author's origin: its term.
  *
- * The rules T1 to T8 of docs/views.md, "Terms". Node 0 is the author, 1 and 2 are its peers. The author may restart at
- * any point and lose the tail that it has sent and not synced. One view change may run at the same time.
+ * Rules 29 to 31 of docs/views.md. Node 0 is the author, 1 and 2 are its peers. The author may crash or stop at any
+ * point, any number of times. The last view change seals its origin, with or without a new one in its place.
  *
- *   FINALITY      all that was ever final is one log, which the base continues: no entry is replaced, and none appears
- *                 below a final stamp
- *   ACKNOWLEDGED  what was final in view 0 is in the base of view 1
- *   ACCEPTED      an accepted entry stays in its author's log, and no other entry becomes final in its place or before
- *                 it. It may lie past the cut of a sealed author, void, as it may without terms
- *   HELD          a member of view 1 holds the base
- *   EQUIVOCATION  the author never signs two batches that are proof against it
+ *   FINALITY      every later base holds what was final, and no batch appears below a final stamp
+ *   ACKNOWLEDGED  what a majority of a view has acked is in every later base
+ *   EQUIVOCATION  the author never signs a batch for a sequence under which another one has left
+ *   ACCEPTED      an accepted batch stays on its author's disk: in the base, or past it as the void tail
+ *   HELD          a member holds the base of its view
+ *   VOTE          the author never takes its intact disk for one that was set back, and has the token that was admitted
  *
  * What is abstracted, and why a counterexample is not lost by it:
- *   - Messages are facts, as in finality.pml. A batch or a mark of any term may arrive at any later time, or never.
- *   - An entry is final as soon as a majority of one view has acked it, by hash. The protocol needs beats as well, so
- *     it is never sooner. This allows a beat to name a head that its author has not synced.
- *   - There are no stamps. The ceiling puts a term's stamps and beats above those of all earlier terms. So only the
- *     first beat of a term adds something: it makes final that no other entry of an earlier term ever counts.
- *   - The author uses one answer. Of two answers, it would use the better one only.
- *   - A question of an earlier term has no step: its answer is ignored, and its fence only forbids steps.
+ *   - A log is its length. Two copies differ in nothing else until EQUIVOCATION is broken.
+ *   - Messages are facts, as in finality.pml. A batch that has left may reach anybody at any later time, or never.
+ *   - A stamp is final as soon as the author's beat and a majority's acks exist in one view, even a past one. This
+ *     covers every member and observer, however late they hear.
+ *   - There are no stamps. A beat promises more than the stamp of every batch so far, and less than every later one.
+ *   - A peer receives, syncs and acks in one step. Its crash changes only what it reports in a PROMISE (rule 9).
+ *   - A crash that spares a batch is a sync and a crash. So a start must sync what it finds.
  *   - There are no ballots: finality.pml shows that one value is decided. Until then, any majority's promises may give
- *     a new base, and members may fetch each of these. If all three promise, rule 10 leaves the author's word out, so
- *     the base is that of the two peers.
- *   - A new term without a crash is a sync and a restart.
- *   - Anybody can fetch what was reported. The model does not ask who serves it.
- *   - Not here: more members, a second view change, lost disks, liars, quarantine, resubmission, liveness.
+ *     a new value. If all three promise, rule 10 leaves the author's word out, so the base is that of the two peers.
+ *   - The new token has its own record. The old one stays valid, so the author still votes after a restart (rule 15).
+ *   - Only the author holds the new origin's log. For peers, that term is like the first.
+ *   - Not here: the waits of rule 31, floors, resending the void tail, more members, lost disks, liars, liveness.
  *
- * Configurations: SEAL, the change seals the author; KEEP, the author stays a member and writes on in view 1.
+ * Configurations: RENEW, one change; KEEP, a change that keeps the author's origin comes first.
  *
  * Mutations, each of which one run must catch:
- *   T1  TERM_NOT_DURABLE      a restart uses the last term again
- *       LONGEST_COUNTS        the longer log counts, whatever its term
- *   T2  OWN_ACK_BEFORE_SYNC   the author's own ack counts as soon as the batch leaves
- *       ACCEPTED_BEFORE_SYNC  the client is told as soon as the batch leaves
- *   T3  NO_QUESTION           the author continues at the end of its own disk
- *       FENCE_NOT_DURABLE     a peer that has answered restarts, and takes earlier terms again
- *   T4  MARK_NOT_DURABLE      a mark leaves before the author's sync, as a batch does
- *       MARK_NOT_IN_PROMISE   a PROMISE names the last entry, and no mark behind it
- *       FORK_ACROSS_TERMS     two batches for one sequence are proof, whatever their terms
- *   T5  ONE_ACK_IS_FINAL      one ack is enough
- *   T6  NO_CONFIRMATION       the author writes and beats as soon as its mark is on its own disk
- *   T7  MARK_WHILE_WEDGED     a wedged member writes, takes and confirms marks
- *   T8  MARK_OUTLIVES_VIEW    a mark of view 0 counts in view 1, although the base does not have it
- *       FIVE_RULES            T1 to T5 alone: the last three mutations together
- * A variant that must not break anything: DURABLE_BEATS, a beat names only what its author has synced, as it does
- * without terms. Then nothing is final without the author's ack, and NO_QUESTION is safe.
+ *   29  RECORD_NOT_DURABLE       a batch leaves ahead before the record is durable
+ *       RECORD_OF_OLD_ORIGIN     the new origin sends ahead while the record still names the old one
+ *       TWO_AHEAD                a batch leaves ahead before the one before it is durable
+ *       ACCEPTED_BEFORE_SYNC     the client is told as soon as the batch leaves
+ *       OWN_ACK_BEFORE_SYNC      the author's own ack counts as soon as the batch leaves
+ *       BEAT_PAST_UNSYNCED       a beat names the durable end although a later batch has left
+ *       STOP_BEFORE_SYNC         a stop clears the record although a batch is not synced
+ *       CLEAN_STOP_CLEARS_ENDED  a clean stop clears the record of an ended term
+ *   30  WRITES_ON                an ended term writes
+ *       BEATS_ON                 an ended term beats
+ *       TAKES_NO_BATCH           the first batch of its own log from a peer proves a disk that was set back
+ *       OWN_BASE_ASSUMED         the author enters a view without fetching its own log up to the base
+ *   31  TOKEN_NOT_DURABLE        a restart loses the new token, or draws another one
+ *       RECORD_REPLACED_EARLY    the record names the new origin before the author has entered its view
+ * A variant that must not break anything: BEAT_BEFORE_SYNC, a beat names a batch that has left and is not synced. That
+ * batch is final only with the acks of both peers. Likewise, OWN_ACK_BEFORE_SYNC alone breaks only ACKNOWLEDGED, since
+ * the beat waits. Both together break FINALITY. The option ONLY_FINAL shows this: it leaves ACKNOWLEDGED out.
  */
 #include "definitions.pml"
 
 /* ---- configurations ---------------------------------------------------------------------------------------- */
 
-#ifdef SEAL        /* the author fetches a lost entry, writes on, and is sealed with an accepted entry void */
-#define REACHED decided && (base & fetched) != 0 && (accepted & ~base) != 0
-#else              /* the author drops a lost entry that a peer holds; its third term begins and beats in view 1 */
-#define REACHED HOLDS(beaten, MARK(3)) && markView[3] == 1 && (ACKED(0, 1) & ~beaten & ALL_ENTRIES) != 0
-#endif
-
-#ifndef TERMS
-#define TERMS 3    /* 2 to 4 */
-#endif
-#ifndef ENTRIES
-#define ENTRIES 2  /* written in all terms together; a term has room for two */
-#endif
-
-#ifdef FIVE_RULES
-#define NO_CONFIRMATION
-#define MARK_WHILE_WEDGED
-#define MARK_OUTLIVES_VIEW
-#endif
-#ifdef DURABLE_BEATS
-#define NO_QUESTION
-#endif
-
-/* ---- logs -------------------------------------------------------------------------------------------------- */
-
-/* A log is a set with three bits for each term: its mark, its first entry and its second. A bit stands for a hash, and
- * so for all before it. A prefix is a subset, and the greater number is the log of the later term, then the longer one.
- * Traces print a log in octal, one digit a term, the first term last: 13 is the mark of term 2 behind one entry. */
-#define MARK(t) (1 << (3 * ((t) - 1)))
-#define OF_TERM(t) (7 * MARK(t))
-#define ALL_MARKS (MARK(1) | MARK(2) | MARK(3) | MARK(4))
-#define ALL_ENTRIES (6 * ALL_MARKS)
-#define HOLDS(log, part) (((part) & ~(log)) == 0)
-#define IN_TERM(log, t) ((log) >= MARK(t) && (log) < MARK((t) + 1))
-#define NEXT(log, t) (((log) & OF_TERM(t)) + MARK(t))    /* the bit that continues a log of term t */
-#define COUNT(log, t) (HAS(log, 3 * (t) - 2) + HAS(log, 3 * (t) - 1))
-#define LENGTH(log) (COUNT(log, 1) + COUNT(log, 2) + COUNT(log, 3) + COUNT(log, 4))
-#ifdef LONGEST_COUNTS
-#define BETTER(a, b) (LENGTH(a) > LENGTH(b) || (LENGTH(a) == LENGTH(b) && (a) > (b)))
+#ifdef KEEP
+#define LAST 2
 #else
-#define BETTER(a, b) ((a) > (b))
+#define LAST 1
+#endif
+#ifndef BATCHES
+#define BATCHES 2  /* of the old origin; the new one writes one */
+#endif
+
+/* The author has lost a batch that peer 1 holds, and writes as the new origin. */
+#define RENEWED (lost != 0 && disk[1] >= lost && written[NEW] != 0)
+#ifdef VOID
+#define REACHED RENEWED && base[LAST] < lost
+#else              /* the first base has the batch; peer 2 lacks it, so every change needed the author's vote */
+#define REACHED RENEWED && base[1] >= lost && disk[2] == 0
 #endif
 
 /* ---- state ------------------------------------------------------------------------------------------------- */
 
 #define N 3
 #define AUTHOR 0
+/* An origin's name is the index of its log on the author's disk. Between them lie the peers' copies of the old one. */
+#define OLD 0
+#define NEW 3
 
 /* Durable. */
-byte term = 1;                  /* the author's */
-short disk[N] = 1;              /* each node's copy of the author's log */
-byte fence[N];                  /* a peer takes nothing of a term below this */
+byte disk[NEW + 1];
+byte origin = OLD;
+byte ahead = UNSET;             /* the origin that the record names */
+bit token;                      /* the author has drawn the new origin's token */
 byte view[N];
-byte wedged;                    /* who has promised, and is still in view 0 */
-/* In memory. */
-short received[N] = 1;          /* the copy as it will be after the next sync */
-bit asking;                     /* the author's term has no mark yet */
+byte wedged;                    /* who has promised in the view that it is in */
+/* In the author's memory. */
+byte written[NEW + 1];          /* its logs as they will be after the next syncs */
+bit ended;
+bit taken;                      /* it has taken a batch of its own log from a peer since its start */
 
 /* Facts. */
-short sent[TERMS + 1];          /* the log of each term, as far as it has left the author */
-byte markView[TERMS + 1];       /* the view that each term's mark names */
-short answer[N];                /* to the question of this term, in the author's view; 0: none */
-short acked[2 * N];             /* all that a node has ever acked in a view */
-short reported[N];              /* what its PROMISE says; 0: none */
-short base;                     /* of the value proposed last; 0: none */
-bit decided;
+byte sent[NEW + 1];             /* how much of an origin's log has left the author */
+byte acked[LAST * N];           /* by view and node */
+byte beats[LAST];               /* by view: the set of heads that the old origin's beats name */
+byte shortBeats[LAST];          /* those of them whose promise covers a batch that has left and lies past the head */
+byte reported[N] = UNSET;       /* what a node's PROMISE in the newest view says */
+byte base[LAST + 1];            /* by view */
+byte proposed = UNSET;          /* the base of the value proposed last */
+bit renews;                     /* that value admits the new origin */
+byte newest;                    /* the newest decided view */
 
 /* Ghosts. */
-short accepted;                 /* the log up to the last entry that a client was told of */
-short beaten;                   /* the log up to the last mark that a beat has made final */
+byte accepted[NEW + 1];         /* how much of an origin's log its clients were told of */
 #ifdef REACH
-short fetched;
+byte lost;                      /* the sequence of the batch that left and was lost */
 #endif
-short set;                      /* scratch */
 
+#define MAX(a, b) ((a) > (b) -> (a) : (b))
 #define WEDGED(j) HAS(wedged, j)
+#define SPEAKS(j) (view[j] < LAST && !WEDGED(j))    /* may ack the old origin's log, or beat as that origin */
 #define ACKED(v, j) acked[(v) * N + (j)]
-#define BY_MAJORITY(v) ((ACKED(v, 0) & (ACKED(v, 1) | ACKED(v, 2))) | (ACKED(v, 1) & ACKED(v, 2)))
-#if defined(ONE_ACK_IS_FINAL)
-#define FINAL(v) (ALL_ENTRIES & (ACKED(v, 0) | ACKED(v, 1) | ACKED(v, 2)))
-#elif defined(DURABLE_BEATS)
-#define FINAL(v) (ALL_ENTRIES & BY_MAJORITY(v) & ACKED(v, AUTHOR))
-#else
-#define FINAL(v) (ALL_ENTRIES & BY_MAJORITY(v))
-#endif
-
-#if defined(NO_CONFIRMATION)
-#define CONFIRMED 1
-#elif defined(MARK_WHILE_WEDGED)
-#define CONFIRMED HOLDS(disk[1] | disk[2], MARK(term))
-#else
-#define CONFIRMED HOLDS(BY_MAJORITY(0) | BY_MAJORITY(view[AUTHOR]), MARK(term))
-#endif
-#define MAY_WRITE (!asking && IN_TERM(received[AUTHOR], term) && CONFIRMED)
-#ifdef MARK_WHILE_WEDGED
-#define TAKES_MARKS(j) 1
-#else
-#define TAKES_MARKS(j) (!WEDGED(j))
-#endif
-#ifdef MARK_OUTLIVES_VIEW
-#define MARK_COUNTS(j, t) (markView[t] <= view[j])
-#else
-#define MARK_COUNTS(j, t) (markView[t] == view[j])
-#endif
+#define BY_MAJORITY(v, n) ((ACKED(v, 0) >= (n)) + (ACKED(v, 1) >= (n)) + (ACKED(v, 2) >= (n)) >= 2)
 
 /* ---- invariants -------------------------------------------------------------------------------------------- */
 
-/* Sets `ok`: whether the entries of `set` are just those that come before its newest entry or mark. */
-inline isOneLog() {
-  FOR(i, 3 * TERMS) WHEN(HAS(set, i)) k = i DONE; END(i);
-  ok = ((set ^ (sent[k / 3 + 1] & ((2 << k) - 1))) & ALL_ENTRIES) == 0; k = 0
-}
-
-/* Possible in every state, and changes none. */
+/* Bases never shrink, so it is enough to compare a view with the next base and with the newest. */
 inline check() { d_step {
-  set = FINAL(0) | FINAL(1) | beaten | (decided -> base : 0);
-  isOneLog();
-  MUST(ok, "ACT: BROKEN FINALITY\n");
-  MUST(!decided || HOLDS(base, FINAL(0)), "ACT: BROKEN ACKNOWLEDGED\n");
-  set = set | accepted;
-  isOneLog();
-  MUST(ok && HOLDS(disk[AUTHOR] | received[AUTHOR], accepted), "ACT: BROKEN ACCEPTED\n");
-  FOR(i, N) MUST(view[i] == 0 || HOLDS(disk[i], base & ALL_ENTRIES), "ACT: BROKEN HELD\n"); END(i);
-  set = 0; ok = 0
+  FOR(i, newest) FOR(k, BATCHES + 1)
+    WHEN(BY_MAJORITY(i, k))
+      MUST(!HAS(beats[i], k) || base[i + 1] >= k, "ACT: BROKEN FINALITY\n");
+      MUST(!HAS(shortBeats[i], k) || base[newest] <= k, "ACT: BROKEN FINALITY\n");
+#ifndef ONLY_FINAL
+      MUST(base[i + 1] >= k, "ACT: BROKEN ACKNOWLEDGED\n");
+#endif
+    DONE;
+  END(k); END(i);
+  FOR(i, N) MUST(disk[i] >= base[view[i]], "ACT: BROKEN HELD\n"); END(i);
+  MUST(written[OLD] >= accepted[OLD] && written[NEW] >= accepted[NEW], "ACT: BROKEN ACCEPTED\n");
+  MUST(newest < LAST || !renews || token, "ACT: BROKEN VOTE\n")
 } }
 
-/* ---- entries and acks -------------------------------------------------------------------------------------- */
+/* ---- rule 29: batches, acks and beats ---------------------------------------------------------------------- */
 
-/* A commit. The node acks what is on its disk, unless it is wedged. */
-inline commit(j) {
-  disk[j] = received[j];
-  WHEN(!WEDGED(j)) ACKED(view[j], j) = ACKED(view[j], j) | disk[j] DONE
+inline ack(j, head) {
+  WHEN(SPEAKS(j)) ACKED(view[j], j) = MAX(ACKED(view[j], j), head) DONE
 }
 
-/* T2: the batch leaves at once. A wedged author takes orders, too. */
-inline write() { d_step {
-  MAY_WRITE && COUNT(received[AUTHOR], term) < 2 ->
-  FOR(i, TERMS) set = set | sent[i + 1]; END(i);
-  if
-  :: LENGTH(set) < ENTRIES ->
-    printf("ACT: 0 sends entry %d in term %d\n", LENGTH(received[AUTHOR]) + 1, term);
-#ifdef FORK_ACROSS_TERMS
-    FOR(i, term) MUST(LENGTH(sent[i + 1]) <= LENGTH(received[AUTHOR]), "ACT: BROKEN EQUIVOCATION\n"); END(i);
+inline record() { d_step {
+  !ended && ahead != origin ->
+  printf("ACT: 0 makes the record `ahead` durable\n");
+  ahead = origin
+} }
+
+#ifdef WRITES_ON
+#define MAY_WRITE 1
 #else
-    MUST(LENGTH(sent[term]) <= LENGTH(received[AUTHOR]), "ACT: BROKEN EQUIVOCATION\n");
+#define MAY_WRITE (!ended)
 #endif
-    received[AUTHOR] = received[AUTHOR] | NEXT(received[AUTHOR], term); sent[term] = received[AUTHOR]
+
+/* A wedged author takes orders, too. */
+inline write() { d_step {
+  MAY_WRITE && written[origin] < (origin == OLD -> BATCHES : 1) ->
+  written[origin]++;
+  printf("ACT: 0 writes batch %d\n", written[origin]);
+  MUST(written[origin] > sent[origin], "ACT: BROKEN EQUIVOCATION\n")
+} }
+
+#if defined(RECORD_NOT_DURABLE)
+#define LEAD 1
+#elif defined(RECORD_OF_OLD_ORIGIN)
+#define LEAD (ahead != UNSET)
+#elif defined(TWO_AHEAD)
+#define LEAD (2 * (ahead == origin))
+#else
+#define LEAD (ahead == origin)    /* how many batches may have left that are not synced */
+#endif
+
+inline send() { d_step {
+  sent[origin] < written[origin] && sent[origin] < disk[origin] + LEAD ->
+  sent[origin]++;
+  printf("ACT: 0 sends batch %d, and has synced %d\n", sent[origin], disk[origin]);
 #ifdef OWN_ACK_BEFORE_SYNC
-    WHEN(!WEDGED(AUTHOR)) ACKED(view[AUTHOR], AUTHOR) = ACKED(view[AUTHOR], AUTHOR) | received[AUTHOR] DONE
+  ack(AUTHOR, sent[OLD]);
 #endif
 #ifdef ACCEPTED_BEFORE_SYNC
-    accepted = accepted | received[AUTHOR]
+  accepted[origin] = MAX(accepted[origin], sent[origin]);
 #endif
-  :: else
-  fi;
-  set = 0
 } }
 
-inline sync(j) { d_step {
-  received[j] != disk[j] ->
-  printf("ACT: %d syncs log %o\n", j, received[j]);
-  WHEN(j == AUTHOR && (received[j] & ~disk[j] & ALL_ENTRIES) != 0)
-    printf("ACT: 0 tells its client: accepted\n");
-    accepted = accepted | received[j]
-  DONE;
-  commit(j)
+/* No client waits for a batch that an ended term has taken from a peer. */
+inline sync() { d_step {
+  disk[origin] < written[origin] ->
+  disk[origin]++;
+  printf("ACT: 0 syncs batch %d\n", disk[origin]);
+  WHEN(!ended) accepted[origin] = MAX(accepted[origin], disk[origin]) DONE;
+  ack(AUTHOR, disk[OLD])
 } }
 
-inline receive(j, t) { d_step {
-  t >= fence[j] && IN_TERM(received[j], t) && (sent[t] & ~received[j] & OF_TERM(t)) != 0 ->
-  received[j] = received[j] | NEXT(received[j], t);
-  printf("ACT: %d receives entry %d of term %d\n", j, LENGTH(received[j]), t)
+inline store(j) { d_step {
+  origin == OLD && disk[j] < sent[OLD] ->
+  disk[j]++;
+  printf("ACT: %d receives and syncs batch %d\n", j, disk[j]);
+  ack(j, disk[j])
 } }
 
-/* The first beat of a term makes stamps final as soon as a majority has acked the entries before the mark. */
+#if defined(BEATS_ON)
+#define MAY_BEAT (written[OLD] == disk[OLD])
+#elif defined(BEAT_BEFORE_SYNC) || defined(BEAT_PAST_UNSYNCED)
+#define MAY_BEAT (!ended && written[OLD] <= MAX(disk[OLD], sent[OLD]))
+#else
+#define MAY_BEAT (!ended && written[OLD] == disk[OLD])
+#endif
+#ifdef BEAT_BEFORE_SYNC
+#define HEAD written[OLD]
+#else
+#define HEAD disk[OLD]
+#endif
+
+/* A beat disables no step, so the author beats whenever it may. */
 inline beat() { d_step {
-  MAY_WRITE && !WEDGED(AUTHOR) && term > 1 && !HOLDS(beaten, MARK(term)) &&
-  HOLDS(FINAL(view[AUTHOR]), received[AUTHOR] & (MARK(term) - 1) & ALL_ENTRIES) ->
-  printf("ACT: 0 beats in term %d, and reports final that nothing else comes before its mark\n", term);
-  beaten = beaten | (received[AUTHOR] & (2 * MARK(term) - 1))
+  WHEN(SPEAKS(AUTHOR) && MAY_BEAT)
+    k = view[AUTHOR]; m = 1 << HEAD; c = (HEAD < sent[OLD] -> m : 0);
+    WHEN((m & ~beats[k]) != 0 || (c & ~shortBeats[k]) != 0)
+      printf("ACT: 0 beats in view %d with head %d\n", k, HEAD)
+    DONE;
+    beats[k] = beats[k] | m; shortBeats[k] = shortBeats[k] | c
+  DONE;
+  k = 0; m = 0; c = 0
 } }
 
-/* ---- a start ----------------------------------------------------------------------------------------------- */
+/* ---- rule 30: a start -------------------------------------------------------------------------------------- */
 
-/* Rule 9: after a restart, a PROMISE reports all that is on the disk, acked or not. */
-inline loseMemory(j) {
-  received[j] = disk[j];
-  WHEN(WEDGED(j) && !decided) reported[j] = disk[j] DONE
+inline start() {
+#ifdef REACH
+  WHEN(sent[OLD] > disk[OLD] && origin == OLD) lost = sent[OLD] DONE;
+#endif
+#ifdef TOKEN_NOT_DURABLE
+  WHEN(origin == OLD) token = 0 DONE;
+#endif
+  written[origin] = disk[origin]; taken = 0;
+  ended = (ahead == origin);
+  WHEN(ended) printf("ACT: 0 finds its origin in the record: the term has ended\n") DONE
 }
 
-/* T1. */
-inline restartAuthor() { d_step {
-  term < TERMS ->
-#ifndef TERM_NOT_DURABLE
-  term++;
-#endif
-  printf("ACT: 0 restarts in term %d with log %o\n", term, disk[AUTHOR]);
-  loseMemory(AUTHOR);
-  asking = 1; answer[1] = 0; answer[2] = 0
+inline crash() { d_step {
+  printf("ACT: 0 crashes, and starts with %d batches\n", disk[origin]);
+  start()
 } }
 
-inline restartPeer(j) { d_step {
-  printf("ACT: %d restarts with log %o\n", j, disk[j]);
-#ifdef FENCE_NOT_DURABLE
-  fence[j] = 0;
-#endif
-  loseMemory(j)
-} }
-
-/* T3: the commit of the fence syncs all that has arrived. A wedged peer answers, too. */
-inline sayAnswer(j) { d_step {
-  asking && answer[j] == 0 && view[j] == view[AUTHOR] && received[j] == disk[j] ->
-  printf("ACT: %d answers term %d with log %o\n", j, term, disk[j]);
-  fence[j] = term; answer[j] = disk[j]
-} }
-
-inline fetch(j) { d_step {
-  asking && answer[j] != 0 && BETTER(answer[j], disk[AUTHOR]) && TAKES_MARKS(AUTHOR) ->
-  printf("ACT: 0 fetches log %o from %d\n", answer[j], j);
-#ifdef REACH
-  fetched = fetched | (answer[j] & ~disk[AUTHOR]);
-#endif
-  received[AUTHOR] = answer[j];
-  commit(AUTHOR)
-} }
-
-#ifdef NO_QUESTION
-#define ANSWERED(j) 1
+#ifdef STOP_BEFORE_SYNC
+#define MAY_STOP 1
 #else
-#define ANSWERED(j) (answer[j] != 0 && !BETTER(answer[j], disk[AUTHOR]))
+#define MAY_STOP (written[origin] == disk[origin])
 #endif
 
-/* T4: the mark leaves after the author's sync. */
-inline writeMark(j) { d_step {
-  asking && ANSWERED(j) && TAKES_MARKS(AUTHOR) ->
-  received[AUTHOR] = received[AUTHOR] | MARK(term);
-  printf("ACT: 0 continues in term %d after entry %d: log %o\n", term, LENGTH(received[AUTHOR]), received[AUTHOR]);
-#ifndef MARK_NOT_DURABLE
-  commit(AUTHOR);
+inline stop() { d_step {
+  MAY_STOP ->
+  printf("ACT: 0 stops cleanly, and starts with %d batches\n", disk[origin]);
+#ifdef CLEAN_STOP_CLEARS_ENDED
+  ended = 0;
 #endif
-  sent[term] = sent[term] | received[AUTHOR]; markView[term] = view[AUTHOR];
-  asking = 0; answer[1] = 0; answer[2] = 0
+  WHEN(!ended) ahead = UNSET DONE;
+  start()
 } }
 
-/* T4: a peer takes a mark together with all before it, and sets any other tail aside. */
-inline receiveMark(j, t) { d_step {
-  sent[t] != 0 && t >= fence[j] && received[j] < MARK(t) && TAKES_MARKS(j) && MARK_COUNTS(j, t) ->
-  received[j] = sent[t] & (2 * MARK(t) - 1);
-  printf("ACT: %d receives the mark of term %d: log %o\n", j, t, received[j])
+#ifdef TAKES_NO_BATCH
+#define MAY_TAKE 0
+#else
+#define MAY_TAKE (ended && !taken)
+#endif
+
+/* The batch comes by gossip or with a base. Any other batch that the author lacks costs it its vote (rule 15). */
+inline take() { d_step {
+  written[origin] < sent[origin] ->
+  written[origin]++;
+  printf("ACT: 0 receives its own batch %d\n", written[origin]);
+  MUST(MAY_TAKE, "ACT: BROKEN VOTE\n");
+  taken = 1
 } }
 
-/* ---- the view change --------------------------------------------------------------------------------------- */
+/* ---- rule 31: view changes --------------------------------------------------------------------------------- */
 
-/* Until its wedge a node has acked all of its disk. */
+inline drawToken() { d_step {
+  ended && !token ->
+  printf("ACT: 0 draws the token of its new origin\n");
+#ifdef RECORD_REPLACED_EARLY
+  ahead = NEW;
+#endif
+  token = 1
+} }
+
+/* Until its wedge a node has acked all of its disk. After a restart it reports all of its disk again (rule 9). */
 inline promise(j) { d_step {
-  view[j] == 0 && !WEDGED(j) ->
-  wedged = wedged | (1 << j);
-  WHEN(!decided) reported[j] = disk[j] DONE;
-#ifdef OWN_ACK_BEFORE_SYNC
-  WHEN(!decided && j == AUTHOR) reported[j] = received[j] DONE;
-#endif
-  printf("ACT: %d promises with log %o\n", j, disk[j])
+  view[j] == newest && newest < LAST && reported[j] != disk[j] ->
+  printf("ACT: %d promises in view %d with %d batches\n", j, newest, disk[j]);
+  wedged = wedged | (1 << j); reported[j] = disk[j]
 } }
 
-#ifdef MARK_NOT_IN_PROMISE
-#define DROP_LAST_MARKS(log) \
-  FOR(i, TERMS - 1) WHEN(log / MARK(TERMS - i) == 1) log = log - MARK(TERMS - i) DONE; END(i)
-#else
-#define DROP_LAST_MARKS(log) skip
-#endif
+/* Only the author proposes its new origin, after its own promise (rule 8). Anybody proposes the other values. */
+#define MAY_RENEW (newest == LAST - 1 && ended && token && reported[AUTHOR] != UNSET)
 
-inline propose(a, b) { d_step {
-  !decided && reported[a] != 0 && reported[b] != 0 ->
-  base = reported[a]; set = reported[b];
-  DROP_LAST_MARKS(base); DROP_LAST_MARKS(set);
-  WHEN(BETTER(set, base)) base = set DONE; set = 0;
-  printf("ACT: the promises of %d and %d give base %o\n", a, b, base)
+inline propose(a, b, renewal) { d_step {
+  reported[a] != UNSET && reported[b] != UNSET && (!renewal || MAY_RENEW) ->
+  proposed = MAX(base[newest], MAX(reported[a], reported[b])); renews = renewal;
+  printf("ACT: the promises of %d and %d give base %d\n", a, b, proposed);
+  WHEN(renewal) printf("ACT: 0 proposes its new origin with that base\n") DONE
 } }
 
-#ifdef SEAL
-#define FETCHES_BASE(j) (!decided)
-#else
-#define FETCHES_BASE(j) 1
-#endif
-#define HAS_BASE(j) (WEDGED(j) && HOLDS(disk[j] & received[j], base))
-
-/* T8: the base overrides a fence and a later term. */
-inline fetchBase(j) { d_step {
-  base != 0 && WEDGED(j) && FETCHES_BASE(j) && !HOLDS(received[j], base) ->
-  printf("ACT: %d fetches base %o\n", j, base);
-  received[j] = base;
-  commit(j)
-} }
+#define ACCEPTS(j) (reported[j] != UNSET && disk[j] >= proposed)
 
 inline decide() { d_step {
-  !decided && base != 0 && HAS_BASE(0) + HAS_BASE(1) + HAS_BASE(2) >= 2 ->
-  printf("ACT: view 1 is decided with base %o\n", base);
-  decided = 1;
-  FOR(i, N) reported[i] = 0; END(i)
+  proposed != UNSET && ACCEPTS(0) + ACCEPTS(1) + ACCEPTS(2) >= 2 ->
+  newest++; base[newest] = proposed; proposed = UNSET;
+  printf("ACT: view %d is decided with base %d\n", newest, base[newest]);
+  FOR(i, N) reported[i] = UNSET; END(i)
 } }
 
-/* T8: terms later than the base's end here. If the author's is one of them, it writes nothing before its next term.
- * SEAL needs no such step: a peer that has entered says nothing more of a sealed log. */
-inline enter(j) { d_step {
-  decided && HAS_BASE(j) && received[j] == disk[j] ->
-#ifndef MARK_OUTLIVES_VIEW
-  FOR(i, TERMS) WHEN(base < MARK(i + 1)) received[j] = received[j] & ~OF_TERM(i + 1) DONE; END(i);
+#ifdef OWN_BASE_ASSUMED
+#define HAS_BASE(j, v) (j == AUTHOR || disk[j] >= base[v])
+#else
+#define HAS_BASE(j, v) (disk[j] >= base[v])
 #endif
-  printf("ACT: %d enters view 1 with log %o\n", j, received[j]);
+
+/* Peers need no step into the last view: there they say nothing more of the old origin's log. */
+inline enter(j) { d_step {
+  origin == OLD && view[j] == 0 && newest > 0 && LAST > 1 && HAS_BASE(j, 1) ->
+  printf("ACT: %d enters view 1 with %d batches\n", j, disk[j]);
   view[j] = 1; wedged = wedged & ~(1 << j);
-  WHEN(j == AUTHOR) answer[1] = 0; answer[2] = 0 DONE;
-  commit(j)
+  ack(j, disk[j])
+} }
+
+/* The author may skip a view, and its void tail stays on its disk. Any later step of a peer could have come before this
+ * one. So peers stop here, and the model forgets the facts that it has checked. */
+inline renew() { d_step {
+  origin == OLD && newest == LAST && renews && token && HAS_BASE(AUTHOR, LAST) ->
+  printf("ACT: 0 enters view %d as the new origin, with %d batches of the old one\n", LAST, disk[OLD]);
+  view[AUTHOR] = LAST; written[OLD] = disk[OLD]; origin = NEW; ended = 0; taken = 0;
+  FOR(i, LAST * N) acked[i] = 0; beats[i / N] = 0; shortBeats[i / N] = 0; END(i);
+  view[1] = 0; view[2] = 0; wedged = 0
 } }
 
 /* ---- the run ----------------------------------------------------------------------------------------------- */
 
-#if TERMS > 3
-#define LATER_TERMS(step, j) :: step(j, 2) :: step(j, 3) :: step(j, 4)
-#elif TERMS > 2
-#define LATER_TERMS(step, j) :: step(j, 2) :: step(j, 3)
-#else
-#define LATER_TERMS(step, j) :: step(j, 2)
-#endif
-#ifdef SEAL
-#define ENTERS(j)
-#else
-#define ENTERS(j) :: enter(j)
-#endif
-#ifdef NO_QUESTION
-#define QUESTION(j)
-#else
-#define QUESTION(j) :: sayAnswer(j) :: fetch(j)
-#endif
-#define MEMBER(j) :: sync(j) :: promise(j) :: fetchBase(j) ENTERS(j)
-#define PEER(j) :: receive(j, 1) LATER_TERMS(receive, j) LATER_TERMS(receiveMark, j) QUESTION(j) :: writeMark(j) \
-  :: restartPeer(j)
+#define MEMBER(j) :: promise(j) :: enter(j)
+#define PAIR(a, b) :: propose(a, b, 0) :: propose(a, b, 1)
 
 init {
-  d_step { sent[1] = MARK(1); FOR(i, N) ACKED(0, i) = MARK(1); END(i); skip }
   do
-  :: check()
-  :: write() :: beat() :: restartAuthor()
-  MEMBER(0) MEMBER(1) MEMBER(2)
-  PEER(1) PEER(2)
-  :: propose(0, 1) :: propose(0, 2) :: propose(1, 2) :: decide()
+  :: atomic {
+      if
+      :: record() :: write() :: send() :: sync() :: store(1) :: store(2)
+      :: crash() :: stop() :: take() :: drawToken() :: renew()
+      MEMBER(0) MEMBER(1) MEMBER(2)
+      PAIR(0, 1) PAIR(0, 2) PAIR(1, 2) :: decide()
+      fi;
+      beat(); check() }
 #ifdef REACH
   :: d_step { REACHED -> assert(false) }
 #endif
