@@ -4,7 +4,7 @@ import Primitives
 import Replica
 
 /// One value a view, on every node; nobody goes back; floors never sink; nothing that is final is ever void, and no
-/// stamp of who joins is below what may have been final before.
+/// stamp of who joins is below what may have been final before, nor does it take orders before its book has that.
 struct ViewsChecker: Checker {
   let name = "views"
   /// Each node's present view, as its disk and its process have it.
@@ -45,6 +45,12 @@ struct ViewsChecker: Checker {
     for (place, sequence) in finals.enumerated() where place < value.base.count {
       if let cut = value.cut(of: OriginIndex(UInt32(place))), cut < sequence {
         return "view \(value.number) ends the log of \(place) at \(cut), \(sequence) entries of it are final"
+      }
+    }
+    if let me = process.replica.member, value.origins[me.int].origin.incarnation == value.number {
+      let (status, before) = (process.replica.status, finals.reduce(0, +))
+      if status.isReady, status.applied < before {
+        return "\(node.name) takes orders with \(status.applied) of \(before) final entries in its book"
       }
     }
     let isFirst = value.number > newest

@@ -25,6 +25,8 @@ struct MembershipState: Sendable {
   /// Everything up to the base of the present view is on disk here. A disk may have lost some of it since the view was
   /// entered: then nothing is said and nothing becomes final before it is back.
   var holdsBase = true
+  /// This node has just become a member, and its book lacks entries on which its view rests.
+  var isApplyingBase = false
   /// Members that failure detection has given up, and since when.
   var silent: [(member: OriginIndex, sinceMicroseconds: UInt64)] = []
   var nextProposalMicroseconds: UInt64 = 0

@@ -182,10 +182,11 @@ extension Replica {
 
   /// Whether orders are taken: the log is read, the clock has passed what was promised before the restart (else each
   /// restart would push stamps further ahead), others have said how far they hold this node's log and what time it is,
-  /// it is a member that means to stay one, and what it took as another one before has been sent again.
+  /// it is a member that means to stay one, its book has what was there before it joined, and what it took as another
+  /// one before has been sent again.
   var isReady: Bool {
     (health.state.serves || has(.servesWhileRebuilding)) && mayWrite && clock.median.isSet
-      && !membership.isLeaving && own.voidTails.isDone
+      && !membership.isLeaving && !membership.isApplyingBase && own.voidTails.isDone
   }
 
   /// Whether this node is a member whose clock and disk cannot contradict what it wrote before a restart.

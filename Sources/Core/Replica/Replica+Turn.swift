@@ -105,6 +105,7 @@ extension Replica {
     updateFrontier()
     guard !health.isStopped else { return }
     applyAndFinalize()
+    if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
     journal.noteFinal(stamp, clock.ownMilliseconds)
     clients.endDueOrders(asOf: stamp, in: orderedLog)

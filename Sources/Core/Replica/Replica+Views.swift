@@ -170,6 +170,11 @@ extension Replica {
     }
   }
 
+  /// Whether the book has every entry up to the base of the present view.
+  var hasAppliedBase: Bool {
+    views.value.base.enumerated().allSatisfy { orderedLog.logs[$0].applied >= $1.sequence }
+  }
+
   /// Looks whether something that was asked for is here now.
   mutating func checkBases() {
     if !membership.holdsBase {
@@ -254,6 +259,7 @@ extension Replica {
     own.lastBeat = nil
     if let me, me != before {
       own.confirmation.joined()
+      membership.isApplyingBase = true
       membership.joined(round: register[me]?.leaseRound ?? 0)
       commits.durableCeiling = views.value.floor
       clock.forgetCeiling()
