@@ -104,6 +104,9 @@ struct Doubts: Sendable {
   /// What was applied when the newest wrong digest came lies below this.
   var newestWrongDigest: Stamp? { wrongDigests.map(\.stamp).max() }
 
+  /// Whether a member attests otherwise that was not found wrong.
+  var isUndecided: Bool { contraries.contains { !accused.contains($0.origin) } }
+
   mutating func note(_ difference: CheckpointKeeper.Difference, entry: Dot) {
     contraries.append(
       Contrary(

@@ -38,7 +38,9 @@ extension Replica {
     snapshots.making = making
   }
 
+  /// While it is open who is wrong, older snapshots must stay: a replay from a new one would repeat what is wrong here.
   private mutating func hashSome() {
+    guard !health.doubts.isUndecided else { return }
     if let snapshot = snapshots.hashSome() { effects.append(.keepSnapshot(snapshot)) }
   }
 
