@@ -9,6 +9,8 @@ struct LogRepairs: Sendable {
   var list: [LogRepair] = []
   /// Findings of logs that the start has cut off before damage: the rest comes as everything does that is new here.
   var lostEnds: [UInt64] = []
+  /// A repair has failed in the scrubber's present pass, which may be past that place.
+  var isPassSpoiled = false
 
   /// Whether there is room for another one, and nothing of it is being repaired.
   func canTake(_ hole: LogHole) -> Bool {
@@ -183,6 +185,8 @@ extension Replica {
 
   /// The whole stored log was looked at: what is not being repaired is no damage any more.
   mutating func logScrubbed() {
+    defer { health.logRepairs.isPassSpoiled = false }
+    guard !health.logRepairs.isPassSpoiled else { return }
     closeFindings(health.findings.findings.filter { isAbandoned($0) }.map(\.number))
   }
 
@@ -277,6 +281,7 @@ extension Replica {
     }
     let finding = health.logRepairs.list.remove(at: index).finding
     // The log has changed there meanwhile; the next pass of the scrubber finds what is damaged still.
-    if isDone { change(finding) { $0.state = .repaired } }
+    guard isDone else { return health.logRepairs.isPassSpoiled = true }
+    change(finding) { $0.state = .repaired }
   }
 }
