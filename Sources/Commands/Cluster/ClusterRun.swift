@@ -133,6 +133,7 @@ struct ClusterRun {
         let comeBack = Task {
           try await Task.sleep(for: .milliseconds(700))
           try await cluster.restart(name)
+          try await cluster.connectWhenReady(name, account: Self.account).close()
         }
         try await comeBack.value
         Output.note("chaos: \(name) is back")
@@ -173,7 +174,7 @@ struct ClusterRun {
     while ContinuousClock.now < deadline {
       statuses = try await Self.statuses(clients)
       if convergence == nil, Self.holdTheSame(statuses) { convergence = last.duration(to: .now) }
-      if convergence != nil, statuses.allSatisfy({ $0.tentative == 0 }) { break }
+      if Self.areAtRest(statuses) { break }
       try await Task.sleep(for: .milliseconds(convergence == nil ? 5 : 50))
     }
     table.show(statuses, seconds: nil)
@@ -226,11 +227,13 @@ struct ClusterRun {
     var nextNote = ContinuousClock.now + .seconds(1)
     while true {
       let lag = statuses.reduce(0) { $0 + $1.auditLag }
-      if lag == 0 { return statuses }
+      // Members attest the last second meanwhile.
+      let isAtRest = Self.areAtRest(statuses)
+      if lag == 0, isAtRest { return statuses }
       let now = ContinuousClock.now
       if lag < least { (least, deadline) = (lag, now + .seconds(Self.agreementSecondsMax)) }
-      guard now < end ?? deadline else { return statuses }
-      if now >= nextNote {
+      guard now < (isAtRest ? end ?? deadline : deadline) else { return statuses }
+      if now >= nextNote, lag > 0 {
         Output.note("the nodes write down what orders and fills became: \(lag.grouped) entries to go")
         nextNote = now + .seconds(5)
       }
@@ -254,6 +257,11 @@ struct ClusterRun {
 
   private static func statuses(_ clients: [RialtoClient]) async throws -> [NodeStatus] {
     try await clients.mapAtOnce { try await answer(of: $0) { try await $0.status() } }
+  }
+
+  /// A node that is not ready may have orders to send again.
+  private static func areAtRest(_ statuses: [NodeStatus]) -> Bool {
+    holdTheSame(statuses) && statuses.allSatisfy { $0.tentative == 0 && $0.ready }
   }
 
   private static func holdTheSame(_ statuses: [NodeStatus]) -> Bool {

@@ -66,12 +66,15 @@ package final class LocalCluster: Sendable {
   /// Connects to every node; waits for those that have just been started.
   package func connectAll(account: AccountID) async throws -> [RialtoClient] {
     var clients: [RialtoClient] = []
-    for name in names {
-      let client = try await connect(name, account: account)
-      _ = try await poll(seconds: 5) { try await client.status().ready ? true : nil }
-      clients.append(client)
-    }
+    for name in names { clients.append(try await connectWhenReady(name, account: account)) }
     return clients
+  }
+
+  /// A node that does not get ready says why to whoever gives it an order.
+  func connectWhenReady(_ name: String, account: AccountID) async throws -> RialtoClient {
+    let client = try await connect(name, account: account)
+    _ = try await poll(seconds: 20) { try await client.status().ready ? true : nil }
+    return client
   }
 
   package func end(removing: Bool) async {
