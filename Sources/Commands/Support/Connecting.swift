@@ -145,8 +145,14 @@ package enum Instruments {
   ) async throws -> InstrumentRecord {
     guard let first = clients.first else { throw CommandError("there is no node to ask") }
     if try await listings(of: instrument.symbol, at: clients).allSatisfy({ $0 == nil }) {
-      let outcomes = try await first.submit([.instrument(instrument)])
-      if case .refused(let refusal)? = outcomes.first {
+      var refusal: RequestRefusal?
+      // A node that has just started is ready in a moment.
+      _ = try await poll(seconds: 2, everyMilliseconds: 50) {
+        refusal = nil
+        if case .refused(let why)? = try await first.submit([.instrument(instrument)]).first { refusal = why }
+        return refusal?.code.isPassing == true ? nil : true
+      }
+      if let refusal {
         throw CommandError("\(first.welcome.nodeName) does not define \(instrument.symbol): \(refusal)")
       }
     }
