@@ -13,9 +13,10 @@ extension NodeServer {
   func status(isOnSameHost: Bool) throws -> NodeStatus {
     restoreTables()
     let inner = replica.status
+    // Before the hash: the tables may go on meanwhile, and no lag must mean that the hash is of everything.
+    let auditLag = pendingAudit
     // From the first time on, the thread of the tables keeps it up.
     let trades = try disk.tables.tradesHash ?? disk.withFile(filing: false) { try $0.tradesHash().hash }
-    let auditLag = pendingAudit
     if !replica.isBusy { tables.isUrgent = true }
     let now = now()
     // By the time that stamps go by: this node's clock may be off, and what waits may have come from another one.
