@@ -295,6 +295,7 @@ struct JoinRun: Sendable {
 
   private func dieDecided(_ report: inout JoinReport) async throws {
     Output.note("a joiner dies as a member")
+    let started = BenchCluster.wallMicroseconds()
     let died = try await startDying("decided", at: .decided)
     // It knew, so somebody else does, or will.
     let names = cluster.names
@@ -302,7 +303,7 @@ struct JoinRun: Sendable {
     try await BenchCluster.wait(for: "the others without it", everyMilliseconds: Self.pollMilliseconds) {
       let found = try await watch.statuses(names)
       let removals = found.compactMap { _, status in status.events.last { $0.kind == .removed }?.at }
-        .filter { $0 + 1_000_000 >= died }
+        .filter { $0 >= started }
       sealed = removals.max() ?? 0
       // Who enters the view without it before it has heard of the one with it has removed nobody.
       return !removals.isEmpty && found.count == names.count
