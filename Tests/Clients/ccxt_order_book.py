@@ -4,6 +4,7 @@ import asyncio
 import random
 
 import ccxt
+from raw import ask, wait_for
 from support import binance, eventually, new_key, rialto, run
 
 SYMBOL = "ETH/USD"
@@ -120,10 +121,13 @@ async def order_book(nodes):
 
         await eventually(f"{count} changes", reached, seconds=200)
 
-    async def has_book():
-        return keepers[0].book is not None
+    async def have_books():
+        for keeper in keepers:
+            if keeper.task.done():
+                keeper.task.result()
+        return all(keeper.book is not None for keeper in keepers)
 
-    await eventually("the first client has a book", has_book)
+    await eventually("the first client has a book", have_books)
     is_back = False
     work = [asyncio.create_task(maker.work(lambda: is_back and changes() >= CHANGES)) for maker in makers]
     await after(CHANGES // 5)
@@ -133,7 +137,11 @@ async def order_book(nodes):
     restarted = await rialto("cluster", "restart", "n3")
     # It has another port now.
     nodes = [*nodes[:2], restarted.strip().rsplit("http://", 1)[1]]
+    # It listens before it has read its log, and ccxt asks for the markets once.
+    market = b"GET /api/v3/exchangeInfo?symbol=ETHUSD HTTP/1.1\r\n\r\n"
+    await asyncio.to_thread(wait_for, "the third node knows the market", lambda: ask(nodes[2], market)[0] == 200)
     keepers.append(Keeper(nodes[2]))
+    await eventually("all clients have a book", have_books)
     before = changes()
     await after(before + CHANGES // 5)
     is_back = True

@@ -89,7 +89,9 @@ private struct FollowedAccount {
       let others = [try await cluster.connect("n1"), try await cluster.connect("n2"), client]
       let status = try await others.expectAgreement()
       try await eventually("all trades are told") { followed.tape.withLock { UInt64($0.count) == status.fills } }
-      try await client.ping()
+      // Another task reads these than the tape.
+      let orders = try await finalOrders(client, instrument)
+      try await eventually("all orders are told") { followed.account.withLock { $0.ordersByNumber } == orders }
 
       let told = followed.account.withLock { $0 }
       #expect(told.orders.count == 300 && told.trades.count > 100)
@@ -116,10 +118,8 @@ private struct FollowedAccount {
     }
   }
 
-  private func expectHistory(
-    _ client: RialtoClient, _ instrument: Dot, _ told: FollowedAccount, _ tape: [StoredFill]
-  ) async throws {
-    // Page by page.
+  /// Page by page.
+  private func finalOrders(_ client: RialtoClient, _ instrument: Dot) async throws -> [AccountOrder] {
     var orders: [AccountOrder] = []
     while true {
       let first = (orders.last?.dot.orderNumber ?? 0) + 1
@@ -127,6 +127,13 @@ private struct FollowedAccount {
       if page.isEmpty { break }
       orders += page
     }
+    return orders
+  }
+
+  private func expectHistory(
+    _ client: RialtoClient, _ instrument: Dot, _ told: FollowedAccount, _ tape: [StoredFill]
+  ) async throws {
+    let orders = try await finalOrders(client, instrument)
     #expect(orders == told.ordersByNumber)
     var trades: [AccountTrade] = []
     while true {

@@ -99,18 +99,16 @@ import Testing
       let client = try await cluster.connect("n1")
       let sell = try await client.accepted(.limit(instrument, .sell, 1_000, 5, account: 1, id: ClientOrderID(1)))
       _ = try await client.accepted(.limit(instrument, .buy, 1_000, 5, account: 1, id: ClientOrderID(2)))
-      var isKnown = false
-      for _ in 0..<2_000 where !isKnown {
+      try await eventually("it is filled for good") { () async throws -> Bool in
         do {
           let found = try await client.order(.dot(sell.dot))
           #expect(found.status != .pending, "it is in the book, or was")
-          isKnown = found.isFinal && found.status == .filled && found.filledLots == 5
+          return found.isFinal && found.status == .filled && found.filledLots == 5
         } catch ClientError.requestRefused(let refusal) {
           #expect(refusal.code == .busy, "it was accepted")
+          return false
         }
-        try await Task.sleep(for: .milliseconds(5))
       }
-      #expect(isKnown)
     }
   }
 }

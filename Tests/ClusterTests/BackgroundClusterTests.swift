@@ -87,7 +87,9 @@ import Wire
 
 extension BackgroundCluster {
   fileprivate func connect(_ name: String) async throws -> RialtoClient {
-    try await RialtoClient.connect(to: try address(name), account: AccountID(1))
+    try await RialtoClient.connect(
+      to: try address(name), account: AccountID(1), timeoutMilliseconds: Patience.milliseconds,
+      requestTimeoutMilliseconds: Patience.milliseconds)
   }
 
   fileprivate func names() throws -> [String] {

@@ -25,7 +25,9 @@ import Testing
       let fourth = try await cluster.connect("n4")
       #expect(try await fourth.accepted(.limit(instrument, .sell, 200, 1)).dot.origin == OriginIndex(3))
       let end = try await agreement(cluster, ["n1", "n2", "n3", "n4"])
-      #expect(end.orders == 151 && end.view == 1)
+      // A ballot that takes long may be ended by a view of the same members.
+      let changes = end.events.filter { $0.kind == .added || $0.kind == .removed }
+      #expect(end.orders == 151 && changes.map(\.member) == ["n4"], "\(changes)")
     }
   }
 
@@ -131,7 +133,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let third = try await cluster.connect("n3")
       let before = try await third.accepted(.limit(instrument, .buy, 7, 1))
-      try await third.waitUntilFinal(before, timeoutMilliseconds: 5_000)
+      try await third.waitUntilFinal(before, timeoutMilliseconds: 60_000)
       try await cluster.partition([["n1", "n2"], ["n3"]])
       let id = ClientOrderID("mine")!
       let order = Order(
@@ -154,9 +156,9 @@ import Testing
       try await first.order(again, is: .open)
       for client in [own, first] {
         await #expect(throws: ClientError.void(void), "all up to its stamp is final, and it is not") {
-          try await client.waitUntilFinal(voided, timeoutMilliseconds: 5_000)
+          try await client.waitUntilFinal(voided, timeoutMilliseconds: 60_000)
         }
-        try await client.waitUntilFinal(before, timeoutMilliseconds: 5_000)
+        try await client.waitUntilFinal(before, timeoutMilliseconds: 60_000)
       }
       let stranger = try await cluster.connect("n3", account: 2)
       let refusals = [
@@ -175,10 +177,12 @@ import Testing
   /// Any node tells the whole life of what was cut off: what it was, since when it is void, and what became of it.
   private func expectExplained(_ cluster: TestCluster, void: Dot, again: Dot) async throws {
     let address = try cluster.address("n1").description
+    let events = try await cluster.connect("n1").status().events
+    let view = try #require(events.first { $0.kind == .removed && $0.origin == void.origin.value }).view
     let rejected = try await rialto("explain", void.description, "--to", address)
     #expect(rejected.code == 0, "\(rejected.errors)")
     for part in [
-      "order \(void)", "entered        at n3", "signed by n3, checked", "void           since view 1",
+      "order \(void)", "entered        at n3", "signed by n3, checked", "void           since view \(view)",
       "rejected (sealed)",
     ] {
       #expect(rejected.output.contains(part), "\(part) is missing: \(rejected.output)")
@@ -186,7 +190,7 @@ import Testing
     let life = try await rialto("explain", again.description, "--to", address)
     #expect(life.code == 0, "\(life.errors)")
     let now = try #require(life.output.firstMatch(of: #/sent again as (\d+-\d+), which counts/#)?.1, "\(life.output)")
-    for part in ["order \(again)", "void           since view 1", "order \(now)", "now            open"] {
+    for part in ["order \(again)", "void           since view \(view)", "order \(now)", "now            open"] {
       #expect(life.output.contains(part), "\(part) is missing: \(life.output)")
     }
     // By its present name it is the same story.

@@ -46,6 +46,7 @@ import Testing
       }
       let instrument = try await cluster.defineInstrument()
       // Each has heard what time it is for the others.
+      try await expectMembers(cluster, cluster.names)
       clocks[0].step(by: Self.hour)
       clocks[1].step(by: -Self.hour)
       // With everybody on their own nothing becomes final.

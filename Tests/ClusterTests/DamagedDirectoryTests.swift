@@ -182,11 +182,15 @@ import Wire
       try await cluster.startAll()
       _ = try await cluster.defineInstrument()
       _ = try await trade(cluster, cluster.names, orders: 60)
-      try await cluster.stop("n3")
+      // All at once, and the third comes back first: if it were sealed, it would have a new name in any case.
+      for server in cluster.running { server.stop() }
+      for name in cluster.names { try await cluster.stop(name) }
       // SQLite takes it for a torn tail and drops what follows.
       try flipBit(cluster, in: "n3", batchOf: "n3", suffix: "-wal")
       if !hasJournal { try FileManager.default.removeItem(atPath: cluster.directory("n3") + "/journal") }
-      try await cluster.start("n3", peers: ["n1"])
+      try await cluster.start("n3")
+      try await cluster.start("n1", peers: ["n3"])
+      try await cluster.start("n2", peers: ["n1", "n3"])
       if hasJournal {
         _ = try await trade(cluster, cluster.names, orders: 5)
         #expect(try await cluster.connect("n3").status().origin == cluster.origin("n3").value, "it has lost nothing")

@@ -2,6 +2,7 @@ import Foundation
 import OrderBook
 import Primitives
 import RialtoClient
+import Server
 import Testing
 
 /// `diff`, `hash`, `explain`, `findings` and `log` as people and scripts run them, on nodes that run.
@@ -67,6 +68,8 @@ import Testing
 
       #expect(try await rialto("findings", "--cluster", "--to", address).code == 0)
 
+      // Both at once: with the fourth, the others could seal the third.
+      for name in ["n3", "n4"] { try cluster.server(name).stop() }
       _ = try await cluster.stop("n3")
       _ = try await cluster.stop("n4")
       #expect(try await rialto("findings", "--cluster", "--to", address).code == 1, "two were not reached")

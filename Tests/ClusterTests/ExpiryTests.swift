@@ -31,6 +31,16 @@ import Testing
     throw TimedOut(description: "not even 24 s were enough to take an order")
   }
 
+  /// Waits until an order is final.
+  /// - Returns: the states that its client may have been told in the end. It is told open twice, the second time for
+  ///   good, unless finality stood still until its date had come.
+  private func lives(of order: Acceptance, until expiry: Stamp, at client: RialtoClient) async throws -> [[EntryState]]
+  {
+    let stamp = try await client.waitUntilFinal(order, timeoutMilliseconds: 60_000)
+    let usual: [EntryState] = [.open, .open, .expired]
+    return stamp < expiry ? [usual] : [usual, [.open, .expired]]
+  }
+
   @Test func everyViewOfAnIdleClusterShowsWhatHasExpired() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
@@ -52,13 +62,14 @@ import Testing
       defer { reader.cancel() }
 
       let stays = try await owner.accepted(.limit(instrument, .buy, 10, 2))
-      let (placed, _) = try await submit(to: owner) { expiry in
+      let (placed, expiry) = try await submit(to: owner) { expiry in
         [
           order(instrument, 10, lots: 4, until: expiry), order(instrument, 11, lots: 5, until: expiry),
           .limit(instrument, .sell, 11, 3, timeInForce: .immediateOrCancel),
         ]
       }
       let (some, alone) = (placed[0], placed[1])
+      let possible = try await lives(of: some, until: expiry, at: owner)
       let before = try await clients.expectAgreement()
 
       // From here on nobody sends anything.
@@ -92,7 +103,7 @@ import Testing
         let detail = try await client.order(.dot(alone.dot))
         #expect(detail.status == .expired && detail.openLots == 0 && detail.filledLots == 3 && detail.isFinal)
       }
-      #expect(told.all(of: some.dot).map(\.state) == [.open, .open, .expired], "open twice: now for good")
+      #expect(possible.contains(told.all(of: some.dot).map(\.state)))
       #expect(
         told.all(of: alone.dot).last?.state == .expired
           && told.all(of: alone.dot).allSatisfy { !$0.flags.contains(.correction) })
@@ -106,10 +117,11 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let told = UpdateRecorder()
       var client = try await cluster.connect("n1", onUpdates: told.record)
-      let (placed, _) = try await submit(to: client) { [order(instrument, 20, lots: 3, stop: 15, until: $0)] }
+      let (placed, expiry) = try await submit(to: client) { [order(instrument, 20, lots: 3, stop: 15, until: $0)] }
       let stop = placed[0]
+      let possible = try await lives(of: stop, until: expiry, at: client)
       try await told.last(of: stop.dot, is: .expired)
-      #expect(told.all(of: stop.dot).map(\.state) == [.open, .open, .expired], "open twice: now for good")
+      #expect(possible.contains(told.all(of: stop.dot).map(\.state)))
       let entries = try await [client].rested()[0].entries
       for _ in 0..<2 {
         let detail = try await client.order(stop.dot, is: .expired)

@@ -74,8 +74,11 @@ import Wire
   // MARK: Members
 
   /// Two running nodes of three, and everything a batch of the third one takes.
+  ///
+  /// During `body` the second hears the third: else it would be sealed after a pause, and things would become final.
   private func withHostileThird(
-    _ body: (TestCluster, RialtoClient, SealedBatch) async throws -> Void
+    _ body: (TestCluster, RialtoClient, SealedBatch) async throws -> Void,
+    afterwards: (TestCluster, RialtoClient) async throws -> Void = { _, _ in }
   ) async throws {
     try await withCluster(3) { cluster in
       try await cluster.start("n1")
@@ -85,11 +88,13 @@ import Wire
       _ = try await cluster.defineInstrument()
       let second = try await cluster.connect("n2")
       try await eventually("n2 is ready, too") { try await second.status().ready }
-      for voice in voices {
-        voice.finish()
-        _ = try await voice.end()
-      }
-      try await body(cluster, try await cluster.connect("n1"), batch(cluster, of: "n3", signedBy: "n3"))
+      voices[0].finish()
+      _ = try await voices[0].end()
+      let witness = try await cluster.connect("n1")
+      try await body(cluster, witness, batch(cluster, of: "n3", signedBy: "n3"))
+      voices[1].finish()
+      _ = try await voices[1].end()
+      try await afterwards(cluster, witness)
     }
   }
 
@@ -182,14 +187,16 @@ import Wire
       ]
       try await say(messages.map(frame), cluster)
       #expect(try await witness.status().entries == entries)
+    } afterwards: { cluster, _ in
       try await thirdJoins(cluster)
     }
   }
 
   @Test
   func aForgedBatchLeavesNothingToBeAskedForForEver() async throws {
-    try await withHostileThird { cluster, witness, _ in
+    try await withHostileThird { cluster, _, _ in
       try await forge(cluster)
+    } afterwards: { cluster, witness in
       try await thirdJoins(cluster)
       try await eventually("nothing is missing") { try await witness.status().missing == 0 }
     }
@@ -232,15 +239,21 @@ import Wire
   @Test func aRelayedBatchWithAFlippedBitIsNotTaken() async throws {
     try await withHostileThird { cluster, _, _ in
       try await sendFlipped(batch(cluster, of: "n2", signedBy: "n2"), cluster)
+    } afterwards: { cluster, _ in
+      try await thirdJoins(cluster)
     }
   }
 
   @Test
   func aBatchOfTheSenderWithAFlippedBitIsNotTaken() async throws {
-    try await withHostileThird { cluster, _, good in try await sendFlipped(good, cluster) }
+    try await withHostileThird { cluster, _, good in
+      try await sendFlipped(good, cluster)
+    } afterwards: { cluster, _ in
+      try await thirdJoins(cluster)
+    }
   }
 
-  /// Sends a batch to the first node again and again, each time with another bit flipped; then the real third comes.
+  /// Sends a batch to the first node again and again, each time with another bit flipped.
   private func sendFlipped(_ good: SealedBatch, _ cluster: TestCluster) async throws {
     let witness = try await cluster.connect("n1")
     let entries = try await witness.status().entries
@@ -260,7 +273,6 @@ import Wire
       }
       #expect(try await witness.status().entries == entries, "round \(round), byte \(place)")
     }
-    try await thirdJoins(cluster)
   }
 
   /// The real third node comes, trades, and all agree.
@@ -313,6 +325,7 @@ import Wire
       try await say([frame(.vector(VersionVector(claimed)))], cluster)
       try await eventually("it was noticed") { cluster.log.contains("claims 1,000 entries of this node's log") }
       try await witness.accepted(.limit(instrument, .buy, 10, 1))
+    } afterwards: { cluster, _ in
       try await thirdJoins(cluster)
     }
   }
@@ -337,6 +350,7 @@ import Wire
         }
       }
       try await witness.ping()
+    } afterwards: { cluster, _ in
       try await thirdJoins(cluster)
     }
   }

@@ -16,12 +16,12 @@ import Testing
     var nodes: [Node]
   }
 
-  /// What a node tells a command on some host about its peers, once it is connected to both.
+  /// What a node tells a command on some host about its peers, once it is connected to both and has addresses.
   private func peers(of address: String, from host: String) async throws -> [String: String] {
     try await eventually("\(address) is connected to both: \(host)") {
       let status = try await shell(host, ["status", "--json", "--to", address])
       guard let node = try? JSONDecoder().decode(Report.self, from: Data(status.output.utf8)).nodes.first,
-        node.peers.count(where: \.connected) == 2
+        node.peers.count(where: { $0.connected && !$0.address.isEmpty }) == 2
       else { return nil }
       return Dictionary(uniqueKeysWithValues: node.peers.map { ($0.name, $0.address) })
     }

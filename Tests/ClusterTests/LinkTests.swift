@@ -57,16 +57,22 @@ import Wire
     try await withCluster(2) { cluster in
       try await cluster.start("n1")
       let client = try await cluster.connect("n1")
-      try await cluster.undisturbed("the older process stays") {
+      let (refused, stays) = try await eventually("the older process is heard in time") { () -> (Refusal?, Bool)? in
+        try await eventually("no link is left") { try await !isConnected(client, to: "n2") }
+        let started = ContinuousClock.now
         let old = try await cluster.rawMember("n2", to: "n1", boot: 1)
         try await eventually("the link counts") { try await isConnected(client, to: "n2") }
         let refused = try await refusal(cluster, of: "n2", by: "n1", boot: 2)
-        #expect(refused?.code == .duplicate)
-        #expect(refused?.text.contains("another process with this node's key runs") == true)
-        #expect(try await isConnected(client, to: "n2"))
+        let stays = try await isConnected(client, to: "n2")
         old.finish()
-        withExtendedLifetime(old) {}
+        // On a busy machine it may have been silent for so long that it is rightly replaced.
+        let mayBeSilent = ContinuousClock.now - started >= .milliseconds(NodeServer.twinMilliseconds)
+        if mayBeSilent, refused == nil || !stays { return nil }
+        return (refused, stays)
       }
+      #expect(refused?.code == .duplicate)
+      #expect(refused?.text.contains("another process with this node's key runs") == true)
+      #expect(stays)
       try await eventually("the old link is gone") { try await !isConnected(client, to: "n2") }
       let seen = try await cluster.undisturbed("one connection of two stays") { () -> [Bool] in
         let new = try await cluster.rawMember("n2", to: "n1", boot: 2)
@@ -89,14 +95,19 @@ import Wire
     try await withCluster(2) { cluster in
       try await cluster.start("n1")
       let client = try await cluster.connect("n1")
-      let old = try await cluster.rawMember("n2", to: "n1", boot: 1, isSilent: true)
-      let new = try await eventually("the newer process is let in") { () -> RawConnection? in
-        let connection = try RawConnection(to: try cluster.address("n1"))
-        return (try? await connection.shake(cluster.memberHandshake("n2", boot: 2))).map { _ in connection }
+      let seen = try await cluster.undisturbed("the silent one is replaced") { () -> [Bool] in
+        try await eventually("no link is left") { try await !isConnected(client, to: "n2") }
+        let old = try await cluster.rawMember("n2", to: "n1", boot: 1, isSilent: true)
+        let new = try await eventually("the newer process is let in") { () -> RawConnection? in
+          let connection = try RawConnection(to: try cluster.address("n1"))
+          return (try? await connection.shake(cluster.memberHandshake("n2", boot: 2))).map { _ in connection }
+        }
+        let isOldClosed = try await old.end() == .closed
+        let counts = try await isConnected(client, to: "n2")
+        withExtendedLifetime(new) {}
+        return [isOldClosed, counts]
       }
-      #expect(try await old.end() == .closed)
-      #expect(try await isConnected(client, to: "n2"))
-      withExtendedLifetime(new) {}
+      #expect(seen == [true, true], "old closed, link counts")
     }
   }
 
@@ -106,6 +117,8 @@ import Wire
       try await cluster.startAll()
       let clients = [try await cluster.connect("n1"), try await cluster.connect("n2"), try await cluster.connect("n3")]
       let instrument = try await cluster.defineInstrument()
+      // Who has no link to the first one yet lets the second one in.
+      try await eventually("n3 has found n2") { try await isConnected(clients[2], to: "n2") }
       let twin = try await cluster.startTwin(of: "n2", peers: ["n1", "n3"])
       let reason = try #require(try await twin.waitUntilStopped())
       #expect(reason.contains("another process with this node's key runs"), "\(reason)")

@@ -37,7 +37,11 @@ import Testing
       let id = ClientOrderID(77)
       let second = try await client.accepted(.limit(instrument, .sell, 5, 1, account: 1, id: id))
       let theirs = try await other.accepted(.limit(instrument, .buy, 4, 1))
-      try await client.waitUntilFinal(theirs, timeoutMilliseconds: UInt64(Patience.milliseconds))
+      for node in [client, other] {
+        for order in [second, theirs] {
+          try await node.waitUntilFinal(order, timeoutMilliseconds: UInt64(Patience.milliseconds))
+        }
+      }
       // What the tables lack is answered from memory, and the log from the journal.
       #expect(try await client.order(.client(id), level: .final).dot == second.dot)
       #expect(try await client.order(.dot(theirs.dot), level: .final).status == .open)
@@ -50,8 +54,9 @@ import Testing
         "\(status)")
       locked.close()
 
-      #expect(try await [client, other].expectAgreement().view == view, "nobody was given up")
-      #expect(try await client.status().auditLag == 0)
+      let end = try await [client, other].expectAgreement()
+      #expect(end.view == view, "nobody was given up")
+      #expect(end.auditLag == 0)
       #expect(cluster.log.count("holds the write lock") == 1)
     }
   }
@@ -92,7 +97,7 @@ import Testing
       let again = try await cluster.connect("n3")
       try await eventually("it is a new member") {
         let status = try await again.status()
-        return status.origin == 3 && status.ready
+        return (status.origin ?? 0) >= 3 && status.ready
       }
       _ = try await [cluster.connect("n1"), again].expectAgreement()
       #expect(try await again.order(.client(id)).dot == order.dot)
@@ -129,7 +134,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let others = [try await cluster.connect("n1"), try await cluster.connect("n2")]
       let order = try await others[0].accepted(.limit(instrument, .buy, 5, 1))
-      _ = try await others.quiet()
+      _ = try await agreement(cluster, cluster.names)
       let locked = try lock(cluster, "n3")
       let server = try cluster.server("n3")
       try await server.loop.submit { server.stepAside() }.get()

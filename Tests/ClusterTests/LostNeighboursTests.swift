@@ -74,7 +74,7 @@ import Testing
       guard let client = try? await cluster.connect(name), let status = try? await client.status() else {
         return false
       }
-      let found = try await client.findings()
+      guard let found = try? await client.findings() else { return false }
       return status.ready && found.allSatisfy { $0.state == "repaired" }
     }
   }

@@ -21,7 +21,7 @@ import Testing
       let url = try #require(URL(string: "http://\(place)/api/v3/time"))
       let (data, _) = try await URLSession.shared.data(from: url)
       #expect(String(decoding: data, as: UTF8.self).hasPrefix("{\"serverTime\":"))
-      #expect(node.errors.contains("demo keys are accepted"), "\(node.errors)")
+      try await eventually("it says whom it trusts") { node.errors.contains("demo keys are accepted") }
       // The session keeps its connection.
       node.signal(SIGTERM)
       #expect(try await node.exitCode() == 0)

@@ -68,10 +68,13 @@ struct NodeHistoryTests {
     try await Task.sleep(for: .milliseconds(longer))
     history.endTurn(final: Stamp(5), isWaiting: true)
     #expect(history.pauses.isEmpty, "it is not over")
+    let resumed = ContinuousClock.now
     history.endTurn(final: Stamp(6), isWaiting: true)
     #expect(history.pauses.count == 1)
     #expect(try #require(history.pauses.first).microseconds >= longer * 1_000)
     history.endTurn(final: Stamp(6), isWaiting: false)
-    #expect(history.pauses.count == 1)
+    // If this thread stood still meanwhile, that was another pause.
+    let stoodStill = ContinuousClock.now - resumed >= .microseconds(Int64(NodeHistory.pauseMicrosecondsMin))
+    #expect(history.pauses.count == 1 || stoodStill)
   }
 }

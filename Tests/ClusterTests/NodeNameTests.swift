@@ -30,7 +30,12 @@ import Wire
         return names.count == 3 ? names : nil
       }
       #expect(names[0] == "data" && names[1].hasPrefix("data-") && names[1].count == 9, "\(names)")
-      #expect(try await second.connect().status().name == names[1])
+      let own = try await second.connect()
+      let name = try await eventually("it knows that it is a member") { () -> String? in
+        let status = try await own.status()
+        return status.origin == nil ? nil : status.name
+      }
+      #expect(name == names[1])
       #expect(first.isRunning)
     }
   }
@@ -58,7 +63,7 @@ import Wire
       let again = try join(cluster, from: "host2/data")
       let origin = try await eventually("it is a member again") { try await again.connect().status().origin }
       #expect(origin > 2)
-      #expect(try await members() == ["data", "data-2", "n1"])
+      try await eventually("n1 knows that, too") { try await members() == ["data", "data-2", "n1"] }
       #expect(renamed.isRunning)
     }
   }

@@ -52,6 +52,8 @@ import Testing
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0)
       let (asked, joined) = (try await cluster.connect("n1"), try await ready("n2", cluster))
       #expect(cluster.log.contains("starting from snapshot"))
+      // After a restart the end of the log is tentative again for a moment.
+      _ = try await [asked].quiet()
 
       for reference in [.dot(filled.dot), .client(ClientOrderID(7)), .dot(open.dot)] as [OrderReference] {
         let expected = try await asked.order(reference, level: .final)

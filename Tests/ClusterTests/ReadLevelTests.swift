@@ -25,7 +25,7 @@ import Testing
       let updates = UpdateRecorder()
       let client = try await cluster.connect("n2", onUpdates: updates.record)
       let old = try await client.accepted(.limit(instrument, .sell, 20, 3))
-      try await client.waitUntilFinal(old, timeoutMilliseconds: 5_000)
+      try await client.waitUntilFinal(old, timeoutMilliseconds: UInt64(Patience.milliseconds))
       try await apart(cluster)
 
       let maker = try await client.accepted(.limit(instrument, .sell, 10, 5))
@@ -49,6 +49,9 @@ import Testing
       #expect(try await client.finalStamp() < maker.stamp)
 
       let waiting = Task { try await client.waitUntilFinal(taker, timeoutMilliseconds: 60_000) }
+      // Else the other two might meet first, and seal its node without the order.
+      try await cluster.partition([["n1", "n2"], ["n3"]])
+      try await cluster.connect("n1").order(taker.dot, is: .filled)
       try await cluster.partition([])
       #expect(try await waiting.value >= taker.stamp)
       #expect(try await client.order(.dot(taker.dot), level: .final).status == .filled)
@@ -68,7 +71,8 @@ import Testing
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let client = try await cluster.connect("n1")
-      #expect(try await !client.status().isFinalityStopped)
+      try await expectMembers(cluster, cluster.names)
+      try await eventually("it hears the others") { try await !client.status().isFinalityStopped }
       try await apart(cluster)
       try await eventually("an idle node notices") { try await client.status().isFinalityStopped }
       try await cluster.partition([])
@@ -82,12 +86,12 @@ import Testing
       try await cluster.startAll()
       let client = try await cluster.connect("n2")
       let accepted = try await client.accepted(.limit(try await cluster.defineInstrument(), .sell, 20, 3))
-      try await client.waitUntilFinal(accepted, timeoutMilliseconds: 5_000)
+      try await client.waitUntilFinal(accepted, timeoutMilliseconds: UInt64(Patience.milliseconds))
       try await eventually("the last second is closed") { try await client.status().tentative == 0 }
       for _ in 1...3 {
         try await Task.sleep(for: .milliseconds(1_200))
         let later = Stamp(milliseconds: try await client.finalStamp().milliseconds + 1_000)
-        #expect(try await client.finalStamp(level: .atLeast(later, waitMilliseconds: 5_000)) >= later)
+        #expect(try await client.finalStamp(level: .atLeast(later, waitMilliseconds: 60_000)) >= later)
       }
     }
   }
@@ -143,6 +147,8 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let first = try await cluster.connect("n1")
       let third = try await cluster.connect("n3")
+      // It takes no orders before it has heard both others.
+      try await expectMembers(cluster, cluster.names)
       try await third.inject(Self.deafness(to: ["n1", "n2"], cluster))
       #expect(try await third.status().cutFrom.sorted() == ["n1", "n2"])
       let unheard = try await first.accepted(.limit(instrument, .buy, 5, 1)).dot

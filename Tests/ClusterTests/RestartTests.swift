@@ -63,7 +63,7 @@ import Wire
       let instrument = try await cluster.defineInstrument()
       for round in 1...2 as ClosedRange<UInt64> {
         let client = try await process.connect()
-        _ = try await eventually("it has the instrument") { try await client.instruments().first }
+        _ = try await eventually("it has the instrument") { try await client.instrumentsIfReady().first }
         try await client.accepted(.limit(instrument, .buy, 1, 1))
         let before = acknowledged.count
         var flow = TestFlow(instrument, seed: round)
@@ -82,7 +82,8 @@ import Wire
       }
       let restarted = try await process.connect()
       let clients = [try await cluster.connect("n1"), try await cluster.connect("n2"), restarted]
-      _ = try await clients.expectAgreement()
+      try await eventually("it goes on as a new origin") { try await restarted.status().ready }
+      let ends = try await clients.expectAgreement().vector
       let all = acknowledged.all
       #expect(all.count >= 100)
       // Thousands of questions: many at a time.
@@ -91,11 +92,15 @@ import Wire
           group.addTask {
             for index in stride(from: part, to: all.count, by: 32) {
               let (id, acceptance) = all[index]
+              // What nobody else had when its origin was sealed has another dot now, and a later stamp.
+              let wasSentAgain = acceptance.dot.sequence > ends[Int(acceptance.dot.origin.value)]
               for client in [clients[0], restarted] {
                 let detail = try await client.order(.dot(acceptance.dot))
-                #expect(detail.clientOrderID == ClientOrderID(id) && detail.stamp == acceptance.stamp)
+                #expect(detail.clientOrderID == ClientOrderID(id))
+                #expect(wasSentAgain ? detail.stamp > acceptance.stamp : detail.stamp == acceptance.stamp)
               }
-              #expect(try await restarted.order(.client(ClientOrderID(id))).dot == acceptance.dot)
+              let dot = try await restarted.order(.client(ClientOrderID(id))).dot
+              #expect(wasSentAgain ? dot.origin > acceptance.dot.origin : dot == acceptance.dot)
             }
           }
         }

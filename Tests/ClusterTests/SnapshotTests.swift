@@ -77,7 +77,8 @@ import Testing
       #expect(try await fourth.openOrders().map(\.dot).sorted() == open.map(\.dot).sorted())
       let followed = try await followedOrders(clients[0])
       #expect(followed.contains { $0.filledValue > 0 } && followed.allSatisfy { $0.detail.stamp != .zero })
-      #expect(try await followedOrders(fourth) == followed)
+      // On a busy machine it may find nobody to ask in time.
+      try await eventually("they are told alike") { (try? await followedOrders(fourth)) == followed }
       _ = try await fourth.order(order.dot, is: .open)
     }
   }

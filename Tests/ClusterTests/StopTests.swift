@@ -13,6 +13,8 @@ import Wire
       let second = try cluster.launch("n2", peers: [try await first.address()])
       let client = try await first.connect()
       try await eventually("both are connected") { try await client.peers().allSatisfy(\.connected) }
+      // It has links before it handles signals; it does when it says where it listens.
+      _ = try await second.address()
       second.signal(signal)
       #expect(try await second.exitCode() == 0)
       try await eventually("the link is gone") { try await client.peers().allSatisfy { !$0.connected } }

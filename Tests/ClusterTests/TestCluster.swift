@@ -200,7 +200,7 @@ final class TestCluster: Sendable {
     for name in running {
       let client = try await connect(name)
       _ = try await eventually("\(name) knows the instrument") {
-        try await client.instruments().first { $0.dot == dot }
+        try await client.instrumentsIfReady().first { $0.dot == dot }
       }
     }
     return dot
@@ -241,8 +241,13 @@ extension [RialtoClient] {
   func rested() async throws -> [NodeStatus] {
     var last = try await quiet()
     while true {
-      // That second ends first.
-      try await Task.sleep(for: .seconds(2))
+      // That second ends first, and becomes final; then nodes speak of it.
+      try await Task.sleep(for: .seconds(1))
+      for (client, status) in zip(self, last) {
+        let end = Stamp(milliseconds: Stamp(status.finalStamp).milliseconds + 1_000)
+        _ = try await client.finalStamp(level: .atLeast(end, waitMilliseconds: ClientLimits.waitMillisecondsMax))
+      }
+      try await Task.sleep(for: .seconds(1))
       let now = try await quiet()
       if now.map(\.entries) == last.map(\.entries) { return now }
       last = now

@@ -22,9 +22,22 @@ extension RialtoClient {
   /// Waits until the order is in this state.
   @discardableResult
   func order(_ dot: Dot, is status: OrderStatus) async throws -> OrderDetail {
-    try await eventually("order \(dot) is \(status)") {
-      let detail = try await self.orderIfAny(.dot(dot))
-      return detail?.status == status ? detail : nil
+    try await eventually("order \(dot) is \(status)") { () -> OrderDetail? in
+      do {
+        let detail = try await self.orderIfAny(.dot(dot))
+        return detail?.status == status ? detail : nil
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+        return nil
+      }
+    }
+  }
+
+  /// None while a node that has started without a log is no member.
+  func instrumentsIfReady() async throws -> [InstrumentRecord] {
+    do {
+      return try await instruments()
+    } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+      return []
     }
   }
 

@@ -11,15 +11,26 @@ import Testing
     directory.nodesOnDisk().filter { directory.node($0).isInUse }.sorted()
   }
 
+  /// Waits and keeps its thread: while other tests compute, a task that gave it up would go on seconds later.
+  private func block(until isSo: () -> Bool) {
+    let deadline = ContinuousClock.now + .seconds(Patience.seconds)
+    while !isSo(), ContinuousClock.now < deadline { usleep(1_000) }
+  }
+
   @Test func ofTwoAtOnceOneMakesTheCluster() async throws {
     try await BackgroundCluster.with { background in
+      // Neither may be done before the other has begun.
+      try background.directory.make(background.path)
+      let lock = try FileLock(background.directory.lockPath)
       let both = try (0..<2).map { _ in try background.start("up", "--nodes", "2") }
+      block { both.allSatisfy { !$0.isRunning || $0.errors.contains("waiting for it") } }
+      lock.release()
       for process in both {
         let code = try await process.exitCode()
         #expect(code == 0, "\(process.errors)")
         #expect(process.output.hasPrefix("2 nodes run in"))
       }
-      #expect(both.contains { $0.errors.contains("waiting for it") })
+      #expect(both.allSatisfy { $0.errors.contains("waiting for it") })
       try await eventually("all agree") { try await background.run("status").code == 0 }
       #expect(used(background.directory) == ["n1", "n2"])
     }
@@ -46,7 +57,7 @@ import Testing
   @Test func anInterruptedOneEndsWhatItHasStarted() async throws {
     try await BackgroundCluster.with { background in
       let up = try background.start("up", "--nodes", "9")
-      try await eventually("it has begun") { background.directory.exists(background.directory.path + "/n1/key") }
+      block { !up.isRunning || background.directory.exists(background.directory.path + "/n1/key") }
       up.signal(SIGINT)
       #expect(try await up.exitCode() == 1)
       #expect(up.errors.contains("interrupted"), "\(up.errors)")

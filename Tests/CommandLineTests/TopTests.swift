@@ -44,6 +44,14 @@ import Testing
     #expect(text.contains("<script>") && !text.unicodeScalars.contains { $0.properties.generalCategory == .control })
   }
 
+  /// `top` gives up if no node answers within 1.5 s.
+  private func answered(_ arguments: String...) async throws -> CommandOutcome {
+    try await eventually("a node answers") { () -> CommandOutcome? in
+      let run = try await rialto(["top"] + arguments)
+      return run.code == 2 ? nil : run
+    }
+  }
+
   @Test func itShowsALocalClusterAndItsLoss() async throws {
     try await BackgroundCluster.with(nodes: 3) { cluster in
       let address = try cluster.address("n1").description
@@ -53,9 +61,9 @@ import Testing
         return output.contains("3 of 3 nodes agree") && output.contains("BTC-USD") ? output : nil
       }
       #expect(shown.contains("\nask ") && shown.contains("\nbid ") && !shown.contains("\u{1b}"), "\(shown)")
-      #expect(try await rialto("top", "--to", address, "--json").json()["agreement"] as? Bool == true)
+      #expect(try await answered("--to", address, "--json").json()["agreement"] as? Bool == true)
       #expect(try await cluster.run("kill", "n2").code == 0)
-      let after = try await rialto("top", "--dir", cluster.path, "--json")
+      let after = try await answered("--dir", cluster.path, "--json")
       let members = try #require(try after.json()["members"] as? [[String: Any]])
       #expect(after.code == 1 && members[1]["state"] as? String == "down", "\(after)")
     }

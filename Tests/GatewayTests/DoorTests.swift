@@ -1,3 +1,4 @@
+import NIOCore
 import RialtoClient
 import Testing
 
@@ -20,19 +21,28 @@ struct DoorTests {
     }
   }
 
+  /// In which requests are counted.
+  private static var minute: UInt64 { NIODeadline.now().uptimeNanoseconds / 60_000_000_000 }
+
   @Test func answersSayWhatClientsRead() async throws {
     try await withLonelyGateway { _, address in
       try await DoorClient.connect(to: address) { client in
+        let minute = Self.minute
+        // The count begins again with each minute.
+        func counts(_ count: Int, _ answer: RawAnswer) -> Bool {
+          guard let used = answer.headers["x-mbx-used-weight-1m"].flatMap({ Int($0) }) else { return false }
+          return Self.minute == minute ? used == count : used <= count
+        }
         try await client.request("GET /api/v3/ping")
         var answer = try await client.answer()
         #expect(answer.status == 200)
         #expect(answer.headers["content-type"] == "application/json")
-        #expect(answer.headers["x-mbx-used-weight-1m"] == "1")
+        #expect(counts(1, answer), "\(answer.headers)")
         #expect(answer.headers["access-control-allow-origin"] == "*")
         try await client.request("PATCH /api/v3/order")
         answer = try await client.answer()
         #expect(answer.status == 405)
-        #expect(answer.headers["x-mbx-used-weight-1m"] == "2")
+        #expect(counts(2, answer), "\(answer.headers)")
         try await client.request("GET /rialto/v1/ready")
         #expect(try await client.answer().status == 503)
       }

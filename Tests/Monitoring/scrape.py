@@ -98,11 +98,13 @@ def check_flow(prometheus, nodes):
     for name in ("accepted", "final"):
         counted = f"sum(rialto_{name}_latency_seconds_count)"
         eventually(f"every command is counted once as {name}", lambda: prometheus.value(counted) == ORDERS + 1)
-    assert prometheus.value("sum(rialto_final_latency_seconds_sum) - sum(rialto_accepted_latency_seconds_sum)") > 0
+    # A scrape that takes over a second fails, and its series are gone until the next one.
+    later = "sum(rialto_final_latency_seconds_sum) - sum(rialto_accepted_latency_seconds_sum) > 0"
+    eventually("commands are final later than accepted", lambda: prometheus.query(later))
     for panel in json.loads((DOCS / "monitoring" / "dashboard.json").read_text())["panels"]:
         for target in panel["targets"]:
             expression = target["expr"].replace("$instance", ".*").replace("$__rate_interval", "1m")
-            assert prometheus.query(expression), f"no data for the panel {panel['title']}"
+            eventually(f"the panel {panel['title']} has data", lambda: prometheus.query(expression))
 
 
 def check_names(prometheus, nodes):

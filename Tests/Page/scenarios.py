@@ -133,6 +133,8 @@ def keyboard(screen):
     tab_to(screen.button("Pause n3"))
     keys.press("Space")
     expect(screen.state("n3")).to_have_text("paused")
+    # The answer comes later than the state, and would take the place of the next button's "working…".
+    expect(screen("#demo-note")).to_contain_text("n3 is paused")
     expect(screen.button("Pause n3")).to_be_focused()
     tab_to(screen.button("Heal all"), "Shift+Tab")
     keys.press("Enter")

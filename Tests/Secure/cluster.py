@@ -63,6 +63,9 @@ class Cluster:
         self.wait_for_members(FOUNDERS)
         self.rialto("instrument", "define", "BTC-USD", "--to", self.address("n1"), key="admin.key")
         wait_for("the gateway knows the instrument", lambda: self.curl("/api/v3/depth?symbol=BTCUSD")[0] == 200)
+        for name in FOUNDERS[1:]:
+            listing = ("instrument", "list", "--to", self.address(name))
+            wait_for(f"{name} knows the instrument", lambda: "BTC-USD" in self.rialto(*listing, key="admin.key"))
 
     def rialto(self, *arguments, key=None, code=0):
         """What a command prints: its result, or its error if it is to fail."""
@@ -108,6 +111,12 @@ class Cluster:
         self.secrets += key
         for address in (self.address(name) for name in FOUNDERS if name in self.processes):
             wait_for("it is read", lambda: run(self.program, "status", "--to", address, key=file).returncode < 2)
+        return key
+
+    def add_http_key(self, label, account, *options):
+        """A key that may read, once the gateway of n1 has it, too: that is told after its node."""
+        key = self.add_key(label, account, *options)
+        wait_for("the gateway has the key", lambda: self.ask("GET", "rateLimit/order", key, self.sign(key))[0] == 200)
         return key
 
     def curl(self, path, *options, at="n1", scheme="https"):

@@ -44,7 +44,12 @@ def the_certificate_that_was_given(cluster):
     assert status == 400 and "https://" in body["msg"], body
     make_certificate("renewed")
     wait_for("the renewed certificate is served", is_served)
-    assert {node["state"] for node in cluster.curl("/rialto/v1/cluster")[1]["members"]} == {"up"}
+
+    def states():
+        return {node["state"] for node in cluster.curl("/rialto/v1/cluster")[1]["members"]}
+
+    # A node that takes 1.5 s to answer is unreachable in that picture.
+    wait_for("the gateway reaches all nodes", lambda: states() == {"up"})
 
 
 def somebody_in_between(cluster):
@@ -70,7 +75,7 @@ def commands_with_and_without_keys(cluster):
 
 
 def signed_requests(cluster):
-    key, reader = cluster.add_key("bot", 20), cluster.add_key("viewer", 20, "--scopes", "read")
+    key, reader = cluster.add_http_key("bot", 20), cluster.add_http_key("viewer", 20, "--scopes", "read")
     cluster.start("front", "gateway", "--secure", "--keys=keys", "--http=127.0.0.1:0", *TLS, "--to", cluster.address("n2"), key="admin.key")
     for bad, code in (((key[0], "guess"), -1022), (reader, -2015), (("demo-20", "demo-20"), -2015)):
         assert cluster.ask("POST", "order", bad, cluster.sign(bad, **ORDER))[1]["code"] == code, bad
@@ -81,7 +86,7 @@ def signed_requests(cluster):
     wait_for("the gateway in front has a node", lambda: cluster.curl("/rialto/v1/ready", at="front")[0] == 200)
     for gateway in ("n1", "front"):
         assert cluster.ask("POST", "order", key, recorded, at=gateway)[1]["orderId"] == first, gateway
-    other = cluster.add_key("other", 21)
+    other = cluster.add_http_key("other", 21)
     assert cluster.ask("DELETE", "order", other, cluster.sign(other, symbol="BTCUSD", orderId=first))[0] == 400
     recorded = cluster.sign(key, symbol="BTCUSD")
     assert len(cluster.ask("DELETE", "openOrders", key, recorded)[1]) == 1
@@ -98,7 +103,7 @@ def follow(cluster, key, stack):
 
 
 def limits_and_removal(cluster):
-    key = cluster.add_key("small", 30, "--open-orders", "2", "--sockets", "1")
+    key = cluster.add_http_key("small", 30, "--open-orders", "2", "--sockets", "1")
     answers = [cluster.ask("POST", "order", key, cluster.sign(key, **ORDER, newClientOrderId=name)) for name in "abc"]
     assert [answer[0] for answer in answers] == [200, 200, 429], answers
     assert "2 open orders" in answers[2][1]["msg"] and "Retry-After: 1" in answers[2][2], answers[2]
@@ -129,7 +134,10 @@ def the_file_of_keys(cluster):
     cluster.secrets.append("a-secret")
     wait_for("a broken file is logged", lambda: "2 words" in Path("n1.log").read_text())
     assert cluster.status()["secure"]
-    Path("keys").write_text(good)
+    # In one step: a node that read the file while it is empty would know no key.
+    Path("keys.new").touch(0o600)
+    Path("keys.new").write_text(good)
+    os.replace("keys.new", "keys")
 
 
 def joining_and_expelling(cluster):
@@ -150,6 +158,8 @@ def joining_and_expelling(cluster):
     assert cluster.status("n4")["secure"]
     assert "the members are" in cluster.rialto("expel", "n4", "--data", "n1")
     assert cluster.processes["n4"].wait(PATIENCE_SECONDS) == 2
+    # `expel` has waited for n1 alone, and n4 may ask any member.
+    cluster.wait_for_members(FOUNDERS)
     assert "was expelled" in cluster.rialto("node", "--data", "n4", "--join", line, code=2)
     cluster.wait_for_members(FOUNDERS)
 

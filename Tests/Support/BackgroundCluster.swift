@@ -24,14 +24,22 @@ public struct BackgroundCluster: Sendable {
     return try #require((file.jsonLines().first?["address"] as? String).flatMap { Address($0) }, "\(file)")
   }
 
+  private func readyCount() async throws -> Int {
+    let said = try await run("status", "--json").output.jsonLines()
+    let nodes = said.first?["nodes"] as? [[String: Any]] ?? []
+    return nodes.filter { $0["ready"] as? Bool == true }.count
+  }
+
   /// Runs `body`, then ends the cluster and removes its directory.
-  /// - Parameter nodes: how many run at the beginning; nil if `body` starts them.
+  /// - Parameter nodes: how many take orders at the beginning; nil if `body` starts them.
   public static func with(nodes: Int? = nil, _ body: (BackgroundCluster) async throws -> Void) async throws {
     let cluster = BackgroundCluster(folder: try TemporaryDirectory())
     try await attempt {
       if let nodes {
         let up = try await cluster.run("up", "--nodes", "\(nodes)")
         try #require(up.code == 0, "\(up)")
+        // `up` has waited until they listen, not until they have heard of each other.
+        try await eventually("all nodes take orders") { try await cluster.readyCount() == nodes }
       }
       try await body(cluster)
     } finally: {
