@@ -54,6 +54,7 @@ import Primitives
 /// reset n1 - n2                        a connection is reset: what was on its way is lost
 /// pause n1 for 2 s                     slow n1 by 20 ms for 2 s
 /// crash n1 for 300 ms                  power loss for 300 ms         killed, and started again after that
+/// stop n1 for 300 ms                   likewise, but it ends in good order
 /// clock n1 ahead 5 s for 2 s           clock n1 back 5 s
 /// slow disk n1 by 50 ms for 2 s        fail sync n1 for 300 ms       the latter ends the process
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start

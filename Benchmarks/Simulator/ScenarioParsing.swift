@@ -256,6 +256,7 @@ extension Scenario.ScenarioFault {
       try words.expect("by")
       slowness = try words.time()
     case "crash": self.init(kind: .world(.crash), node: try words.node(of: nodes))
+    case "stop": self.init(kind: .world(.stop), node: try words.node(of: nodes))
     case "power":
       try words.expect("loss")
       self.init(kind: .world(.powerLoss))

@@ -72,6 +72,14 @@ package final class SimulatedNode {
     else { return .none }
     return token
   }
+
+  /// The origin of which its disk says that batches leave before their sync.
+  var ahead: OriginIndex? {
+    try? disk.record(RecordKey.ahead)?.withReader { (reader) throws(CodecError) in
+      OriginIndex(try reader.readFixed("origin"))
+    }
+  }
+
   static func address(_ index: Int, boot: UInt64) -> String { "n\(index + 1):\(boot)" }
 
   /// The node that an address names, and the run of it.

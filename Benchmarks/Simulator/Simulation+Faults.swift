@@ -38,7 +38,7 @@ extension Simulation {
       scheduleStart(node, after: fault.microseconds)
       lasts = false
     case .stop:
-      end(node, "stopped")
+      stop(node)
       scheduleStart(node, after: fault.microseconds)
       lasts = false
     case .leave:

@@ -62,11 +62,20 @@ extension Simulation {
     return settings
   }
 
+  /// The process ends in good order, with a last commit; as if it were killed, if its disk is at work.
+  func stop(_ node: SimulatedNode) {
+    guard let process = node.process, !process.runtime.isCommitting else { return end(node, "stopped") }
+    process.runtime.input(.stop)
+    process.runtime.endTurn()
+    end(node, "stopped", awaitsDisk: true)
+  }
+
   /// The process is gone, with everything that was not synced; a commit under way may have reached the disk.
-  func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false) {
+  func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false, awaitsDisk: Bool = false) {
     guard let process = node.process else { return }
     process.end()
-    let (isThere, fault) = node.journal.crash(isWritten: process.runtime.isCommitting && generator.chance(1, of: 2))
+    let isWritten = process.runtime.isCommitting && (awaitsDisk || generator.chance(1, of: 2))
+    let (isThere, fault) = node.journal.crash(isWritten: isWritten)
     if let fault { fail("journal", fault, node: node.index) }
     if isThere { node.disk.sync() } else { node.disk.forgetUnsynced() }
     noteView(node)

@@ -135,6 +135,7 @@ extension NodeServer: Host {
   package func noticed(_ notice: Notice) {
     if case .injected(let flip) = notice { watch.injected = "\(flip)" }
     if configuration.diesAt == .decided, history.isAdmitted(by: notice), replica.leases.used > 0 { die() }
+    if case .entered(_, me: .some) = notice { watch.isNew = false }
     history.note(notice)
     log(notice)
   }
@@ -152,7 +153,7 @@ extension NodeServer: Host {
       logger.error("\(text)")
     case .finding(let finding): logger.error("\(self.text(of: finding))")
     case .badBatch, .badSignature, .badWord, .badAddress, .quarantined, .unbelieved, .unprovenClaim, .gaveUp, .sealed,
-      .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice:
+      .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice, .termOver:
       logger.warning("\(text)")
     case .deepRollback, .entered, .resubmitted, .needsSnapshot, .fetchesSnapshot: logger.notice("\(text)")
     case .suspected, .heardAgain, .wedged: logger.info("\(text)")

@@ -130,7 +130,7 @@ public final class NodeServer: @unchecked Sendable {
       disk.close()
       throw error
     }
-    server.watch.isNew = disk.tables.heads.isEmpty
+    server.watch.isNew = disk.tables.heads.isEmpty && server.replica.member == nil
     server.checkListening()
     server.startTicking()
     return server
@@ -153,7 +153,10 @@ public final class NodeServer: @unchecked Sendable {
     guard !phase.isStopping else { return }
     phase.isStopping = true
     // The tables may stay behind: what they lack is derived from the log again at the next start.
-    if failure == nil { turn() }
+    if failure == nil {
+      runtime.input(.stop)
+      turn()
+    }
     ticks.next?.cancel()
     network.listeners.close()
     for session in clients.sessions.values {

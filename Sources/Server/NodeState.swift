@@ -82,6 +82,6 @@ struct NodeWatch {
   var isFinalityStopped = false
   /// What the last damage on purpose was.
   var injected = ""
-  /// Its log was empty when it started.
+  /// Its log was empty when it started, and it has not been a member since.
   var isNew = false
 }

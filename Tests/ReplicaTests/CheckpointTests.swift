@@ -167,14 +167,14 @@ struct CheckpointTests {
   @Test(arguments: [UInt64(11), 12, 13, 14, 15, 16]) func aRestartSaysNothingTwice(seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     ConvergenceTests.trade(cluster, seed: seed, rounds: 300) { cluster, round in
-      if round % 25 == 24 { cluster.crash(round / 25 % 3) }
+      if round % 25 == 24 { cluster.restart(round / 25 % 3) }
     }
     #expect(cluster.rest())
     let before = cluster.nodes.map { $0.replica.checkpoints }
     #expect(Set(before).count == 1)
     let entries = cluster.nodes[0].replica.status.vector
     for index in cluster.nodes.indices {
-      cluster.crash(index)
+      cluster.restart(index)
       cluster.run(milliseconds: 200)
     }
     #expect(cluster.rest())

@@ -227,7 +227,7 @@ struct ReplicaTests {
     cluster.submit([limit(instrument, .buy, price: 1, quantity: 1)], to: 1)
     #expect(cluster.settle())
     cluster.nodes[1].log = []
-    cluster.crash(1)
+    cluster.restart(1)
     cluster.submit([limit(instrument, .buy, price: 2, quantity: 1)], to: 1)
     #expect(cluster.nodes[1].accepted.isEmpty && cluster.nodes[1].refused == [.notReady])
     cluster.run(milliseconds: 300)

@@ -40,7 +40,7 @@ struct SnapshotTests {
     let cluster = try cluster(seed)
     let snapshot = cluster.nodes[1].snapshots[Int(seed % 2)]
     let before = cluster.nodes[1].replica.status
-    cluster.crash(1, from: snapshot)
+    cluster.restart(1, from: snapshot)
     #expect(cluster.nodes[1].replica.restoredEntries == snapshot.info.entries)
     #expect(cluster.nodes[1].log.reduce(0) { $0 + $1.entries.count } < before.entries - snapshot.info.entries + 1)
     ConvergenceTests.trade(cluster, seed: seed + 50, rounds: 200)

@@ -251,10 +251,16 @@ final class VirtualCluster {
   /// Kills a node: what was not synced is gone; then it starts again from its disk.
   /// - Parameter snapshot: from which it starts, reading only what is above.
   func crash(_ index: Int, from snapshot: Snapshot? = nil) {
-    do { try restart(index, from: snapshot) } catch { Issue.record(error) }
+    do { try recover(index, from: snapshot) } catch { Issue.record(error) }
   }
 
-  private func restart(_ index: Int, from snapshot: Snapshot?) throws {
+  /// Likewise, but it stops in good order.
+  func restart(_ index: Int, from snapshot: Snapshot? = nil) {
+    give(.stop, to: index)
+    crash(index, from: snapshot)
+  }
+
+  private func recover(_ index: Int, from snapshot: Snapshot?) throws {
     let old = nodes[index]
     let disk = old.disk
     disk.stored += disk.installed?.records ?? []

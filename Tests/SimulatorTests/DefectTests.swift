@@ -68,18 +68,18 @@ import Testing
       testDescription: "untagged beats", defects: .untaggedBeats, profile: .membership, first: 24, checkers: final),
     Known(testDescription: "no wedge", defects: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
-      testDescription: "no floor", defects: .noFloor, profile: .membership, first: 19,
+      testDescription: "no floor", defects: .noFloor, profile: .membership, first: 106,
       // Whoever joins stamps later than every order that it has heard of, floor or not: it takes a moment without any.
       burstMicroseconds: 400_000, checkers: final),
     Known(
       testDescription: "a floor that is not carried over", views: .floorNotCarried, profile: .membership, first: 160,
       checkers: ["views"]),
-    Known(testDescription: "no flush", views: .noFlush, profile: .membership, first: 34, checkers: final),
+    Known(testDescription: "no flush", views: .noFlush, profile: .membership, first: 35, checkers: final),
     Known(
-      testDescription: "a wedge that times out", views: .wedgeTimesOut, profile: .membership, first: 8,
+      testDescription: "a wedge that times out", views: .wedgeTimesOut, profile: .membership, first: 10,
       checkers: ["word"]),
     Known(
-      testDescription: "an abandoned wedge", views: .noTakeover, profile: .membership, first: 8,
+      testDescription: "an abandoned wedge", views: .noTakeover, profile: .membership, first: 13,
       checkers: ["liveness"]),
   ]
 
@@ -90,14 +90,17 @@ import Testing
       profile: .membership, first: 20, checkers: ["shadow", "resubmission"]),
     Known(
       testDescription: "an order that comes again without its first dot", defects: .forgetsFirstDot,
-      profile: .membership, first: 8, checkers: ["resubmission", "reports"]),
+      profile: .membership, first: 10, checkers: ["resubmission", "reports"]),
     Known(
       testDescription: "a void tail that a restart forgets", defects: .forgetsVoidTail, profile: .membership,
-      first: 20, checkers: ["resubmission"]),
+      first: 29, checkers: ["resubmission"]),
   ]
 
   /// Of the way back from a disk.
   static let recovering = [
+    Known(
+      testDescription: "a term that outlasts a crash", defects: .continuesTerm, profile: .crashes, first: 46,
+      checkers: ["own-log"]),
     Known(
       testDescription: "a start that believes the history", defects: .believesHistory, profile: .disks, first: 2,
       checkers: final),
@@ -111,12 +114,13 @@ import Testing
 
   /// Of what a node does about a damaged book.
   static let healing = [
-    Known(testDescription: "no scrubber", defects: .noScrub, profile: .damage, first: 22, checkers: ["damage"]),
+    Known(
+      testDescription: "no scrubber", defects: .noScrub, profile: .damage, first: 102, checkers: ["damage", "liveness"]),
     Known(
       testDescription: "orders while the book is made anew", defects: .servesWhileRebuilding, profile: .damage,
       first: 2, checkers: ["damage"]),
     Known(
-      testDescription: "a book that is believed without proof", defects: .believesRebuild, profile: .damage, first: 17,
+      testDescription: "a book that is believed without proof", defects: .believesRebuild, profile: .damage, first: 78,
       checkers: ["damage", "convergence", "checkpoint"]),
     Known(
       testDescription: "an accusation without a look at oneself", defects: .accusesAtOnce, profile: .damage, first: 2,
@@ -126,7 +130,7 @@ import Testing
       checkers: ["damage", "convergence", "checkpoint", "shadow", "conservation", "fills"]),
     Known(
       testDescription: "a repair of one damaged batch, not of its neighbours", defects: .believesNextBatch,
-      profile: .damage, first: 2, checkers: ["damage", "liveness"]),
+      profile: .damage, first: 9, checkers: ["damage", "liveness"]),
   ]
 
   /// Of authors that sign two logs.

@@ -116,7 +116,7 @@ import Testing
     "a broken variant is seen by its scenario",
     arguments: [
       ("crash-before-the-sync", Defects.acknowledgesBeforeSync), ("crash-before-the-sync", .sendsBeforeSync),
-      ("failed-sync", .sendsBeforeSync), ("join", .noWedge), ("joiner-with-a-slow-clock", .noFloor),
+      ("lost-batch-comes-late", .continuesTerm), ("join", .noWedge), ("joiner-with-a-slow-clock", .noFloor),
       ("cancel-of-a-void-dot", .resubmitsAfterCancel), ("sealed-twice", .forgetsFirstDot),
       ("void-tail-comes-again", .forgetsFirstDot), ("crash-while-the-tail-comes-again", .forgetsVoidTail),
       ("cut-link", .noRelay), ("one-way-link", .noRelay), ("clock-back", .ownClockAlone),

@@ -2,8 +2,8 @@ import EventLog
 import Primitives
 import Replica
 
-/// A log is its author's: nobody has more of it on disk than the author, nobody refuses what the author wrote, and no
-/// author whose disk is whole finds that it must stop.
+/// A log is its author's: nobody has more of it on disk than the author unless the author's disk says so, nobody
+/// refuses what the author wrote, and no author whose disk is whole finds that it must stop.
 struct OwnLogChecker: Checker {
   let name = "own-log"
 
@@ -14,7 +14,7 @@ struct OwnLogChecker: Checker {
       if author.hasLostData { continue }
       let held = node.disk.entries(of: member.origin)
       let own = author.disk.entries(of: member.origin)
-      if held > own {
+      if held > own, author.ahead != member.origin {
         return "\(node.name) has \(held) entries of \(member.origin) on disk, \(author.name) itself has \(own)"
       }
     }
@@ -30,7 +30,7 @@ struct OwnLogChecker: Checker {
     case .unprovenClaim, .quarantined, .unbelieved, .bookMismatch, .deepRollback, .suspected, .heardAgain, .gaveUp,
       .wedged, .entered, .sealed, .voided, .attestationDiffers, .checkpointChanged, .checkpointContradicted,
       .fillDiffers, .forkUndecided, .fillMissing, .resubmitted, .needsSnapshot, .fetchesSnapshot, .badSnapshot,
-      .finding, .injected, .leftOut, .sentTwice:
+      .finding, .injected, .leftOut, .sentTwice, .termOver:
       nil
     case .voidTailLost, .diskLost:
       node.hasLostData ? nil : "\(node.name), whose disk is whole, noticed: \(notice)"

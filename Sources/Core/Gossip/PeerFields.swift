@@ -47,11 +47,8 @@ public struct SignedHeartbeat: Hashable, Sendable {
   }
 }
 
-/// The head that an author's log will have with its next batch, signed as that batch is. Sent while the author syncs.
-///
-/// No entry leaves its author before it is on the author's disk; this is none. Its receiver checks the signature
-/// meanwhile, the slowest part of taking in a batch, and promises up to its stamp. A batch that never comes leaves
-/// nothing behind.
+/// The head that an author's log will have with its next batch. Nodes of the first versions send it while they sync; it
+/// is read, and means nothing.
 public struct SignedHead: Hashable, Sendable {
   public var origin: OriginIndex
   public var view: UInt64
@@ -66,12 +63,6 @@ public struct SignedHead: Hashable, Sendable {
     self.head = head
     self.stamp = stamp
     self.signature = signature
-  }
-
-  public init(of batch: Batch) {
-    self.init(
-      origin: batch.origin, view: batch.view, head: Head(sequence: batch.lastSequence, hash: batch.hash),
-      stamp: batch.lastStamp, signature: batch.signature)
   }
 
   func write(to writer: inout ByteWriter) {

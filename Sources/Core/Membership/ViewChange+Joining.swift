@@ -43,6 +43,17 @@ extension ViewChange {
     propose(MembershipWish(admissions: [admission]), fence: ballot)
   }
 
+  /// A member is its own sponsor, and needs no lease: it competes with other members' ballots, not with joiners.
+  /// - Source: `docs/views.md`, rule 31.
+  mutating func renew(token fresh: StoreToken) {
+    guard isProposing, let me, let name = register[me]?.name else { return }
+    // On disk before the ballot, and never another one: whatever was once proposed may still be decided.
+    let token = records.successorToken ?? fresh
+    if records.successorToken == nil { persist([.successor(ViewMember(origin: me, token: token))]) }
+    propose(
+      MembershipWish(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
+  }
+
   // MARK: Joiners
 
   /// Starts to ask for membership. Repeated calls change nothing.

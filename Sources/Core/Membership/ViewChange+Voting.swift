@@ -173,7 +173,7 @@ extension ViewChange {
   /// Enters the decided view, if its base is held.
   private mutating func enterTarget() {
     guard entering == nil, let decision = target, holdsBase(of: decision.value.hash) else { return }
-    let member = decision.value.member(publicKey: signatures.publicKey, token: records.store, defects)
+    let member = records.member(of: decision.value, publicKey: signatures.publicKey, defects)
     if me != nil { stopBeats() }
     persist(recordsToEnter(decision, as: member))
     entering = (commits.last, decision, member?.origin)
@@ -184,13 +184,14 @@ extension ViewChange {
 
   private func recordsToEnter(_ decision: Decision, as member: ViewMember?) -> [ViewRecord] {
     guard let member, member.origin != me else { return [.view(decision)] }
-    return [.view(decision), .identity(member), .ceiling(decision.value.floor)]
+    let token: [ViewRecord] = member.token == records.successorToken ? [.store(member.token)] : []
+    return [.view(decision), .identity(member), .ceiling(decision.value.floor)] + token
   }
 
   /// What to write so that the next start is in the newest decided view, as the member of it that this store belongs
   /// to; nil if it belongs to none.
   public func recordsAsMember() -> [ViewRecord]? {
-    newestKnown.value.member(publicKey: signatures.publicKey, token: records.store, defects)
+    records.member(of: newestKnown.value, publicKey: signatures.publicKey, defects)
       .map { recordsToEnter(newestKnown, as: $0) }
   }
 

@@ -20,6 +20,9 @@ public enum ViewInput: Sendable {
   case heardView(from: ViewPeer, view: UInt64, isBeat: Bool)
   /// Become a member, under this token of the own store: a new one if an origin of this store was sealed.
   case join(name: String, token: StoreToken)
+  /// Propose a view in which a new origin of this node has the place of the member that it is. The token is taken
+  /// unless that member has asked before.
+  case renew(token: StoreToken)
   /// This node's disk has lost what it had: stop acting as a member; the store has a new token.
   case diskLost(token: StoreToken)
   /// At least every 10 ms.
@@ -149,6 +152,7 @@ public struct ViewChange: Sendable {
     case .holdsBase(let hash): noteHeldBase(hash)
     case .heardView(let peer, let number, let isBeat): heardView(peer, number, isBeat: isBeat)
     case .join(let name, let token): join(name: name, token: token)
+    case .renew(let token): renew(token: token)
     case .diskLost(let token):
       stopActingAsMember()
       entering?.identity = nil

@@ -156,6 +156,8 @@ public enum ViewRecord: Hashable, Sendable {
   case store(StoreToken)
   /// The member that this node is, as long as its store has this token.
   case identity(ViewMember)
+  /// The origin that this node has asked to be replaced as, and the token of the member that is to take its place.
+  case successor(ViewMember)
   case view(Decision)
   case promise(PromiseRecord)
   case accepted(AcceptedRecord)
@@ -168,7 +170,7 @@ public enum ViewRecord: Hashable, Sendable {
   case resubmission(ResubmissionRecord)
 
   public enum Key: String, CaseIterable, Sendable {
-    case store, identity, view, promise, accepted, resubmission
+    case store, identity, view, promise, accepted, resubmission, successor
     case ceiling = "clock_ceiling"
     case leaseRound = "lease_round"
   }
@@ -177,6 +179,7 @@ public enum ViewRecord: Hashable, Sendable {
     switch self {
     case .store: .store
     case .identity: .identity
+    case .successor: .successor
     case .view: .view
     case .promise: .promise
     case .accepted: .accepted
@@ -191,7 +194,7 @@ public enum ViewRecord: Hashable, Sendable {
     var writer = ByteWriter(reserving: 64)
     switch self {
     case .store(let token): writer.writeFixed(token.value)
-    case .identity(let identity): identity.write(to: &writer)
+    case .identity(let member), .successor(let member): member.write(to: &writer)
     case .view(let decision): decision.write(to: &writer)
     case .promise(let promise):
       writer.writeVarint(promise.view)
@@ -218,6 +221,7 @@ public enum ViewRecord: Hashable, Sendable {
     switch key {
     case .store: self = .store(StoreToken(try reader.readFixed("store token")))
     case .identity: self = .identity(try ViewMember(from: &reader))
+    case .successor: self = .successor(try ViewMember(from: &reader))
     case .view: self = .view(try Decision(from: &reader))
     case .promise:
       self = .promise(PromiseRecord(view: try reader.readViewNumber(), ballot: try Ballot(from: &reader)))
@@ -237,6 +241,7 @@ public enum ViewRecord: Hashable, Sendable {
 public struct ViewRecords: Hashable, Sendable {
   public var store: StoreToken
   public var identity: ViewMember?
+  private var successor: ViewMember?
   /// The newest view that this node has entered, as a member or as an observer.
   public var view: Decision
   public var promise: PromiseRecord?
@@ -257,6 +262,7 @@ public struct ViewRecords: Hashable, Sendable {
     switch record {
     case .store(let token): store = token
     case .identity(let identity): self.identity = identity
+    case .successor(let successor): self.successor = successor
     case .view(let decision): view = decision
     case .promise(let promise): self.promise = promise
     case .accepted(let accepted): self.accepted = accepted
@@ -264,6 +270,17 @@ public struct ViewRecords: Hashable, Sendable {
     case .leaseRound(let round): leaseRound = round
     case .resubmission(let resubmission): self.resubmission = resubmission
     }
+  }
+
+  /// Under which the member that this store is has asked to be replaced; nil if it has not.
+  var successorToken: StoreToken? {
+    successor.flatMap { identity == ViewMember(origin: $0.origin, token: store) ? $0.token : nil }
+  }
+
+  /// The member of a view that this store is, or is to become.
+  func member(of value: ViewValue, publicKey: PublicKey, _ defects: ViewDefects) -> ViewMember? {
+    successorToken.flatMap { value.member(publicKey: publicKey, token: $0, []) }
+      ?? value.member(publicKey: publicKey, token: store, defects)
   }
 
   /// The member that this node is in its view; nil for an observer, and with another disk than it joined with.

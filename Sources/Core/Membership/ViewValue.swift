@@ -95,7 +95,7 @@ public struct Admission: Hashable, Sendable {
   /// At most `Limits.nameBytesMax` bytes.
   public let name: String
   public let token: StoreToken
-  /// Round of the lease under which it asks.
+  /// Round of the lease under which it asks; 0 for a member that renews its term.
   public internal(set) var leaseRound: UInt64 = 0
 }
 

@@ -2,8 +2,8 @@
 ///
 /// Nothing outside this package can ask for one, and a node never does. Each is looked at where it costs nothing.
 package struct Defects: OptionSet, Hashable, Sendable {
-  package let rawValue: UInt32
-  package init(rawValue: UInt32) { self.rawValue = rawValue }
+  package let rawValue: UInt64
+  package init(rawValue: UInt64) { self.rawValue = rawValue }
 
   // Asked for every entry: what the protocol would offer other modules are generic calls.
   package var isEmpty: Bool { rawValue == 0 }
@@ -11,7 +11,7 @@ package struct Defects: OptionSet, Hashable, Sendable {
 
   /// Acknowledges to clients before the sync.
   package static let acknowledgesBeforeSync = Defects(rawValue: 1 << 0)
-  /// Sends a batch before its author's sync.
+  /// Sends a batch before its author's sync, whatever its disk says of that.
   package static let sendsBeforeSync = Defects(rawValue: 1 << 1)
   /// Digests name what is held instead of what is applied.
   package static let digestOfHeld = Defects(rawValue: 1 << 2)
@@ -73,6 +73,8 @@ package struct Defects: OptionSet, Hashable, Sendable {
   package static let believesClockAtStart = Defects(rawValue: 1 << 31)
   /// The batch after a damaged one is taken for sound.
   package static let believesNextBatch = Defects(rawValue: 1 << 30)
+  /// A node writes on as the origin that it was, although a batch may have left that its disk has lost.
+  package static let continuesTerm = Defects(rawValue: 1 << 32)
 
   /// Those of how a node finds damage and what it does about it. With any other one, a book is damaged by design, and
   /// nothing is done.

@@ -67,6 +67,7 @@ extension Replica {
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
+    announceTerm()
 
     let first = Dot(origin: me, sequence: own.open.nextSequence)
     var stamps: [Stamp] = []

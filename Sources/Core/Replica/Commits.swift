@@ -33,6 +33,8 @@ struct Commits: Sendable {
   /// The commit that makes durable whatever was asked for so far.
   var last: CommitNumber { isDue ? next : next - 1 }
 
+  func isDurable(_ commit: CommitNumber) -> Bool { commit < underWay.first?.number ?? next }
+
   /// Whether the next commit is to begin now.
   var mayStart: Bool { isDue && (isClosing || underWay.count < Self.underWayMax) }
 

@@ -33,6 +33,8 @@ public enum Input: Sendable {
   case tick
   /// This snapshot is on disk whole, and can be served; so are no others than these, oldest first.
   case snapshotsKept([SnapshotInfo])
+  /// The process is about to end in good order; one more turn follows.
+  case stop
   /// Stop to be a member: take no more orders, let what was taken become final, then ask for a view without this node.
   /// `Effect.left` follows, unless no majority is there.
   case leave
@@ -177,6 +179,8 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
   case entered(View, me: OriginIndex?)
   /// This node is not a member any more; it joins again unless it was to leave.
   case sealed(OriginIndex)
+  /// The last run did not end in good order, and may have lost a batch that had left.
+  case termOver(OriginIndex)
   /// What an origin wrote after the sequence with which its log was sealed counts for nothing.
   case voided(OriginIndex, after: UInt64, entries: UInt64)
   /// The void tail of this node's own log is done: so many entries were sent again, of others the clients were told why
@@ -241,6 +245,8 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
       "view \(view.number): members \(view.members.map(names.short).joined(separator: " "))"
         + (me.map { ", this node is \(names.short($0))" } ?? ", this node follows")
     case .sealed(let origin): "this node, as \(names.origin(origin)), is not a member any more"
+    case .termOver(let origin):
+      "this node did not stop in good order while it wrote as \(names.origin(origin)): it goes on as a new origin"
     case .voided(let origin, let after, let entries):
       "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: it was sealed there"
     case .resubmitted(let origin, let again, let told):

@@ -15,9 +15,10 @@ struct IncomingBatches: Sendable {
   }
 
   private(set) var grown: [Growth] = []
-  /// The newest head of each origin whose signature was right before its batch came.
-  private(set) var signedHeads: [SignedHead] = []
   var duplicates: UInt64 = 0
+
+  /// Peers that have sent batches of their own.
+  var authors: [PeerIndex] { grown.compactMap { $0.source.origin == $0.origin ? $0.source.peer : nil } }
 
   mutating func take(_ batch: Batch, after head: Head, _ stamp: Stamp, from source: BatchSource) {
     if let place = grown.firstIndex(where: { $0.origin == batch.origin }) {
@@ -32,11 +33,6 @@ struct IncomingBatches: Sendable {
   mutating func takeGrown() -> [Growth] {
     defer { grown.removeAll(keepingCapacity: true) }
     return grown
-  }
-
-  mutating func note(_ head: SignedHead) {
-    signedHeads.removeAll { $0.origin == head.origin }
-    signedHeads.append(head)
   }
 }
 
@@ -146,10 +142,8 @@ extension Replica {
   }
 
   private func isSigned(_ batch: Batch) -> Bool {
-    incoming.signedHeads.contains(SignedHead(of: batch))
-      || isValid(
-        batch.signature, view: batch.view, origin: batch.origin,
-        head: Head(sequence: batch.lastSequence, hash: batch.hash))
+    let head = Head(sequence: batch.lastSequence, hash: batch.hash)
+    return isValid(batch.signature, view: batch.view, origin: batch.origin, head: head)
   }
 
   /// Makes visible what is not quarantined, takes back what it overtakes.

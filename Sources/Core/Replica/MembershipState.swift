@@ -126,6 +126,7 @@ extension Replica {
       }
     } else {
       proposeRemovals(micros)
+      renewTerm()
     }
   }
 

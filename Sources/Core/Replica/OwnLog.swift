@@ -15,6 +15,7 @@ struct OwnLog: Sendable {
   /// What was cut off earlier logs of this node, and is written again.
   var voidTails: Resubmitter
   var confirmation = DiskConfirmation()
+  var term = Term.plain
 
   init(_ origin: OriginIndex?, _ record: ResubmissionRecord) {
     open = BatchBuilder(origin: origin ?? OriginIndex(0), firstSequence: 1)
@@ -47,25 +48,38 @@ struct DiskConfirmation: Sendable {
 
   /// Members that have said, since this node started, that they hold no more of its log than its disk.
   private(set) var confirmedBy: Set<OriginIndex> = []
+  /// Members that hold more, and how much.
+  private var holders: [(member: OriginIndex, sequence: UInt64)] = []
   /// It became a member in this run: its log begins with it.
   private var hasJoined = false
-  /// It has promised something since it started, so its disk was confirmed then: members who have come since have
-  /// nothing to say to that.
-  private var hasPromised = false
+  /// It has acted on the confirmation: members who have come since have nothing to say to that.
+  private var isSettled = false
   /// A member says that it holds more than is on disk here.
   private(set) var claim: Claim?
   /// Log lengths that were claimed and not proven; claims up to here are not listened to again.
   private var unproven: UInt64 = 0
 
   mutating func joined() { hasJoined = true }
-  mutating func promised() { hasPromised = true }
+  mutating func settle() { isSettled = true }
   mutating func confirm(_ member: OriginIndex) { confirmedBy.insert(member) }
-  mutating func withdraw(_ member: OriginIndex) { confirmedBy.remove(member) }
+
+  mutating func withdraw(_ member: OriginIndex, holds sequence: UInt64) {
+    confirmedBy.remove(member)
+    holders.removeAll { $0.member == member }
+    holders.append((member, sequence))
+  }
+
+  /// The log is back up to here: who holds no more than that has nothing to object.
+  mutating func caughtUp(through sequence: UInt64) {
+    for holder in holders where holder.sequence <= sequence { confirm(holder.member) }
+    if let claimed = claim?.sequence, claimed <= sequence { claim = nil }
+  }
 
   /// This node is no member any more.
   mutating func forget() {
     confirmedBy.removeAll()
-    (hasJoined, hasPromised, claim) = (false, false, nil)
+    holders.removeAll()
+    (hasJoined, isSettled, claim) = (false, false, nil)
   }
 
   /// - Returns: false if a claim is being looked at already, or nothing is new in this one.
@@ -90,7 +104,7 @@ struct DiskConfirmation: Sendable {
   /// has lost all of its disk has lost its store's token as well, and is no member.
   func isComplete(in view: View) -> Bool {
     guard claim == nil else { return false }
-    return hasJoined || hasPromised || view.members.count == 1 || count(in: view) > view.members.count - view.majority
+    return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority
   }
 
   func count(in view: View) -> Int { view.members.count { confirmedBy.contains($0) } }

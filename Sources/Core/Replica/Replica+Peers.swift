@@ -13,7 +13,7 @@ extension Replica {
     if case .heartbeat(let heartbeat) = message { receive(heartbeat, from: peer) }
     if let speaker = peers.markHeard(peer) { detect(.heard(speaker)) }
     switch message {
-    case .heartbeat: break
+    case .heartbeat, .head: break
     case .batch(let sealed): receive(sealed, from: peer)
     case .announce(let announcement): gossip.receive(announcement, from: peer)
     case .request(let range):
@@ -42,7 +42,6 @@ extension Replica {
     case .word(let word): receive(word, from: peer)
     case .snapshot(let message): receive(message, from: peer)
     case .proof(let proof): learn(proof, from: peer)
-    case .head(let head): receive(head, from: peer)
     }
   }
 
@@ -98,7 +97,7 @@ extension Replica {
   private mutating func checkOwnLog(_ sequence: UInt64, from peer: PeerIndex) {
     guard let me, sequence > orderedLog[me].held.sequence else { return }
     // Whether it can prove that or not, it has not confirmed this disk; nor does a claim that expires.
-    if !isConfirmed, let origin = peers.origin(of: peer) { own.confirmation.withdraw(origin) }
+    if !isConfirmed, let origin = peers.origin(of: peer) { own.confirmation.withdraw(origin, holds: sequence) }
     if own.confirmation.take(sequence, from: peer, nowMicroseconds: now.monotonicMicroseconds) {
       gossip.learn(me, exists: sequence, offered: true)
     }
@@ -110,8 +109,9 @@ extension Replica {
     return peers.origin(of: peer).flatMap { register[$0]?.name }.map { "member \($0)" } ?? "a node that follows"
   }
 
-  /// A batch of this node's own log that it does not have: its disk has lost what it had. What it wrote is safe with
-  /// those who have it; this node must not write it again otherwise, and goes on under another name.
+  /// A batch of this node's own log that it does not have. Unless that left ahead of a crash, its disk has lost what it
+  /// had. What it wrote is safe with those who have it; this node must not write it again otherwise, and goes on under
+  /// another name.
   /// - Returns: whether it was proven.
   mutating func receiveOwn(_ sealed: SealedBatch, _ header: BatchHeader, from peer: PeerIndex) -> Bool {
     guard let me else { return false }
@@ -119,6 +119,7 @@ extension Replica {
     guard header.firstSequence == held.sequence + 1, isSigned(sealed, origin: me, previous: held.hash) else {
       return false
     }
+    if takeBackLostBatch(through: header.lastSequence) { return true }
     notify(.diskLost(peer: peer, held: held.sequence, theirs: header.lastSequence))
     giveUpName()
     return true

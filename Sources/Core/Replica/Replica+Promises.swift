@@ -4,14 +4,6 @@ import Membership
 import Primitives
 
 /// Acks and promises: what this node says of the logs, by which entries become final.
-///
-/// While little is under way in a small view, a head is sent before its batch, and its author's sync overlaps with the
-/// others' promises:
-///
-/// ```
-/// author   sign, send the head, sync ··········· send the batch ···················· final with the first ack
-/// others              check the signature, promise             take it in, sync, ack
-/// ```
 extension Replica {
   /// Tells the others what is on disk here, and promises not to write below this node's time while anything waits to
   /// become final: an entry, or the end of an order whose date has come.
@@ -62,7 +54,7 @@ extension Replica {
   /// - Parameter isHurried: a promise that needs a new ceiling can wait.
   mutating func promise(isHurried: Bool = false) -> Beat? {
     guard let me, mayWrite, clock.median.isSet, !hasPromisedToChange else { return nil }
-    own.confirmation.promised()
+    own.confirmation.settle()
     let (held, acked, heldStamp) = (orderedLog[me].held, orderedLog[me].acked, orderedLog[me].heldStamp)
     guard acked.sequence == held.sequence, own.open.isEmpty, own.sealed.isEmpty else { return nil }
     let wanted = clock.promise()
@@ -91,32 +83,14 @@ extension Replica {
     raiseCeiling(for: wanted, atLeastAheadMilliseconds: Commits.ceilingAheadMilliseconds * 3 / 4)
   }
 
-  // MARK: Heads ahead of their batches
-
-  mutating func sendHead(of sealed: [Batch]) {
-    guard sealed.count == 1, gossip.isPrompt, gossip.authorReachesAll,
-      orderedLog.tentative <= Self.tentativeEntriesHurried
+  /// While little is under way in a small view, authors get a promise before their batches are synced here. So an order
+  /// is final when its author and the fastest of the others have it on disk.
+  mutating func promiseEarly(to authors: [PeerIndex], _ actions: inout [GossipAction]) {
+    guard !authors.isEmpty, gossip.isPrompt, gossip.authorReachesAll,
+      orderedLog.tentative <= Self.tentativeEntriesHurried, let beat = promise(isHurried: true)
     else { return }
-    let head = SignedHead(of: sealed[0])
-    for peer in gossip.connectedPeers { send(.head(head), to: peer) }
-  }
-
-  mutating func receive(_ head: SignedHead, from peer: PeerIndex) {
-    guard orderedLog.hasRecovered, peers.origin(of: peer) == head.origin, head.view == view.number,
-      view.contains(head.origin),
-      head.head.sequence > orderedLog[head.origin].held.sequence, !incoming.signedHeads.contains(head)
-    else { return }
-    guard isValid(head.signature, view: head.view, origin: head.origin, head: head.head) else {
-      return refuse(peer, badSignatureOf: head.origin, reason: "head with a bad signature")
-    }
-    incoming.note(head)
-    // A promise has to reach the stamp of what is to come.
-    if !clock.isTooFarAhead(head.stamp) { clock.merge(head.stamp) }
-    guard let beat = promise(isHurried: true) else { return }
     own.lastBeat = beat
-    var actions: [GossipAction] = []
-    gossip.tell(beat, to: peer, clock: clockReading, &actions)
-    emit(actions)
+    for peer in authors { gossip.tell(beat, to: peer, clock: clockReading, &actions) }
   }
 
   // MARK: Stamps that somebody waits for

@@ -190,7 +190,9 @@ extension Replica {
   }
 
   /// Whether this node is a member whose clock and disk cannot contradict what it wrote before a restart.
-  var mayWrite: Bool { me != nil && clock.isPastCeiling && isConfirmed && membership.holdsBase }
+  var mayWrite: Bool {
+    me != nil && !own.term.isOver && clock.isPastCeiling && isConfirmed && membership.holdsBase
+  }
 
   /// Whether enough others have said that they hold no more of this node's log than its disk.
   var isConfirmed: Bool { orderedLog.hasRecovered && own.confirmation.isComplete(in: view) }

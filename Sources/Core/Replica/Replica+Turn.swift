@@ -40,6 +40,7 @@ extension Replica {
     checkPresentBase()
     acknowledgeAll()
     if let me { own.begin(me, after: orderedLog[me].held.sequence) }
+    if let me, own.term.isOver { notify(.termOver(me)) }
     noticeLostVoidTail()
     orderedLog.hasRecovered = true
     // What was closed while the log was read is on no disk yet, or this is a file of an older version.
@@ -68,7 +69,7 @@ extension Replica {
     commitIfDue()
   }
 
-  /// Own batches leave this node once their commit is durable.
+  /// Own batches leave this node at once if its term allows that, else once their commit is durable.
   private mutating func storeOwnBatches() {
     let sealed = own.takeSealed()
     var actions: [GossipAction] = []
@@ -78,15 +79,16 @@ extension Replica {
       gossip.offer(batch, from: nil, &actions)
       if equivocations.equivocatesNext { equivocate(with: batch, &actions) }
     }
-    emit(actions, after: commits.next)
-    sendHead(of: sealed)
+    emit(actions, after: maySendAhead(sealed) ? 0 : commits.next)
   }
 
   /// Checks, stores and passes on what came in, and asks for what is missing.
   private mutating func takeInBatches() {
     var actions: [GossipAction] = []
+    let authors = incoming.authors
     acceptGrowth(&actions)
     reveal()
+    promiseEarly(to: authors, &actions)
     gossip.repair(nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence, &actions)
     emit(actions)
   }

@@ -41,7 +41,7 @@ extension Replica {
     case .decided(let decision): grow(decision.value.register)
     case .entering(let decision, _): cut(decision.value)
     case .entered(let view, let me): enter(view, me: me)
-    case .sealed(let origin, _): wasSealed(origin)
+    case .sealed(let origin, _): wasSealed(origin, isRenewed: views.recordsAsMember() != nil)
     case .leaseTaken(let ballot): membership.tookLease(round: ballot.round)
     }
   }
@@ -257,6 +257,10 @@ extension Replica {
     enterGossip()
     freezeForked()
     own.lastBeat = nil
+    // Another member's ballot may have won: after a crash of all, each one has a term to renew.
+    if own.term.isOver, views.value.origins.last?.origin.incarnation == UInt32(entered.number) {
+      membership.nextProposalMicroseconds = 0
+    }
     if let me, me != before {
       own.confirmation.joined()
       membership.isApplyingBase = true
@@ -289,14 +293,15 @@ extension Replica {
   }
 
   /// A decided view is without this node: from here on it takes no orders and says nothing as a member.
-  private mutating func wasSealed(_ origin: OriginIndex) {
+  /// - Parameter isRenewed: it has this node as a new origin.
+  private mutating func wasSealed(_ origin: OriginIndex, isRenewed: Bool) {
     // What was taken in this turn is part of the log that was sealed, and of what is void of it.
     sealOpenBatch()
     membership.former = origin
     equivocations.isLiar = false
     equivocations.equivocatesNext = false
     stopActingAsMember()
-    if !membership.isLeaving { notify(.sealed(origin)) }
+    if !membership.isLeaving, !isRenewed { notify(.sealed(origin)) }
     membership.leaveDeadlineMicroseconds = nil
   }
 
@@ -306,6 +311,7 @@ extension Replica {
     own.lastBeat = nil
     membership.detector = nil
     own.confirmation.forget()
+    if own.term != .closed { own.term = .plain }
     audit.fills.forgetOwn()
     enterGossip()
   }

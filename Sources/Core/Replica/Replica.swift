@@ -16,7 +16,7 @@ public struct Replica: ~Copyable {
   static let applicationsPerStepMax = 20_000
   /// With more than this, batches are large, and what others wait for is worth a message of its own.
   static let tentativeEntriesEager: UInt64 = 1_024
-  /// With more than this, commits follow each other so closely that a head sent ahead costs more than it gains.
+  /// With more than this, commits follow each other so closely that a promise before them costs more than it gains.
   static let tentativeEntriesHurried: UInt64 = 8
 
   let configuration: ReplicaConfiguration
@@ -81,6 +81,7 @@ public struct Replica: ~Copyable {
     clock = NodeClock(
       ceiling: configuration.clockCeiling, forgetsCeiling: configuration.defects.contains(.startsByClocks))
     own = OwnLog(views.me, configuration.records.resubmission)
+    if me != nil, configuration.ahead == me, !configuration.defects.contains(.continuesTerm) { own.term = .over() }
     commits = Commits(durableCeiling: configuration.clockCeiling)
     audit = AuditTrail(cluster: configuration.cluster)
     snapshots = Snapshots(kept: configuration.snapshots)
@@ -131,6 +132,7 @@ public struct Replica: ~Copyable {
       tick()
       isTurnDue = hasMoreToDo
     case .snapshotsKept(let infos): snapshots.kept = infos
+    case .stop: closeTerm()
     case .leave: membership.leave()
     case .stay: membership.stay()
     case .logRead(let piece): receive(piece)

@@ -30,6 +30,8 @@ public struct ReplicaConfiguration: Sendable {
   public var retainedBatchesMax = OriginLog.retainedBatchesDefault
   /// Durable promise limit of the last run, if there was one.
   public var clockCeiling = Stamp.zero
+  /// The origin whose batches may have left ahead of the disk when the last run ended.
+  public var ahead: OriginIndex?
   /// Final frontier of the last run: recovered entries up to it are final at once.
   public var finalStamp = Stamp.zero
   /// The newest checkpoint of the last run, if there was one: the same log must lead to it again.
@@ -74,6 +76,8 @@ public enum RecordKey {
   /// `FindingLog.bytes`.
   public static let findings = "findings"
   public static let equivocations = "equivocations"
+  /// Four bytes, little-endian: batches of this origin may leave before their sync. Empty after a stop in good order.
+  public static let ahead = "ahead"
 }
 
 extension ReplicaConfiguration {

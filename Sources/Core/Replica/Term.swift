@@ -1,0 +1,98 @@
+import EventLog
+import Gossip
+import Membership
+import Primitives
+
+/// The time in which a node writes as one origin, and whether its batches may leave before they are on its disk.
+///
+/// ```
+/// author   sign, send, sync ············ promise ······ final with the first ack
+/// others               take it in, sync ······ ack
+/// ```
+/// A crash may then lose a batch that others hold. The next start cannot know, and must not write another one in its
+/// place: so the term is over, and the node goes on as a new origin.
+/// - Source: `docs/views.md`, rules 29 to 31.
+enum Term: Hashable, Sendable {
+  /// Batches wait for their sync.
+  case plain
+  /// With this commit the disk says that batches leave ahead of it.
+  case announced(CommitNumber)
+  /// The node is about to stop, with every batch on its disk.
+  case closed
+  /// The last run may have lost a batch that has left.
+  /// - `isWhole`: it has, and the batch is back.
+  /// - `sinceMicroseconds`: when others had said how much they hold.
+  case over(isWhole: Bool = false, sinceMicroseconds: UInt64? = nil)
+
+  var isOver: Bool {
+    if case .over = self { true } else { false }
+  }
+
+  /// The value of `RecordKey.ahead`.
+  static func record(_ origin: OriginIndex?) -> [UInt8] {
+    var writer = ByteWriter()
+    if let origin { writer.writeFixed(origin.value) }
+    return writer.bytes
+  }
+}
+
+extension Replica {
+  /// How long a member whose term is over waits for a majority to hold its log.
+  static let renewalPatienceMicroseconds: UInt64 = 1_000_000
+
+  // MARK: Ahead of the disk
+
+  /// In a larger view the way to the others counts for more than a disk, and a crash of all would take many renewals.
+  private var gainsAhead: Bool { view.members.count > 1 && gossip.isPrompt }
+
+  /// Clients' entries have come. Only a node that takes some has a term to lose.
+  mutating func announceTerm() {
+    guard own.term == .plain, gainsAhead else { return }
+    persist(RecordKey.ahead, Term.record(me))
+    own.term = .announced(commits.next)
+  }
+
+  /// Whether what was sealed in this turn may leave at once. Never more than one batch is ahead: so a disk that lacks
+  /// two has been set back.
+  func maySendAhead(_ sealed: [Batch]) -> Bool {
+    guard case .announced(let commit) = own.term, commits.isDurable(commit), gainsAhead, sealed.count == 1 else {
+      return false
+    }
+    return orderedLog[sealed[0].origin].durable + 1 == sealed[0].firstSequence
+  }
+
+  /// With the next commit every batch is on disk, and the term outlasts the stop.
+  mutating func closeTerm() {
+    if case .announced = own.term { persist(RecordKey.ahead, Term.record(nil)) }
+    if !own.term.isOver { own.term = .closed }
+  }
+
+  // MARK: After a crash
+
+  /// A batch that continues this node's log, with its signature, has come from a peer.
+  /// - Returns: false if no crash can have lost it.
+  mutating func takeBackLostBatch(through sequence: UInt64) -> Bool {
+    guard case .over(isWhole: false, let since) = own.term else { return false }
+    own.term = .over(isWhole: true, sinceMicroseconds: since)
+    own.confirmation.caughtUp(through: sequence)
+    return true
+  }
+
+  /// Asks for a view in which a new origin has the place of this one. What the others hold by then keeps its dots.
+  mutating func renewTerm() {
+    let micros = now.monotonicMicroseconds
+    guard case .over(let isWhole, let confirmed) = own.term, let me, isConfirmed, !membership.isLeaving,
+      let rank = view.members.firstIndex(of: me)
+    else { return }
+    own.confirmation.settle()
+    let since = confirmed ?? micros
+    own.term = .over(isWhole: isWhole, sinceMicroseconds: since)
+    let isHeld = gossip.frontier.majorityAcked(me) >= orderedLog[me].held.sequence
+    let wait = (isHeld ? 0 : Self.renewalPatienceMicroseconds) + UInt64(rank) * Self.proposalStaggerMicroseconds
+    guard micros >= max(since + wait, membership.nextProposalMicroseconds), !views.isWedged, !views.isBehind,
+      views.hearsMajority
+    else { return }
+    membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
+    change(.renew(token: StoreToken(generator.next() | 1)))
+  }
+}
