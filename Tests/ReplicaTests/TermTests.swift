@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import Testing
 
+@testable import Membership
 @testable import Replica
 
 /// What leaves an author ahead of its disk, and what the others do meanwhile.
@@ -102,6 +103,16 @@ struct TermTests {
     let commit = try #require(commits(said).first)
     #expect(said.contains { if case .persist(RecordKey.ahead, []) = $0 { true } else { false } })
     #expect(batches(said).map(\.after) == [commit, commit])
+  }
+
+  @Test func noTermIsRiskedOnceOriginsAreScarce() throws {
+    let (cluster, order) = try cluster()
+    let origins = cluster.nodes[1].replica.register.origins
+    let sealed = Array(repeating: origins[2], count: ViewLimits.admissionsMax / 2 - origins.count)
+    cluster.nodes[1].replica.register = Register(origins: origins + sealed)
+    let said = step(cluster, 1, [submit(order), .flush])
+    #expect(!batches(said).isEmpty)
+    #expect(!said.contains { if case .persist(RecordKey.ahead, _) = $0 { true } else { false } })
   }
 
   @Test func aSoleMemberHasNoTermToLose() throws {

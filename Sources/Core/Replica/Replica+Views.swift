@@ -257,6 +257,7 @@ extension Replica {
     enterGossip()
     freezeForked()
     own.lastBeat = nil
+    if !hasOriginsToSpare { closeTerm() }
     // Another member's ballot may have won: after a crash of all, each one has a term to renew.
     if own.term.isOver, views.value.origins.last?.origin.incarnation == UInt32(entered.number) {
       membership.nextProposalMicroseconds = 0

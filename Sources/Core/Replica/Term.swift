@@ -17,7 +17,7 @@ enum Term: Hashable, Sendable {
   case plain
   /// With this commit the disk says that batches leave ahead of it.
   case announced(CommitNumber)
-  /// The node is about to stop, with every batch on its disk.
+  /// No batch leaves ahead any more in this run: the node is about to stop, or origins are getting scarce.
   case closed
   /// The last run may have lost a batch that has left.
   /// - `isWhole`: it has, and the batch is back.
@@ -45,9 +45,12 @@ extension Replica {
   /// In a larger view the way to the others counts for more than a disk, and a crash of all would take many renewals.
   private var gainsAhead: Bool { view.members.count > 1 && gossip.isPrompt }
 
+  /// A term that is over takes an origin, and a member without one would stop all finality. Half are left for joins.
+  var hasOriginsToSpare: Bool { register.count < ViewLimits.admissionsMax / 2 }
+
   /// Clients' entries have come. Only a node that takes some has a term to lose.
   mutating func announceTerm() {
-    guard own.term == .plain, gainsAhead else { return }
+    guard own.term == .plain, gainsAhead, hasOriginsToSpare else { return }
     persist(RecordKey.ahead, Term.record(me))
     own.term = .announced(commits.next)
   }
@@ -61,7 +64,7 @@ extension Replica {
     return orderedLog[sealed[0].origin].durable + 1 == sealed[0].firstSequence
   }
 
-  /// With the next commit every batch is on disk, and the term outlasts the stop.
+  /// With the next commit every batch is on disk, and the term outlasts a stop or a crash.
   mutating func closeTerm() {
     if case .announced = own.term { persist(RecordKey.ahead, Term.record(nil)) }
     if !own.term.isOver { own.term = .closed }
