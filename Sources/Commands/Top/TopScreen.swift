@@ -88,8 +88,9 @@ struct TopScreen {
 
   /// Findings and changes of members, newest first, below a heading.
   private func history(rows: Int) -> [StyledText] {
-    var all = (cluster.home?.events ?? []).compactMap { event in
-      Self.words(event).map { (at: event.at / 1_000, text: StyledText($0)) }
+    let events = cluster.home?.events ?? []
+    var all = events.compactMap { event in
+      Self.words(event, among: events).map { (at: event.at / 1_000, text: StyledText($0)) }
     }
     all += cluster.findings.map { node, finding in
       (finding.changedAt, StyledText("\(node): \(finding.text)", finding.isOpen ? .red : .yellow))
@@ -100,11 +101,16 @@ struct TopScreen {
   }
 
   /// Nil for what the next event tells better.
-  private static func words(_ event: NodeEvent) -> String? {
+  private static func words(_ event: NodeEvent, among events: [NodeEvent]) -> String? {
     let member = event.member ?? "a member"
+    let isReplaced = [NodeEvent.Kind.removed, .added].allSatisfy { kind in
+      events.contains { $0.kind == kind && $0.view == event.view && $0.member != nil && $0.member == event.member }
+    }
     return switch event.kind {
     case .suspected: "\(member) does not answer"
     case .heardAgain: "\(member) answers again"
+    case .added where isReplaced: "\(member) is back as a new origin, in view \(event.view)"
+    case .removed where isReplaced: nil
     case .added: "\(member) joined, in view \(event.view)"
     case .removed: "\(member) is out of the cluster, in view \(event.view)"
     case .sealed: "the others went on without \(member)"
