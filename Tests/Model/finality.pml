@@ -283,7 +283,7 @@ inline acknowledge(j) {
   fi
 }
 
-/* An entry with the stamp s. It is published only when it is on its author's disk, so both are one step here. */
+/* An entry with the stamp s. Writing and publishing are one step here; terms.pml takes them apart. */
 inline issue(o, s) { d_step {
   HAS(ISSUERS, o) && ACTIVE(o) && MEMBER(o, view[o]) &&
   entries[o] < ENTRIES && clock[o] < s && held[AT(o, o)] == entries[o] ->

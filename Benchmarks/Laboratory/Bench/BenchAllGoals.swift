@@ -191,10 +191,10 @@ extension AllReport {
     let own = result("latency")?["rialto"]
     guard let author = own?["author_commit_p50_us"].integer, let other = own?["first_other_commit_p50_us"].integer,
       let final = own?["final_p50_us"].integer
-    else { return "Two syncs follow each other, at the author and then at a majority." }
-    let rest = max(0, final - author - other)
-    return "Two commits follow each other, at the author (\(author.grouped) µs) and then at the first of the others "
-      + "(\(other.grouped) µs: they sync the same disk at once). The rest, \(rest.grouped) µs, is processor time and "
+    else { return "An order waits for the syncs of its author and of a majority." }
+    let rest = max(0, final - max(author, other))
+    return "The author (\(author.grouped) µs) and the first of the others (\(other.grouped) µs) commit at the same "
+      + "time, to one disk. The rest, \(rest.grouped) µs, is processor time and "
       + "waking up: four processes share \(machine.processors) cores, and a signature is made and checked."
   }
 
