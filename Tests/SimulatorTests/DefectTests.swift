@@ -115,7 +115,8 @@ import Testing
   /// Of what a node does about a damaged book.
   static let healing = [
     Known(
-      testDescription: "no scrubber", defects: .noScrub, profile: .damage, first: 102, checkers: ["damage", "liveness"]),
+      testDescription: "no scrubber", defects: .noScrub, profile: .damage, first: 102,
+      checkers: ["damage", "liveness"]),
     Known(
       testDescription: "orders while the book is made anew", defects: .servesWhileRebuilding, profile: .damage,
       first: 2, checkers: ["damage"]),
