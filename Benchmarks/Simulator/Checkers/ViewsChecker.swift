@@ -15,6 +15,8 @@ struct ViewsChecker: Checker {
   private var once: FinalOnce
   /// Final entries of origins, the highest of each by place.
   private var finals: [UInt64] = []
+  /// How many there were when a view was first entered, by its number.
+  private var finalsBefore: [UInt64: UInt64] = [:]
   /// Newest stamp that was ever final.
   private var final = Stamp.zero
 
@@ -47,10 +49,12 @@ struct ViewsChecker: Checker {
         return "view \(value.number) ends the log of \(place) at \(cut), \(sequence) entries of it are final"
       }
     }
+    let earlier = finalsBefore[value.number] ?? finals.reduce(0, +)
+    finalsBefore[value.number] = earlier
     if let me = process.replica.member, value.origins[me.int].origin.incarnation == value.number {
-      let (status, before) = (process.replica.status, finals.reduce(0, +))
-      if status.isReady, status.applied < before {
-        return "\(node.name) takes orders with \(status.applied) of \(before) final entries in its book"
+      let status = process.replica.status
+      if status.isReady, status.applied < earlier {
+        return "\(node.name) takes orders with \(status.applied) of \(earlier) final entries in its book"
       }
     }
     let isFirst = value.number > newest
