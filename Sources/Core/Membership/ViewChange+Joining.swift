@@ -50,6 +50,8 @@ extension ViewChange {
     // On disk before the ballot, and never another one: whatever was once proposed may still be decided.
     let token = records.successorToken ?? fresh
     if records.successorToken == nil { persist([.successor(ViewMember(origin: me, token: token))]) }
+    // A ballot that is under way may take the wish up at once.
+    guard !isWedged || commits.isDurable(commits.last) else { return }
     propose(
       MembershipWish(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
   }

@@ -27,9 +27,9 @@ struct Proposer: Sendable {
 
   mutating func noteRound(_ round: UInt64) { roundSeen = max(roundSeen, round) }
 
-  /// The node that was to be admitted may have lost its lease.
+  /// The node that was to be admitted may have lost its lease. A renewal has none, and stays.
   mutating func dropAdmissions() {
-    wish.admissions.removeAll()
+    wish.admissions.removeAll { $0.leaseRound > 0 }
     fence = nil
   }
 }

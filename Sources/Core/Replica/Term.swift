@@ -82,6 +82,7 @@ extension Replica {
   }
 
   /// Asks for a view in which a new origin has the place of this one. What the others hold by then keeps its dots.
+  /// Also while it is wedged: where ballots compete, whichever wins should renew somebody.
   mutating func renewTerm() {
     let micros = now.monotonicMicroseconds
     guard case .over(let isWhole, let confirmed) = own.term, let me, isConfirmed, !membership.isLeaving,
@@ -92,8 +93,7 @@ extension Replica {
     own.term = .over(isWhole: isWhole, sinceMicroseconds: since)
     let isHeld = gossip.frontier.majorityAcked(me) >= orderedLog[me].held.sequence
     let wait = (isHeld ? 0 : Self.renewalPatienceMicroseconds) + UInt64(rank) * Self.proposalStaggerMicroseconds
-    guard micros >= max(since + wait, membership.nextProposalMicroseconds), !views.isWedged, !views.isBehind,
-      views.hearsMajority
+    guard micros >= max(since + wait, membership.nextProposalMicroseconds), !views.isBehind, views.hearsMajority
     else { return }
     membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
     change(.renew(token: StoreToken(generator.next() | 1)))
