@@ -22,8 +22,18 @@ struct LockHolder: CustomStringConvertible {
     return nil
   }
 
+  /// Foundation would take the first piece for all of it.
+  private static var locks: String {
+    let file = open("/proc/locks", O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { return "" }
+    defer { close(file) }
+    var (bytes, piece) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
+    while case let count = read(file, &piece, 65_536), count > 0 { bytes += piece[..<count] }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
   private static func look(_ path: String) -> LockHolder? {
-    guard let locks = try? String(contentsOfFile: "/proc/locks", encoding: .utf8) else { return nil }
+    let locks = locks
     for (part, byte) in [(path + "-shm", indexByte), (path, mainByte)] {
       var status = stat()
       guard stat(part, &status) == 0 else { continue }

@@ -36,6 +36,22 @@ import Testing
     #expect(try store.database.setting("synchronous") == "2")
   }
 
+  /// The kernel lists the newest locks first, some sixty in a piece.
+  @Test func theHolderIsFoundAmongManyLocks() throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    let file = open(directory.database + ".other", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+    defer { close(file) }
+    try locked(directory) {
+      for place in 0..<300 {
+        lseek(file, 2 * place, SEEK_SET)
+        try #require(lockf(file, F_TLOCK, 1) == 0)
+      }
+      #expect(LockHolder.find(directory.database)?.process == Int(getpid()))
+    }
+    store.close()
+  }
+
   private static let lines: [(String, Int?)] = [
     ("2: POSIX  ADVISORY  WRITE 4212 00:2f:1835 120 120", 4212),
     ("2: POSIX  ADVISORY  WRITE 4212 00:2f:1835 0 EOF", 4212),
