@@ -68,9 +68,9 @@ import Testing
       testDescription: "untagged beats", defects: .untaggedBeats, profile: .membership, first: 24, checkers: final),
     Known(testDescription: "no wedge", defects: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
-      testDescription: "no floor", defects: .noFloor, profile: .membership, first: 106,
+      testDescription: "no floor", defects: .noFloor, profile: .membership, first: 60,
       // Whoever joins stamps later than every order that it has heard of, floor or not: it takes a moment without any.
-      burstMicroseconds: 400_000, checkers: final),
+      burstMicroseconds: 900_000, checkers: final),
     Known(
       testDescription: "a floor that is not carried over", views: .floorNotCarried, profile: .membership, first: 160,
       checkers: ["views"]),
