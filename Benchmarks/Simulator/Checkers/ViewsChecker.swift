@@ -75,7 +75,8 @@ struct ViewsChecker: Checker {
       let place = item.dot.origin.int
       while finals.count <= place { finals.append(0) }
       finals[place] = max(finals[place], item.dot.sequence)
-      final = max(final, item.entry.stamp)
+      // A sole member makes more final in the very step in which it enters its view.
+      if (node.process?.replica.viewValue.number ?? 0) <= newest { final = max(final, item.entry.stamp) }
       if world.views.isVoid(item.dot) { return "\(item.dot) is final at \(node.name), and void" }
     }
     return nil
