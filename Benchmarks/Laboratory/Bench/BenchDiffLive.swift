@@ -188,8 +188,7 @@ private struct LiveDiffKind {
     }
     let found = max(finding.noticedAt, run.start / 1_000) - run.start / 1_000
     run.foundMilliseconds = found
-    // A pass takes longer by what a busy machine holds the node up.
-    if kind.like == .bitflipBook, found > 2 * LiveDiffRun.scrubMilliseconds {
+    if kind.like == .bitflipBook, found > LiveDiffRun.scrubMilliseconds {
       run.wrong.append("found only after \(found) ms; the scrubber's interval is \(LiveDiffRun.scrubMilliseconds) ms")
     }
     run.truth = truth(run, logEnd)
