@@ -51,6 +51,7 @@ struct Markets: Sendable {
       byDot[record.dot] = all.count
       bySymbol[record.instrument.symbol] = all.count
       for key in [name, symbol] where byName[key] == nil { byName[key] = all.count }
+      // A symbol that is no pair is quoted in ISO 4217's code for no currency.
       all.append(
         Market(
           dot: record.dot, instrument: record.instrument, name: name, base: isPair ? String(parts[0]) : symbol,
