@@ -83,17 +83,25 @@ public actor Gateway {
 
   /// Answers a call, whichever way it came.
   func answer(_ call: Call) async throws(APIError) -> Answer {
-    switch call.operation {
+    try call.operation.check(call.parameters)
+    return switch call.operation {
     case .ping: Answer(.raw("{}"))
-    case .time: Answer(JSON.object { $0["serverTime"] = self.market.milliseconds })
+    case .time: Answer(JSON.object { $0[time: "serverTime"] = self.market.milliseconds })
     case .exchangeInfo: Answer(try await exchangeInfo(call))
     case .depth: Answer(try await depth(call))
     case .trades, .historicalTrades: Answer(try await trades(call))
     case .aggregateTrades: Answer(try await aggregateTrades(call))
-    case .klines: Answer(try await klines(call))
-    case .ticker24Hours: Answer(try await dayTicker(call))
+    case .klines, .chartKlines: Answer(try await klines(call))
+    case .averagePrice: Answer(try await averagePrice(call))
+    case .ticker24Hours, .tickerWindow, .tickerTradingDay: Answer(try await tickers(call))
     case .tickerPrice: Answer(try await priceTicker(call))
     case .tickerBook: Answer(try await bookTicker(call))
+    case .tradeFee: Answer(try await tradeFees(call))
+    case .systemStatus: Answer(await systemStatus())
+    // Instruments are never removed, and accounts never frozen.
+    case .delistSchedule: Answer(.raw("[]"))
+    case .accountStatus: Answer(.raw(#"{"data":"Normal"}"#))
+    case .keyRestrictions: Answer(keyRestrictions(call))
     case .placeOrder: try await placeOrder(call)
     case .testOrder: Answer(try await testOrder(call))
     case .order: Answer(try await order(call))

@@ -46,6 +46,10 @@ struct DoorSocketTests {
       #"{"method":"LIST_SUBSCRIPTIONS","id":1.5}"#,
       #"{"error":{"code":2,"msg":"Invalid request: id must be an integer, a string or null"},"id":null}"#
     ),
+    (
+      #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@blockTrade"],"id":9}"#,
+      #"{"error":{"code":2,"msg":"Invalid request: no such stream: btcusd@blockTrade"},"id":9}"#
+    ),
     ("[1]", #"{"error":{"code":2,"msg":"Invalid request: no JSON object"},"id":null}"#),
     (
       #"{"method":"SUBSCRIBE","params":[7],"id":8}"#,

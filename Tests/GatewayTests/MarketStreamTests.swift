@@ -18,8 +18,10 @@ struct MarketStreamTests {
     ("btcusd@depth", Stream.Content.bookChanges, false), ("btcusd@depth@100ms", .bookChanges, true),
     ("btcusd@depth@1000ms", .bookChanges, false), ("btcusd@depth20@100ms", .bestLevels(20), true),
     ("btc-usd@trade", .trades, true), ("btcusd@aggTrade", .aggregateTrades, true),
-    ("btcusd@kline_1m", .candles(.minute), false), ("btcusd@kline_1M", .candles(.month), false),
-    ("btcusd@ticker", .ticker, true), ("btcusd@miniTicker", .miniTicker, true),
+    ("btcusd@kline_1m", .candles(CandleGrid(.minute)), false), ("btcusd@kline_1M", .candles(CandleGrid(.month)), false),
+    ("btcusd@kline_1d@+08:00", .candles(CandleGrid(.day, zoneMinutes: 480)), false),
+    ("btcusd@ticker", .ticker(.full), true), ("btcusd@miniTicker", .ticker(.mini), true),
+    ("btcusd@ticker_4h", .ticker(.hours4), true), ("btcusd@avgPrice", .averagePrice, true),
     ("btcusd@bookTicker", .bookTicker, true),
   ])
   func streamsHaveNames(name: String, content: Stream.Content, isFast: Bool) throws {
@@ -30,9 +32,18 @@ struct MarketStreamTests {
 
   @Test(arguments: [
     "0", "", "@", "btcusd", "btcusd@", "BTCUSD@trade", "nothing@trade", "btcusd@trade@100ms", "btcusd@depth7",
-    "btcusd@depth@50ms", "btcusd@kline_7m", "btcusd@depth@100ms@100ms", "btcusd@kline_1m@+08:00", "!ticker@arr",
+    "btcusd@depth@50ms", "btcusd@kline_7m", "btcusd@depth@100ms@100ms", "btcusd@kline_1m@+07:00", "!ticker_2h@arr",
   ])
-  func otherNamesAreNoStreams(name: String) { #expect(Stream(name, Self.markets) == nil) }
+  func otherNamesAreNoStreams(name: String) {
+    #expect(Stream(name, Self.markets) == nil)
+    // The others may be listen keys, or wait for their instrument.
+    #expect(Stream.isImpossible(name) == !["0", "", "btcusd", "nothing@trade"].contains(name))
+  }
+
+  @Test(arguments: [("!ticker@arr", Stream.TickerKind.full), ("!miniTicker@arr", .mini), ("!ticker_1d@arr", .day)])
+  func streamsOfAllInstrumentsNeedNone(name: String, kind: Stream.TickerKind) {
+    #expect(Stream(name, Markets())?.content == .allTickers(kind))
+  }
 
   @Test func instrumentsThatWouldShareANameDoNot() {
     #expect(Self.markets.all.map(\.name) == ["BTCUSD", "BTC/USD", "GOLD"])
@@ -121,8 +132,8 @@ struct MarketStreamTests {
         takerSide: .buy, stamp: Stamp(milliseconds: 1_790_000_000_456))
     }
     let total = [Candle](trades, length: 1_000)[0]
-    let ticker = DayTicker(bitcoin, (total, nil), LiveBook(milliseconds: 1), 1_790_000_000_456)
-    let text = String(decoding: ticker.json.utf8, as: UTF8.self)
+    let ticker = Ticker(bitcoin, .day, (total, nil), LiveBook(milliseconds: 1), 1_790_000_000_456)
+    let text = String(decoding: ticker.json(isMini: false).utf8, as: UTF8.self)
     #expect(
       text.hasPrefix(
         #"{"symbol":"BTCUSD","priceChange":"0.25","priceChangePercent":"0.000","weightedAvgPrice":"64250.33333333","#

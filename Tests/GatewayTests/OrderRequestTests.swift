@@ -85,7 +85,6 @@ struct OrderRequestTests {
     ("side=BUY&type=MARKET&quantity=1&timeInForce=GTC", .combination),
     ("side=BUY&type=STOP_LOSS&quantity=1", .missing("stopPrice")),
     ("side=BUY&type=STOP_LOSS&quantity=1&stopPrice=1&timeInForce=GTC", .superfluous("timeInForce")),
-    ("side=BUY&type=STOP_LOSS&quantity=1&stopPrice=1&trailingDelta=100", .superfluous("trailingDelta")),
     ("side=BUY&type=LIMIT&quantity=1&price=1", .missing("timeInForce")),
     ("side=BUY&type=LIMIT&quantity=1&price=1&timeInForce=DAY", .timeInForce),
     ("side=BUY&type=LIMIT&quantity=1&timeInForce=GTC", .missing("price")),
@@ -117,6 +116,6 @@ struct OrderRequestTests {
   @Test func parametersComeBeforeTheGrid() {
     let offGrid = "side=BUY&type=LIMIT&quantity=0&price=0.001&timeInForce=GTC"
     #expect(Self.flaw(offGrid) == .priceFilter)
-    #expect(Self.flaw(offGrid + "&finalWithin=x") == .illegal("finalWithin", range: Decimal.range))
+    #expect(Self.flaw(offGrid + "&finalWithin=x") == .illegal("finalWithin", range: Parameters.integerRange))
   }
 }

@@ -96,10 +96,10 @@ extension AccountOrder {
       writeTerms(market, to: &json)
       json["stopPrice"] = market.price(detail.stopPriceTicks)
       json["icebergQty"] = market.quantity(detail.displayLots)
-      json["time"] = detail.stamp.milliseconds
-      json["updateTime"] = changed.milliseconds
+      json[time: "time"] = detail.stamp.milliseconds
+      json[time: "updateTime"] = changed.milliseconds
       json["isWorking"] = !detail.isWaiting
-      json["workingTime"] = workingTime
+      json[time: "workingTime"] = workingTime
       writeRest(market, to: &json)
       writeIdentity(to: &json)
     }
@@ -113,11 +113,11 @@ extension AccountOrder {
       json["orderId"] = dot.orderNumber
       json["orderListId"] = -1
       json["clientOrderId"] = name
-      json["transactTime"] = changed.milliseconds
+      json[time: "transactTime"] = changed.milliseconds
       if type == .ack { return writeIdentity(to: &json) }
       writeTerms(market, to: &json)
       writeStop(market, to: &json)
-      json["workingTime"] = workingTime
+      json[time: "workingTime"] = workingTime
       writeRest(market, to: &json)
       if type == .full {
         json.array("fills") { json in
@@ -137,7 +137,7 @@ extension AccountOrder {
       json["orderId"] = dot.orderNumber
       json["orderListId"] = -1
       json["clientOrderId"] = cancel
-      json["transactTime"] = changed.milliseconds
+      json[time: "transactTime"] = changed.milliseconds
       writeTerms(market, to: &json)
       writeStop(market, to: &json)
       writeRest(market, to: &json)
@@ -165,7 +165,7 @@ extension AccountOrder {
 
   private func writeRest(_ market: Market, to json: inout JSON) {
     json["selfTradePreventionMode"] = OrderWords.word(detail.selfTradePrevention)
-    if detail.expiry != .zero { json["goodTillDate"] = detail.expiry.milliseconds }
+    if detail.expiry != .zero { json[time: "goodTillDate"] = detail.expiry.milliseconds }
     if preventedLotsInAll != 0 { json["preventedQuantity"] = market.quantity(preventedLotsInAll) }
     if let reason = ending.expiryReason { json["expiryReason"] = reason }
   }

@@ -18,7 +18,7 @@ extension AccountOrder {
   /// The answer to whoever amended it.
   func amended(_ market: Market, by entry: Dot) -> JSON {
     JSON.object { json in
-      json["transactTime"] = changed.milliseconds
+      json[time: "transactTime"] = changed.milliseconds
       json["executionId"] = entry.orderNumber
       json.object("amendedOrder") { json in
         json["symbol"] = market.name
@@ -36,7 +36,7 @@ extension AccountOrder {
         json["timeInForce"] = OrderWords.word(detail.timeInForce)
         json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
         json["side"] = OrderWords.word(detail.side)
-        json["workingTime"] = workingTime
+        json[time: "workingTime"] = workingTime
         json["selfTradePreventionMode"] = OrderWords.word(detail.selfTradePrevention)
       }
     }

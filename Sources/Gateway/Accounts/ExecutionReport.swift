@@ -32,7 +32,7 @@ struct ExecutionReport: Sendable {
     let wasCancelled = happened == "CANCELED"
     return JSON.object { json in
       json["e"] = "executionReport"
-      json["E"] = sentMilliseconds
+      json[time: "E"] = sentMilliseconds
       json["s"] = market.name
       json["c"] = wasCancelled ? cancel : order.name
       json["S"] = OrderWords.word(detail.side)
@@ -54,18 +54,18 @@ struct ExecutionReport: Sendable {
       json["L"] = market.price(event.trade?.priceTicks ?? 0)
       json["n"] = market.money(0)
       if event.trade == nil { json.null("N") } else { json["N"] = market.quote }
-      json["T"] = stamp.milliseconds
+      json[time: "T"] = stamp.milliseconds
       if let trade = event.trade { json["t"] = trade.number } else { json["t"] = -1 }
       json["I"] = number
       json["w"] = !detail.status.isTerminal && !detail.isWaiting
       json["m"] = event.trade?.isMaker ?? false
       json["M"] = false
-      json["O"] = detail.stamp.milliseconds
+      json[time: "O"] = detail.stamp.milliseconds
       json["Z"] = market.money(order.filledValue)
       json["Y"] = market.money(event.trade?.value ?? 0)
       json["Q"] = market.money(0)
       json["V"] = OrderWords.word(detail.selfTradePrevention)
-      if order.workingTime >= 0 { json["W"] = order.workingTime }
+      if order.workingTime >= 0 { json[time: "W"] = order.workingTime }
       if wasPrevented {
         json["A"] = market.quantity(order.preventedLotsInAll)
         json["B"] = market.quantity(

@@ -57,8 +57,8 @@ extension JSON {
   static func position(_ balances: [Balance], changed: Stamp, sentMilliseconds: UInt64) -> JSON {
     JSON.object { json in
       json["e"] = "outboundAccountPosition"
-      json["E"] = sentMilliseconds
-      json["u"] = changed.milliseconds
+      json[time: "E"] = sentMilliseconds
+      json[time: "u"] = changed.milliseconds
       json.array("B") { json in
         for balance in balances {
           json.element { json in

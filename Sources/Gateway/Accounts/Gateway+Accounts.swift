@@ -6,7 +6,7 @@ extension Gateway {
 
   func account(_ call: Call) async throws(APIError) -> JSON {
     let account = try call.signer()
-    let omitsZero = call.parameters["omitZeroBalances"] == "true"
+    let omitsZero = try call.parameters.flag("omitZeroBalances") ?? false
     // Assets of new instruments are listed as well.
     try await synchronizeMarket(withInstruments: true)
     let room = try await countedRoom(account)
@@ -23,7 +23,7 @@ extension Gateway {
       json["brokered"] = false
       json["requireSelfTradePrevention"] = false
       json["preventSor"] = true
-      json["updateTime"] = room.changed.milliseconds
+      json[time: "updateTime"] = room.changed.milliseconds
       json["accountType"] = "SPOT"
       json.array("balances") { json in
         for balance in balances {
@@ -172,7 +172,7 @@ extension AccountTrade {
       json["quoteQty"] = market.money(UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude))
       json["commission"] = market.money(0)
       json["commissionAsset"] = market.quote
-      json["time"] = stamp.milliseconds
+      json[time: "time"] = stamp.milliseconds
       json["isBuyer"] = side == .buy
       json["isMaker"] = isMaker
       json["isBestMatch"] = true

@@ -12,7 +12,7 @@ extension Gateway {
   /// Checks an order as far as that needs no book.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     _ = try orderRequest(call, try await market(call))
-    return .raw("{}")
+    return try call.parameters.flag("computeCommissionRates") == true ? .commissionsOfOrder : .raw("{}")
   }
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {

@@ -20,9 +20,6 @@ struct OrderRequest: Sendable {
     guard let kind = try parameters.word("type", OrderWords.kinds, else: .orderType) else { throw .missing("type") }
     let hasPrice = kind.type == .limit || kind.type == .stopLimit
     let hasStopPrice = kind.type == .stop || kind.type == .stopLimit
-    for name in ["trailingDelta", "pegPriceType", "pegOffsetType", "pegOffsetValue"] where parameters[name] != nil {
-      throw .superfluous(name)
-    }
     if parameters["quoteOrderQty"] != nil {
       throw kind.type == .market ? .quoteQuantity : .superfluous("quoteOrderQty")
     }

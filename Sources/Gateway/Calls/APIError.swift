@@ -24,10 +24,19 @@ struct APIError: Error, Hashable, Sendable {
   }
 
   var json: JSON { JSON.object { write(to: &$0) } }
+
+  /// The same with the times of `data` in a client's unit.
+  func converted(to unit: TimeUnit) -> APIError {
+    var error = self
+    error.data = data?.converted(to: unit)
+    return error
+  }
 }
 
 extension APIError {
   static let symbol = APIError(400, -1121, "Invalid symbol.")
+  static let symbolStatus = APIError(400, -1122, "Invalid symbolStatus.")
+  static let otherStatus = APIError(400, -1220, "The symbol's status does not match the requested symbolStatus.")
   static let timeInForce = APIError(400, -1115, "Invalid timeInForce.")
   static let orderType = APIError(400, -1116, "Invalid orderType.")
   static let side = APIError(400, -1117, "Invalid side.")
@@ -75,11 +84,18 @@ extension APIError {
   static func illegal(_ name: String, range: String) -> APIError {
     APIError(400, -1100, "Illegal characters found in parameter '\(name)'; legal range is '\(range)'.")
   }
+  static func overflow(_ name: String) -> APIError { APIError(400, -1108, "Parameter '\(name)' overflowed.") }
   static func superfluous(_ name: String) -> APIError {
     APIError(400, -1106, "Parameter '\(name)' sent when not required.")
   }
   static func invalid(_ name: String) -> APIError {
     APIError(400, -1130, "Data sent for parameter '\(name)' is not valid.")
+  }
+  static func noStream(_ name: String) -> APIError {
+    APIError(400, -1130, "Data sent for parameter 'streams' is not valid. No such stream: \(name)")
+  }
+  static func exclusive(_ one: String, _ other: String) -> APIError {
+    APIError(400, -1128, "Combination of optional parameters invalid. Send either '\(one)' or '\(other)'.")
   }
   /// Nothing has happened; another node may take it.
   static func unavailable(_ reason: String) -> APIError {

@@ -1,13 +1,24 @@
-/// JSON text in the making. What users chose goes in as text and comes out as text.
+/// Writes JSON text, and escapes every string.
 ///
 /// ```swift
 /// JSON.object { json in
 ///   json["symbol"] = "BTCUSD"
+///   json[time: "updateTime"] = milliseconds
 ///   json.array("bids") { for level in bids { $0.element(level) } }
 /// }
 /// ```
 struct JSON: Hashable, Sendable {
+  /// A time in the text.
+  private struct TimeMark: Hashable, Sendable {
+    /// The offset behind its last digit.
+    var end: Int
+    /// It is the last instant of an interval.
+    let isClosing: Bool
+  }
+
+  /// Times are in milliseconds.
   private(set) var utf8: [UInt8] = []
+  private var times: [TimeMark] = []
   private var needsComma = false
 
   static func object(_ body: (inout JSON) -> Void) -> JSON {
@@ -32,6 +43,20 @@ struct JSON: Hashable, Sendable {
   static func raw(_ text: StaticString) -> JSON {
     var json = JSON()
     json.append(text)
+    return json
+  }
+
+  /// The finished text with its times in a client's unit. Clocks here count milliseconds, so this only adds digits.
+  func converted(to unit: TimeUnit) -> JSON {
+    if unit == .millisecond { return self }
+    var json = JSON()
+    var start = 0
+    for time in times {
+      json.utf8 += utf8[start..<time.end]
+      json.append(time.isClosing ? "999" : "000")
+      start = time.end
+    }
+    json.utf8 += utf8[start...]
     return json
   }
 
@@ -67,6 +92,23 @@ struct JSON: Hashable, Sendable {
     }
   }
 
+  /// Milliseconds since 1970. Write every time this way, since a client may want microseconds.
+  subscript(time name: StaticString, isClosing isClosing: Bool = false) -> UInt64 {
+    @available(*, unavailable) get { 0 }
+    set {
+      key(name)
+      time(newValue, isClosing: isClosing)
+    }
+  }
+  /// The same for a time that is -1 until it has come.
+  subscript(time name: StaticString) -> Int {
+    @available(*, unavailable) get { 0 }
+    set {
+      key(name)
+      time(newValue, isClosing: false)
+    }
+  }
+
   mutating func null(_ name: StaticString) {
     key(name)
     append("null")
@@ -81,7 +123,7 @@ struct JSON: Hashable, Sendable {
   }
   mutating func member(_ name: StaticString, _ value: JSON) {
     key(name)
-    utf8 += value.utf8
+    append(value)
   }
 
   // MARK: Elements of an array
@@ -96,7 +138,11 @@ struct JSON: Hashable, Sendable {
   }
   mutating func element(_ value: JSON) {
     comma()
-    utf8 += value.utf8
+    append(value)
+  }
+  mutating func element(time milliseconds: UInt64, isClosing: Bool = false) {
+    comma()
+    time(milliseconds, isClosing: isClosing)
   }
   mutating func element(_ body: (inout JSON) -> Void) {
     comma()
@@ -132,6 +178,17 @@ struct JSON: Hashable, Sendable {
 
   private mutating func append(_ text: StaticString) {
     utf8.append(contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+  }
+
+  private mutating func append(_ value: JSON) {
+    for time in value.times { times.append(TimeMark(end: utf8.count + time.end, isClosing: time.isClosing)) }
+    utf8 += value.utf8
+  }
+
+  private mutating func time(_ milliseconds: some BinaryInteger, isClosing: Bool) {
+    number(milliseconds)
+    // 0 and -1 stand for no time in either unit.
+    if milliseconds > 0 { times.append(TimeMark(end: utf8.count, isClosing: isClosing)) }
   }
 
   private mutating func number(_ value: some BinaryInteger) { utf8.append(contentsOf: String(value).utf8) }

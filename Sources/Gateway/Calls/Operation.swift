@@ -2,8 +2,9 @@ import RialtoClient
 
 /// Everything that can be asked, whichever way the question comes.
 enum Operation: CaseIterable, Sendable {
-  case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines
-  case ticker24Hours, tickerPrice, tickerBook
+  case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines, chartKlines
+  case averagePrice, ticker24Hours, tickerWindow, tickerTradingDay, tickerPrice, tickerBook
+  case tradeFee, systemStatus, delistSchedule, accountStatus, keyRestrictions
   case placeOrder, testOrder, order, cancelOrder, openOrders, cancelOpenOrders, allOrders, cancelReplace, amendOrder
   case account, accountTrades, commission, orderLimit
   case createListenKey, renewListenKey, endListenKey
@@ -38,8 +39,17 @@ enum Operation: CaseIterable, Sendable {
     case .aggregateTrades: ("GET", "/api/v3/aggTrades", "trades.aggregate")
     case .klines: ("GET", "/api/v3/klines", "klines")
     case .ticker24Hours: ("GET", "/api/v3/ticker/24hr", "ticker.24hr")
+    case .chartKlines: ("GET", "/api/v3/uiKlines", "uiKlines")
+    case .averagePrice: ("GET", "/api/v3/avgPrice", "avgPrice")
+    case .tickerWindow: ("GET", "/api/v3/ticker", "ticker")
+    case .tickerTradingDay: ("GET", "/api/v3/ticker/tradingDay", "ticker.tradingDay")
     case .tickerPrice: ("GET", "/api/v3/ticker/price", "ticker.price")
     case .tickerBook: ("GET", "/api/v3/ticker/bookTicker", "ticker.book")
+    case .tradeFee: ("GET", "/sapi/v1/asset/tradeFee", nil)
+    case .systemStatus: ("GET", "/sapi/v1/system/status", nil)
+    case .delistSchedule: ("GET", "/sapi/v1/spot/delist-schedule", nil)
+    case .accountStatus: ("GET", "/sapi/v1/account/status", nil)
+    case .keyRestrictions: ("GET", "/sapi/v1/account/apiRestrictions", nil)
     case .placeOrder: ("POST", "/api/v3/order", "order.place")
     case .testOrder: ("POST", "/api/v3/order/test", "order.test")
     case .order: ("GET", "/api/v3/order", "order.status")
@@ -62,8 +72,10 @@ enum Operation: CaseIterable, Sendable {
   var permission: Permission {
     switch self {
     case .ping, .time, .exchangeInfo, .depth, .trades, .historicalTrades, .aggregateTrades, .klines, .ticker24Hours,
-      .tickerPrice, .tickerBook:
+      .tickerPrice, .tickerBook, .chartKlines, .averagePrice, .tickerWindow, .tickerTradingDay, .systemStatus,
+      .delistSchedule:
       .anybody
+    case .tradeFee, .accountStatus, .keyRestrictions: .read
     case .createListenKey, .renewListenKey, .endListenKey: .key
     case .order, .openOrders, .allOrders, .account, .accountTrades, .commission, .orderLimit: .read
     case .placeOrder, .testOrder, .cancelOrder, .cancelOpenOrders, .cancelReplace, .amendOrder: .trade

@@ -37,18 +37,35 @@ struct Parameters: Sendable {
     return value
   }
 
-  /// - Throws: -1100 if it is no whole number below 2^63.
+  static let integerRange = "^[0-9]{1,20}$"
+
+  /// - Throws: -1100 if it is no whole number; -1108 from 2^63 on.
   func integer(_ name: String) throws(APIError) -> UInt64? {
     guard let text = self[name] else { return nil }
-    guard text.utf8.count <= 20, text.utf8.allSatisfy({ (48...57).contains($0) }), let value = UInt64(text),
-      value < 1 << 63
-    else { throw .illegal(name, range: Decimal.range) }
+    guard text.utf8.count <= 20, text.utf8.allSatisfy({ (48...57).contains($0) }) else {
+      throw .illegal(name, range: Self.integerRange)
+    }
+    guard let value = UInt64(text), value < 1 << 63 else { throw .overflow(name) }
     return value
   }
 
   /// Milliseconds since 1970; a value of 10^14 and more is microseconds.
-  func time(_ name: String) throws(APIError) -> UInt64? {
-    try integer(name).map { $0 >= 100_000_000_000_000 ? $0 / 1_000 : $0 }
+  /// - Parameter roundsUp: for a lower bound. A client that pages on from the last row's time plus a microsecond must
+  ///   not get that row again.
+  func time(_ name: String, roundsUp: Bool = false) throws(APIError) -> UInt64? {
+    try integer(name).map { $0 >= 100_000_000_000_000 ? ($0 + (roundsUp ? 999 : 0)) / 1_000 : $0 }
+  }
+
+  /// `true` or `false` in either case, since Python writes `True`.
+  func flag(_ name: String) throws(APIError) -> Bool? {
+    guard let text = self[name] else { return nil }
+    guard let value = Bool(text.lowercased()) else { throw .invalid(name) }
+    return value
+  }
+
+  /// - Throws: -1106 with the first name that is not one of these.
+  func refuseOthers(than known: Set<String>) throws(APIError) {
+    if let name = names.first(where: { !known.contains($0) }) { throw .superfluous(name) }
   }
 
   /// A value of a small vocabulary.
@@ -70,7 +87,7 @@ struct Parameters: Sendable {
   /// there is one.
   func window(first name: String? = nil) throws(APIError) -> HistoryWindow {
     let first = if let name { try integer(name) } else { nil as UInt64? }
-    let since = try time("startTime")
+    let since = try time("startTime", roundsUp: true)
     let until = try time("endTime")
     // Clients that want the very first row ask for 0, which in a window stands for none.
     return HistoryWindow(

@@ -57,7 +57,7 @@ extension Gateway {
   func picture() async -> ClusterPicture { await survey.look(home: market.client?.welcome.nodeName) }
 
   /// - Throws: 503 and why, if the node takes no orders.
-  private func readiness() async throws(APIError) -> JSON {
+  func readiness() async throws(APIError) -> JSON {
     let status = try await nodeStatus()
     guard status.ready else { throw .unavailable("\(status.name) takes no orders now; its health: \(status.health).") }
     return JSON.object { $0["ready"] = true }

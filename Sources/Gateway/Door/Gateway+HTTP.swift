@@ -57,18 +57,24 @@ extension Gateway {
 
   func respond(to request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
     if request.method == .OPTIONS { return preflight(request, from: address) }
-    guard request.path.hasPrefix("/api/v3/") else { return await respondBeside(request, from: address) }
+    guard request.path.hasPrefix("/api/v3/") || Operation.paths.contains(request.path) else {
+      return await respondBeside(request, from: address)
+    }
     let operation = Operation.byPath["\(request.method.rawValue) \(request.path)"]
     var response: HTTPResponse
+    var unit = TimeUnit.millisecond
     do throws(APIError) {
       try limits.countRequest(of: address)
-      guard let operation else { throw Operation.paths.contains(request.path) ? .otherMethod : .unknownPath }
+      guard let operation else {
+        throw Operation.paths.contains(request.path) ? .otherMethod : MissingFeature.refusal(of: request.path)
+      }
+      unit = try request.timeUnit()
       let answer = try await self.answer(try call(operation, request))
-      response = HTTPResponse(answer.status, answer.json)
+      response = HTTPResponse(answer.status, answer.json.converted(to: unit))
       if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = "\(count)" }
     } catch {
       note(error, from: address)
-      response = HTTPResponse(error)
+      response = HTTPResponse(error.converted(to: unit))
     }
     response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
     allowOrigin(of: request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
@@ -88,7 +94,9 @@ extension Gateway {
         response = HTTPResponse(200, try await answerOwn(path, request))
       } else {
         let constant = Self.otherMarkets[request.path]
-        guard constant != nil || request.path == "/" || request.path == "/metrics" else { throw .unknownPath }
+        guard constant != nil || request.path == "/" || request.path == "/metrics" else {
+          throw MissingFeature.refusal(of: request.path)
+        }
         guard request.method == .GET else { throw .otherMethod }
         response =
           if let constant { HTTPResponse(200, constant) } else if request.path == "/" { Page.response } else {
@@ -155,7 +163,7 @@ extension Gateway {
     var response = HTTPResponse(204, JSON())
     response["Access-Control-Allow-Origin"] = origin
     response["Access-Control-Allow-Methods"] = "GET, POST, PUT, DELETE"
-    response["Access-Control-Allow-Headers"] = "X-MBX-APIKEY, Content-Type"
+    response["Access-Control-Allow-Headers"] = "X-MBX-APIKEY, X-MBX-TIME-UNIT, Content-Type"
     response["Vary"] = "Origin"
     return response
   }

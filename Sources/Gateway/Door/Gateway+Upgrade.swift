@@ -11,7 +11,10 @@ extension Gateway {
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
-      if parts[0] == "stream" { names += (query["streams"] ?? "").split(separator: "/").map(String.init) }
+      names += (query["streams"] ?? "").split(separator: "/").map(String.init)
+      // The plus sign of a time zone arrives as a space, unless the client has escaped it.
+      names = names.map { $0.replacing(" ", with: "+") }
+      if let name = names.first(where: Stream.isImpossible) { throw .noStream(name) }
       guard names.count <= StreamSession.streamsMax else { throw .invalid("streams") }
       session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
     case "ws-api" where parts == ["ws-api", "v3"]:
@@ -23,7 +26,7 @@ extension Gateway {
       throw .invalid("Sec-WebSocket-Version")
     }
     guard let key = request["Sec-WebSocket-Key"] else { throw .missing("Sec-WebSocket-Key") }
-    connection.upgrade(to: session, answer: Self.answer(to: key))
+    connection.upgrade(to: session, try request.timeUnit(ofSocket: query), answer: Self.answer(to: key))
   }
 
   /// Proves to the client that it speaks to a WebSocket, as RFC 6455 wants it.

@@ -214,12 +214,12 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   /// Ends HTTP here: what comes next are frames, those included that the decoder holds already.
   /// - Precondition: the request that was given to the gateway last asked for it.
-  func upgrade(to session: any SocketSession, answer: String) {
+  func upgrade(to session: any SocketSession, _ timeUnit: TimeUnit, answer: String) {
     guard let context else { return }
     let headers = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: \(answer)"
     write(ByteBuffer(string: "HTTP/1.1 101 Switching Protocols\r\n\(headers)\r\n\r\n"))
     let (channel, pipeline) = (context.channel, context.pipeline.syncOperations)
-    let socket = WebSocket(gateway, session)
+    let socket = WebSocket(gateway, session, timeUnit)
     do {
       let frames = ByteToMessageHandler(WebSocketFrameDecoder(maxFrameSize: WebSocket.messageBytesMax))
       try pipeline.addHandlers([frames, socket], position: .after(self))

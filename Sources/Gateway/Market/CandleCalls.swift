@@ -5,42 +5,50 @@ extension Gateway {
   func klines(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
     guard let interval = CandleInterval(rawValue: try call.parameters.text("interval")) else { throw .interval }
+    let grid = CandleGrid(interval, zoneMinutes: try call.parameters.zoneMinutes())
     let window = try call.parameters.window()
     try await synchronizeMarket()
     // Bounds are those of opening times.
-    let now = interval.period(of: market.milliseconds)
-    var last = min(now, interval.period(of: window.until))
+    let now = market.milliseconds
+    var last = grid.period(of: min(now, window.until))
     var first = last - min(last, UInt64(window.count) - 1)
     if window.since > 0 {
       guard let begin = try await trades(of: asked, HistoryWindow(first: 1, count: 1)).first else {
         return .array { _ in }
       }
-      first = max(interval.firstPeriod(from: window.since), interval.period(of: begin.stamp.milliseconds))
+      first = max(grid.firstPeriod(from: window.since), grid.period(of: begin.stamp.milliseconds))
       last = min(last, first + UInt64(window.count) - 1)
     }
     guard first <= last else { return .array { _ in } }
-    let isOld = first + CandleBook.reach < now
-    let candles =
-      isOld
-      ? try await oldCandles(of: asked, interval, first...last)
-      : try await readCandles(of: asked, until: .now + .milliseconds(Self.historyWaitedMilliseconds)) {
-        $0.rows(interval, first...last)
-      }
-    return JSON.array { json in for candle in candles { json.list { asked.write(candle, interval, to: &$0) } } }
+    let candles = try await candles(of: asked, grid, first...last, now: now)
+    return JSON.array { json in for candle in candles { json.list { asked.write(candle, grid, to: &$0) } } }
+  }
+
+  private func candles(
+    of asked: Market, _ grid: CandleGrid, _ periods: ClosedRange<UInt64>, now: UInt64
+  ) async throws(APIError) -> [Candle] {
+    let deadline = ContinuousClock.now + .milliseconds(Self.historyWaitedMilliseconds)
+    let (part, oldest) = (grid.part, CandleBook.oldestPeriod(of: grid.part, now: now))
+    var isOld = part.period(of: grid.opening(of: periods.lowerBound)) < oldest
+    // Shorter parts reach less far back, but often to the instrument's first trade.
+    if isOld, part != grid.interval {
+      isOld = try await readCandles(of: asked, until: deadline) { $0.rows(part, oldest...oldest) }.count > 0
+    }
+    if isOld { return try await oldCandles(of: asked, grid, periods) }
+    return try await readCandles(of: asked, until: deadline) { $0.rows(grid, periods, now: now) }
   }
 
   /// Makes candles that are too old for memory from their trades.
-  private func oldCandles(
-    of asked: Market, _ interval: CandleInterval, _ periods: ClosedRange<UInt64>
+  func oldCandles(
+    of asked: Market, _ grid: CandleGrid, _ periods: ClosedRange<UInt64>
   ) async throws(APIError) -> [Candle] {
-    let opening = interval.opening(of: periods.lowerBound)
+    let opening = grid.opening(of: periods.lowerBound)
+    func joined(_ trades: [StoredFill]) -> [Candle] { grid.join([Candle](trades, length: 1_000), of: .second) }
     // The close before them.
-    var candles = [Candle](
-      [Candle](try await trades(of: asked, HistoryWindow(until: max(opening, 1) - 1, count: 1)), length: 1_000),
-      interval)
-    let window = HistoryWindow(since: max(opening, 1), until: interval.closing(of: periods.upperBound))
+    var candles = joined(try await trades(of: asked, HistoryWindow(until: max(opening, 1) - 1, count: 1)))
+    let window = HistoryWindow(since: max(opening, 1), until: grid.closing(of: periods.upperBound))
     try await readTrades(of: asked, window) { page in
-      for candle in [Candle]([Candle](page, length: 1_000), interval) { candles.add(candle) }
+      for candle in joined(page) { candles.add(candle) }
       return true
     }
     return candles.filled(periods)
@@ -49,7 +57,7 @@ extension Gateway {
   /// Asks the node up to when all trades are final, then tells followers of candles what is new. A candle that is over
   /// must not change any more.
   func tellCandles() async {
-    let isFollowed = market.followers.feeds.values.contains { $0.contains { $0.stream.content.interval != nil } }
+    let isFollowed = market.followers.feeds.values.contains { $0.contains { $0.stream.content.grid != nil } }
     guard isFollowed, let client = market.client, let status = try? await client.status() else { return }
     // After this, the trades that were final then are known here.
     guard (try? await client.ping()) != nil else { return }
@@ -58,20 +66,23 @@ extension Gateway {
     for (instrument, feeds) in market.followers.feeds {
       guard let asked = market.markets[instrument] else { continue }
       for feed in feeds {
-        if let interval = feed.stream.content.interval { tell(feed, asked, interval, settled, now) }
+        if let grid = feed.stream.content.grid { tell(feed, asked, grid, settled, now) }
       }
     }
   }
 
   /// Tells the candle of now, and those that have ended since one was told.
-  private func tell(_ feed: Feed, _ asked: Market, _ interval: CandleInterval, _ settled: UInt64, _ now: UInt64) {
-    let current = max(interval.period(of: settled), market.candles[asked.dot]?.newest(interval) ?? 0)
-    guard let candle = knownCandles(of: asked.dot, { $0.rows(interval, current...current) })?.first else { return }
+  private func tell(_ feed: Feed, _ asked: Market, _ grid: CandleGrid, _ settled: UInt64, _ now: UInt64) {
+    let newest = grid.part.opening(of: market.candles[asked.dot]?.newest(grid.part) ?? 0)
+    let current = grid.period(of: max(settled, newest))
+    guard let candle = knownCandles(of: asked.dot, { $0.rows(grid, current...current, now: now) })?.first else {
+      return
+    }
     // More trades and later intervals both make it larger.
     feed.tell(current << 32 | UInt64(min(candle.count, Int(Int32.max)))) { told in
       let first = max((told + 1) >> 32, current - min(current, Self.candlesToldMax))
-      let candles = knownCandles(of: asked.dot) { $0.rows(interval, first...current) } ?? [candle]
-      return candles.map { asked.event($0, interval, isOver: $0.period < current, now) }
+      let candles = knownCandles(of: asked.dot) { $0.rows(grid, first...current, now: now) } ?? [candle]
+      return candles.map { asked.event($0, grid, isOver: $0.period < current, now) }
     }
   }
 
@@ -81,14 +92,14 @@ extension Gateway {
 
 extension Market {
   /// One of `klines`.
-  fileprivate func write(_ candle: Candle, _ interval: CandleInterval, to json: inout JSON) {
-    json.element(interval.opening(of: candle.period))
+  fileprivate func write(_ candle: Candle, _ grid: CandleGrid, to json: inout JSON) {
+    json.element(time: grid.opening(of: candle.period))
     json.element(price(candle.openTicks))
     json.element(price(candle.highTicks))
     json.element(price(candle.lowTicks))
     json.element(price(candle.closeTicks))
     json.element(quantity(candle.lots))
-    json.element(interval.closing(of: candle.period))
+    json.element(time: grid.closing(of: candle.period), isClosing: true)
     json.element(money(candle.value))
     json.element(candle.count)
     json.element(quantity(candle.boughtLots))
@@ -96,16 +107,16 @@ extension Market {
     json.element("0")
   }
 
-  fileprivate func event(_ candle: Candle, _ interval: CandleInterval, isOver: Bool, _ now: UInt64) -> JSON {
+  fileprivate func event(_ candle: Candle, _ grid: CandleGrid, isOver: Bool, _ now: UInt64) -> JSON {
     JSON.object { json in
       json["e"] = "kline"
-      json["E"] = now
+      json[time: "E"] = now
       json["s"] = name
       json.object("k") { json in
-        json["t"] = interval.opening(of: candle.period)
-        json["T"] = interval.closing(of: candle.period)
+        json[time: "t"] = grid.opening(of: candle.period)
+        json[time: "T", isClosing: true] = grid.closing(of: candle.period)
         json["s"] = name
-        json["i"] = interval.rawValue
+        json["i"] = grid.interval.rawValue
         json["f"] = candle.firstID
         json["L"] = candle.lastID
         json["o"] = price(candle.openTicks)

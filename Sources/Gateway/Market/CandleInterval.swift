@@ -20,8 +20,8 @@ enum CandleInterval: String, CaseIterable, Sendable {
   private static let minuteMilliseconds: UInt64 = 60_000
   static let dayMilliseconds: UInt64 = 86_400_000
 
-  /// Milliseconds; those of months differ.
-  private var length: UInt64 {
+  /// Milliseconds; a day for months, whose lengths differ.
+  var length: UInt64 {
     switch self {
     case .second: 1_000
     case .minute: Self.minuteMilliseconds

@@ -8,6 +8,8 @@ final class Feed {
   }
 
   let stream: Stream
+  /// Only streams of all instruments use this.
+  var tickers = TickerChanges()
   private var followers: [ObjectIdentifier: Follower] = [:]
   /// No follower is left to tell up to here.
   private var told: UInt64 = 0

@@ -3,7 +3,7 @@ import RialtoClient
 /// Instruments and books in JSON.
 extension Market {
   /// The instrument as `exchangeInfo` describes it. Libraries fail without some of these members, so leave none out.
-  var description: JSON {
+  func description(showsPermissionSets: Bool) -> JSON {
     JSON.object { json in
       json["symbol"] = name
       json["status"] = "TRADING"
@@ -28,7 +28,7 @@ extension Market {
       json["isMarginTradingAllowed"] = false
       json.array("filters", filters)
       json.member("permissions", .raw(#"["SPOT"]"#))
-      json.member("permissionSets", .raw(#"[["SPOT"]]"#))
+      json.member("permissionSets", .raw(showsPermissionSets ? #"[["SPOT"]]"# : "[]"))
       json["defaultSelfTradePreventionMode"] = "NONE"
       json.member(
         "allowedSelfTradePreventionModes", .raw(#"["NONE","EXPIRE_TAKER","EXPIRE_MAKER","EXPIRE_BOTH","DECREMENT"]"#))
@@ -46,14 +46,14 @@ extension Market {
     json.element {
       $0["filterType"] = "LOT_SIZE"
       $0["minQty"] = quantity(1 as Int64)
-      $0["maxQty"] = quantity(1 << 62 as Int64)
+      $0["maxQty"] = Self.announced(quantity(1 << 62 as Int64))
       $0["stepSize"] = quantity(1 as Int64)
     }
     json.element {
       $0["filterType"] = "NOTIONAL"
       $0["minNotional"] = money(0)
       $0["applyMinToMarket"] = false
-      $0["maxNotional"] = money(1 << 96 - 1)
+      $0["maxNotional"] = Self.announced(money(1 << 96 - 1))
       $0["applyMaxToMarket"] = false
       $0["avgPriceMins"] = 0
     }
@@ -61,6 +61,13 @@ extension Market {
       $0["filterType"] = "ICEBERG_PARTS"
       $0["limit"] = 1_000
     }
+  }
+
+  /// Lowers a maximum to 10^13. Some bots drop an instrument whose maxima overflow their fixed-point numbers.
+  private static func announced(_ maximum: String) -> String {
+    let whole = maximum.prefix { $0 != "." }.count
+    if whole <= 13 { return maximum }
+    return "10000000000000" + maximum.dropFirst(whole).map { $0 == "." ? "." : "0" }.joined()
   }
 
   /// The best levels of both sides. With a member `T`, clients would take it for an update.
@@ -89,7 +96,7 @@ extension Market {
   func changes(of book: LiveBook, after told: UInt64, _ now: UInt64) -> JSON {
     JSON.object { json in
       json["e"] = "depthUpdate"
-      json["E"] = now
+      json[time: "E"] = now
       json["s"] = name
       json["U"] = told + 1
       json["u"] = book.update
@@ -112,12 +119,12 @@ extension Market {
   func event(_ trade: StoredFill, _ now: UInt64) -> JSON {
     JSON.object { json in
       json["e"] = "trade"
-      json["E"] = now
+      json[time: "E"] = now
       json["s"] = name
       json["t"] = trade.number
       json["p"] = price(trade.priceTicks)
       json["q"] = quantity(trade.quantityLots)
-      json["T"] = trade.stamp.milliseconds
+      json[time: "T"] = trade.stamp.milliseconds
       json["m"] = trade.takerSide == .sell
       json["M"] = true
     }
@@ -126,7 +133,7 @@ extension Market {
   func event(_ row: AggregateTrade, _ now: UInt64) -> JSON {
     JSON.object { json in
       json["e"] = "aggTrade"
-      json["E"] = now
+      json[time: "E"] = now
       json["s"] = name
       write(row, to: &json)
     }
@@ -138,7 +145,7 @@ extension Market {
     json["q"] = quantity(row.quantityLots)
     json["f"] = row.first
     json["l"] = row.last
-    json["T"] = row.milliseconds
+    json[time: "T"] = row.milliseconds
     json["m"] = row.takerSide == .sell
     json["M"] = true
   }

@@ -13,13 +13,25 @@ extension Gateway {
     return known
   }
 
-  /// The instruments that `symbol` or `symbols` names, else all.
+  /// The instruments that `symbol` or `symbols` names, else all; of them those with the `symbolStatus`.
   /// - Returns: also whether it is the one of `symbol`.
   func markets(_ call: Call) async throws(APIError) -> (markets: [Market], isOne: Bool) {
-    if call.parameters["symbol"] != nil { return ([try await market(call)], true) }
-    guard let text = call.parameters["symbols"] else {
+    let wantsTrading = try call.parameters.wantsTrading()
+    guard call.parameters["symbol"] != nil else {
+      let named = try await markets(call.parameters["symbols"])
+      return (wantsTrading ? named : [], false)
+    }
+    guard call.parameters["symbols"] == nil else { throw .exclusive("symbol", "symbols") }
+    let one = try await market(call)
+    guard wantsTrading else { throw .otherStatus }
+    return ([one], true)
+  }
+
+  /// - Parameter text: a list of names in JSON; nil for all instruments.
+  private func markets(_ text: String?) async throws(APIError) -> [Market] {
+    guard let text else {
       try await synchronizeMarket(withInstruments: true)
-      return (market.markets.all, false)
+      return market.markets.all
     }
     let list = text.filter { !$0.isWhitespace }
     guard list.count > 4, list.hasPrefix("[\""), list.hasSuffix("\"]") else {
@@ -29,15 +41,21 @@ extension Gateway {
     for name in list.dropFirst(2).dropLast(2).split(separator: "\",\"", omittingEmptySubsequences: false) {
       named.append(try await market(String(name)))
     }
-    return (named, false)
+    return named
   }
 
   func exchangeInfo(_ call: Call) async throws(APIError) -> JSON {
-    let (asked, _) = try await markets(call)
-    let descriptions = asked == market.markets.all ? market.descriptions : asked.map(\.description)
+    let (wantsSpot, showsSets) = (
+      try call.parameters.wantsSpot(), try call.parameters.flag("showPermissionSets") ?? true
+    )
+    let named = try await markets(call).markets
+    let asked = wantsSpot ? named : []
+    let descriptions =
+      showsSets && asked == market.markets.all
+      ? market.descriptions : asked.map { $0.description(showsPermissionSets: showsSets) }
     return JSON.object { json in
       json["timezone"] = "UTC"
-      json["serverTime"] = market.milliseconds
+      json[time: "serverTime"] = market.milliseconds
       json.array("rateLimits") {
         $0.element { $0.rateLimit("REQUEST_WEIGHT", 1, "MINUTE", configuration.requestsPerMinute) }
         $0.element { $0.rateLimit("ORDERS", 10, "SECOND", configuration.ordersPerTenSeconds) }
@@ -49,9 +67,26 @@ extension Gateway {
 
   func depth(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
+    guard try call.parameters.wantsTrading() else { throw .otherStatus }
     let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
     try await synchronizeMarket()
     return asked.depth(of: market.book(of: asked), limit: limit)
+  }
+}
+
+extension Parameters {
+  /// Whether `symbolStatus` asks for instruments that trade, as all do.
+  fileprivate func wantsTrading() throws(APIError) -> Bool {
+    try word("symbolStatus", ["TRADING": true, "HALT": false, "BREAK": false], else: .symbolStatus) ?? true
+  }
+
+  /// Whether `permissions`, one or a list, asks for spot instruments, as all are.
+  fileprivate func wantsSpot() throws(APIError) -> Bool {
+    guard let names = self["permissions"]?.split(whereSeparator: { "[\",] ".contains($0) }) else { return true }
+    guard names.allSatisfy({ ["SPOT", "MARGIN", "LEVERAGED"].contains($0) || $0.hasPrefix("TRD_GRP_") }) else {
+      throw .invalid("permissions")
+    }
+    return names.contains("SPOT")
   }
 }
 

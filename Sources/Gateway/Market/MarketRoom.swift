@@ -44,7 +44,7 @@ struct MarketRoom {
     let isKnown = records.elementsEqual(markets.all) { $0.dot == $1.dot && $0.instrument == $1.instrument }
     if isKnown { return }
     markets = Markets(records)
-    descriptions = markets.all.map(\.description)
+    descriptions = markets.all.map { $0.description(showsPermissionSets: true) }
   }
 
   /// The book is empty if the node has not told one.

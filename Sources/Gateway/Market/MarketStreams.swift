@@ -47,12 +47,14 @@ extension Gateway {
 
   /// Events begin with the next one after this call: the answer to a subscription is written first.
   func follow(_ stream: Stream, _ sink: any EventSink) {
-    guard let asked = market.markets[stream.instrument] else { return }
     // Changes continue from the book as it is. The other streams tell whole states, and begin with the present one.
-    var told = stream.content == .bookChanges ? market.book(of: asked).update : 0
+    var told: UInt64 = 0
+    if stream.content == .bookChanges, let asked = market.markets[stream.instrument] {
+      told = market.book(of: asked).update
+    }
     // Just before the present candle, which may have ended by the next round.
-    if let interval = stream.content.interval {
-      told = max(interval.period(of: market.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
+    if let grid = stream.content.grid {
+      told = max(grid.period(of: market.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
     }
     market.followers.add(sink, stream, told: told)
   }
@@ -81,6 +83,9 @@ extension Gateway {
       for feed in feeds where feed.stream.isFast || isSecond { tell(feed, asked, now) }
     }
     guard isSecond else { return }
+    for feed in market.followers.feeds[.none] ?? [] {
+      if case .allTickers(let kind) = feed.stream.content { tellAllTickers(kind, to: feed, now) }
+    }
     tidyBooks(now)
     Task { await tellCandles() }
     if second % 60 == 0 { renewClock() }
@@ -93,13 +98,10 @@ extension Gateway {
       feed.tell(book.update, isForced: isForced) { told in [asked.changes(of: book, after: told, now)] }
     case .bestLevels(let count): feed.tell(book.update) { _ in [asked.depth(of: book, limit: count)] }
     case .bookTicker: feed.tell(book.bestUpdate) { _ in [asked.bookTicker(of: book)] }
-    case .ticker, .miniTicker:
-      let second = market.followers.second
-      guard feed.isBehind(second), let day = knownCandles(of: asked.dot, { $0.day(until: now) }) else { return }
-      let ticker = DayTicker(asked, day, book, now)
-      feed.tell(second) { _ in [feed.stream.content == .ticker ? ticker.event : ticker.miniEvent] }
-    // Trades are told as they come, candles by `tellCandles`.
-    case .trades, .aggregateTrades, .candles: break
+    case .ticker(let kind): tellTicker(kind, to: feed, asked, now)
+    case .averagePrice: tellAveragePrice(to: feed, asked, now)
+    // Trades are told as they come, candles by `tellCandles`, all tickers by `tellAllTickers`.
+    case .trades, .aggregateTrades, .candles, .allTickers: break
     }
   }
 

@@ -17,6 +17,7 @@ extension Gateway {
   func aggregateTrades(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
     let window = try call.parameters.window(first: "fromId")
+    if window.first > 0, window.since > 0 { throw .exclusive("fromId", "startTime") }
     try await synchronizeMarket()
     let rows =
       window.isFromEnd ? try await newestRows(of: asked, window) : try await rows(of: asked, from: window)
@@ -101,7 +102,7 @@ extension Market {
     json["price"] = price(trade.priceTicks)
     json["qty"] = quantity(trade.quantityLots)
     json["quoteQty"] = money(trade.value)
-    json["time"] = trade.stamp.milliseconds
+    json[time: "time"] = trade.stamp.milliseconds
     json["isBuyerMaker"] = trade.takerSide == .sell
     json["isBestMatch"] = true
   }

@@ -16,7 +16,7 @@ final class AccountSink: EventSink, @unchecked Sendable {
   }
 
   var isWritable: Bool { socket.isWritable }
-  func send(_ event: SocketEvent) { if !isEnded { socket.send(frame(event)) } }
+  func send(_ event: SocketEvent) { if !isEnded { socket.send(frame(event.converted(to: socket.timeUnit))) } }
   func lose() { socket.close(.goingAway, "events were missed") }
 
   /// Events come once this returns.

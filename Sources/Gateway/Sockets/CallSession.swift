@@ -106,7 +106,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     case "session.subscriptions":
       return (200, JSON.array { for id in subscriptions.keys.sorted() { $0.element { $0["subscriptionId"] = id } } })
     default:
-      guard let operation = Operation.byName[method] else { throw .unknownPath }
+      guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
       var call = Call(
         operation: operation, parameters: signed.parameters, receivedMilliseconds: NodeClock.machine.nowMilliseconds)
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, gateway) }
@@ -135,14 +135,14 @@ final class CallSession: SocketSession, @unchecked Sendable {
     return JSON.object {
       if let (key, since) = logon {
         $0["apiKey"] = key.key
-        $0["authorizedSince"] = since
+        $0[time: "authorizedSince"] = since
       } else {
         $0.null("apiKey")
         $0.null("authorizedSince")
       }
-      $0["connectedSince"] = connectedSince
+      $0[time: "connectedSince"] = connectedSince
       $0["returnRateLimits"] = returnsLimits
-      $0["serverTime"] = now
+      $0[time: "serverTime"] = now
       $0["userDataStream"] = !subscriptions.isEmpty
     }
   }

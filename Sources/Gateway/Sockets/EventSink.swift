@@ -18,23 +18,26 @@ extension EventSink {
 final class SocketEvent: @unchecked Sendable {
   /// `btcusd@trade`; nil for an account's.
   let stream: String?
-  let text: ByteBuffer
+  private let json: JSON
+  private lazy var inMicroseconds = SocketEvent(json.converted(to: .microsecond), stream: stream)
+  var text: ByteBuffer { ByteBuffer(bytes: json.utf8) }
   private(set) lazy var frame = ByteBuffer(frame: .text, text)
   /// As `{"stream":…,"data":…}`.
   private(set) lazy var combinedFrame = stream.map { wrapped(in: $0) } ?? frame
 
   init(_ json: JSON, stream: String? = nil) {
     self.stream = stream
-    text = ByteBuffer(bytes: json.utf8)
+    self.json = json
   }
 
+  func converted(to unit: TimeUnit) -> SocketEvent { unit == .millisecond ? self : inMicroseconds }
+
   func wrapped(in stream: String) -> ByteBuffer {
-    let data = JSON(text.readableBytesView)
-    return ByteBuffer(
+    ByteBuffer(
       frame: .text,
       JSON.object {
         $0["stream"] = stream
-        $0.member("data", data)
+        $0.member("data", json)
       })
   }
 }

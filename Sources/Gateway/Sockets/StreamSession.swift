@@ -27,7 +27,11 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   // MARK: Events
 
   var isWritable: Bool { socket?.isWritable ?? false }
-  func send(_ event: SocketEvent) { socket?.send(isCombined ? event.combinedFrame : event.frame) }
+  func send(_ event: SocketEvent) {
+    guard let socket else { return }
+    let event = event.converted(to: socket.timeUnit)
+    socket.send(isCombined ? event.combinedFrame : event.frame)
+  }
 
   func open(_ socket: WebSocket, _ gateway: isolated Gateway) {
     self.socket = socket
@@ -45,7 +49,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
         SocketEvent(
           JSON.object {
             $0["e"] = "listenKeyExpired"
-            $0["E"] = now
+            $0[time: "E"] = now
             $0["listenKey"] = name
           }))
       unfollow([name], gateway)
@@ -111,6 +115,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       switch request["method"]?.text {
       case "SUBSCRIBE":
         names = try Self.names(parameters)
+        if let name = names.first(where: Stream.isImpossible) { throw ControlError("no such stream: \(name)") }
         guard streams.count + accounts.count + unknown.count + names.count <= Self.streamsMax else {
           throw ControlError("more than \(Self.streamsMax) streams")
         }

@@ -29,6 +29,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
 
   private let gateway: Gateway
   private let session: any SocketSession
+  let timeUnit: TimeUnit
   private var context: ChannelHandlerContext?
   private(set) var isWritable = true
   /// Frames that the channel has no room for yet.
@@ -47,9 +48,10 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     didSet { readHeld() }
   }
 
-  init(_ gateway: Gateway, _ session: any SocketSession) {
+  init(_ gateway: Gateway, _ session: any SocketSession, _ timeUnit: TimeUnit) {
     self.gateway = gateway
     self.session = session
+    self.timeUnit = timeUnit
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
@@ -65,7 +67,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
 
   // MARK: Sending
 
-  func send(_ json: JSON) { send(ByteBuffer(frame: .text, json)) }
+  func send(_ json: JSON) { send(ByteBuffer(frame: .text, json.converted(to: timeUnit))) }
 
   /// Writes a frame, or keeps it until the client takes more.
   func send(_ frame: ByteBuffer) {
@@ -227,7 +229,7 @@ extension WebSocket: DoorConnection {
     session.stop(
       JSON.object {
         $0["e"] = "serverShutdown"
-        $0["E"] = now
+        $0[time: "E"] = now
       })
     close(.goingAway)
   }

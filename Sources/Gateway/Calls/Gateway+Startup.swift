@@ -1,0 +1,55 @@
+import RialtoClient
+
+/// Answers to what bots ask before they trade: fees, the state of the exchange, the rights of their key.
+extension Gateway {
+  func tradeFees(_ call: Call) async throws(APIError) -> JSON {
+    let (asked, _) = try await markets(call)
+    return JSON.array { json in
+      for one in asked {
+        json.element {
+          $0["symbol"] = one.name
+          $0["makerCommission"] = "0"
+          $0["takerCommission"] = "0"
+        }
+      }
+    }
+  }
+
+  /// Reports maintenance whenever the gateway is not ready for orders.
+  func systemStatus() async -> JSON {
+    do throws(APIError) {
+      _ = try await readiness()
+      return .raw(#"{"status":0,"msg":"normal"}"#)
+    } catch {
+      return JSON.object { json in
+        json["status"] = 1
+        json["msg"] = "system_maintenance"
+        json.object("rialto") { $0["reason"] = error.message }
+      }
+    }
+  }
+
+  func keyRestrictions(_ call: Call) -> JSON {
+    let lacking: [StaticString] = [
+      "ipRestrict", "enableWithdrawals", "enableInternalTransfer", "permitsUniversalTransfer", "enableMargin",
+      "enableFutures", "enableVanillaOptions", "enablePortfolioMarginTrading", "enableFixApiTrade", "enableFixReadOnly",
+    ]
+    return JSON.object { json in
+      json["enableReading"] = true
+      json["enableSpotAndMarginTrading"] = call.account?.scopes.contains(.trade) ?? false
+      for name in lacking { json[name] = false }
+    }
+  }
+}
+
+extension JSON {
+  /// The answer of `order/test` with `computeCommissionRates`.
+  static let commissionsOfOrder = JSON.object { json in
+    for name: StaticString in ["standardCommissionForOrder", "specialCommissionForOrder", "taxCommissionForOrder"] {
+      json.member(name, .raw(#"{"maker":"0.00000000","taker":"0.00000000"}"#))
+    }
+    json.member(
+      "discount",
+      .raw(#"{"enabledForAccount":false,"enabledForSymbol":false,"discountAsset":null,"discount":"0.00000000"}"#))
+  }
+}
