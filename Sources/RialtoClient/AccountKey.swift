@@ -52,6 +52,13 @@ public struct AccountLimits: Hashable, Sendable {
     self.sockets = sockets
   }
 
+  /// These limits, and those of `other` where these have none.
+  package func completed(by other: AccountLimits?) -> AccountLimits {
+    AccountLimits(
+      ordersPerSecond: ordersPerSecond ?? other?.ordersPerSecond, openOrders: openOrders ?? other?.openOrders,
+      sockets: sockets ?? other?.sockets)
+  }
+
   /// By account, the lowest that any of its keys names. Accounts without limits are left out.
   package static func of(_ keys: [AccountKey]) -> [AccountID: AccountLimits] {
     func lower(_ left: Int?, _ right: Int?) -> Int? { [left, right].compactMap { $0 }.min() }

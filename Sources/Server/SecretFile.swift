@@ -69,10 +69,15 @@ public enum SecretFile {
     StartError("\(path) cannot be written: \(String(cString: strerror(errno))); choose another directory")
   }
 
-  /// Whether other users can read a file.
+  /// Whether other users can read a file, apart from a group that it was handed to on purpose.
+  ///
+  /// systemd and Kubernetes hand secrets over with the mode 0440, and administrators as `root:rialto` with 0640. Only a
+  /// writable file of this process's own user and group has its mode from a umask.
   public static func isExposed(_ path: String) -> Bool {
     var status = stat()
-    return stat(path, &status) == 0 && status.st_mode & (S_IRGRP | S_IROTH) != 0
+    guard stat(path, &status) == 0 else { return false }
+    let isHandedOver = status.st_mode & S_IWUSR == 0 || status.st_uid != geteuid() || status.st_gid != getegid()
+    return status.st_mode & (isHandedOver ? S_IROTH : S_IRGRP | S_IROTH) != 0
   }
 
   /// Says so on stderr if other users can read a secret.

@@ -58,7 +58,42 @@ final class AccountKeyFileTests {
     #expect(error?.advice?.contains("chmod 600 '\(path)'") == true)
   }
 
-  /// Whoever can connect could trade with them.
+  /// systemd and Kubernetes hand secrets over so.
+  @Test func aGroupMayReadAReadOnlyFile() throws {
+    try write(Self.text, mode: 0o440)
+    #expect(try AccountKeyFile.load(path).count == 3)
+    chmod(path, 0o444)
+    #expect(throws: CommandError.self) { try AccountKeyFile.load(self.path) }
+  }
+
+  private func limits() throws -> [String] {
+    try AccountLimits.of(AccountKeyFile.load(path))[AccountID(7)]?.words ?? []
+  }
+
+  private func add(_ label: String, _ options: String...) throws {
+    try AccountCommand.Add.parse([label, "--account", "7", "--keys", path] + options).run()
+  }
+
+  private func remove(_ label: String) throws { try AccountCommand.Remove.parse([label, "--keys", path]).run() }
+
+  @Test func anAccountKeepsItsLimitsWhenItsKeysChange() throws {
+    defer { unlink(path + ".lock") }
+    try write("first x 7 trade open=2 sockets=4\nsecond y 7 read  # by hand\nother z 8 read\n")
+    try remove("first")
+    #expect(try limits() == ["open=2", "sockets=4"])
+    #expect(try Files.readText(path).hasPrefix("second y 7 read open=2 sockets=4  # by hand\nother z 8 read"))
+    try add("third", "--open-orders", "9")
+    #expect(try limits() == ["open=2", "sockets=4"])
+    try remove("second")
+    #expect(try limits() == ["open=9", "sockets=4"])
+    // A key that has leaked goes before its successor comes.
+    try remove("third")
+    try add("fourth")
+    #expect(try limits() == ["open=9", "sockets=4"])
+    #expect(try !Files.readText(path).contains("next key"))
+  }
+
+  /// Anybody who can connect could trade with them.
   @Test func demoKeysAreForThisHostOnly() throws {
     func keys(_ listen: String, _ arguments: String...) throws -> [String]? {
       try GatewayOptions.parse([]).configuration(listen: listen, .parse(arguments), logger: .standardError("warning"))

@@ -33,7 +33,8 @@ struct AccountCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "add", abstract: "Make a key and its secret, and add them to the file.",
       discussion: """
-        Limits are those of the account, at each node by itself. If its keys name several, the lowest one counts.
+        Limits are those of the account, at each node by itself. If its keys name several, the lowest one counts. A \
+        new key gets the account's limits unless you give others. To lift a limit, delete it from the file.
 
         Example:
           rialto account add bot --account 7 --orders-per-second 100 --keys keys
@@ -43,9 +44,9 @@ struct AccountCommand: ParsableCommand {
     var label: String
     @Option(help: "The account for which it acts.") var account: UInt64
     @Option(help: "Any of read, trade and admin, with commas between them.") var scopes = "read,trade"
-    @Option(help: "New orders a second. (default: no limit)") var ordersPerSecond: Int?
-    @Option(help: "Orders that rest in the book. (default: no limit)") var openOrders: Int?
-    @Option(help: "Connections and WebSockets. (default: no limit)") var sockets: Int?
+    @Option(help: "New orders a second. (default: the account's limit, if any)") var ordersPerSecond: Int?
+    @Option(help: "Orders that rest in the book. (default: the account's limit, if any)") var openOrders: Int?
+    @Option(help: "Connections and WebSockets. (default: the account's limit, if any)") var sockets: Int?
     @Option(help: "Written behind the key.") var comment: String?
     @Option(help: ArgumentHelp("Write the key to this new file for its user, and print no secret.", valueName: "file"))
     var out: String?
@@ -75,11 +76,11 @@ struct AccountCommand: ParsableCommand {
         }
         key.scopes.formUnion(scope)
       }
-      try AccountKeyFile.edit(common.keys) { lines, _ in
+      try AccountKeyFile.edit(common.keys) { lines, keys in
+        key = AccountKeyFile.add(key, comment: comment, to: &lines, keys)
         if let out, try !SecretFile.create(out, AccountKeyFile.line(key) + "\n") {
           throw CommandError("\(out) exists, and may hold another key", advice: "Choose another --out, or remove it.")
         }
-        lines.append(AccountKeyFile.line(key) + (comment.map { "  # " + $0 } ?? ""))
       }
       var line = key.json
       if out == nil { line.add("secret", secret) }
@@ -100,7 +101,9 @@ struct AccountCommand: ParsableCommand {
     @OptionGroup var common: Common
 
     func run() throws {
-      let keys = try AccountKeyFile.load(common.keys)
+      var keys = try AccountKeyFile.load(common.keys)
+      let limits = AccountLimits.of(keys)
+      for place in keys.indices { keys[place].limits = limits[keys[place].account] ?? AccountLimits() }
       var table = TextTable([("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)])
       for key in keys {
         let limits = key.limits.words.joined(separator: " ")
@@ -112,7 +115,7 @@ struct AccountCommand: ParsableCommand {
 
   struct Remove: ParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "remove", abstract: "Take a key out of the file. The account's orders stay.",
+      commandName: "remove", abstract: "Take a key out of the file. The account's orders and limits stay.",
       discussion: """
         Example:
           rialto account remove bot --keys keys
@@ -131,7 +134,7 @@ struct AccountCommand: ParsableCommand {
             "\(common.keys) has \(found.isEmpty ? "no such key" : "\(found.count) keys with that label")",
             advice: "Give one of those that `rialto account list` shows.")
         }
-        lines.removeAll { $0.split(whereSeparator: \.isWhitespace).first.map(String.init) == found[0].key }
+        AccountKeyFile.remove(found[0], from: &lines, keys)
       }
       Output.result(asJSON: common.json, JSONLine(["removed": true]), ["the key is removed from \(common.keys)"])
     }

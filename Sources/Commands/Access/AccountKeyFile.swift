@@ -20,7 +20,7 @@ enum AccountKeyFile {
     guard !SecretFile.isExposed(path) else {
       throw CommandError(
         "other users can read the keys in \(path)",
-        advice: "Keep them to yourself: chmod 600 \(path.quotedForShell)")
+        advice: "Keep them to yourself: chmod 600 \(path.quotedForShell), or mount the file with the mode 0440")
     }
     return try Files.readText(path)
   }
@@ -68,7 +68,42 @@ enum AccountKeyFile {
       .joined(separator: " ")
   }
 
-  /// Changes the file's lines; it is made if there is none. Who reads it meanwhile sees the old or the new one.
+  /// Adds a key. It gets those limits of its account that it does not name itself.
+  /// - Returns: the key as it is in the file.
+  static func add(_ key: AccountKey, comment: String?, to lines: inout [String], _ keys: [AccountKey]) -> AccountKey {
+    var key = key
+    key.limits = key.limits.completed(by: AccountLimits.of(keys)[key.account])
+    let note = limitsNote(of: key.account)
+    for line in lines where line.hasPrefix(note) {
+      let noted = try? parse("key secret 0 read " + line.dropFirst(note.count), path: "")
+      key.limits = key.limits.completed(by: noted?.first?.limits)
+    }
+    lines.removeAll { $0.hasPrefix(note) }
+    lines.append(line(key) + (comment.map { "  # " + $0 } ?? ""))
+    return key
+  }
+
+  /// Removes a key. Limits that only it names pass to the account's other keys, or wait in a comment for its next one.
+  static func remove(_ key: AccountKey, from lines: inout [String], _ keys: [AccountKey]) {
+    func name(in line: String) -> String? { line.split(whereSeparator: \.isWhitespace).first.map(String.init) }
+    lines.removeAll { name(in: $0) == key.key }
+    let others = keys.filter { $0.account == key.account && $0.key != key.key }
+    let remaining = AccountLimits.of(others)[key.account] ?? AccountLimits()
+    let orphans = remaining.completed(by: key.limits).words.filter { !remaining.words.contains($0) }
+    if orphans.isEmpty { return }
+    let text = orphans.joined(separator: " ")
+    if others.isEmpty { lines.append(limitsNote(of: key.account) + text) }
+    for (place, line) in lines.enumerated() where others.contains(where: { $0.key == name(in: line) }) {
+      let last = line.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.last
+      lines[place].insert(contentsOf: " " + text, at: last?.endIndex ?? line.endIndex)
+    }
+  }
+
+  private static func limitsNote(of account: AccountID) -> String {
+    "# limits for the next key of account \(account): "
+  }
+
+  /// Changes the file's lines, and creates it if there is none. Readers see either the old or the new file.
   static func edit(_ path: String, _ change: (inout [String], _ keys: [AccountKey]) throws -> Void) throws {
     let lock = try FileLock(path + ".lock", secondsMax: 10)
     defer { lock.release() }
@@ -81,7 +116,8 @@ enum AccountKeyFile {
     guard stat(path, &before) == 0 else { throw Files.failure("cannot read \(path)") }
     try AtomicFile.write(Array(lines.map { $0 + "\n" }.joined().utf8), to: path)
     // Root may change the file of a service.
-    guard before.st_uid == geteuid() || chown(path, before.st_uid, before.st_gid) == 0 else {
+    guard (before.st_uid, before.st_gid) == (geteuid(), getegid()) || chown(path, before.st_uid, before.st_gid) == 0
+    else {
       throw Files.failure("cannot give \(path) back to its owner")
     }
   }

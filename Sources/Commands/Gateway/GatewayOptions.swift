@@ -2,6 +2,7 @@ import ArgumentParser
 import Gateway
 import Logging
 import RialtoClient
+import Server
 
 /// Who may come: the same options for a node and a gateway.
 struct AccessOptions: ParsableArguments {
@@ -54,7 +55,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
       && ordersPerTenSeconds == nil
   }
 
-  /// As browsers write it: scheme, host and, unless it is the usual one, port.
+  /// A scheme, a host and perhaps a port.
   @Sendable private static func origin(_ text: String) throws -> String {
     let origin = (text.hasSuffix("/") ? text.dropLast() : text[...]).lowercased()
     let host = ["https://", "http://"].first(where: origin.hasPrefix).map { origin.dropFirst($0.count) }
@@ -91,6 +92,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
     // Whoever can connect could trade with demo keys.
     configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (isLocal && !access.secure ? nil : [])
     configuration.tls = try tls()
+    if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
     guard !access.secure || isLocal || configuration.tls != nil else {
       throw CommandError(
         "--http \(listen) would serve other hosts without TLS, which a secure cluster does not",
