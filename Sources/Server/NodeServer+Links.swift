@@ -138,6 +138,7 @@ extension NodeServer: ConnectionOwner {
     logger.info("link up", metadata: ["node": "\(name(of: peer))", "from": "\(connection.remoteAddress)"])
     warnIfHidden(from: connection)
     tellExpelled(to: connection)
+    endTransitionIfDone()
   }
 
   /// The place of a connection among the links; nil if it is none, or not any more.
@@ -209,7 +210,8 @@ extension NodeServer: ConnectionOwner {
       let isUninvited =
         refusal?.code == .notAMember && connection.dialedAddress != nil && watch.isNew && replica.member == nil
       let isExpelled = refusal == Denial.expelled.refusal && connection.dialedAddress != nil
-      if let refusal, refusal.code == .duplicate || isUninvited || isExpelled, !phase.isStopping {
+      let lacksSecure = refusal == Denial.plainNode.refusal && !configuration.isSecure
+      if let refusal, refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure, !phase.isStopping {
         noteRefusal(refusal)
       }
       if let dialed = connection.dialedAddress {

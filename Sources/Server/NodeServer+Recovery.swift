@@ -24,6 +24,7 @@ extension NodeServer {
   ) throws -> (NodeDisk, Value) {
     var opened: Store?
     func begin(_ store: Store) throws -> (NodeDisk, Value) {
+      try store.mark(isSecure: configuration.isSecure)
       let disk = try NodeDisk(store, configuration, loop: loop)
       do {
         return (disk, try read(disk))

@@ -115,6 +115,7 @@ public final class NodeServer: @unchecked Sendable {
     _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, listeners: Listeners
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
+    if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
     let (disk, settings) = try openWhole(configuration, on: group.next()) {
       try replicaSettings(configuration, $0, listeners)
     }
@@ -132,6 +133,10 @@ public final class NodeServer: @unchecked Sendable {
     }
     server.watch.isNew = disk.tables.heads.isEmpty && server.replica.member == nil
     server.checkListening()
+    server.endTransitionIfDone()
+    if server.trust.doorkeeper.isInTransition {
+      server.logger.warning("this node admits members without --secure until it has seen all members secure")
+    }
     server.startTicking()
     return server
   }

@@ -200,9 +200,10 @@ struct NodeCommand: AsyncParsableCommand {
     if listed == nil, name == nil, other.utf8.count <= Limits.nameBytesMax { configuration.otherName = other }
     configuration.wantsMembership = !observe
     configuration.isDemo = demo
-    // One forgotten flag would show the whole log to anybody.
-    if access.secure || invitation?.introduction.isSecure == true { _ = try SecretFile.create(files.securePath, "") }
-    configuration.isSecure = FileManager.default.fileExists(atPath: files.securePath)
+    let secureFile = SecureFile(in: data)
+    configuration.isSecure = access.secure || invitation?.introduction.isSecure == true || secureFile.isRemembered
+    // Also if this start fails: the next one may come without --join.
+    if configuration.isSecure { try secureFile.create() }
     configuration.keys = keys
     configuration.invitation = accepted
     configuration.snapshotSeconds = snapshotEvery.milliseconds / 1_000

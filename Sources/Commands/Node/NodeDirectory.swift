@@ -20,8 +20,6 @@ package struct NodeDirectory {
 
   package var genesisPath: String { path + "/genesis.json" }
   package var keyPath: String { path + "/key" }
-  /// An empty file: the node has run with --secure.
-  var securePath: String { path + "/secure" }
   package var runningPath: String { path + "/running.json" }
   package var logPath: String { path + "/node.log" }
   package var storePath: String { path + "/" + Store.fileName }

@@ -27,7 +27,10 @@ extension Denial {
   private static let key = "give a credential; commands read one from the file that RIALTO_KEY_FILE names"
 
   static let plainNode = Denial(
-    .plain, .notAMember, "this cluster is secure: a member needs --secure, a new node an invitation: \(invite)")
+    .plain, .notAMember,
+    "this cluster is secure: start a member with --secure; a new node needs an invitation: \(invite)")
+  static let plainNodeInTransition = Denial(
+    .plain, .notAMember, "this member is secure and takes only TLS; it dials the other members until they are secure")
   static let noInvitation = Denial(.noInvitation, .notAMember, "only members and invited nodes are let in: \(invite)")
   static let falseInvitation = Denial(
     .falseInvitation, .notAMember, "the invitation is not from a member of this cluster, or not for this node's key")

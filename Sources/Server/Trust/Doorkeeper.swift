@@ -10,6 +10,8 @@ enum Standing: Hashable {
   case stranger
   /// A node that a view has admitted, or a client with the key of one. May do everything.
   case node(PublicKey)
+  /// A node that a view has admitted and that is not secure yet. May stay until the transition ends.
+  case openNode(PublicKey)
   /// A node that has not joined yet.
   case guest(PublicKey, Warrant)
   case account(AccountKey)
@@ -17,21 +19,27 @@ enum Standing: Hashable {
 
 /// Decides who may connect, and who may stay. It has neither clock nor socket.
 struct Doorkeeper {
+  /// The evidence of a node that is not secure. No `Pass` is this short.
+  private static let openEvidence: [UInt8] = [0]
+
   private let cluster: Hash256
   private let own: Ed25519
   let isSecure: Bool
+  /// The cluster is becoming secure node by node, so members that are not secure yet may connect.
+  var isInTransition: Bool
   private let introduction: Introduction?
-  /// What this node shows to others; empty if it was not invited.
+  /// What this node shows to others: that it is not secure, or else its pass if it was invited.
   let evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
   /// Nodes, and tickets of invitations; in the order in which they became known here.
   private(set) var expelled: [PublicKey]
 
-  init(_ configuration: NodeConfiguration, expelled: [PublicKey]) {
+  init(_ configuration: NodeConfiguration, expelled: [PublicKey], isInTransition: Bool) {
+    self.isInTransition = isInTransition
     (cluster, own, isSecure) = (configuration.genesis.clusterID, configuration.key, configuration.isSecure)
     introduction = configuration.invitation?.introduction
-    evidence = configuration.invitation?.pass.bytes ?? []
+    evidence = isSecure ? configuration.invitation?.pass.bytes ?? [] : Self.openEvidence
     self.expelled = expelled
     if let keys = configuration.keys { setKeys(keys) }
   }
@@ -70,9 +78,10 @@ struct Doorkeeper {
   ) throws(Denial) -> Standing {
     guard !expelled.contains(node) else { throw .expelled }
     guard isSecure else { return .stranger }
-    guard overTLS else { throw .plainNode }
-    if knows(node, view) { return .node(node) }
-    guard !evidence.isEmpty else { throw .noInvitation }
+    guard overTLS else { throw isInTransition ? .plainNodeInTransition : .plainNode }
+    let isOpen = evidence == Self.openEvidence
+    if knows(node, view) { return try review(isOpen ? .openNode(node) : .node(node), view, now: now) }
+    guard !evidence.isEmpty, !isOpen else { throw .noInvitation }
     guard let pass = try? Pass(bytes: evidence), pass.warrant.isSigned(cluster: cluster, own),
       pass.isFor(node, cluster: cluster, own)
     else { throw .falseInvitation }
@@ -84,6 +93,9 @@ struct Doorkeeper {
     switch standing {
     case .stranger: break
     case .node(let node): if expelled.contains(node) { throw .expelled }
+    case .openNode(let node):
+      guard !expelled.contains(node) else { throw .expelled }
+      guard isInTransition else { throw .plainNode }
     case .account(let key): guard keys?[key.key]?.grantsSame(as: key) == true else { throw .wrongKey }
     case .guest(let node, let warrant):
       guard !expelled.contains(node) else { throw .expelled }

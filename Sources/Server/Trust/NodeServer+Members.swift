@@ -31,7 +31,7 @@ extension NodeServer {
     }
   }
 
-  private var members: [(index: OriginIndex, node: RegisteredOrigin)] {
+  var members: [(index: OriginIndex, node: RegisteredOrigin)] {
     replica.viewValue.members.compactMap { member in replica.registered(member.origin).map { (member.origin, $0) } }
       .filter { !trust.doorkeeper.expelled.contains($0.1.publicKey) }
   }
@@ -58,6 +58,11 @@ extension NodeServer {
   ) throws(RequestRefusal) -> Introduction {
     guard !members.contains(where: { $0.node.name == name }) else {
       throw RequestRefusal(.malformed, "a member has that name: choose another one")
+    }
+    endTransitionIfDone()
+    // The new node would refuse the members that are still open.
+    guard !trust.doorkeeper.isInTransition else {
+      throw RequestRefusal(.notReady, "not all members are secure yet: restart the others with --secure first")
     }
     let own = configuration.told(network.listeners) ?? address
     let isLocal = HostReach(host: own.host) == .sameHost

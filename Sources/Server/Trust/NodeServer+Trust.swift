@@ -16,7 +16,8 @@ struct NodeTrust {
   var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey]) {
-    doorkeeper = Doorkeeper(configuration, expelled: expelled)
+    let isInTransition = configuration.isSecure && SecureFile(in: configuration.dataDirectory).isInTransition
+    doorkeeper = Doorkeeper(configuration, expelled: expelled, isInTransition: isInTransition)
     allowances = AccountLimits.of(configuration.keys ?? []).mapValues(AccountAllowance.init)
   }
 
@@ -85,12 +86,29 @@ extension NodeServer {
       + "orders and trade in any account's name"
   }
 
-  /// Replaces the keys of accounts. Whoever is connected with one that is gone or has changed is dropped.
+  /// Replaces the keys of accounts, and drops the clients whose key is gone or has changed.
   public func setKeys(_ keys: [AccountKey]) {
     loop.execute { [self] in
+      let before = trust.allowances
       trust.setKeys(keys)
+      for account in Set(keys.map(\.account)) {
+        let limits = trust.allowances[account]?.limits ?? AccountLimits()
+        guard let old = before[account]?.limits, limits.completed(by: old) != limits else { continue }
+        logger.warning("account \(account) has lost a limit: none of its keys names it any more")
+      }
       reviewVisits()
     }
+  }
+
+  /// Ends the transition once every other member is connected and secure. From then on this node refuses open nodes.
+  func endTransitionIfDone() {
+    guard trust.doorkeeper.isInTransition else { return }
+    let secure = network.links.map { $0?.visit?.standing }
+    let others = members.map(\.node.publicKey).filter { $0 != configuration.key.publicKey }
+    guard others.allSatisfy({ secure.contains(.node($0)) }) else { return }
+    trust.doorkeeper.isInTransition = false
+    logger.notice("all members are secure; nodes without --secure are refused from now on")
+    do { try SecureFile(in: configuration.dataDirectory).endTransition() } catch { logger.error("\(error)") }
   }
 
   // MARK: Connections
@@ -113,8 +131,9 @@ extension NodeServer {
     throw Denial(.sockets, .busy, RequestRefusal(.busy, limitOf: account, text).text)
   }
 
-  /// Ends the connections of those who may not any more, and logs what was refused. Called once a second.
+  /// Ends the connections that have lost their right, and logs what was refused. Called once a second.
   func reviewVisits() {
+    endTransitionIfDone()
     let (view, now) = (replica.viewValue, timeOfDay)
     for connection in network.connections.values where connection.isOpen && connection.established != nil {
       guard let visit = connection.visit else { continue }
