@@ -1,4 +1,3 @@
-import NIOCore
 import RialtoClient
 import Testing
 
@@ -22,7 +21,7 @@ struct DoorTests {
   }
 
   /// In which requests are counted.
-  private static var minute: UInt64 { NIODeadline.now().uptimeNanoseconds / 60_000_000_000 }
+  private static var minute: UInt64 { NodeClock.machine.nowMilliseconds / 60_000 }
 
   @Test func answersSayWhatClientsRead() async throws {
     try await withLonelyGateway { _, address in

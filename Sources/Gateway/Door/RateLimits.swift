@@ -1,5 +1,6 @@
 import NIOCore
 import OrderBook
+import RialtoClient
 
 /// What clients have used of their limits.
 struct RateLimits {
@@ -32,7 +33,8 @@ struct RateLimits {
   }
 }
 
-/// Counts for each key, beginning again with every window of time.
+/// Counts for each key, from 0 in every window of time. Windows follow the clock, as clients expect: one of a minute
+/// begins at second 0.
 struct WindowCounter<Key: Hashable> {
   let seconds: UInt64
   let limit: Int
@@ -47,16 +49,16 @@ struct WindowCounter<Key: Hashable> {
     self.limit = limit
   }
 
-  private static var uptimeSeconds: UInt64 { NIODeadline.now().uptimeNanoseconds / 1_000_000_000 }
+  private static var nowSeconds: UInt64 { NodeClock.machine.nowMilliseconds / 1_000 }
 
   subscript(_ key: Key) -> Int {
-    guard window == Self.uptimeSeconds / seconds else { return 0 }
+    guard window == Self.nowSeconds / seconds else { return 0 }
     return counts[key] ?? (counts.count < keysMax ? 0 : others)
   }
 
   /// - Returns: false, and counts nothing, if the limit is reached.
   mutating func count(_ key: Key) -> Bool {
-    let now = Self.uptimeSeconds / seconds
+    let now = Self.nowSeconds / seconds
     if window != now {
       window = now
       counts.removeAll(keepingCapacity: counts.count < 1_000)
@@ -69,7 +71,7 @@ struct WindowCounter<Key: Hashable> {
   }
 
   /// Until the next window begins.
-  var secondsLeft: Int { Int(seconds - Self.uptimeSeconds % seconds) }
+  var secondsLeft: Int { Int(seconds - Self.nowSeconds % seconds) }
 }
 
 /// Whom requests are counted for: an IPv4 address, or the network of an IPv6 address, of which its user has them all.

@@ -5,6 +5,10 @@ import RialtoClient
 /// loop.
 final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   static let streamsMax = 1_024
+  /// Libraries connect to paths such as `/ws/0` or `/ws/feed`, and subscribe then. A longer word is a listen key.
+  private static let labelBytesMax = 15
+  /// After so long without a control message, a shorter word that is no number is taken for a listen key, too.
+  private static let labelSeconds: Int64 = 2
 
   private let address: ClientAddress
   private var socket: WebSocket?
@@ -15,6 +19,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   /// Names that are no stream. Some may become one, when their instrument is defined, or known after a start.
   private var unknown: Set<String>
   private var marketsSeen = 0
+  private var labelsUntil: NIODeadline? = .now() + .seconds(StreamSession.labelSeconds)
   /// By listen key.
   private var accounts: [String: AccountSink] = [:]
 
@@ -43,17 +48,14 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   func resume(_ gateway: isolated Gateway) { gateway.resume(self) }
 
   func check(_ gateway: isolated Gateway) {
-    for (name, sink) in accounts where gateway.listenKeys.owner(of: name) == nil {
-      let now = gateway.market.milliseconds
-      sink.send(
-        SocketEvent(
-          JSON.object {
-            $0["e"] = "listenKeyExpired"
-            $0[time: "E"] = now
-            $0["listenKey"] = name
-          }))
-      unfollow([name], gateway)
+    var expired = accounts.keys.filter { gateway.listenKeys.owner(of: $0) == nil }
+    if let labelsUntil, labelsUntil < .now() {
+      self.labelsUntil = nil
+      if unknown.allSatisfy(Self.isWord), streams.isEmpty, accounts.isEmpty {
+        expired += unknown.filter { Int($0) == nil }
+      }
     }
+    expire(expired, gateway)
     guard !unknown.isEmpty, marketsSeen != gateway.market.markets.all.count else { return }
     let names = unknown
     unknown = []
@@ -72,6 +74,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   private func follow(_ names: some Sequence<String>, _ gateway: isolated Gateway) {
     marketsSeen = gateway.market.markets.all.count
+    var expired: [String] = []
     for name in names {
       if let stream = gateway.stream(name) {
         if streams[stream] != nil { continue }
@@ -80,9 +83,32 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
         gateway.follow(stream, self)
       } else if let owner = gateway.listenKeys.owner(of: name) {
         follow(owner, name, gateway)
+      } else if Self.isWord(name), name.utf8.count > Self.labelBytesMax {
+        expired.append(name)
       } else {
         unknown.insert(name)
       }
+    }
+    expire(expired, gateway)
+  }
+
+  /// Whether a name can be no stream of the market.
+  private static func isWord(_ name: String) -> Bool { !name.contains { $0 == "@" || $0 == "!" } }
+
+  /// Tells the client that this gateway does not know these listen keys, and closes a socket that carries nothing else.
+  private func expire(_ names: [String], _ gateway: isolated Gateway) {
+    if names.isEmpty { return }
+    for name in names {
+      let event = JSON.object {
+        $0["e"] = "listenKeyExpired"
+        $0[time: "E"] = gateway.market.milliseconds
+        $0["listenKey"] = name
+      }
+      send(SocketEvent(event, stream: name))
+    }
+    unfollow(names, gateway)
+    if streams.isEmpty, accounts.isEmpty, unknown.allSatisfy(Self.isWord) {
+      socket?.close(.policyViolation, "no such listen key here; get one with POST /api/v3/userDataStream")
     }
   }
 
@@ -104,6 +130,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   // MARK: Control
 
   func take(_ text: [UInt8], _ gateway: isolated Gateway) {
+    labelsUntil = nil
     let request = JSONValue(text)
     var id = JSON.raw("null")
     do throws(ControlError) {
@@ -116,6 +143,9 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       case "SUBSCRIBE":
         names = try Self.names(parameters)
         if let name = names.first(where: Stream.isImpossible) { throw ControlError("no such stream: \(name)") }
+        if let name = names.first(where: { Self.isWord($0) && gateway.listenKeys.owner(of: $0) == nil }) {
+          throw ControlError("no such stream or listen key: \(name)")
+        }
         guard streams.count + accounts.count + unknown.count + names.count <= Self.streamsMax else {
           throw ControlError("more than \(Self.streamsMax) streams")
         }
