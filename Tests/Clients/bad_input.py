@@ -103,13 +103,18 @@ def hostile_client_ids(cluster):
             while (event := events.message()["event"]).get("x") != "NEW":
                 pass
             assert event["c"] == name, event
+        events.send(frame(TEXT, b'{"id":"end","method":"userDataStream.unsubscribe"}'))
+        while events.message().get("id") != "end":
+            pass
+        last = events.message()
+        assert (last["subscriptionId"], last["event"]["e"]) == (0, "eventStreamTerminated"), last
     for name in (b"\xff\xfe", "x" * 37):
         status, error = ask(cluster.node, signed("POST", "order", key, {**ORDER, "newClientOrderId": name}))
         assert (status, error["code"]) == (400, -1130), (name, error)
 
 
 def oversize_requests(cluster):
-    post = b"POST /api/v3/order HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded\r\n"
+    post = b"POST /api/v3/order HTTP/1.1\r\nHost: node\r\nContent-Type: application/x-www-form-urlencoded\r\n"
     chunk = b"1000\r\n" + b"x" * 0x1000 + b"\r\n"
     many_headers = b"".join(b"X-%d: %b\r\n" % (number, b"x" * KIB) for number in range(17))
     for status, request in (
@@ -118,10 +123,10 @@ def oversize_requests(cluster):
         (413, post + b"Content-Length: 65537\r\n\r\n" + b"x" * 65_537),
         (413, post + b"Content-Length: 1000000000000\r\n\r\n"),
         (413, post + b"Transfer-Encoding: chunked\r\n\r\n" + chunk * 17),
-        (200, b"GET /api/v3/ping HTTP/1.1\r\nX: " + b"x" * 15 * KIB + b"\r\n\r\n"),
-        (431, b"GET /api/v3/ping HTTP/1.1\r\nX: " + b"x" * 17 * KIB + b"\r\n\r\n"),
-        (431, b"GET /api/v3/ping?" + b"x" * 17 * KIB + b" HTTP/1.1\r\n\r\n"),
-        (431, b"GET /api/v3/ping HTTP/1.1\r\n" + many_headers + b"\r\n"),
+        (200, b"GET /api/v3/ping HTTP/1.1\r\nHost: node\r\nX: " + b"x" * 15 * KIB + b"\r\n\r\n"),
+        (431, b"GET /api/v3/ping HTTP/1.1\r\nHost: node\r\nX: " + b"x" * 17 * KIB + b"\r\n\r\n"),
+        (431, b"GET /api/v3/ping?" + b"x" * 17 * KIB + b" HTTP/1.1\r\nHost: node\r\n\r\n"),
+        (431, b"GET /api/v3/ping HTTP/1.1\r\nHost: node\r\n" + many_headers + b"\r\n"),
         (400, b"\x16\x03\x01 no HTTP\r\n\r\n"),
     ):
         answer = ask(cluster.node, request)
@@ -131,8 +136,8 @@ def oversize_requests(cluster):
 def half_requests(cluster):
     halves = [
         b"GET /api/v3/pi",
-        b"GET /api/v3/ping HTTP/1.1\r\nX: " + b"x" * 15 * KIB,
-        b"POST /api/v3/order HTTP/1.1\r\nContent-Length: 65536\r\n\r\n" + b"x" * 60 * KIB,
+        b"GET /api/v3/ping HTTP/1.1\r\nHost: node\r\nX: " + b"x" * 15 * KIB,
+        b"POST /api/v3/order HTTP/1.1\r\nHost: node\r\nContent-Length: 65536\r\n\r\n" + b"x" * 60 * KIB,
     ]
     with contextlib.ExitStack() as stack:
         for half in halves * 50:
@@ -146,7 +151,7 @@ def pipelined_requests(cluster):
         # An order waits for finality. The quick requests behind it must not overtake it.
         for number in range(30):
             order = signed("POST", "order", key, {**ORDER, "newClientOrderId": number})
-            connection.send(order + PING + b"GET /none HTTP/1.1\r\n\r\n")
+            connection.send(order + PING + b"GET /none HTTP/1.1\r\nHost: node\r\n\r\n")
         for number in range(30):
             assert connection.answer()[1]["clientOrderId"] == str(number)
             assert connection.answer() == (200, {})
@@ -156,7 +161,7 @@ def pipelined_requests(cluster):
 def pipeline_that_never_reads(cluster):
     with Connection(cluster.node) as connection:
         # The live page is a large answer to a small request. A node that kept all answers would exceed the bound.
-        connection.flood(b"GET / HTTP/1.1\r\n\r\n", 3 * GROWTH_MAX // 2 // len(get(cluster.node, "/")))
+        connection.flood(b"GET / HTTP/1.1\r\nHost: node\r\n\r\n", 3 * GROWTH_MAX // 2 // len(get(cluster.node, "/")))
         # The requests fit into the system's buffers, so the node needs a moment to get to them.
         time.sleep(2)
         cluster.check("a client pipelines requests and reads no answer")

@@ -138,7 +138,7 @@ async def order_book(nodes):
     # It has another port now.
     nodes = [*nodes[:2], restarted.strip().rsplit("http://", 1)[1]]
     # It listens before it has read its log, and ccxt asks for the markets once.
-    market = b"GET /api/v3/exchangeInfo?symbol=ETHUSD HTTP/1.1\r\n\r\n"
+    market = b"GET /api/v3/exchangeInfo?symbol=ETHUSD HTTP/1.1\r\nHost: node\r\n\r\n"
     await asyncio.to_thread(wait_for, "the third node knows the market", lambda: ask(nodes[2], market)[0] == 200)
     keepers.append(Keeper(nodes[2]))
     await eventually("all clients have a book", have_books)

@@ -47,7 +47,7 @@ class Connection:
         return int(line.split()[1]), json.loads(body) if headers["Content-Type"] == "application/json" else body
 
     def upgrade(self, path):
-        headers = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+        headers = "Host: node\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
         self.send(f"GET {path} HTTP/1.1\r\n{headers}Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n".encode())
         assert self.answer()[0] == 101
 
@@ -86,7 +86,8 @@ def signed(method, path, key, parameters, secret=None):
     """The bytes of a signed request. It stays valid for a minute, unless the parameters say otherwise."""
     query = urllib.parse.urlencode({"timestamp": now(), "recvWindow": 60_000, **parameters})
     signature = hmac.new((secret or key).encode(), query.encode(), "sha256").hexdigest()
-    return f"{method} /api/v3/{path}?{query}&signature={signature} HTTP/1.1\r\nX-MBX-APIKEY: {key}\r\n\r\n".encode()
+    headers = f"Host: node\r\nX-MBX-APIKEY: {key}\r\n"
+    return f"{method} /api/v3/{path}?{query}&signature={signature} HTTP/1.1\r\n{headers}\r\n".encode()
 
 
 def ask(node, request):
@@ -102,7 +103,7 @@ def succeed(node, request):
 
 
 def get(node, path):
-    return succeed(node, f"GET {path} HTTP/1.1\r\n\r\n".encode())
+    return succeed(node, f"GET {path} HTTP/1.1\r\nHost: node\r\n\r\n".encode())
 
 
 def metric(node, name):

@@ -27,7 +27,8 @@ struct DoorClient {
     let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .connect(host: address.host, port: Int(address.port)) { channel in
         channel.eventLoop.makeCompletedFuture {
-          try NIOAsyncChannel<ByteBuffer, ByteBuffer>(wrappingChannelSynchronously: channel)
+          try NIOAsyncChannel<ByteBuffer, ByteBuffer>(
+            wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
         }
       }
     try await channel.executeThenClose { inbound, outbound in
@@ -37,6 +38,9 @@ struct DoorClient {
   }
 
   func send(_ bytes: [UInt8]) async throws { try await outbound.write(ByteBuffer(bytes: bytes)) }
+
+  /// Closes this side's direction only.
+  func finishSending() { outbound.finish() }
 
   /// - Parameter headers: each with its line's end.
   func request(_ line: String, _ headers: String = "", body: String = "") async throws {
@@ -50,6 +54,9 @@ struct DoorClient {
     buffer += next.readableBytesView
     return true
   }
+
+  /// The bytes that have come next; nil at the end of the connection.
+  mutating func bytes() async throws -> ByteBuffer? { try await inbound.next() }
 
   /// Whether the other side closes, and says nothing more.
   mutating func ends() async throws -> Bool {

@@ -52,6 +52,19 @@ def the_certificate_that_was_given(cluster):
     wait_for("the gateway reaches all nodes", lambda: states() == {"up"})
 
 
+def an_expired_certificate(cluster):
+    done = run(*"openssl x509 -in cert.pem -key cert.key -days -1 -out expired.pem".split())
+    assert done.returncode == 0, done.stderr
+    os.replace("expired.pem", "cert.pem")
+    wait_for("it is logged", lambda: "expired on" in Path("n1.log").read_text())
+    status, body, _ = cluster.curl("/rialto/v1/ready", "--insecure")
+    assert status == 503 and "expired on" in body["msg"], body
+    assert "\nrialto_certificate_invalid 1\n" in cluster.curl("/metrics", "--insecure")[1]
+    make_certificate("valid")
+    wait_for("a valid one is served", lambda: "the certificate is valid now" in Path("n1.log").read_text())
+    assert "\nrialto_certificate_invalid 0\n" in cluster.curl("/metrics")[1]
+
+
 def somebody_in_between(cluster):
     with relay(cluster.address("n1")) as address:
         assert "ends TLS" in cluster.rialto("status", "--to", address, key="admin.key", code=2)
@@ -98,7 +111,8 @@ def signed_requests(cluster):
 def follow(cluster, key, stack):
     """The status with which a stream of the account's orders begins, and its socket."""
     connection = stack.enter_context(cluster.connect())
-    connection.sendall(f"GET /rialto/v1/events?{cluster.sign(key, orders='true', apiKey=key[0])} HTTP/1.1\r\n\r\n".encode())
+    query = cluster.sign(key, orders="true", apiKey=key[0])
+    connection.sendall(f"GET /rialto/v1/events?{query} HTTP/1.1\r\nHost: node\r\n\r\n".encode())
     return int(connection.recv(65536).split()[1]), connection
 
 
@@ -185,6 +199,7 @@ def main(program):
             for case in (
                 versions_and_ciphers,
                 the_certificate_that_was_given,
+                an_expired_certificate,
                 somebody_in_between,
                 commands_with_and_without_keys,
                 signed_requests,

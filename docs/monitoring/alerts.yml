@@ -75,6 +75,20 @@ groups:
             A member is given up and joins again, over and over; the time line of the live page shows which. Check its
             network and its load. A rolling restart fires this, too.
 
+      - alert: RialtoCertificateExpiresSoon
+        expr: (rialto_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than a week left"
+          action: Replace the files that `--tls-cert` and `--tls-key` name. The gateway serves them within a second.
+
+      - alert: RialtoCertificateInvalid
+        expr: rialto_certificate_invalid == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients refuse the certificate of {{ $labels.instance }}"
+          action: It has expired or is not valid yet; the log says which. Renew it, or set the machine's clock.
+
       - alert: RialtoSlowDisk
         expr: histogram_quantile(0.99, rate(rialto_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

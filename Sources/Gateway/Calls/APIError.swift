@@ -66,8 +66,6 @@ extension APIError {
   static let listenKey = APIError(400, -1125, "This listenKey does not exist.")
   static let subscribed = APIError(400, -2035, "User Data Stream subscription already active.")
   static let noRequest = APIError(400, -1135, "Invalid JSON Request")
-  /// A page of somebody else would trade for its visitor.
-  static let foreignPage = APIError(403, -2015, permission.message)
   static let bodyTooLong = APIError(413, -1130, "Data sent for parameter 'body' is not valid.")
   static let headersTooLong = APIError(431, -1130, "Data sent for parameter 'headers' is not valid.")
   /// No HTTP.

@@ -78,7 +78,8 @@ extension Gateway {
 
   private func perform(_ name: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
     guard let demo = configuration.demo, keys.takesDemoKeys else { throw .unknownPath }
-    guard trusts(request.head.headers) else { throw .foreignPage }
+    try checkOrigin(of: request, status: 403)
+    try checkProxy(isForOtherHost: request.isForOtherHost)
     let parameters = try caller(request, .anybody).parameters
     let action: DemoAction =
       switch name {

@@ -33,6 +33,7 @@ final class Door: @unchecked Sendable {
   /// How many HTTP requests were answered, by status code.
   private(set) var answers: [Int: UInt64] = [:]
   private(set) var isClosing = false
+  var date = HTTPDate.Clock()
 
   var connectionCount: Int { connections.count }
 
@@ -54,6 +55,7 @@ final class Door: @unchecked Sendable {
     do {
       let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
       await gateway.settleKeys(listeningOn: place)
+      await gateway.checkCertificate()
       let listener = try await ServerBootstrap(group: gateway.loop)
         .serverChannelOption(.backlog, value: 1_024)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)

@@ -29,7 +29,7 @@ extension Gateway {
   }
 
   func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
-    guard request["Upgrade"]?.lowercased() == "websocket" else {
+    guard request.wantsWebSocket else {
       // The rest asks other nodes and starts processes, which must not hold up the loop.
       let preferred = request.path.hasPrefix("/api/") ? executor : nil
       Task(executorPreference: preferred) { await self.answer(request, on: connection) }
@@ -38,13 +38,23 @@ extension Gateway {
     do throws(APIError) {
       try upgrade(request, on: connection)
     } catch {
-      connection.finish(refusal(error, to: connection.address))
+      var response = refusal(error, to: connection.address)
+      response["Sec-WebSocket-Version"] = Self.socketVersion
+      connection.finish(response)
     }
   }
 
   private func answer(_ request: HTTPRequest, on connection: HTTPConnection) async {
     if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
-    connection.finish(await respond(to: request, from: connection.address))
+    var response = await respond(to: request, from: connection.address)
+    if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
+    connection.finish(response)
+  }
+
+  private static func methods(of path: String) -> String {
+    var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath["\($0) \(path)"] != nil }
+    if methods.isEmpty { methods = [path.hasPrefix(ownPrefix + "demo/") ? "POST" : "GET"] }
+    return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
   }
 
   /// Refuses what was not read as a call. Its path may be unknown, so the weight is always told.
@@ -92,6 +102,8 @@ extension Gateway {
         // A load balancer's question is no client's, and must not be refused for its rate.
         if path != "ready" { try limits.countRequest(of: address) }
         response = HTTPResponse(200, try await answerOwn(path, request))
+      } else if Self.isSocketPath(request.path) {
+        throw .noUpgrade
       } else {
         let constant = Self.otherMarkets[request.path]
         guard constant != nil || request.path == "/" || request.path == "/metrics" else {
@@ -128,7 +140,8 @@ extension Gateway {
     var parameters = Parameters(request.method == .GET ? query.pairs : query.pairs + body.pairs)
     var signer: AccountKey?
     if permission != .anybody {
-      guard trusts(request.head.headers) else { throw .permission }
+      try checkOrigin(of: request, status: 401)
+      try checkProxy(isForOtherHost: request.isForOtherHost)
       // A browser's `EventSource` sends no headers.
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
       let key = try keys.key(name, for: permission.scopes)
@@ -142,52 +155,5 @@ extension Gateway {
     }
     if let name = query.malformed ?? body.malformed { throw .invalid(name) }
     return (signer, parameters)
-  }
-
-  // MARK: Browsers
-
-  /// Any page may read what is public; only trusted ones may read the answer to what they signed.
-  func allowOrigin(of request: HTTPRequest, isSigned: Bool, _ response: inout HTTPResponse) {
-    if !isSigned {
-      if request.method == .GET { response["Access-Control-Allow-Origin"] = "*" }
-    } else if let origin = request["Origin"], trusts(request.head.headers) {
-      response["Access-Control-Allow-Origin"] = origin
-      response["Vary"] = "Origin"
-    }
-  }
-
-  private func preflight(_ request: HTTPRequest, from address: ClientAddress) -> HTTPResponse {
-    guard let origin = request["Origin"], trusts(request.head.headers) else {
-      return refusal(.otherMethod, to: address)
-    }
-    var response = HTTPResponse(204, JSON())
-    response["Access-Control-Allow-Origin"] = origin
-    response["Access-Control-Allow-Methods"] = "GET, POST, PUT, DELETE"
-    response["Access-Control-Allow-Headers"] = "X-MBX-APIKEY, X-MBX-TIME-UNIT, Content-Type"
-    response["Vary"] = "Origin"
-    return response
-  }
-
-  /// Whether a request may sign: it comes from no browser, or from a page of the node itself or of a known origin.
-  func trusts(_ headers: HTTPHeaders) -> Bool {
-    guard let origin = headers.first(name: "Origin") else { return true }
-    if configuration.origins.contains(origin) { return true }
-    guard let host = headers.first(name: "Host"), origin == "http://\(host)" || origin == "https://\(host)" else {
-      return false
-    }
-    // With a name of its own that leads to this machine, another page could pass for one of the node's, and the demo
-    // keys are no secret.
-    let name = Address(host)?.host ?? host
-    return !keys.takesDemoKeys || name == "localhost" || (try? SocketAddress(ipAddress: name, port: 0)) != nil
-  }
-}
-
-extension SocketAddress {
-  fileprivate var isLoopback: Bool {
-    switch self {
-    case .v4: ipAddress?.hasPrefix("127.") == true
-    case .v6: ipAddress == "::1"
-    case .unixDomainSocket: true
-    }
   }
 }

@@ -9,6 +9,8 @@ struct GatewayTrust {
   private static let signatureMilliseconds = Int64(Parameters.windowMillisecondsMax) + 1_000
 
   var tls: TLSContext?
+  /// The last fault of the certificate that was logged.
+  fileprivate var loggedCertificateFault: String?
   /// Looked up only.
   var limits: [AccountID: AccountLimits]
   var refusals = RefusalTally(reasons: APIError.reasons.values.sorted())
@@ -72,7 +74,31 @@ extension Gateway {
   }
 
   /// For connections from now on.
-  package func setTLS(_ tls: TLSContext) { trust.tls = tls }
+  package func setTLS(_ tls: TLSContext) {
+    trust.tls = tls
+    checkCertificate()
+  }
+
+  /// Why clients refuse the certificate at a time, in seconds since 1970; nil if they do not, or there is none.
+  func certificateFault(at now: Int = Int(NodeClock.machine.nowMilliseconds / 1_000)) -> String? {
+    guard let (from, until) = trust.tls?.validity else { return nil }
+    let subject = "the certificate in --tls-cert (or its issuer's)"
+    if now > until {
+      return "\(subject) expired on \(HTTPDate.text(seconds: until)); clients refuse it until you renew it"
+    }
+    if now < from {
+      return "\(subject) is not valid before \(HTTPDate.text(seconds: from)); clients refuse it until then"
+    }
+    return nil
+  }
+
+  /// Logs when the certificate stops or starts being valid.
+  func checkCertificate() {
+    let fault = certificateFault()
+    guard fault != trust.loggedCertificateFault else { return }
+    trust.loggedCertificateFault = fault
+    if let fault { logger.error("\(fault)") } else { logger.warning("the certificate is valid now") }
+  }
 
   /// Notes that a socket uses a key, until `trust.detach`. Demo keys have no limits, and never change.
   func attach(_ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void) throws(APIError) {
@@ -98,6 +124,7 @@ extension Gateway {
   /// Called once a second.
   func checkTrust(_ now: NIODeadline) {
     trust.forgetSignatures(now)
+    checkCertificate()
     if let line = trust.refusals.takeLine() { logger.warning("the gateway has \(line)") }
   }
 }

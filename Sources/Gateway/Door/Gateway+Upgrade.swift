@@ -3,11 +3,18 @@ import NIOHTTP1
 
 /// Which connections become WebSockets, and what is said there.
 extension Gateway {
+  static let socketVersion = "13"
+
+  static func isSocketPath(_ path: String) -> Bool {
+    ["ws", "stream"].contains(path.split(separator: "/").first) || path == "/ws-api/v3"
+  }
+
   /// - Throws: what the client is told before the connection closes.
   func upgrade(_ request: HTTPRequest, on connection: HTTPConnection) throws(APIError) {
     let parts = request.path.split(separator: "/").map(String.init)
     let query = Parameters(Form(request.query).pairs)
     let session: any SocketSession
+    try limits.countRequest(of: connection.address)
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
@@ -18,15 +25,27 @@ extension Gateway {
       guard names.count <= StreamSession.streamsMax else { throw .invalid("streams") }
       session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
     case "ws-api" where parts == ["ws-api", "v3"]:
-      guard trusts(request.head.headers) else { throw .foreignPage }
-      session = CallSession(connection.address, returnsLimits: query["returnRateLimits"] != "false")
+      try checkOrigin(of: request, status: 403)
+      session = CallSession(
+        connection.address, returnsLimits: try query.flag("returnRateLimits") ?? true,
+        isForOtherHost: request.isForOtherHost)
     default: throw .unknownPath
     }
-    guard request.head.method == .GET, request["Sec-WebSocket-Version"] == "13" else {
-      throw .invalid("Sec-WebSocket-Version")
-    }
-    guard let key = request["Sec-WebSocket-Key"] else { throw .missing("Sec-WebSocket-Key") }
+    let key = try Self.handshakeKey(of: request)
     connection.upgrade(to: session, try request.timeUnit(ofSocket: query), answer: Self.answer(to: key))
+  }
+
+  /// Checks the opening handshake (RFC 6455, section 4.2.1).
+  private static func handshakeKey(of request: HTTPRequest) throws(APIError) -> String {
+    guard request.head.method == .GET, request.head.version == .http1_1 else { throw .unreadable }
+    guard request.lists("upgrade", in: "Connection") else { throw .invalid("Connection") }
+    guard request["Sec-WebSocket-Version"] == socketVersion else { throw .invalid("Sec-WebSocket-Version") }
+    guard let key = request["Sec-WebSocket-Key"] else { throw .missing("Sec-WebSocket-Key") }
+    // 16 bytes in base64.
+    guard key.utf8.count == 24, key.hasSuffix("=="),
+      key.dropLast(2).allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "+" || $0 == "/") })
+    else { throw .invalid("Sec-WebSocket-Key") }
+    return key
   }
 
   /// Proves to the client that it speaks to a WebSocket, as RFC 6455 wants it.
@@ -37,6 +56,11 @@ extension Gateway {
     precondition(done == 1, "libcrypto offers no SHA-1")
     return digest.base64
   }
+}
+
+extension APIError {
+  static let noUpgrade = APIError(
+    400, unknownPath.code, "This path is a WebSocket. A proxy must pass on the headers Upgrade and Connection.")
 }
 
 extension [UInt8] {

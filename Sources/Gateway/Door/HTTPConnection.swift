@@ -19,14 +19,16 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   static let endingSeconds: Int64 = 2
 
   private enum State {
-    /// Nothing is asked. Can transition to: `receiving`, `answering`, `ending`.
+    /// Nothing is asked. Can transition to: `receiving`, `answering`, `draining`.
     case resting
-    /// A request has begun to come. Can transition to: `answering`, `ending`.
+    /// A request has begun to come. Can transition to: `answering`, `draining`.
     case receiving
-    /// Can transition to: `resting`, `receiving`, `streaming`, `ending`.
+    /// Can transition to: `resting`, `receiving`, `streaming`, `draining`.
     case answering
-    /// The last answer goes on until one side closes.
+    /// The last answer continues until one side closes.
     case streaming
+    /// The system has not taken all of the last answer yet. Can transition to: `ending`.
+    case draining
     /// The last answer is written. What still comes is dropped until the client closes, since closing first would
     /// reset the connection, and the client might lose the answer.
     case ending
@@ -39,7 +41,8 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   let address: ClientAddress
   /// Stands before this handler.
-  let decoder: ByteToMessageHandler<HTTPRequestDecoder>
+  let decoder: ByteToMessageHandler<RequestDecoder>
+  private let requests = RequestDecoder()
   private let gateway: Gateway
   private let door: Door
   private var context: ChannelHandlerContext?
@@ -52,6 +55,8 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private var answered: HTTPRequestHead?
   /// Nothing more is read: after a refusal, the client's last request, or `finish`.
   private var isLast = false
+  /// The client has said that it sends nothing more. It may still wait for answers.
+  private var isInputClosed = false
   private var isReadHeld = false
   private var hasHeardPart = false
 
@@ -59,10 +64,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     self.gateway = gateway
     self.door = door
     self.address = address
-    var limits = NIOHTTPDecoderLimitConfiguration()
-    limits.maxHeaderFieldSize = Self.headerBytesMax
-    limits.maxHeaderListSize = Self.headerBytesMax
-    decoder = ByteToMessageHandler(HTTPRequestDecoder(leftOverBytesStrategy: .forwardBytes, limitConfiguration: limits))
+    decoder = ByteToMessageHandler(requests)
   }
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -81,6 +83,8 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
       if incoming!.body.readableBytes > Self.bodyBytesMax { refuse(.bodyTooLong) }
     case .end:
       guard let request = incoming else { return }
+      guard request.hasValidHost else { return refuse(.missing("Host")) }
+      if request.offersOtherProtocol { requests.declineUpgrade() }
       incoming = nil
       waiting.append(.request(request))
       if waiting.count > Self.waitingMax { return context.close(promise: nil) }
@@ -93,7 +97,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     if state == .resting { state = .receiving }
     if let length = request["Content-Length"].flatMap({ Int($0) }), length > Self.bodyBytesMax {
       refuse(.bodyTooLong)
-    } else if state == .receiving, request["Expect"]?.lowercased() == "100-continue" {
+    } else if state == .receiving, request.head.version != .http1_0, request.lists("100-continue", in: "Expect") {
       write(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
     }
   }
@@ -132,9 +136,12 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if let settled = event as? TLSHandler.Settled, settled.binding == nil { refuse(.withoutTLS) }
     if event as? ChannelEvent == .inputClosed {
-      // Some clients say that they have sent all, and wait for the answer.
-      isLast = true
-      if state != .answering, waiting.isEmpty { context.close(promise: nil) }
+      (isLast, isInputClosed) = (true, true)
+      switch state {
+      case .resting, .receiving: if waiting.isEmpty { end() }
+      case .answering, .draining: break
+      case .streaming, .ending: context.close(promise: nil)
+      }
     }
     context.fireUserInboundEventTriggered(event)
   }
@@ -167,7 +174,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     door.count(response.status)
     guard let context else { return }
     var buffer = context.channel.allocator.buffer(capacity: 0)
-    response.write(to: &buffer, request: answered, isLast: ends)
+    response.write(to: &buffer, request: answered, date: door.date.now(), isLast: ends)
     write(buffer)
     if ends { return end() }
     state = incoming == nil ? .resting : .receiving
@@ -198,7 +205,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
       return nil
     }
     var buffer = context.channel.allocator.buffer(capacity: 0)
-    response.write(to: &buffer, request: answered, isLast: true, isEndless: true)
+    response.write(to: &buffer, request: answered, date: door.date.now(), isLast: true, isEndless: true)
     write(buffer)
     isLast = true
     waiting = []
@@ -234,8 +241,12 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private func end() {
     isLast = true
     waiting = []
-    state = .ending
-    context?.close(mode: .output, promise: nil)
+    state = .draining
+    // Closing drops what the channel still holds.
+    context?.writeAndFlush(Self.wrapOutboundOut(ByteBuffer())).whenComplete { [self] _ in
+      state = .ending
+      context?.close(mode: isInputClosed ? .all : .output, promise: nil)
+    }
     context?.read()
   }
 }
@@ -246,7 +257,7 @@ extension HTTPConnection: DoorConnection {
   func check(_ now: NIODeadline) {
     let seconds =
       switch state {
-      case .resting: Self.restSeconds
+      case .resting, .draining: Self.restSeconds
       case .receiving: Self.receivingSeconds
       case .answering, .streaming: Int64.max / 1_000_000_000
       case .ending: Self.endingSeconds
@@ -257,6 +268,6 @@ extension HTTPConnection: DoorConnection {
   func stop() {
     isLast = true
     waiting = []
-    if state != .answering { context?.close(promise: nil) }
+    if state != .answering, state != .draining { context?.close(promise: nil) }
   }
 }

@@ -25,8 +25,29 @@ struct HTTPRequest: Sendable {
   var method: HTTPMethod { head.method == .HEAD ? .GET : head.method }
   subscript(_ header: String) -> String? { head.headers.first(name: header) }
 
-  /// After these the decoder takes what comes for another protocol, and reads no more requests.
-  var mayChangeProtocol: Bool { head.method == .CONNECT || head.headers.contains(name: "Upgrade") }
+  /// Whether a header's list has a token, which is given in lower case.
+  func lists(_ token: String, in header: String) -> Bool {
+    head.headers[canonicalForm: header].contains { $0.lowercased() == token }
+  }
+
+  var wantsWebSocket: Bool { lists("websocket", in: "Upgrade") }
+
+  /// It offers a protocol such as HTTP/2. The gateway declines by answering as usual.
+  var offersOtherProtocol: Bool {
+    self["Upgrade"]?.isEmpty == false && !wantsWebSocket && lists("upgrade", in: "Connection")
+      && head.method != .CONNECT
+  }
+
+  /// After these the decoder may take what comes for another protocol, and read no more requests.
+  var mayChangeProtocol: Bool {
+    head.method == .CONNECT || head.headers.contains(name: "Upgrade") && !offersOtherProtocol
+  }
+
+  /// HTTP/1.1 needs exactly one (RFC 9112, section 3.2).
+  var hasValidHost: Bool {
+    let count = head.headers["Host"].count
+    return count == 1 || count == 0 && head.version == .http1_0
+  }
 }
 
 /// An answer, whole.
@@ -51,6 +72,7 @@ struct HTTPResponse: Sendable {
   init(_ error: APIError) {
     self.init(error.status, error.json)
     if let seconds = error.retryAfter { self["Retry-After"] = "\(seconds)" }
+    if status == 401 { self["WWW-Authenticate"] = "X-MBX-APIKEY" }
   }
 
   subscript(_ header: String) -> String {
@@ -68,8 +90,11 @@ struct HTTPResponse: Sendable {
   ///   - request: nil if it could not be read.
   ///   - isLast: whether the connection ends with it.
   ///   - isEndless: whether more of the body follows, until the connection ends.
-  func write(to buffer: inout ByteBuffer, request: HTTPRequestHead?, isLast: Bool, isEndless: Bool = false) {
+  func write(
+    to buffer: inout ByteBuffer, request: HTTPRequestHead?, date: String, isLast: Bool, isEndless: Bool = false
+  ) {
     var response = self
+    response["Date"] = date
     if isLast {
       response["Connection"] = "close"
     } else if request?.version == .http1_0 {

@@ -16,6 +16,12 @@ extension Gateway {
       "rialto_http_refusals_total", "Requests that were refused for want of a right or over a limit.",
       trust.refusals.totals)
     metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", door?.connectionCount ?? 0)
+    metrics.gauge(
+      "rialto_certificate_expiry_timestamp_seconds", "When the certificate for HTTPS expires; 0 without one.",
+      trust.tls?.validity?.until ?? 0)
+    metrics.gauge(
+      "rialto_certificate_invalid", "Whether that certificate has expired or is not valid yet.",
+      certificateFault() != nil)
     metrics.addProcess()
     return HTTPResponse(type: MetricsText.contentType, Array(metrics.text.utf8))
   }

@@ -126,7 +126,7 @@ async function runDemoAction(button) {
   runningActions.add(button);
   note(`${name}: working…`);
   try {
-    note((await request(`/rialto/v1/demo/${button.dataset.action}${query}`, { method: "POST" }, 120_000)).done);
+    note((await request(`rialto/v1/demo/${button.dataset.action}${query}`, { method: "POST" }, 120_000)).done);
   } catch (error) {
     note(`${name}: ${error.message}`, "bad");
   }

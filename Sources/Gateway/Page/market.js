@@ -27,7 +27,7 @@ function emptyMarket(instrument) {
 let marketTrouble = "";
 
 async function loadInstruments() {
-  const info = await request("/api/v3/exchangeInfo").catch(() => null);
+  const info = await request("api/v3/exchangeInfo").catch(() => null);
   marketTrouble = info ? "" : "The node does not show its market now. See its state under Cluster.";
   if (!info) return;
   // The answer's travel time makes this clock slightly late, which is the side that the node tolerates.
@@ -68,7 +68,7 @@ function watchMarket() {
   stopMarket();
   if (!market.instrument) return;
   const fresh = emptyMarket(market.instrument);
-  const socket = marketSocket = new WebSocket(`${location.origin.replace("http", "ws")}/ws`);
+  const socket = marketSocket = new WebSocket(new URL("ws", location.href).href.replace("http", "ws"));
   const retry = () => {
     if (socket !== marketSocket) return;
     stopMarket();
@@ -130,7 +130,7 @@ function takeCandle(candles, candle) {
 }
 
 const marketData = (state, path, parameters) =>
-  request(`/api/v3/${path}?${new URLSearchParams({ symbol: state.instrument.symbol, ...parameters })}`);
+  request(`api/v3/${path}?${new URLSearchParams({ symbol: state.instrument.symbol, ...parameters })}`);
 
 async function loadHistory(state) {
   const klines = marketData(state, "klines", { interval: state.interval, limit: candlesKept });

@@ -39,7 +39,7 @@ async function sign(parameters, prefix = "") {
 async function signedRequest(method, path, parameters, onSend) {
   const query = await sign(parameters);
   onSend?.();
-  return request(`/api/v3/${path}?${query}`, { method, headers: { "X-MBX-APIKEY": byId("key").value } });
+  return request(`api/v3/${path}?${query}`, { method, headers: { "X-MBX-APIKEY": byId("key").value } });
 }
 
 /** The API's texts are fixed for client libraries. This rewords those that a user of the form can cause. */
@@ -79,7 +79,7 @@ async function watchOrders() {
     await signedRequest("GET", "rateLimit/order", {});
     const query = await sign({ apiKey: byId("key").value }, "orders&");
     if (watch !== orderWatch) return;
-    watch.source = new EventSource(`/rialto/v1/events?${query}`);
+    watch.source = new EventSource(`rialto/v1/events?${query}`);
     watch.source.addEventListener("order", event => takeOrder(JSON.parse(event.data)));
     watch.source.onopen = () => loadOrders(watch).catch(retry);
     // The browser would reconnect with the same URL, whose signature expires.

@@ -15,7 +15,7 @@ let exposure = "";
 
 function connect() {
   disconnect();
-  clusterSource = new EventSource("/rialto/v1/events?cluster");
+  clusterSource = new EventSource("rialto/v1/events?cluster");
   clusterSource.addEventListener("cluster", event => {
     const picture = JSON.parse(event.data);
     // A gateway answers without a node, too.

@@ -7,9 +7,11 @@ final class CallSession: SocketSession, @unchecked Sendable {
   /// Requests that are not answered yet. While there are as many, no more are read.
   static let underWayMax = 256
   static let subscriptionsMax = 100
+  private static let commonParameters: Set = ["apiKey", "signature", "timestamp", "recvWindow", "returnRateLimits"]
 
   private let address: ClientAddress
   private let returnsLimits: Bool
+  private let isForOtherHost: Bool
   private var socket: WebSocket?
   private var connectedSince: UInt64 = 0
   private var logon: (key: AccountKey, since: UInt64)?
@@ -17,8 +19,17 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var subscribed = 0
   private var underWay = 0
 
-  init(_ address: ClientAddress, returnsLimits: Bool) {
+  /// What a request leaves for its answer, whether it succeeds or not.
+  private struct Outcome {
+    /// The account whose new orders the request counts against.
+    var trader: AccountID?
+    /// The subscriptions that it has ended.
+    var ended: [Int] = []
+  }
+
+  init(_ address: ClientAddress, returnsLimits: Bool, isForOtherHost: Bool) {
     self.address = address
+    self.isForOtherHost = isForOtherHost
     self.returnsLimits = returnsLimits
   }
 
@@ -30,7 +41,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   func close(_ gateway: isolated Gateway) {
     socket = nil
     gateway.trust.detach(self)
-    end(gateway) { _ in true }
+    _ = end(gateway) { _ in true }
   }
 
   func resume(_ gateway: isolated Gateway) {}
@@ -49,23 +60,38 @@ final class CallSession: SocketSession, @unchecked Sendable {
   }
 
   fileprivate func answer(_ request: JSONValue, _ gateway: isolated Gateway) async {
-    var parameters = Parameters()
     var (status, result) = (200, JSON())
+    var (showsLimits, outcome) = (returnsLimits, Outcome())
     do throws(APIError) {
-      try gateway.limits.countRequest(of: address)
       let signed = SignedParameters(request["params"])
-      parameters = signed.parameters
+      showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
+      try gateway.limits.countRequest(of: address)
+      _ = try signed.parameters.flag("returnRateLimits")
+      switch request["params"]?.content {
+      case nil, .null, .object: break
+      case .array(let elements) where elements.isEmpty: break
+      case .array, .string, .number, .boolean: throw .invalid("params")
+      }
       guard let method = request["method"]?.text else { throw .missing("method") }
       (status, result) = try await answer(
-        method.hasPrefix("v3/") ? String(method.dropFirst(3)) : method, signed, gateway)
+        method.hasPrefix("v3/") ? String(method.dropFirst(3)) : method, signed, &outcome, gateway)
     } catch {
       gateway.note(error, from: address)
-      (status, result) = (error.status, error.json)
+      (status, result) = (error.status, error.withRetryTime(now: gateway.market.milliseconds).json)
     }
-    let showsLimits = parameters["returnRateLimits"].map { $0 != "false" } ?? returnsLimits
     answer(
       request["id"].map { JSON($0.source) } ?? .raw("null"), status, result,
-      limits: showsLimits ? gateway.requestLimits(of: address) : nil)
+      limits: showsLimits ? gateway.rateLimits(of: address, outcome.trader) : nil)
+    for id in outcome.ended {
+      socket?.send(
+        JSON.object {
+          $0["subscriptionId"] = id
+          $0.object("event") {
+            $0["e"] = "eventStreamTerminated"
+            $0[time: "E"] = gateway.market.milliseconds
+          }
+        })
+    }
     underWay -= 1
     if underWay == Self.underWayMax - 1 { socket?.isBusy = false }
   }
@@ -81,8 +107,12 @@ final class CallSession: SocketSession, @unchecked Sendable {
   }
 
   private func answer(
-    _ method: String, _ signed: SignedParameters, _ gateway: isolated Gateway
+    _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome, _ gateway: isolated Gateway
   ) async throws(APIError) -> (Int, JSON) {
+    if method.hasPrefix("session.") || method.hasPrefix("userDataStream."), Operation.byName[method] == nil {
+      let own = method == "userDataStream.unsubscribe" ? ["subscriptionId"] : []
+      try signed.parameters.refuseOthers(than: Self.commonParameters.union(own))
+    }
     switch method {
     case "session.logon":
       let key = try key(signed, for: [], gateway)
@@ -92,7 +122,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     case "session.status": return (200, status(gateway))
     case "session.logout":
       logon = nil
-      end(gateway) { $0.isOfLogon }
+      outcome.ended = end(gateway) { $0.isOfLogon }
       return (200, status(gateway))
     case "userDataStream.subscribe.signature":
       return (200, try await subscribe(try key(signed, for: .read, gateway), isOfLogon: false, gateway))
@@ -100,8 +130,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
       return (200, try await subscribe(try gateway.keys.key(logon?.key.key, for: .read), isOfLogon: true, gateway))
     case "userDataStream.unsubscribe":
       let id = try signed.parameters.integer("subscriptionId").map { Int($0) }
-      if let id, subscriptions[id] == nil { throw .invalid("subscriptionId") }
-      end(gateway, only: id) { _ in true }
+      if let id, subscriptions[id] == nil { throw .notSubscribed }
+      outcome.ended = end(gateway, only: id) { _ in true }
       return (200, .raw("{}"))
     case "session.subscriptions":
       return (200, JSON.array { for id in subscriptions.keys.sorted() { $0.element { $0["subscriptionId"] = id } } })
@@ -110,24 +140,31 @@ final class CallSession: SocketSession, @unchecked Sendable {
       var call = Call(
         operation: operation, parameters: signed.parameters, receivedMilliseconds: NodeClock.machine.nowMilliseconds)
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, gateway) }
+      if operation == .placeOrder || operation == .cancelReplace { outcome.trader = call.account?.account }
       let answer = try await gateway.answer(call)
       return (answer.status, answer.json)
     }
   }
 
-  /// Who asks: the signer, or whoever is logged on.
+  /// The key that has signed the request, or else the one that is logged on.
   private func key(
     _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ gateway: isolated Gateway
   ) throws(APIError) -> AccountKey {
     let (name, signature) = (signed.parameters["apiKey"], signed.parameters["signature"])
+    try gateway.checkProxy(isForOtherHost: isForOtherHost)
     if let logon, !gateway.keys.isValid(logon.key) { throw .permission }
     let key = try gateway.keys.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {
       try gateway.keys.check(signature, of: [signed.payload[...]], by: key)
     }
     try signed.parameters.checkTime(now: gateway.market.milliseconds)
-    if let socket { try gateway.attach(key, to: self) { socket.close(.policyViolation, "its key has changed") } }
+    if socket != nil { try gateway.attach(key, to: self) { self.revoke() } }
     return key
+  }
+
+  private func revoke() {
+    answer(.raw("null"), APIError.permission.status, APIError.permission.json, limits: nil)
+    socket?.close(.policyViolation, "its key has changed")
   }
 
   private func status(_ gateway: isolated Gateway) -> JSON {
@@ -175,13 +212,28 @@ final class CallSession: SocketSession, @unchecked Sendable {
     return JSON.object { $0["subscriptionId"] = id }
   }
 
+  /// - Returns: the ids of the subscriptions that it has ended, ascending.
   private func end(
     _ gateway: isolated Gateway, only id: Int? = nil, where isMeant: ((sink: AccountSink, isOfLogon: Bool)) -> Bool
-  ) {
-    for (other, subscription) in subscriptions where (id ?? other) == other && isMeant(subscription) {
-      subscriptions[other] = nil
-      subscription.sink.end(gateway)
+  ) -> [Int] {
+    let ended = subscriptions.filter { (id ?? $0.key) == $0.key && isMeant($0.value) }.keys.sorted()
+    for id in ended { subscriptions.removeValue(forKey: id)?.sink.end(gateway) }
+    return ended
+  }
+}
+
+extension APIError {
+  fileprivate static let notSubscribed = APIError(400, -2036, "User Data Stream subscription not active.")
+
+  /// A socket has no header `Retry-After`, so `data` names the time.
+  fileprivate func withRetryTime(now: UInt64) -> APIError {
+    guard let retryAfter, data == nil else { return self }
+    var error = self
+    error.data = JSON.object {
+      $0[time: "serverTime"] = now
+      $0[time: "retryAfter"] = now + UInt64(retryAfter) * 1_000
     }
+    return error
   }
 }
 
@@ -190,8 +242,17 @@ extension Gateway {
     Task(executorPreference: executor) { await session.answer(request, self) }
   }
 
-  fileprivate func requestLimits(of address: ClientAddress) -> JSON {
+  fileprivate func rateLimits(of address: ClientAddress, _ trader: AccountID?) -> JSON {
     JSON.array {
+      if let trader {
+        $0.element {
+          $0["rateLimitType"] = "ORDERS"
+          $0["interval"] = "SECOND"
+          $0["intervalNum"] = 10
+          $0["limit"] = configuration.ordersPerTenSeconds
+          $0["count"] = limits.orders(of: trader)
+        }
+      }
       $0.element {
         $0["rateLimitType"] = "REQUEST_WEIGHT"
         $0["interval"] = "MINUTE"

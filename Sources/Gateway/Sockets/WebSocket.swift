@@ -186,7 +186,9 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     dropWaiting()
     if payload.readableBytes == 0 { return close(payload) }
     let code = payload.getInteger(at: payload.readerIndex, as: UInt16.self) ?? 0
-    guard (1_000..<5_000).contains(code), ![1_005, 1_006, 1_015].contains(code) else { return close(.protocolError) }
+    guard [1_000...1_003, 1_007...1_014, 3_000...4_999].contains(where: { $0.contains(Int(code)) }) else {
+      return close(.protocolError)
+    }
     guard Self.isUTF8(payload.readableBytesView.dropFirst(2)) else { return close(.dataInconsistentWithMessage) }
     close(payload)
   }

@@ -44,7 +44,7 @@ package final class TLSHandler: ChannelDuplexHandler, RemovableChannelHandler {
   package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let bytes = Self.unwrapInboundIn(data)
     switch state {
-    case .secure: receive(bytes, context)
+    case .secure: if session?.hasEnded != true { receive(bytes, context) }
     case .plain: context.fireChannelRead(data)
     case .failed: break
     case .waiting where Self.beginsRecord(bytes):
@@ -74,9 +74,18 @@ package final class TLSHandler: ChannelDuplexHandler, RemovableChannelHandler {
       sendOwn(context)
       if !wasSettled, let binding = session.binding { context.fireUserInboundEventTriggered(Settled(binding: binding)) }
       if plain.readableBytes > 0 { context.fireChannelRead(Self.wrapInboundOut(plain)) }
-      if session.hasEnded { close(context: context, mode: .all, promise: nil) }
+      if session.hasEnded { endInput(context) }
     } catch {
       fail(error, context)
+    }
+  }
+
+  /// A `close_notify` ends only its sender's direction (RFC 8446, section 6.1), so it counts as TCP's own end does.
+  private func endInput(_ context: ChannelHandlerContext) {
+    if (try? context.channel.syncOptions?.getOption(.allowRemoteHalfClosure)) == true {
+      context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+    } else {
+      close(context: context, mode: .all, promise: nil)
     }
   }
 

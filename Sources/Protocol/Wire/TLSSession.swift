@@ -25,6 +25,12 @@ package final class TLSContext: @unchecked Sendable {
 
   deinit { rialto_tls_context_free(pointer) }
 
+  /// When its certificate and its issuer's are both valid, in seconds since 1970; nil if it has none.
+  package var validity: (from: Int, until: Int)? {
+    var (from, until): (Int64, Int64) = (0, 0)
+    return rialto_tls_validity(pointer, &from, &until) == 0 ? (Int(from), Int(until)) : nil
+  }
+
   private static let client = Result { () throws(TLSError) in try TLSContext(rialto_tls_dialling(), isServer: false) }
   private static let node = Result { () throws(TLSError) in try TLSContext(rialto_tls_listening(), isServer: true) }
 

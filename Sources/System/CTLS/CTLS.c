@@ -5,6 +5,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <string.h>
+#include <time.h>
 
 // MARK: Contexts
 
@@ -70,6 +71,26 @@ SSL_CTX *rialto_tls_serving(const char *chain, const char *key) {
   int is_loaded = SSL_CTX_use_certificate_chain_file(context, chain) == 1 &&
       SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 && SSL_CTX_check_private_key(context) == 1;
   return is_loaded ? context : dropped(context);
+}
+
+static int narrow(const X509 *certificate, int64_t *from, int64_t *until) {
+  struct tm first, last;
+  if (!ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &first)) return 0;
+  if (!ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &last)) return 0;
+  int64_t start = timegm(&first), end = timegm(&last);
+  if (start > *from) *from = start;
+  if (end < *until) *until = end;
+  return 1;
+}
+
+int rialto_tls_validity(SSL_CTX *context, int64_t *from, int64_t *until) {
+  *from = INT64_MIN;
+  *until = INT64_MAX;
+  const X509 *own = SSL_CTX_get0_certificate(context);
+  STACK_OF(X509) *chain = NULL;
+  if (own == NULL || !narrow(own, from, until) || !SSL_CTX_get0_chain_certs(context, &chain)) return rialto_tls_failed;
+  // Clients may reach a root without the further ones, so those may have expired.
+  return sk_X509_num(chain) < 1 || narrow(sk_X509_value(chain, 0), from, until) ? 0 : rialto_tls_failed;
 }
 
 void rialto_tls_context_free(SSL_CTX *context) { SSL_CTX_free(context); }

@@ -2,6 +2,7 @@
 #define RIALTO_CTLS_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 // The system's OpenSSL, as far as Rialto uses its TLS. Much of its interface is macros, which Swift does not see.
 // Nothing here touches a socket: bytes go in and come out.
@@ -15,6 +16,8 @@ rialto_tls_context *_Nullable rialto_tls_dialling(void);
 rialto_tls_context *_Nullable rialto_tls_listening(void);
 /// TLS 1.2 and 1.3, with a chain of certificates and its key from PEM files.
 rialto_tls_context *_Nullable rialto_tls_serving(const char *_Nonnull chain, const char *_Nonnull key);
+/// When a context's certificate and its issuer's are valid, in seconds since 1970. Returns 0, or `rialto_tls_failed`.
+int rialto_tls_validity(rialto_tls_context *_Nonnull context, int64_t *_Nonnull from, int64_t *_Nonnull until);
 void rialto_tls_context_free(rialto_tls_context *_Nonnull context);
 
 rialto_tls *_Nullable rialto_tls_new(rialto_tls_context *_Nonnull context, int is_server);

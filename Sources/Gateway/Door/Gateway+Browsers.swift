@@ -1,0 +1,114 @@
+import NIOCore
+import NIOHTTP1
+import RialtoClient
+
+/// Which web pages may read and sign, and which requests may use demo keys.
+extension Gateway {
+  private static let exposedHeaders = "Retry-After, Date, X-MBX-USED-WEIGHT-1M, X-MBX-ORDER-COUNT-10S"
+
+  /// Any page may read what is public; only trusted ones may read the answer to what they signed.
+  func allowOrigin(of request: HTTPRequest, isSigned: Bool, _ response: inout HTTPResponse) {
+    let origin = request["Origin"]
+    if !isSigned {
+      guard request.method == .GET else { return }
+      response["Access-Control-Allow-Origin"] = "*"
+    } else {
+      guard let origin, foreignOrigin(of: request) == nil else { return }
+      response["Access-Control-Allow-Origin"] = origin
+      response["Vary"] = "Origin"
+    }
+    if origin != nil { response["Access-Control-Expose-Headers"] = Self.exposedHeaders }
+  }
+
+  func preflight(_ request: HTTPRequest, from address: ClientAddress) -> HTTPResponse {
+    guard let origin = request["Origin"] else { return refusal(.otherMethod, to: address) }
+    var response = HTTPResponse(204, JSON())
+    if foreignOrigin(of: request) == nil {
+      response["Access-Control-Allow-Origin"] = origin
+      response["Access-Control-Allow-Methods"] = "GET, POST, PUT, DELETE"
+    } else {
+      // The answer to the request itself says whether this page may read it.
+      guard ["GET", "HEAD"].contains(request["Access-Control-Request-Method"]),
+        Operation.byPath["GET \(request.path)"]?.permission ?? .anybody == .anybody
+      else { return refusal(APIError(405, APIError.otherMethod.code, Self.advice(for: origin)), to: address) }
+      response["Access-Control-Allow-Origin"] = "*"
+      response["Access-Control-Allow-Methods"] = "GET"
+    }
+    response["Access-Control-Allow-Headers"] = "X-MBX-APIKEY, X-MBX-TIME-UNIT, Content-Type, *"
+    response["Vary"] = "Origin"
+    return response
+  }
+
+  /// - Throws: -2015 with this status, if the request comes from a page that may not sign.
+  func checkOrigin(of request: HTTPRequest, status: Int) throws(APIError) {
+    guard let origin = foreignOrigin(of: request) else { return }
+    throw APIError(status, APIError.permission.code, Self.advice(for: origin))
+  }
+
+  /// - Throws: -2015 if a proxy would give another machine the demo keys, which trade for every account.
+  func checkProxy(isForOtherHost: Bool) throws(APIError) {
+    guard isForOtherHost, keys.takesDemoKeys else { return }
+    throw APIError(
+      401, APIError.permission.code,
+      "Demo keys work on this machine only, and a proxy has forwarded this request for another one. Start the gateway "
+        + "with --keys.")
+  }
+
+  private static func advice(for origin: String) -> String {
+    "A page of the origin \(origin.clipped(utf8Max: 300)) may not sign requests. Start the gateway with --http-origin "
+      + "and that origin, or let the proxy pass on the header Host."
+  }
+
+  /// - Returns: nil if the request comes from no browser, from the gateway's own page, or from a known origin.
+  private func foreignOrigin(of request: HTTPRequest) -> String? {
+    guard let given = request["Origin"] else { return nil }
+    let origin = Self.canonical(given)
+    if configuration.origins.contains(where: { Self.canonical($0) == origin }) { return nil }
+    guard let host = request["Host"], ["http://", "https://"].contains(where: { Self.canonical($0 + host) == origin })
+    else { return given }
+    // Another page could point its own name at this machine and pass for ours, and the demo keys are no secret.
+    let name = Address(host)?.host ?? host
+    let isOurs = !keys.takesDemoKeys || name == "localhost" || (try? SocketAddress(ipAddress: name, port: 0)) != nil
+    return isOurs ? nil : given
+  }
+
+  /// An origin as browsers write it: in lower case, and without the default port.
+  private static func canonical(_ origin: String) -> String {
+    let origin = origin.lowercased()
+    let port = origin.hasPrefix("https://") ? ":443" : ":80"
+    return origin.hasSuffix(port) ? String(origin.dropLast(port.count)) : origin
+  }
+}
+
+extension HTTPRequest {
+  /// Whether a proxy says that it passes the request on for a client that is not on this machine, or that it hides.
+  var isForOtherHost: Bool {
+    var clients: [String] = []
+    for (name, value) in head.headers where name.utf8.count >= "Forwarded".utf8.count {
+      switch name.lowercased() {
+      case "x-forwarded-for", "x-real-ip": clients += value.split(separator: ",").map(String.init)
+      case "forwarded":
+        for hop in value.lowercased().filter({ !$0.isWhitespace }).split(separator: ",") {
+          let client = hop.split(separator: ";").first { $0.hasPrefix("for=") }
+          clients.append(String(client?.dropFirst("for=".count) ?? "unknown"))
+        }
+      default: break
+      }
+    }
+    return clients.contains { client in
+      let text = client.filter { !$0.isWhitespace && $0 != "\"" }
+      let host = Address(text)?.host ?? text.filter { $0 != "[" && $0 != "]" }
+      return (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback != true
+    }
+  }
+}
+
+extension SocketAddress {
+  var isLoopback: Bool {
+    switch self {
+    case .v4: ipAddress?.hasPrefix("127.") == true
+    case .v6: ipAddress == "::1" || ipAddress?.hasPrefix("::ffff:127.") == true
+    case .unixDomainSocket: true
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import RialtoClient
+import Testing
+
+@testable import Gateway
+
+/// A socket that is meant for an account's events never stays silent about a key or a limit.
+struct SocketAccountTests {
+  @Test(arguments: [String(repeating: "k", count: 64), "short"]) func anUnknownListenKeyIsTold(
+    name: String
+  )
+    async throws
+  {
+    try await withLonelyGateway { _, address in
+      try await DoorClient.connect(to: address) { client in
+        _ = try await client.upgrade("/ws/\(name)")
+        #expect(try await client.frame().hasPrefix(#"{"e":"listenKeyExpired""#))
+        #expect(try await client.frame().hasPrefix("close 1008 no such listen key"))
+      }
+    }
+  }
+
+  @Test func otherStreamsOutlastAnUnknownListenKey() async throws {
+    let name = String(repeating: "k", count: 64)
+    try await withLonelyGateway { _, address in
+      try await DoorClient.connect(to: address) { client in
+        _ = try await client.upgrade("/stream?streams=btcusd@trade/\(name)")
+        #expect(try await client.frame().hasPrefix(#"{"stream":"\#(name)","data":{"e":"listenKeyExpired""#))
+        try await client.say(#"{"method":"SUBSCRIBE","params":["\#(name)"],"id":1}"#)
+        #expect(try await client.frame().contains("no such stream or listen key"))
+      }
+    }
+  }
+
+  @Test func aLimitSaysWhenToComeAgain() async throws {
+    try await withLonelyGateway {
+      $0.requestsPerMinute = 1
+    } _: { _, address in
+      try await DoorClient.connect(to: address) { client in
+        _ = try await client.upgrade("/ws-api/v3")
+        // A minute may end in between.
+        var answer = ""
+        for _ in 0..<3 where !answer.contains("429") {
+          try await client.say(#"{"method":"ping"}"#)
+          answer = try await client.frame()
+        }
+        let times = try #require(answer.firstMatch(of: /"data":\{"serverTime":(\d+),"retryAfter":(\d+)\}/))
+        #expect((1...60_000).contains((Int(times.2) ?? 0) - (Int(times.1) ?? 0)))
+      }
+    }
+  }
+
+  @Test func anOrderIsToldItsAccountsLimitEvenIfItFails() async throws {
+    let time = NodeClock.machine.nowMilliseconds
+    let payload = Array("apiKey=demo-7&recvWindow=60000&timestamp=\(time)".utf8)
+    let signature = HMAC().code(of: [payload[...]], secret: Array("demo-7".utf8))
+    let parameters = #"{"apiKey":"demo-7","recvWindow":60000,"timestamp":\#(time),"signature":"\#(signature)"}"#
+    try await withLonelyGateway { _, address in
+      try await DoorClient.connect(to: address) { client in
+        _ = try await client.upgrade("/ws-api/v3")
+        try await client.say(#"{"method":"order.place","params":\#(parameters)}"#)
+        #expect(try await client.frame().contains(#""rateLimits":[{"rateLimitType":"ORDERS""#))
+      }
+    }
+  }
+
+  @Test func whatASessionCannotDoIsNamed() async throws {
+    try await withLonelyGateway { _, address in
+      try await DoorClient.connect(to: address) { client in
+        _ = try await client.upgrade("/ws-api/v3")
+        for (request, word) in [
+          (#""session.status","params":{"colour":1}"#, "'colour'"), (#""ping","params":[1]"#, "'params'"),
+          (#""ping","params":{"returnRateLimits":"no"}"#, "'returnRateLimits'"),
+          (#""userDataStream.unsubscribe","params":{"subscriptionId":3}"#, "-2036"),
+        ] {
+          try await client.say(#"{"method":\#(request)}"#)
+          #expect(try await client.frame().contains(word), "\(request)")
+        }
+      }
+    }
+  }
+}
