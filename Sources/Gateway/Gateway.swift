@@ -14,6 +14,7 @@ public actor Gateway {
   nonisolated let executor: LoopExecutor
   nonisolated let logger: Logger
 
+  let chooser: NodeChooser
   /// Instruments, books, trades and candles.
   var market: MarketRoom
   let accounts: AccountRooms
@@ -37,6 +38,7 @@ public actor Gateway {
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
     executor = LoopExecutor(loop)
+    chooser = NodeChooser(configuration, loop: loop)
     accounts = AccountRooms(loop, nodes: configuration.nodes.count)
     keys = KeyRing(configuration.keys)
     trust = GatewayTrust(configuration)

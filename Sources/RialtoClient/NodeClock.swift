@@ -12,6 +12,8 @@
 public struct NodeClock: Sendable {
   private let milliseconds: UInt64
   private let asked: ContinuousClock.Instant
+  /// After clocks were set back, the cluster's time runs at half speed until it has lost this much.
+  fileprivate var leadMilliseconds: UInt64 = 0
   /// By how much this machine's clock was ahead of the node's; below zero if it was behind.
   public let machineAheadMilliseconds: Int64
 
@@ -29,7 +31,14 @@ public struct NodeClock: Sendable {
   /// as the question took to get there.
   public var nowMilliseconds: UInt64 {
     let (seconds, attoseconds) = asked.duration(to: .now).components
-    return milliseconds + UInt64(clamping: seconds) * 1_000 + UInt64(clamping: attoseconds / 1_000_000_000_000_000)
+    let passed = UInt64(clamping: seconds) * 1_000 + UInt64(clamping: attoseconds / 1_000_000_000_000_000)
+    return milliseconds + passed - min(passed / 2, leadMilliseconds)
+  }
+
+  /// Whether this machine's clock has moved against this one since the node was asked.
+  package var hasDrifted: Bool {
+    let ahead = Int64(clamping: Self.machineMilliseconds) - Int64(clamping: nowMilliseconds)
+    return (ahead - machineAheadMilliseconds).magnitude > Limits.stampAheadMillisecondsMax / 2
   }
 
   /// This machine's own, for nodes that do not tell theirs.
@@ -38,14 +47,18 @@ public struct NodeClock: Sendable {
     return NodeClock(milliseconds: now, asked: .now, machineMilliseconds: now)
   }
 
-  fileprivate static var machineMilliseconds: UInt64 { UInt64(max(0, Date().timeIntervalSince1970 * 1_000)) }
+  /// What this machine's clock shows, since 1970.
+  package static var machineMilliseconds: UInt64 { UInt64(max(0, Date().timeIntervalSince1970 * 1_000)) }
 }
 
 extension RialtoClient {
   /// Asks the node for its time.
   public func clock() async throws(ClientError) -> NodeClock {
     let (asked, machine) = (ContinuousClock.now, NodeClock.machineMilliseconds)
-    guard let milliseconds = try await status().clockMilliseconds else { return .machine }
-    return NodeClock(milliseconds: milliseconds, asked: asked, machineMilliseconds: machine)
+    let status = try await status()
+    guard let milliseconds = status.clockMilliseconds else { return .machine }
+    var clock = NodeClock(milliseconds: milliseconds, asked: asked, machineMilliseconds: machine)
+    clock.leadMilliseconds = UInt64(clamping: status.clockLeadMilliseconds ?? 0)
+    return clock
   }
 }

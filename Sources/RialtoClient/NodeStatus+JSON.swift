@@ -29,7 +29,8 @@ extension NodeStatus {
       "fsync_p50_us": self.fsyncP50Microseconds, "fsync_p99_us": self.fsyncP99Microseconds,
       "uptime_seconds": self.uptimeSeconds, "version": self.version, "secure": self.isSecure ?? false,
       "exposure": self.exposure, "journal_bytes": self.journalBytes ?? 0, "journal_lag": self.journalLag ?? 0,
-      "tables_lock": self.tablesLock,
+      "tables_lock": self.tablesLock, "not_ready": notReadyReason, "missing_nodes": missingNodes.map(\.json),
+      "clock_lead_ms": self.clockLeadMilliseconds, "wal_bytes": self.walBytes, "warnings": warnings,
       "former_members": (self.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) },
     ])
   }

@@ -84,6 +84,10 @@ extension NodeStatus {
     public var uptimeSeconds: UInt64
     /// The time that it stamps orders with, milliseconds since 1970; nil from a node that does not tell it.
     public var clockMilliseconds: UInt64?
+    /// By how much the cluster's time is ahead of this node's own clock; below zero if it is behind.
+    public var clockLeadMilliseconds: Int64?
+    /// Whether it only follows the others; nil from a node that does not tell it.
+    public var isObserver: Bool?
     /// Whether it knows `SubscribeRequest.Content.ownRejections`; nil from a node that has never heard of it.
     public var tellsRejections: Bool?
     /// Whether the node answers `HistoryQuestion`s, and subscriptions to `accountOrders` and `tape`.
@@ -128,6 +132,10 @@ extension NodeStatus {
     public var journalLag: UInt64?
     /// Which other program keeps the node from writing its tables, and what to do; nil if none does.
     public var tablesLock: String?
+    /// Bytes in SQLite's write-ahead log after the last commit; nil from a node that does not tell them.
+    public var walBytes: UInt64?
+    /// That another program's read makes that log grow, and what to do; nil if none does.
+    public var longReader: String?
     /// The newest snapshot on disk, and how many final entries it stands for; 0 while there is none.
     public var snapshotNumber: UInt64 = 0
     public var snapshotEntries: UInt64 = 0
@@ -140,6 +148,8 @@ extension NodeStatus {
     public var view: UInt64
     /// Names of the view's members.
     public var members: [String] = []
+    /// Former members that have neither left nor been expelled; the newest 64. Nil from a node that forgets them.
+    public var dropped: [MissingNode]?
     /// Between two views: nothing becomes final meanwhile.
     public var isWedged = false
     /// Too few members are heard, and nothing new becomes final.
@@ -169,6 +179,8 @@ extension NodeStatus {
   public struct Condition: Codable, Equatable, Sendable {
     /// Takes orders.
     public var ready = false
+    /// Why an order could not become final there. Earlier versions do not tell it: read `notReadyReason`.
+    public var obstacle: String?
     /// `sound`, `suspect`, `rebuilding` or `unreconciled`; in the latter two it serves nothing but this. Or `diskFull`.
     public var health = "sound"
     /// Digests with the same entries and another book; anything but 0 is an error.

@@ -3,7 +3,6 @@ import RialtoClient
 
 /// Connections in the names of accounts.
 extension Gateway {
-  private static let connectMillisecondsMax: Int64 = 2_000
   /// Between two rounds over all nodes.
   private static let pauseMilliseconds: Int64 = 200
   /// How long an order is looked for that nobody here has heard of: another node may just have taken it.
@@ -33,13 +32,13 @@ extension Gateway {
     for room in rooms { await room.keeper?.value }
   }
 
-  /// Connects to the first node that answers, and to the next one when that is lost; ends when there is none.
+  /// Connects to the chosen node, and again whenever the connection ends; gives up when no node answers.
   private func keepConnected(_ room: AccountRoom) async {
-    var (place, attempts) = (0, 0)
+    var attempts = 0
     while !room.isClosed {
       var error = ClientError.closed
       do throws(ClientError) {
-        let client = try await connect(room, to: configuration.nodes[place % configuration.nodes.count])
+        let client = try await connect(room)
         error = await withCheckedContinuation { room.whenLost($0) }
         if room.wasReady { attempts = 0 }
         await client.close()
@@ -47,8 +46,9 @@ extension Gateway {
         error = failure
         room.loseConnection(failure)
       }
-      (place, attempts) = (place + 1, attempts + 1)
-      guard attempts % configuration.nodes.count == 0, !room.isClosed else { continue }
+      attempts += 1
+      if room.isClosed { break }
+      if await chooser.review(), attempts % configuration.nodes.count != 0 { continue }
       room.tellOpeners(.unavailable("\(error)"))
       if room.unsent.isEmpty { break }
       try? await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
@@ -56,12 +56,9 @@ extension Gateway {
     accounts.close(room)
   }
 
-  private func connect(_ room: AccountRoom, to address: Address) async throws(ClientError) -> RialtoClient {
+  private func connect(_ room: AccountRoom) async throws(ClientError) -> RialtoClient {
     let connection = room.connection
-    let client = try await RialtoClient.connect(
-      to: address, account: room.account, name: "gateway", group: loop,
-      timeoutMilliseconds: Self.connectMillisecondsMax, credential: configuration.credential
-    ) { room.take($0, connection) }
+    let (client, _) = try await chooser.connect(account: room.account) { room.take($0, connection) }
     try await client.followRejections()
     room.begin(client)
     _ = try await client.follow(.accountOrders) { room.take($0, connection) }

@@ -69,6 +69,12 @@ package actor ClusterSurvey {
     return ClusterPicture(nodes(local), home: home ?? places.first { $0.reading != nil }?.name, isDemo: demo != nil)
   }
 
+  /// Shows this cluster from now on, whichever node answered first.
+  func keep(to cluster: Hash256) {
+    if self.cluster != nil, self.cluster != cluster { places = seeds.map { Place(address: $0) } }
+    self.cluster = cluster
+  }
+
   package func close() async {
     isClosed = true
     for client in places.compactMap(\.client) { await client.close() }
@@ -88,14 +94,16 @@ package actor ClusterSurvey {
         timeoutMilliseconds: Self.patienceMilliseconds, requestTimeoutMilliseconds: Self.patienceMilliseconds,
         credential: credential)
     }
-    let reading = if let client { await ClusterPicture.Reading(of: client) } else { nil as ClusterPicture.Reading? }
+    var reading = if let client { await ClusterPicture.Reading(of: client) } else { nil as ClusterPicture.Reading? }
+    cluster = cluster ?? client?.clusterID
+    // A node of another cluster may have answered first meanwhile.
+    if client?.clusterID != cluster { reading = nil }
     guard !isClosed, let index = places.firstIndex(where: { $0.address == address }) else { return }
     places[index].isAsking = false
     places[index].asked = .now
     places[index].reading = reading
     places[index].client = reading == nil ? nil : client
     guard let status = reading?.status else { return }
-    cluster = cluster ?? client?.clusterID
     places[index].name = status.name
     places[index].known = .now
     for peer in status.peers { if let address = Address(peer.address) { learn(peer.name, at: address) } }

@@ -15,6 +15,9 @@ extension Gateway {
     case ("ready", 1):
       try expect(.GET)
       return try await readiness()
+    case ("live", 1):
+      try expect(.GET)
+      return JSON.object { $0["live"] = true }
     case ("status", 1):
       try expect(.GET)
       return JSON(try await nodeStatus().json(at: market.node))
@@ -46,8 +49,8 @@ extension Gateway {
   func askNode<Value: Sendable>(
     _ question: (RialtoClient) async throws(ClientError) -> Value
   ) async throws(APIError) -> Value {
-    guard let client = market.client else { throw .unavailable(market.refusal) }
-    do throws(ClientError) { return try await question(client) } catch { throw .unavailable("\(error)") }
+    guard let client = market.client else { throw .notReady(market.refusal) }
+    do throws(ClientError) { return try await question(client) } catch { throw .notReady("\(error)") }
   }
 
   func nodeStatus() async throws(APIError) -> NodeStatus {
@@ -56,10 +59,12 @@ extension Gateway {
 
   func picture() async -> ClusterPicture { await survey.look(home: market.client?.welcome.nodeName) }
 
-  /// - Throws: 503 and why, if the node takes no orders.
+  /// - Throws: 503 and why, if an order could not become final through this gateway.
   func readiness() async throws(APIError) -> JSON {
-    let status = try await nodeStatus()
-    guard status.ready else { throw .unavailable("\(status.name) takes no orders now; its health: \(status.health).") }
+    let obstacle = await chooser.obstacle()
+    guard door?.isClosing == false else { throw .notReady("This gateway is stopping.") }
+    if let obstacle { throw .notReady(obstacle) }
+    guard market.client != nil else { throw .notReady(market.refusal) }
     return JSON.object { $0["ready"] = true }
   }
 
@@ -91,7 +96,7 @@ extension Gateway {
       case "add": .add
       default: throw .unknownPath
       }
-    guard demoActions < Self.actionsMax else { throw .unavailable("Earlier actions are still running.") }
+    guard demoActions < Self.actionsMax else { throw .notReady("Earlier actions are still running.") }
     demoActions += 1
     defer { demoActions -= 1 }
     do {
@@ -117,6 +122,9 @@ extension JSON {
 }
 
 extension APIError {
+  /// As `unavailable`, without the words that only trading libraries need.
+  static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }
+
   /// - Parameter before: the newest checkpoint before the one that was asked for.
   static func noCheckpoint(before: UInt64?) -> APIError {
     let hint = before.map { "the one before it is \($0)" } ?? "it keeps no earlier one"

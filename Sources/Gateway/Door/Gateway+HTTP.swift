@@ -100,7 +100,7 @@ extension Gateway {
         let path = request.path.dropFirst(Self.ownPrefix.count)
         isSigned = path.hasPrefix("orders/")
         // A load balancer's question is no client's, and must not be refused for its rate.
-        if path != "ready" { try limits.countRequest(of: address) }
+        if path != "ready", path != "live" { try limits.countRequest(of: address) }
         response = HTTPResponse(200, try await answerOwn(path, request))
       } else if Self.isSocketPath(request.path) {
         throw .noUpgrade

@@ -7,8 +7,9 @@ extension Gateway {
   static let nodeWaitedMilliseconds: Int64 = 2_000
   private static let reconnectMilliseconds: Int64 = 250
 
-  /// Connects in the background: to the first node that answers, and to the next one when that is lost.
+  /// Connects to the chosen node in the background, and again whenever the connection ends.
   func startMarket() async {
+    await chooser.start()
     market.keeper = Task { await keepMarketConnected() }
     let round = TimeAmount.milliseconds(Self.roundMilliseconds)
     market.timer = loop.scheduleRepeatedTask(initialDelay: round, delay: round) { [weak self] _ in
@@ -23,6 +24,7 @@ extension Gateway {
     let client = market.client.take()
     market.refusal = "This gateway is stopping."
     wakeCandleReaders()
+    await chooser.close()
     await client?.close()
     await market.keeper?.value
   }
@@ -30,38 +32,37 @@ extension Gateway {
   private func keepMarketConnected() async {
     var attempts = 0
     while !Task.isCancelled {
-      let address = configuration.nodes[attempts % configuration.nodes.count]
       attempts += 1
       let (ends, end) = AsyncStream.makeStream(of: ClientError.self)
+      var reached: RialtoClient?
       do throws(ClientError) {
-        market.client = try await connectMarket(to: address, end)
-        market.node = address
+        let (client, address) = try await chooser.connect(account: AccountID(0))
+        reached = client
+        await survey.keep(to: client.clusterID)
+        try await followMarket(client, end)
+        (market.client, market.node, reached) = (client, address, nil)
+        accounts.isFinalityStopped = false
         logger.info("market connected", metadata: ["node": "\(address)"])
         for await error in ends { throw error }
       } catch {
-        if market.refusal != "\(error)" {
-          logger.info("market not connected", metadata: ["node": "\(address)", "reason": "\(error)"])
-        }
+        if market.refusal != "\(error)" { logger.info("market not connected", metadata: ["reason": "\(error)"]) }
         market.refusal = "\(error)"
       }
       market.client = nil
       market.tape.disconnect()
-      // All of them have been asked.
+      await reached?.close()
+      await chooser.review(avoidsChosen: reached != nil)
       if attempts % configuration.nodes.count == 0 {
         try? await Task.sleep(for: .milliseconds(Self.reconnectMilliseconds))
       }
     }
   }
 
+  /// Returns once the connection has told all books and trades up to now.
   /// - Parameter end: takes the reason when the connection ends.
-  /// - Returns: a connection that has told all books and trades up to now.
-  private func connectMarket(
-    to address: Address, _ end: AsyncStream<ClientError>.Continuation
-  ) async throws(ClientError) -> RialtoClient {
-    let client = try await RialtoClient.connect(
-      to: address, account: AccountID(0), name: "gateway", clusterID: market.cluster, group: loop,
-      credential: configuration.credential)
-    market.cluster = client.clusterID
+  private func followMarket(
+    _ client: RialtoClient, _ end: AsyncStream<ClientError>.Continuation
+  ) async throws(ClientError) {
     client.setUpdates(false)
     market.clock = try await client.clock()
     market.take(try await client.instruments())
@@ -82,7 +83,6 @@ extension Gateway {
     try await client.ping()
     try await readMissingTrades(client)
     try await catchUp()
-    return client
   }
 
   // MARK: What it tells

@@ -9,8 +9,6 @@ struct MarketRoom {
   var node: Address
   /// Why there is none.
   var refusal = "No node has answered yet."
-  /// The cluster of the first connection; later ones must belong to it, too.
-  var cluster: Hash256?
   var clock = NodeClock.machine
   var keeper: Task<Void, Never>?
   var timer: RepeatedTask?

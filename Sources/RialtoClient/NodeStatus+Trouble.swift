@@ -1,0 +1,70 @@
+/// A node that the cluster counts on and lacks: it is down or cut off, and has neither left nor been expelled.
+public struct MissingNode: Codable, Hashable, Sendable {
+  public var name: String
+  /// Where it listened last, `host:port`; empty if that is not known.
+  public var address: String
+
+  public init(name: String, address: String) { (self.name, self.address) = (name, address) }
+
+  /// The nodes that a cluster lacks, according to the nodes that answered.
+  ///
+  /// Only the newest view counts. A node is missing if no node of that view is connected to it as a member.
+  package static func among(_ statuses: [NodeStatus]) -> [MissingNode] {
+    let view = statuses.map(\.view).max()
+    let newest = statuses.filter { $0.view == view }
+    // Earlier versions forget a node once the view has dropped it.
+    let witnesses = newest.contains { $0.dropped != nil } ? newest.filter { $0.dropped != nil } : newest
+    let members = witnesses.filter { $0.origin != nil }
+    let lists = (members.isEmpty ? witnesses : members).map(\.missingNodes)
+    return (lists.first ?? []).filter { node in
+      lists.allSatisfy { $0.contains { $0.name == node.name } }
+        && !newest.contains { $0.name == node.name && $0.origin != nil }
+    }
+  }
+
+  package var json: JSONLine { JSONLine(["name": name, "address": address.isEmpty ? nil : address]) }
+}
+
+/// What is wrong at a node, as every command, the gateway and the metrics judge it.
+extension NodeStatus {
+  /// A smaller difference between two clocks is not worth a word.
+  package static let clockLeadMillisecondsMax: Int64 = 2_000
+
+  /// Why an order could not become final at this node now; nil if it could.
+  public var notReadyReason: String? {
+    if let obstacle = self.obstacle { return obstacle }
+    // Earlier versions give no reason.
+    let waiting = self.awaited.map { "; it waits for \($0)" } ?? ""
+    if self.isFinalityStopped { return "finality has stopped at this node" + waiting }
+    if self.ready { return nil }
+    if !serves || self.health == Self.diskFull { return "this node takes no orders; its health: \(self.health)" }
+    return (self.origin == nil ? "this node is not a member" : "this node takes no orders yet") + waiting
+  }
+
+  /// Whether it is meant to make orders final and cannot. An observer is not meant to.
+  package var isOutOfService: Bool {
+    let mayObserve = self.isObserver ?? (self.origin == nil)
+    return notReadyReason != nil && (!mayObserve || !serves || self.health == Self.diskFull)
+  }
+
+  /// The nodes that the view has dropped, and the members that this member has no connection to.
+  public var missingNodes: [MissingNode] {
+    let silent = self.origin == nil ? [] : self.peers.filter { !$0.connected }
+    return silent.map { MissingNode(name: $0.name, address: $0.address) } + (self.dropped ?? [])
+  }
+
+  /// What lasts and needs a look, although orders become final.
+  package var warnings: [String] {
+    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader].compactMap(\.self)
+  }
+
+  /// - Parameter lead: by how many milliseconds the cluster's time is ahead of a node's clock.
+  package static func clockWarning(lead: Int64) -> String? {
+    guard lead.magnitude > clockLeadMillisecondsMax else { return nil }
+    let seconds = (lead.magnitude / 1_000).grouped
+    guard lead > 0 else { return "the cluster's time is \(seconds) s behind this node's clock; set the clock" }
+    return "the cluster's time is \(seconds) s ahead of this node's clock, and so are stamps, expiries and candles. If "
+      + "the clock is wrong, set it. If it was set back, the cluster's time runs at half speed and meets it in "
+      + "\((lead.magnitude / 500).grouped) s"
+  }
+}
