@@ -23,6 +23,8 @@ public struct GatewayConfiguration: Sendable {
   public var requestsPerMinute = 1_200_000
   public var ordersPerTenSeconds = 1_000_000
   public var logger: Logger
+  /// How many lines of its log this process has dropped, for the metrics.
+  package var droppedLogLines: @Sendable () -> UInt64 = { 0 }
   /// The local cluster that the page may control; nil for any other.
   package var demo: (any DemoCluster)?
 

@@ -9,9 +9,9 @@ struct GatewayCommand: AsyncParsableCommand {
     commandName: "gateway",
     abstract: "Answer HTTP and WebSocket in front of one node or several.",
     discussion: """
-      A gateway is a client of its nodes. It talks to one of them, and to the next when it loses that one. A node can \
-      run a gateway of its own instead: `rialto node --http`. If the nodes ask for a key, RIALTO_KEY_FILE names a file \
-      with one of the scope admin.
+      A gateway is a client of its nodes. It uses one of them, and moves to another when orders do not become final \
+      there. It keeps to the cluster of the first node that answers. A node can run a gateway of its own instead: \
+      `rialto node --http`. If the nodes ask for a key, RIALTO_KEY_FILE names a file with one of the scope admin.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it, after the answers that are under way. After `nohup` it ignores \
       SIGHUP.
@@ -31,6 +31,7 @@ struct GatewayCommand: AsyncParsableCommand {
   @Flag(help: "Print one line of JSON on stdout once the gateway listens.") var json = false
 
   func run() async throws {
+    Output.stopWaitingForReaders()
     var configuration = try options.configuration(
       listen: http, access, nodes: to.addresses, logger: .standardError(logLevel))
     let key = try OwnKey.given()

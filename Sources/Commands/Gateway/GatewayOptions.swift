@@ -99,6 +99,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
         advice: "Give --tls-cert and --tls-key, or listen on 127.0.0.1 behind a proxy.")
     }
     configuration.origins = origins
+    configuration.droppedLogLines = { Output.droppedLines }
     configuration.checksFunds = checkFunds
     if let credit { configuration.credit = credit }
     if let requestsPerMinute { configuration.requestsPerMinute = requestsPerMinute }
@@ -149,7 +150,7 @@ extension Logger {
     guard let level = Logger.Level(rawValue: option) else {
       throw CommandError("--log-level \(option) is none of trace, debug, info, notice, warning, error, critical")
     }
-    var logger = Logger(label: "rialto", factory: { StreamLogHandler.standardError(label: $0) })
+    var logger = Logger(label: "rialto", factory: { OutputLogHandler(label: $0) })
     logger.logLevel = level
     return logger
   }

@@ -99,6 +99,7 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
+    Output.stopWaitingForReaders()
     let configuration = try makeConfiguration()
     var access = access
     access.secure = configuration.isSecure

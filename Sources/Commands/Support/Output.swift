@@ -40,8 +40,21 @@ package enum Output {
   /// Whether a result was lost, and its user was told.
   private static let hasLostResult = Atomic(false)
 
+  private static let queues = Mutex<(results: LineQueue, notes: LineQueue)?>(nil)
+  /// How long a process that ends waits for the reader of each queue.
+  private static let flushSeconds = 1.0
+
+  /// From here on no line waits for its reader: a node or a gateway must go on when nothing reads its log.
+  static func stopWaitingForReaders() {
+    queues.withLock { $0 = $0 ?? (LineQueue(STDOUT_FILENO) { noteLostResult($0) }, LineQueue(STDERR_FILENO)) }
+  }
+
+  /// Lines that were lost since `stopWaitingForReaders`.
+  static var droppedLines: UInt64 { queues.withLock { $0.map { $0.results.dropped + $0.notes.dropped } ?? 0 } }
+
   /// One line on stdout, at once. If it cannot be written, the command goes on, and ends with `ExitCode.couldNot`.
   package static func result(_ line: String) {
+    if let queue = queues.withLock({ $0?.results }) { return queue.add(line) }
     let code = write(line + "\n", to: STDOUT_FILENO)
     if code != 0 { noteLostResult(code) }
   }
@@ -54,7 +67,10 @@ package enum Output {
   }
 
   /// One line on stderr, at once: tables, progress, warnings. Where it cannot be written there is nowhere to say so.
-  package static func note(_ line: String) { _ = write(line + "\n", to: STDERR_FILENO) }
+  package static func note(_ line: String) {
+    if let queue = queues.withLock({ $0?.notes }) { return queue.add(line) }
+    _ = write(line + "\n", to: STDERR_FILENO)
+  }
 
   private static func noteLostResult(_ code: Int32) {
     // A reader such as `head` that has seen enough loses nothing.
@@ -64,8 +80,11 @@ package enum Output {
 
   /// Ends the process: with `code`, or with `ExitCode.couldNot` if a result was lost.
   package static func end(_ code: ExitCode) -> Never {
+    let queues = queues.withLock { $0 }
+    queues?.results.flush(seconds: flushSeconds)
     // Some file systems say only now that there was no room.
     if close(STDOUT_FILENO) != 0, errno != EBADF { noteLostResult(errno) }
+    queues?.notes.flush(seconds: flushSeconds)
     exit((hasLostResult.load(ordering: .relaxed) ? .couldNot : code).rawValue)
   }
 
