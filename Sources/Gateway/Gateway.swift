@@ -88,7 +88,7 @@ public actor Gateway {
     try call.operation.check(call.parameters)
     return switch call.operation {
     case .ping: Answer(.raw("{}"))
-    case .time: Answer(JSON.object { $0[time: "serverTime"] = self.market.milliseconds })
+    case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })
     case .exchangeInfo: Answer(try await exchangeInfo(call))
     case .depth: Answer(try await depth(call))
     case .trades, .historicalTrades: Answer(try await trades(call))

@@ -149,7 +149,7 @@ extension Gateway {
         let signature = query.signature ?? body.signature
         try keys.check(signature, of: query.signed + body.signed, by: key)
         parameters["signature"] = signature
-        try parameters.checkTime(now: market.milliseconds)
+        try parameters.checkTime(now: NodeClock.machineMilliseconds)
       }
       signer = key
     }

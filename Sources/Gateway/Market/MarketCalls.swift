@@ -55,7 +55,7 @@ extension Gateway {
       ? market.descriptions : asked.map { $0.description(showsPermissionSets: showsSets) }
     return JSON.object { json in
       json["timezone"] = "UTC"
-      json[time: "serverTime"] = market.milliseconds
+      json[time: "serverTime"] = NodeClock.machineMilliseconds
       json.array("rateLimits") {
         $0.element { $0.rateLimit("REQUEST_WEIGHT", 1, "MINUTE", configuration.requestsPerMinute) }
         $0.element { $0.rateLimit("ORDERS", 10, "SECOND", configuration.ordersPerTenSeconds) }

@@ -88,7 +88,7 @@ extension Gateway {
     }
     tidyBooks(now)
     Task { await tellCandles() }
-    if second % 60 == 0 { renewClock() }
+    if second % 10 == 0 || market.clock.hasDrifted { renewClock() }
   }
 
   func tell(_ feed: Feed, _ asked: Market, _ now: UInt64, isForced: Bool = false) {

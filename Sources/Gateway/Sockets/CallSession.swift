@@ -157,7 +157,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     if signature != nil || key.key != logon?.key.key {
       try gateway.keys.check(signature, of: [signed.payload[...]], by: key)
     }
-    try signed.parameters.checkTime(now: gateway.market.milliseconds)
+    try signed.parameters.checkTime(now: NodeClock.machineMilliseconds)
     if socket != nil { try gateway.attach(key, to: self) { self.revoke() } }
     return key
   }
