@@ -45,6 +45,8 @@ public struct NodeConfiguration: Sendable {
   /// Final entries that may wait in memory for the audit tables; beyond it they are made from the log, when there is
   /// time.
   public var auditBacklogMax = 200_000
+  /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.
+  package var walHeldBytesMax: UInt64 = 8 << 20
   /// Whether the journal gets its length at the first start: commits take half the time.
   public var reservesJournal = true
   /// What this node's own clock shows, in milliseconds since 1970. It may jump, back as well: nothing that lasts may be

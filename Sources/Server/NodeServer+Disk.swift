@@ -9,6 +9,8 @@ import Storage
 extension NodeServer {
   /// A lock that others hold for longer is logged: nearly all are gone before.
   private static let lockNoticeMilliseconds: Int64 = 500
+  /// The same for a reader. The node's own reads end sooner.
+  private static let readerNoticeMilliseconds: Int64 = 2_000
   /// If the tables lack more of the journal, the node steps aside until they have it.
   private static let journalBytesMax = 4 << 30
   private static let unfiledBatchesMax = 2_000_000
@@ -24,6 +26,27 @@ extension NodeServer {
       tables.isLockLogged = false
       logger.notice("the file can be written to again")
     }
+  }
+
+  /// That a reader makes the write-ahead log grow, and what to do; nil if none does.
+  var longReaderText: String? {
+    guard tables.isReaderLogged else { return nil }
+    return "a reader keeps a transaction open on \(Store.fileName), so its write-ahead log has grown to "
+      + "\((disk.tables.walBytes / 1_000_000).grouped) MB and grows with every order; end that query (`fuser -v "
+      + "\(configuration.dataDirectory)/\(Store.fileName)` names the program)"
+  }
+
+  func watchReaders(_ now: NIODeadline) {
+    guard disk.tables.walHeldBytes >= configuration.walHeldBytesMax else {
+      if tables.isReaderLogged { logger.notice("the write-ahead log has stopped growing") }
+      (tables.heldSince, tables.isReaderLogged) = (nil, false)
+      return
+    }
+    let since = tables.heldSince ?? now
+    tables.heldSince = since
+    guard !tables.isReaderLogged, now - since >= .milliseconds(Self.readerNoticeMilliseconds) else { return }
+    tables.isReaderLogged = true
+    if let longReaderText { logger.warning("\(longReaderText)") }
   }
 
   func stepAsideIfJournalIsFull() {

@@ -104,22 +104,6 @@ extension NodeServer: Host {
 
   package func report(_ reports: [OrderReport], to session: SessionID) { clients.sessions[session]?.say(reports) }
 
-  /// Why this node takes no orders now.
-  private var notReady: RequestRefusal {
-    if replica.member == nil, !configuration.wantsMembership {
-      return RequestRefusal(.notReady, "this node only follows the others; send orders to a member")
-    }
-    if let awaited = replica.awaitedNodes(now()) {
-      return RequestRefusal(.notReady, "this node takes no orders before it hears from \(awaited); start what is down")
-    }
-    let milliseconds = replica.promisedAhead(now())
-    guard milliseconds > 1_000 else { return RefusalReason.notReady.refusal }
-    return RequestRefusal(
-      .notReady,
-      "this node's clock went back: it takes no orders for another \(milliseconds / 1_000) s, until it shows what it "
-        + "showed before the restart; other nodes may take them")
-  }
-
   // MARK: The node itself
 
   package func becameFinal() { collectFinal() }

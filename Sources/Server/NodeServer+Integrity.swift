@@ -78,10 +78,12 @@ extension NodeServer {
   func watchFinality() {
     let present = replica.time(now()).wallMilliseconds
     if replica.hearsMajority {
-      watch.probe = nil
+      (watch.probe, watch.isRelayed) = (nil, false)
     } else if watch.probe.map({ replica.viewStamp >= $0 }) ?? true {
+      watch.isRelayed = watch.probe != nil
       watch.probe = Stamp(milliseconds: present)
     }
+    watch.wedgedSince = replica.isWedged ? watch.wedgedSince ?? .now() : nil
     replica.awaitedStamp = [clients.reads.nextStamp, watch.probe].compactMap(\.self).min()
     let isStopped = watch.probe.map { present > $0.milliseconds + Self.stoppedMilliseconds } ?? false
     guard isStopped != watch.isFinalityStopped else { return }

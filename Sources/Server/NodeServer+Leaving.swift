@@ -50,6 +50,7 @@ extension NodeServer {
 
   func hasLeft() {
     logger.notice("this node has left the cluster")
+    recordOwnDeparture()
     if let request = clients.leaveRequest {
       clients.sessions[request.session]?.say(.answer(request: request.number, .done))
     }

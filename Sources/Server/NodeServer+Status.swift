@@ -50,6 +50,12 @@ extension NodeServer {
     status.duplicateBatches = inner.duplicateBatches
     status.ready = inner.isReady && !phase.isDiskFull
     status.members = inner.members.map { replica.registered($0)?.name ?? "\($0)" }
+    status.obstacle = obstacle
+    status.isObserver = !configuration.wantsMembership && inner.me == nil
+    status.dropped = droppedNodes(isOnSameHost: isOnSameHost)
+    status.clockLeadMilliseconds = clockLeadMilliseconds
+    status.walBytes = disk.tables.walBytes
+    status.longReader = longReaderText
     status.isWedged = inner.isWedged
     status.isFinalityStopped = watch.isFinalityStopped
     status.awaited = replica.awaitedNodes(now)?.description

@@ -111,6 +111,7 @@ extension NodeServer {
     }
     if startsAnewIfDamaged() { return }
     watchFinality()
+    watchClock()
     runtime.input(.tick)
     turn()
     if isRunning { runtime.keepSnapshots() }

@@ -79,7 +79,12 @@ struct NodeWatch {
   var health = Health.sound
   /// A time that should become final soon, while no majority of the members is heard: see `watchFinality`.
   var probe: Stamp?
+  /// Such a time has become final: other nodes pass on what the silent members say.
+  var isRelayed = false
   var isFinalityStopped = false
+  /// Since when it is between two views.
+  var wedgedSince: NIODeadline?
+  var isClockLogged = false
   /// What the last damage on purpose was.
   var injected = ""
   /// Its log was empty when it started, and it has not been a member since.

@@ -8,8 +8,10 @@ final class LogMover {
 
   private let path: String
   /// How long the log was after the last commit, and when it was moved last.
-  private var pages: Int32 = 0
+  private(set) var pages: Int32 = 0
   private var movedPages: Int32 = 0
+  /// Pages that the last move had to leave in the log, because a reader still needs the file as it was before them.
+  private(set) var heldPages: Int32 = 0
   /// Why nothing is moved any more: the main file may lack what was moved before, and the log must stay as it is.
   private(set) var failure: StoreError?
 
@@ -26,13 +28,14 @@ final class LogMover {
   }
 
   private func committed(_ pages: Int32, _ connection: OpaquePointer) {
-    if pages <= self.pages { movedPages = 0 }
+    if pages <= self.pages { (movedPages, heldPages) = (0, 0) }
     self.pages = pages
     // Somebody may read an old state, for which the log cannot begin anew: not with every commit, then.
     guard failure == nil, pages >= Self.pagesAtOnce, pages - movedPages >= Self.pagesAtOnce / 8 else { return }
     movedPages = pages
-    let code = sqlite3_wal_checkpoint_v2(connection, "main", SQLITE_CHECKPOINT_PASSIVE, nil, nil)
-    if code != SQLITE_OK { note(SQLiteFailure(connection: connection)) }
+    var (all, moved): (Int32, Int32) = (0, 0)
+    let code = sqlite3_wal_checkpoint_v2(connection, "main", SQLITE_CHECKPOINT_PASSIVE, &all, &moved)
+    if code == SQLITE_OK { heldPages = max(0, all - moved) } else { note(SQLiteFailure(connection: connection)) }
   }
 
   /// What could not be moved because somebody reads, or because the main file has no room to grow, stays in the log,

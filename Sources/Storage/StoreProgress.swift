@@ -15,6 +15,9 @@ package struct StoreProgress: Sendable {
   package internal(set) var tradesHash: Hash256?
   package internal(set) var pageDamage: StoreError?
   var chainStarts: [OriginIndex: Hash256] = [:]
+  /// Length of the write-ahead log after the last commit, and how much of it a reader keeps there.
+  package internal(set) var walBytes: UInt64 = 0
+  package internal(set) var walHeldBytes: UInt64 = 0
 }
 
 extension Store {
@@ -24,7 +27,8 @@ extension Store {
     return StoreProgress(
       filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: heads, snapshots: snapshots,
       auditPosition: auditPosition, counts: counts(), tradesHash: trades, pageDamage: pageDamage,
-      chainStarts: chainStarts)
+      chainStarts: chainStarts, walBytes: UInt64(mover?.pages ?? 0) * UInt64(Self.pageBytes),
+      walHeldBytes: UInt64(mover?.heldPages ?? 0) * UInt64(Self.pageBytes))
   }
 
   /// Makes a store that only reads see the file as it is now, until `endReading`.

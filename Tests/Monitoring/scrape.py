@@ -123,6 +123,11 @@ def check_alerts(prometheus, nodes):
     assert not prometheus.firing("RialtoNodeDown")
     run(RIALTO, "cluster", "kill", "n3")
     eventually("a killed node fires its alert", lambda: prometheus.firing("RialtoNodeDown") == {nodes[2]["http"]})
+    missing = 'ALERTS{alertname="RialtoNodeMissing", alertstate="firing"}'
+    eventually(
+        "the others miss it, and not the node that has left",
+        lambda: [series["metric"]["peer"] for series in prometheus.query(missing)] == ["n3"],
+    )
     run(RIALTO, "cluster", "kill", "n2")
     eventually("no majority fires its alert", lambda: prometheus.firing("RialtoFinalityStopped") == {nodes[0]["http"]})
     run(RIALTO, "cluster", "up")
@@ -130,6 +135,7 @@ def check_alerts(prometheus, nodes):
         "the alerts end when the nodes are back",
         lambda: not prometheus.firing("RialtoNodeDown") and not prometheus.firing("RialtoFinalityStopped"),
     )
+    eventually("no node is missed", lambda: not prometheus.query(missing))
 
 
 def main():

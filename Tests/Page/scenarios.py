@@ -166,6 +166,8 @@ def kill(screen):
     screen.demo("Kill n2")
     expect(screen.state("n2")).to_have_text("down")
     expect(screen("#events")).to_contain_text("n2 was removed")
+    expect(screen("#agreement")).to_have_text("n2 missing")
+    expect(screen("#remarks")).to_contain_text("n2 is down or cut off")
     expect(other("#banner")).to_contain_text("n2 is gone")
     expect(other("#members")).to_have_css("filter", "grayscale(1)")
     expect(other("#banner a", has_text="n1")).to_have_attribute("href", screen.url)

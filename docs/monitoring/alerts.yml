@@ -12,6 +12,16 @@ groups:
             Start the node; `journalctl -u rialto` says why it ended. The others continue while they are a majority,
             and it catches up by itself.
 
+      - alert: RialtoNodeMissing
+        expr: max by (job, peer) (rialto_node_missing) == 1
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: "The node {{ $labels.peer }} is down or cut off"
+          action: >-
+            Start it, or repair its network. If it is gone for good, run `rialto leave NAME --to HOST:PORT` with the
+            address of a member.
+
       - alert: RialtoFinalityStopped
         expr: rialto_finality_stopped == 1
         for: 10s
@@ -33,12 +43,12 @@ groups:
             about a program that holds its file's write lock.
 
       - alert: RialtoNodeTakesNoOrders
-        expr: rialto_ready == 0 and rialto_member == 1
+        expr: rialto_ready == 0 and rialto_member == 1 and rialto_finality_stopped == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The member at {{ $labels.instance }} takes no orders"
-          action: Send it an order with `rialto order place`; the refusal says what it waits for.
+          summary: "The member at {{ $labels.instance }} makes no orders final"
+          action: Its `/rialto/v1/ready` and `rialto status` give the reason.
 
       - alert: RialtoNodeNotSound
         expr: rialto_health{state=~"rebuilding|unreconciled"} == 1
@@ -104,6 +114,31 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} holds entries back whose stamps are ahead of its time"
           action: Its log names the member. Check the clocks of both machines, and run a time service.
+
+      - alert: RialtoClockDiffers
+        expr: abs(rialto_clock_lead_seconds) > 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster's time and the clock of {{ $labels.instance }} are {{ $value | humanizeDuration }} apart"
+          action: >-
+            If the clock is wrong, set it, and run a time service. If it was ahead and is right now, wait: the cluster's
+            time runs at half speed until they meet.
+
+      - alert: RialtoLongReader
+        expr: rialto_wal_held == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A reader makes the write-ahead log at {{ $labels.instance }} grow"
+          action: End the query that is open on node.sqlite, before the disk is full. `fuser -v` names the program.
+
+      - alert: RialtoLogLinesDropped
+        expr: increase(rialto_log_dropped_lines_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines of its log"
+          action: Check the program that reads its stderr, such as a log shipper.
 
       - alert: RialtoHistoryBehind
         expr: rialto_history_lag_entries > 20000

@@ -121,7 +121,7 @@ extension ClusterCommand {
       if running.isEmpty { throw place.directory.nothingRuns }
       var arguments = ["--to", running.map(\.address).joined(separator: ",")]
       if json { arguments.append("--json") }
-      try await StatusCommand.parse(arguments).show(running)
+      try await StatusCommand.parse(arguments).show(running, ended: down)
     }
   }
 

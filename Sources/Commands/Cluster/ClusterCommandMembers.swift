@@ -66,9 +66,11 @@ extension ClusterCommand {
         }
         try await ClusterCommand.waitForEnd(running.pid, seconds: 10)
       }
-      if let obstacle = try await ClusterDeparture(name: name, directory: directory).obstacle() {
+      let departure = ClusterDeparture(name: name, directory: directory)
+      if let obstacle = try await departure.obstacle() {
         throw ExitCode.notGood(obstacle.message, advice: obstacle.advice)
       }
+      try await departure.record()
       try directory.remove(name)
       Output.result("\(name) has left; its files stay in \(directory.node(name).path)")
     }

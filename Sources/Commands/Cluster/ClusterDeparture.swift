@@ -38,7 +38,18 @@ struct ClusterDeparture {
         + "`rialto cluster status --dir \(directory.path)` shows it. " + again)
   }
 
-  /// Who never got as far as a file has taken nothing; but somebody may have removed it.
+  /// Tells the others not to miss it: a node that had died could not tell them.
+  func record() async throws {
+    _ = try await others { node -> Bool? in
+      guard let status = await status(of: node), status.origin != nil, !status.members.contains(name) else {
+        return nil
+      }
+      guard status.dropped?.contains(where: { $0.name == name }) == true else { return true }
+      return try await Leaving.leave(for: name, at: node.connect()) == nil ? true : nil
+    }
+  }
+
+  /// A node without a file has taken nothing, unless somebody has removed the file.
   private func obstacleOfLost() async throws -> CommandError? {
     let isGone = try await others { await status(of: $0)?.members.contains(name) == false ? true : nil }
     if isGone != nil { return nil }

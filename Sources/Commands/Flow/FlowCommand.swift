@@ -158,7 +158,7 @@ struct FlowCommand: AsyncParsableCommand {
       let clients = try await Connecting.connect(toAll: addresses.addresses, account: account)
       nodes += zip(clients, addresses.addresses).map { client, address in
         FlowNode(name: client.welcome.nodeName, account: account, client: client) {
-          try await Connecting.connect(to: address, account: account)
+          [cluster = client.clusterID] in try await Connecting.connect(to: address, account: account, cluster: cluster)
         }
       }
     }

@@ -92,6 +92,9 @@ struct DiffCommand: AsyncParsableCommand {
         missing.append((peer.name, (error as? CommandError)?.message ?? "\(error)"))
       }
     }
+    for dropped in try await node.client.status().dropped ?? [] where dropped.name != node.client.welcome.nodeName {
+      missing.append((dropped.name, "it is down or cut off, and the others have dropped it"))
+    }
     guard !others.isEmpty || !missing.isEmpty else { throw CommandError("\(node.label) knows of no other node") }
     return (others, missing)
   }

@@ -168,7 +168,8 @@ struct ExplainCommand: AsyncParsableCommand {
     for peer in try await witness.client.peers() {
       guard let address = Address(peer.address), address.port > 0 else { continue }
       do {
-        let other = NodeWitness(client: try await nodes.connect(to: address), address: address)
+        let client = try await nodes.connect(to: address, cluster: witness.client.clusterID)
+        let other = NodeWitness(client: client, address: address)
         answers.append(try await other.ask(question))
         await other.client.close()
       } catch {

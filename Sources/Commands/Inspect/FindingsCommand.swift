@@ -33,17 +33,22 @@ struct FindingsCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let (found, unreachable) = try await nodes.survey(isWhole: cluster, id: \Row.name) { client, _ in
+    let answers = try await nodes.ask(isWhole: cluster) { client, _ in
       let status = try await client.status()
       let findings = try await client.findings()
       await client.close()
       return (Row(name: status.name, health: status.health, findings: findings), status)
     }
-    let rows = found.sorted(byName: \.name)
-    Output.result(
-      asJSON: json, JSONLine(["nodes": rows.map(\.json), "unreachable": unreachable]), rows.flatMap(\.lines))
+    try answers.tellFailures()
+    let (rows, missing) = (answers.rows.sorted(byName: \.name), cluster ? answers.missing : [])
+    if cluster { answers.missingLines.forEach(Output.note) }
+    let line = JSONLine([
+      "nodes": rows.map(\.json), "unreachable": answers.unreachable, "missing_nodes": missing.map(\.json),
+    ])
+    Output.result(asJSON: json, line, rows.flatMap(\.lines))
     // Nobody knows what an unreachable node has found.
-    if !unreachable.isEmpty || rows.contains(where: { $0.findings.contains(where: \.isOpen) }) {
+    if !answers.failures.isEmpty || !missing.isEmpty || rows.contains(where: { $0.findings.contains(where: \.isOpen) })
+    {
       throw ExitCode.notGood
     }
   }

@@ -37,13 +37,10 @@ struct HashCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let (found, unreachable) = try await nodes.survey(isWhole: cluster, id: { "\($0.overview.node)" }, ask)
-    var rows = found.sorted(byName: \.overview.name)
-    if let other = rows.first(where: { $0.overview.cluster != rows[0].overview.cluster }) {
-      throw CommandError(
-        "\(rows[0].overview.name) and \(other.overview.name) are nodes of two clusters",
-        advice: "give nodes of one cluster: only these have anything in common")
-    }
+    let answers = try await nodes.ask(isWhole: cluster, ask)
+    try answers.tellFailures()
+    let (unreachable, missing) = (answers.unreachable, cluster ? answers.missing : [])
+    var rows = answers.rows.sorted(byName: \.overview.name)
     let common = rows.map { $0.overview.checkpoint?.number ?? 0 }.min() ?? 0
     for place in rows.indices where common > 0 {
       guard case .checkpoint(let found) = try await rows[place].witness.ask(.checkpoint(common)) else { continue }
@@ -56,11 +53,11 @@ struct HashCommand: AsyncParsableCommand {
     }
     let line = JSONLine([
       "checkpoint": common, "nodes": rows.map(Self.json), "unreachable": unreachable,
-      "agreement": rows.allSatisfy(\.isGood),
+      "agreement": rows.allSatisfy(\.isGood), "missing_nodes": missing.map(\.json),
     ])
-    Output.result(
-      asJSON: json, line, Self.table(rows).lines + [Self.verdict(rows, common, unreached: unreachable.count)])
-    if !unreachable.isEmpty || !rows.allSatisfy(\.isGood) { throw ExitCode.notGood }
+    let verdict = Self.verdict(rows, common, unreached: max(unreachable.count, missing.count))
+    Output.result(asJSON: json, line, Self.table(rows).lines + (cluster ? answers.missingLines : []) + [verdict])
+    if !unreachable.isEmpty || !missing.isEmpty || !rows.allSatisfy(\.isGood) { throw ExitCode.notGood }
   }
 
   private func ask(_ client: RialtoClient, _ address: Address) async throws -> (Row, NodeStatus) {

@@ -1,41 +1,69 @@
 import RialtoClient
 
-extension NodeOptions {
-  typealias Failure = (address: Address, error: any Error)
+/// What the nodes of one cluster have answered.
+struct Answers<Row> {
+  var rows: [Row] = []
+  /// Of the same nodes, in the same order.
+  var nodes: [(address: Address, status: NodeStatus)] = []
+  var failures: [(address: Address, error: any Error)] = []
 
-  /// As `ask`. Says on stderr which nodes were not reached.
+  var unreachable: [String] { failures.map(\.address.description) }
+  var missing: [MissingNode] { MissingNode.among(nodes.map(\.status)).sorted(byName: \.name) }
+
+  /// Says on stderr which nodes were not reached.
   /// - Throws: if that is all of them.
-  func survey<Row>(
-    isWhole: Bool, id: (Row) -> String, _ body: (RialtoClient, Address) async throws -> (Row, NodeStatus)
-  ) async throws -> (rows: [Row], unreachable: [String]) {
-    let (rows, failures) = await ask(isWhole: isWhole, id: id, body)
+  func tellFailures() throws {
     guard !rows.isEmpty else { throw failures.first?.error ?? CommandError("no node was reached") }
     for (address, error) in failures { Output.note("\(address): \(error)") }
-    return (rows, failures.map(\.address.description))
   }
 
-  /// Asks the given nodes, and with `isWhole` also those that they know of.
-  /// - Parameters:
-  ///   - id: two addresses may be of one node: it is told once.
-  ///   - body: gives what is wanted of a node, and its status.
+  /// A line for each missing node, with what ends that.
+  var missingLines: [String] {
+    let member = nodes.filter { $0.status.origin != nil }.max { $0.status.view < $1.status.view }
+    return missing.map { node in
+      if nodes.contains(where: { $0.status.name == node.name && $0.status.isObserver != true }) {
+        return "\(node.name) runs, but the others have dropped it; it joins again once it reaches them"
+      }
+      let place = node.address.isEmpty ? "" : " (\(node.address))"
+      return "\(node.name)\(place) is down or cut off: start it, or, if it is gone for good, run `rialto leave "
+        + "\(node.name.quotedForShell) --to \(member?.address.description ?? "HOST:PORT")`"
+    }
+  }
+}
+
+extension NodeOptions {
+  /// Asks the given nodes, and with `isWhole` also the members that they know of.
+  /// - Parameter body: gives what is wanted of a node, and its status.
+  /// - Throws: if the given nodes belong to two clusters.
   func ask<Row>(
-    isWhole: Bool, id: (Row) -> String, _ body: (RialtoClient, Address) async throws -> (Row, NodeStatus)
-  ) async -> (rows: [Row], failures: [Failure]) {
-    var rows: [Row] = []
-    var failures: [Failure] = []
+    isWhole: Bool, _ body: (RialtoClient, Address) async throws -> (Row, NodeStatus)
+  ) async throws -> Answers<Row> {
+    var answers = Answers<Row>()
     var waiting = to.addresses
     var asked: Set<Address> = []
+    var first: Connecting.Reached?
     while !waiting.isEmpty {
       let address = waiting.removeFirst()
       guard asked.insert(address).inserted else { continue }
+      // A node of another cluster may listen where a member once did.
+      let cluster = to.addresses.contains(address) ? nil : first?.client.clusterID
+      let client: RialtoClient
+      do { client = try await connect(to: address, cluster: cluster) } catch {
+        answers.failures.append((address, error))
+        continue
+      }
+      if let first { try Connecting.expectOneCluster([first, (address, client)]) } else { first = (address, client) }
       do {
-        let (row, status) = try await body(try await connect(to: address), address)
+        let (row, status) = try await body(client, address)
         if isWhole { waiting += status.peers.compactMap { Address($0.address) } }
-        if !rows.contains(where: { id($0) == id(row) }) { rows.append(row) }
+        // Two addresses may lead to one node.
+        if answers.nodes.contains(where: { $0.status.nodeID == status.nodeID }) { continue }
+        answers.rows.append(row)
+        answers.nodes.append((address, status))
       } catch {
-        failures.append((address, error))
+        answers.failures.append((address, error))
       }
     }
-    return (rows, failures)
+    return answers
   }
 }

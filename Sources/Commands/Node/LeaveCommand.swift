@@ -1,5 +1,6 @@
 import ArgumentParser
 import RialtoClient
+import Server
 
 struct LeaveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -9,22 +10,32 @@ struct LeaveCommand: AsyncParsableCommand {
       This command gives the place up. What the node took becomes final first, then the others continue without it. \
       Started again, it joins as a new member.
 
-      Example:
+      A node that is down cannot ask for itself, and `rialto status` names it as missing. If it is gone for good, give \
+      its name and the address of any member.
+
+      Examples:
         rialto leave --to 127.0.0.1:7003
+        rialto leave n3 --to 127.0.0.1:7001
 
       Exit codes: 0 it has left; 1 it was not let go and stays a member; 2 could not.
       """)
 
-  @Option(help: ArgumentHelp("Address of the node that is to leave.", valueName: "host:port")) var to: String
+  @Argument(help: "Name of a node that is down for good. (default: the node at --to leaves)") var name: String?
+  @Option(
+    help: ArgumentHelp("Address of the node that is to leave; with a name, of any member.", valueName: "host:port"))
+  var to: String
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  func validate() throws { try name.map(MemberOptions.check) }
 
   func run() async throws {
     guard let address = Address(to), address.port > 0 else {
       throw CommandError("--to \(to) is not of the form host:port")
     }
     let client = try await Connecting.connect(to: address)
-    let name = try await client.status().name
-    let refusal = try await Leaving.leave(client)
+    let asked = try await client.status().name
+    let name = name ?? asked
+    let refusal = name == asked ? try await Leaving.leave(client) : try await Leaving.leave(for: name, at: client)
     if json {
       var line = JSONLine(["node": name, "left": refusal == nil])
       if let refusal { line.add("reason", refusal.text) }
@@ -40,6 +51,22 @@ struct LeaveCommand: AsyncParsableCommand {
 
 /// Leaving, as a command and a measurement ask for it.
 package enum Leaving {
+  /// Tells a member that a node which is down has left.
+  /// - Returns: why the member does not record it; nil if it has.
+  static func leave(for name: String, at client: RialtoClient) async throws -> RequestRefusal? {
+    do {
+      _ = try await client.inspect(MemberRequest.leave(name: name).bytes)
+      return nil
+    } catch {
+      guard case .requestRefused(let refusal) = error else { throw error }
+      if refusal.code == .notReady { return refusal }
+      guard refusal.code == .unsupported else { throw error }
+      throw CommandError(
+        "\(client.welcome.nodeName) runs an earlier version, which keeps no record of nodes that left",
+        advice: "Ask a member that is upgraded.")
+    }
+  }
+
   /// - Returns: why the node was not let go; nil if it has left.
   package static func leave(_ client: RialtoClient) async throws -> RequestRefusal? {
     do throws(ClientError) {

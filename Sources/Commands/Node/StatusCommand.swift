@@ -11,8 +11,8 @@ struct StatusCommand: AsyncParsableCommand {
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 all were reached, things become final, and those that hold the same entries hold the same book; 1 \
-      not so; 2 could not (none was reached).
+      Exit codes: 0 all were reached, no node is missing, orders become final at every member, and those that hold the \
+      same entries hold the same book; 1 not so; 2 could not (none was reached, or they are of two clusters).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -21,18 +21,17 @@ struct StatusCommand: AsyncParsableCommand {
 
   func run() async throws { try await show() }
 
-  /// - Parameter running: processes of these nodes, if they are known. They say where each one answers HTTP.
-  func show(_ running: [RunningNode]? = nil) async throws {
-    var survey = await survey()
-    // A node that has just caught up may tell a book hash from a moment before.
-    for _ in 0..<5 where !survey.agrees {
+  /// - Parameters:
+  ///   - running: processes of these nodes, if they are known. They say where each one answers HTTP.
+  ///   - ended: names of nodes whose processes are known to have ended.
+  func show(_ running: [RunningNode]? = nil, ended: [String] = []) async throws {
+    var survey = try await survey(ended)
+    // A node that has just started needs a moment, and one that has caught up may tell a book hash from before.
+    for _ in 0..<5 where !survey.agrees || survey.isSettling {
       try await Task.sleep(for: .milliseconds(300))
-      survey = await self.survey()
+      survey = try await self.survey(ended)
     }
-    guard !survey.found.isEmpty else {
-      throw survey.failures.first?.error ?? CommandError("no node was reached")
-    }
-    for (address, error) in survey.failures { Output.note("\(address): \(error)") }
+    try survey.answers.tellFailures()
     if json {
       Output.result(json: [
         "nodes": survey.found.map { node in
@@ -40,25 +39,24 @@ struct StatusCommand: AsyncParsableCommand {
           if let running { line.add("http", running.first { $0.address == node.address.description }?.http) }
           return line
         },
-        "unreachable": survey.failures.map(\.address.description), "same_entries": survey.holdSameEntries,
-        "agreement": survey.agrees,
+        "unreachable": survey.answers.unreachable, "same_entries": survey.holdSameEntries,
+        "agreement": survey.agrees, "missing_nodes": survey.missing.map(\.json), "good": survey.isGood,
       ])
     } else {
       let http = (running ?? []).compactMap { node in node.http.map { "\(node.name) http://\($0)" } }
       let places = http.isEmpty ? [] : ["HTTP: " + http.joined(separator: ", ")]
       (Self.table(survey.found).lines + places + survey.remarks + [survey.verdict]).forEach(Output.result)
     }
-    if !survey.failures.isEmpty || !survey.agrees || !survey.stopped.isEmpty { throw ExitCode.notGood }
+    if !survey.isGood { throw ExitCode.notGood }
   }
 
-  private func survey() async -> Survey {
-    let (found, failures) = await nodes.ask(isWhole: cluster, id: { $0.status.nodeID }) {
-      client, address -> (Survey.Node, NodeStatus) in
+  private func survey(_ ended: [String]) async throws -> Survey {
+    let answers = try await nodes.ask(isWhole: cluster) { client, _ -> (Void, NodeStatus) in
       let status = try await client.status()
       await client.close()
-      return ((address: address, status: status), status)
+      return ((), status)
     }
-    return Survey(found: found.sorted(byName: \.status.name), failures: failures)
+    return Survey(answers, ended: ended)
   }
 
   /// At most 100 columns, whatever nodes of short names and addresses have to say.
@@ -92,9 +90,29 @@ struct StatusCommand: AsyncParsableCommand {
 
 /// The nodes that were asked, and what they said.
 private struct Survey {
-  typealias Node = (address: Address, status: NodeStatus)
-  let found: [Node]
-  let failures: [NodeOptions.Failure]
+  let answers: Answers<Void>
+  let found: [(address: Address, status: NodeStatus)]
+  let missing: [MissingNode]
+
+  init(_ answers: Answers<Void>, ended: [String]) {
+    self.answers = answers
+    found = answers.nodes.sorted(byName: \.status.name)
+    let named = answers.missing
+    // Earlier versions forget a node that has died.
+    let more = found.contains { $0.status.dropped != nil } ? [] : ended.filter { !named.map(\.name).contains($0) }
+    missing = (named + more.map { MissingNode(name: $0, address: "") }).sorted(byName: \.name)
+  }
+
+  var isGood: Bool { answers.failures.isEmpty && missing.isEmpty && agrees && unready.isEmpty }
+
+  /// Nodes at which an order should become final, and could not.
+  private var unready: [NodeStatus] { found.map(\.status).filter(\.isOutOfService) }
+
+  /// Whether something is wrong that often passes within a second: nodes start, connect or join.
+  var isSettling: Bool {
+    unready.contains { !$0.isFinalityStopped && $0.health != NodeStatus.diskFull }
+      || !missing.isEmpty && found.contains { $0.status.uptimeSeconds < 2 }
+  }
 
   var holdSameEntries: Bool { found.allSatisfy { $0.status.vector == found[0].status.vector } }
 
@@ -123,7 +141,12 @@ private struct Survey {
         let open = node.status.findingsOpen
         return open == 0 ? nil : "\(node.status.name) has \(open.counted("open finding")): see `rialto findings`"
       }
-      + lateTables + exposure + formerMembers
+      + lateTables + exposure + formerMembers + troubles
+  }
+
+  private var troubles: [String] {
+    let warnings = found.flatMap { node in node.status.warnings.map { "\(node.status.name): \($0)" } }
+    return warnings + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + answers.missingLines
   }
 
   /// So many entries the tables may lack without a word: a node answers these from memory.
@@ -175,13 +198,19 @@ private struct Survey {
       return "FINALITY HAS STOPPED at \(stopped.joined(separator: ", ")): "
         + (waiting.isEmpty ? "too few members are heard" : waiting.joined(separator: "; ") + "; " + remedy)
     }
+    let lacks = [("NOT READY", unready.map(\.name)), ("MISSING", missing.map(\.name))].filter { !$1.isEmpty }
+    return (lacks.map { "\($0): \($1.joined(separator: ", "))" } + [comparison]).joined(separator: "; ")
+  }
+
+  private var comparison: String {
     let tentative = found.map(\.status.tentative).max() ?? 0
     if tentative > 0, Set(found.map(\.status.bookHash)).count > 1 {
       return "up to \(tentative.counted("entry")) \(tentative.are) not final yet; "
         + "the books cannot be compared, ask again"
     }
-    if found.count == 1 { return "one node" }
+    if found.count == 1 { return isGood ? "one node" : "one node answered" }
     guard holdSameEntries else { return "not all hold the same entries yet; ask again" }
-    return failures.isEmpty ? "all agree" : "those that were reached agree; \(failures.count) did not answer"
+    let silent = answers.failures.isEmpty ? "" : "; \(answers.failures.count) did not answer"
+    return isGood ? "all agree" : "those that were reached agree" + silent
   }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import RialtoClient
+import Synchronization
 
 /// `host:port`, or several with commas between them.
 package struct AddressList: ExpressibleByArgument {
@@ -29,35 +30,74 @@ package struct NodeOptions: ParsableArguments {
     try await Connecting.connect(toAny: to.addresses, account: AccountID(account))
   }
 
-  package func connect(to address: Address) async throws(ClientError) -> RialtoClient {
-    try await Connecting.connect(to: address, account: AccountID(account))
+  package func connect(to address: Address, cluster: Hash256? = nil) async throws(ClientError) -> RialtoClient {
+    try await Connecting.connect(to: address, account: AccountID(account), cluster: cluster)
   }
 }
 
 package enum Connecting {
+  typealias Reached = (address: Address, client: RialtoClient)
+
+  /// Once a node is chosen, the rest of its list has this long to show which cluster it belongs to.
+  private static let othersMilliseconds = 300
+
   static var ownAccount: AccountID { (try? OwnKey.given()?.account) ?? AccountID(1) }
 
-  /// - Parameter credential: instead of that of `OwnKey`.
+  /// - Parameters:
+  ///   - credential: instead of that of `OwnKey`.
+  ///   - cluster: the only one to take; nil takes any.
   package static func connect(
-    to address: Address, account: AccountID = AccountID(1), credential: Credential? = nil
+    to address: Address, account: AccountID = AccountID(1), credential: Credential? = nil, cluster: Hash256? = nil
   ) async throws(ClientError) -> RialtoClient {
     var credential = credential
     do { credential = try credential ?? OwnKey.given()?.credential } catch {
       throw .refused(Refusal(.badProof, "\(error)"))
     }
-    return try await RialtoClient.connect(to: address, account: account, name: "rialto", credential: credential)
+    return try await RialtoClient.connect(
+      to: address, account: account, name: "rialto", clusterID: cluster, credential: credential)
   }
 
+  /// Connects to the first node of a list that answers.
+  /// - Throws: if none does, or if nodes of two clusters do.
   static func connect(toAny addresses: [Address], account: AccountID) async throws -> RialtoClient {
-    var last: (any Error)?
-    for address in addresses {
-      do {
-        return try await connect(to: address, account: account)
-      } catch {
-        last = error
+    let tries = addresses.map { address in
+      Task { () -> Reached in (address, try await connect(to: address, account: account)) }
+    }
+    var last: any Error = CommandError("no address was given", advice: "name a node with --to host:port")
+    for (place, attempt) in tries.enumerated() {
+      switch await attempt.result {
+      case .failure(let error): last = error
+      case .success(let first):
+        try expectOneCluster([first] + (await reachedSoon(Array(tries[(place + 1)...]))))
+        return first.client
       }
     }
-    throw last ?? CommandError("no address was given", advice: "name a node with --to host:port")
+    throw last
+  }
+
+  private static func reachedSoon(_ tries: [Task<Reached, any Error>]) async -> [Reached] {
+    final class Ends: Sendable { let all = Mutex<[Reached?]>([]) }
+    let ends = Ends()
+    for attempt in tries {
+      Task {
+        let reached = try? await attempt.value
+        ends.all.withLock { $0.append(reached) }
+      }
+    }
+    let deadline = ContinuousClock.now + .milliseconds(othersMilliseconds)
+    while ends.all.withLock({ $0.count < tries.count }), .now < deadline, !Task.isCancelled {
+      try? await Task.sleep(for: .milliseconds(1))
+    }
+    return ends.all.withLock { $0.compactMap { $0 } }
+  }
+
+  /// - Throws: `CommandError` if the nodes belong to two clusters.
+  static func expectOneCluster(_ nodes: [Reached]) throws {
+    guard let first = nodes.first, let other = nodes.first(where: { $0.client.clusterID != first.client.clusterID })
+    else { return }
+    let names = [first, other].map { "\($0.client.welcome.nodeName) (\($0.address))" }
+    throw CommandError(
+      "\(names[0]) and \(names[1]) are nodes of two clusters", advice: "give --to the nodes of one cluster only")
   }
 
   /// Whether a flow has not too many accounts: each needs a connection to each node.
@@ -70,10 +110,12 @@ package enum Connecting {
     return accounts
   }
 
-  /// Connects to all nodes at once; fails if one cannot be reached.
+  /// Connects to all nodes at once; fails if one cannot be reached, or belongs to another cluster.
   /// - Returns: the clients, in the order of the addresses.
   package static func connect(toAll addresses: [Address], account: AccountID) async throws -> [RialtoClient] {
-    try await addresses.mapAtOnce { try await connect(to: $0, account: account) }
+    let clients = try await addresses.mapAtOnce { try await connect(to: $0, account: account) }
+    try expectOneCluster(zip(addresses, clients).map { ($0, $1) })
+    return clients
   }
 }
 

@@ -20,8 +20,8 @@ struct TopCommand: AsyncParsableCommand {
         rialto top ETH-USD --to 10.0.0.1:7001
         rialto top --once
 
-      Exit codes: 0 ended by you; with --once or --json, 0 if all nodes answer and agree, and 1 if not; 2 no node \
-      answered at the start.
+      Exit codes: 0 ended by you; with --once or --json, 0 if all nodes answer, are ready and agree, and 1 if not; 2 \
+      no node answered at the start, or they are of two clusters.
       """)
 
   private static let frameMilliseconds = 500
@@ -42,6 +42,14 @@ struct TopCommand: AsyncParsableCommand {
   func run() async throws {
     let symbol = try symbol.map(parseSymbol)
     let survey = try survey()
+    // Refuses a list that names two clusters. Nodes that do not answer are shown below.
+    if let to, to.addresses.count > 1 {
+      do {
+        _ = try await Connecting.connect(toAny: to.addresses, account: Connecting.ownAccount)
+      } catch {
+        if error is CommandError { throw error }
+      }
+    }
     let picture = await survey.look()
     guard let address = Self.address(of: picture) else {
       guard let to else { throw place.directory.nothingRuns }
@@ -65,8 +73,7 @@ struct TopCommand: AsyncParsableCommand {
         Output.result(line.text(hasColours: Self.hasColours))
       }
     }
-    let isStopped = picture.nodes.contains { $0.reading?.status.isFinalityStopped ?? true }
-    if isStopped || !picture.agrees { throw ExitCode.notGood }
+    if !picture.isGood { throw ExitCode.notGood }
   }
 
   private func survey() throws -> ClusterSurvey {

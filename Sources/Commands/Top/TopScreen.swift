@@ -4,6 +4,7 @@ import RialtoClient
 /// One picture of `rialto top`.
 struct TopScreen {
   private static let historyRowsMax = 6
+  private static let remarkRowsMax = 3
   /// Below this the trades are left out.
   private static let tradesColumnsMin = 76
 
@@ -16,7 +17,7 @@ struct TopScreen {
 
   /// At most so many, none of them wider.
   func lines(columns: Int, rows: Int) -> [StyledText] {
-    let top = [title(columns)] + [verdict, ""] + members
+    let top = [title(columns)] + [verdict, ""] + members + remarks
     let footer = keys.map { [StyledText($0, .dim)] } ?? []
     let free = max(0, rows - top.count - footer.count)
     let history = history(rows: min(Self.historyRowsMax, free / 3))
@@ -53,6 +54,10 @@ struct TopScreen {
     if let names = names({ $0.reading?.status.isFinalityStopped == true }) {
       return StyledText(" FINALITY HAS STOPPED at \(names) ", .alarm)
     }
+    if let names = names(\.isMissing) { return StyledText(" MISSING: \(names) ", .alarm) }
+    if let names = names({ $0.reading?.status.isOutOfService == true }) {
+      return StyledText(" NOT READY: \(names) ", .alarm)
+    }
     let place = cluster.checkpoint.map { " at checkpoint \(Self.time($0 &* 1_000)) UTC" } ?? ""
     let count = cluster.nodes.count { $0.verdict == .agrees }
     return StyledText(
@@ -74,6 +79,10 @@ struct TopScreen {
     return StyledText.table([headings] + rows, [.left, .left, .left, .right, .right, .right, .right])
   }
 
+  private var remarks: [StyledText] {
+    cluster.remarks.prefix(Self.remarkRowsMax).map { StyledText($0, .yellow) }
+  }
+
   /// The worst that can be said of it.
   private static func state(_ node: ClusterPicture.Node) -> StyledText {
     guard let status = node.reading?.status else { return StyledText(node.state.rawValue, .red) }
@@ -81,6 +90,7 @@ struct TopScreen {
     if status.health != "sound" { return StyledText(status.health, status.serves ? .yellow : .alarm) }
     if !status.cutFrom.isEmpty, status.isFinalityStopped || !node.isMember { return StyledText("cut off", .red) }
     if status.isFinalityStopped { return StyledText("no finality", .red) }
+    if status.isOutOfService { return StyledText("not ready", .red) }
     if node.verdict == .behind { return StyledText("behind", .yellow) }
     if !node.isMember { return StyledText("no member", .yellow) }
     return StyledText(node.verdict == .agrees ? "agrees" : "up", .green)

@@ -31,6 +31,8 @@ package struct ClusterPicture: Sendable {
     package var reading: Reading?
     /// Whether the newest view has it.
     package internal(set) var isMember = false
+    /// Whether the cluster counts on it and lacks it.
+    package internal(set) var isMissing = false
     package internal(set) var verdict = Verdict.unknown
     /// At the checkpoint at which it was compared. Before the first checkpoint, of its book as it is now.
     package internal(set) var bookHash: String?
@@ -57,12 +59,16 @@ package struct ClusterPicture: Sendable {
     view = newest?.view
     let checkpoints = nodes.compactMap(\.reading?.checkpoints)
     checkpoint = Self.common(checkpoints)
+    let missing = MissingNode.among(statuses)
+    let unlisted = missing.filter { node in !nodes.contains { $0.name == node.name } }
+    let nodes = nodes + unlisted.map { Node(name: $0.name, address: Address($0.address), state: .unreachable) }
     self.nodes = nodes.sorted(byName: \.name)
     // Before the first checkpoint, equal books are all there is to compare.
     let areEqual = checkpoint == nil && Set(statuses.map(\.bookHash)).count == 1
     for place in nodes.indices {
       if areEqual, self.nodes[place].reading?.status.serves == true { self.nodes[place].verdict = .agrees }
       self.nodes[place].isMember = newest?.members.contains(self.nodes[place].name) ?? false
+      self.nodes[place].isMissing = missing.contains { $0.name == self.nodes[place].name }
       self.nodes[place].judge(at: checkpoint, among: checkpoints.flatMap { $0 })
     }
   }
@@ -77,6 +83,21 @@ package struct ClusterPicture: Sendable {
   /// Whether a node answers, and none has another history than the rest, or a book that it cannot trust.
   package var agrees: Bool {
     answers && !nodes.contains { $0.verdict == .differs || $0.reading?.status.serves == false }
+  }
+
+  /// Whether all nodes answer and agree, none is missing, and orders become final at every member.
+  package var isGood: Bool {
+    agrees && nodes.allSatisfy { !$0.isMissing && $0.reading?.status.isOutOfService == false }
+  }
+
+  /// What is wrong and what to do, a sentence each; the worst first.
+  package var remarks: [String] {
+    let statuses = nodes.compactMap(\.reading?.status)
+    let down = nodes.filter { $0.isMissing && $0.reading?.status.isObserver != false }.map {
+      "\($0.name) is down or cut off: start it, or, if it is gone for good, see `rialto leave --help`"
+    }
+    let unready = statuses.filter(\.isOutOfService).map { "\($0.name): \($0.notReadyReason ?? "")" }
+    return down + unready + statuses.flatMap { status in status.warnings.map { "\(status.name): \($0)" } }
   }
 
   package var holdsSameEntries: Bool {
@@ -113,7 +134,7 @@ extension ClusterPicture {
   package var json: JSONLine {
     JSONLine([
       "node": home?.name, "view": view, "demo": isDemo, "checkpoint": checkpoint, "agreement": agrees,
-      "same_entries": holdsSameEntries, "members": nodes.map(\.json),
+      "same_entries": holdsSameEntries, "good": isGood, "remarks": remarks, "members": nodes.map(\.json),
       "events": (home?.events ?? []).map { event in
         JSONLine(["at_ms": event.at / 1_000, "kind": event.kind.rawValue, "view": event.view, "member": event.member])
       },
@@ -135,7 +156,8 @@ extension ClusterPicture.Node {
       "verdict": verdict.rawValue, "view": status?.view, "health": status?.health, "ready": status?.ready,
       "finality_stopped": status?.isFinalityStopped, "finality_lag_ms": status?.lagMilliseconds,
       "entries": status?.entries, "tentative": status?.tentative, "orders": status?.orders, "fills": status?.fills,
-      "cut_from": status?.cutFrom.sorted(byName: \.self), "book_hash": bookHash,
+      "cut_from": status?.cutFrom.sorted(byName: \.self), "book_hash": bookHash, "missing": isMissing,
+      "not_ready": status?.notReadyReason,
     ])
   }
 }

@@ -10,8 +10,6 @@ package actor ClusterSurvey {
   private static let graceMilliseconds = 100
   /// Looks that follow each other more closely share their answers.
   private static let restMilliseconds = 100
-  /// A node that no view names any more is shown for so long after its last answer.
-  private static let memorySeconds = 600
   /// Addresses beyond these are not asked.
   private static let placesMax = 2 * Limits.membersMax
 
@@ -23,8 +21,6 @@ package actor ClusterSurvey {
     var reading: ClusterPicture.Reading?
     /// When the last question ended, with or without an answer.
     var asked: ContinuousClock.Instant?
-    /// When it last answered, or another node named it.
-    var known = ContinuousClock.now
     var isAsking = false
   }
 
@@ -105,8 +101,7 @@ package actor ClusterSurvey {
     places[index].client = reading == nil ? nil : client
     guard let status = reading?.status else { return }
     places[index].name = status.name
-    places[index].known = .now
-    for peer in status.peers { if let address = Address(peer.address) { learn(peer.name, at: address) } }
+    for node in status.knownNodes { if let address = Address(node.address) { learn(node.name, at: address) } }
   }
 
   // MARK: Where nodes are
@@ -114,18 +109,25 @@ package actor ClusterSurvey {
   private func learn(_ name: String, at address: Address) {
     if let index = places.firstIndex(where: { $0.address == address }) {
       places[index].name = places[index].name ?? name
-      places[index].known = .now
     } else if places.count < Self.placesMax, !places.contains(where: { $0.name == name && $0.reading != nil }) {
       places.append(Place(address: address, name: name))
     }
   }
 
-  /// Drops the old addresses of nodes that have moved, and nodes that are long gone.
+  /// Whether a node is neither a member nor missed, according to the nodes that answer: it has left.
+  private func hasLeft(_ name: String?) -> Bool {
+    let statuses = places.compactMap(\.reading?.status)
+    let isKnown = statuses.contains { $0.name == name || $0.knownNodes.contains { $0.name == name } }
+    // Earlier versions cannot tell a node that has left from one that has died.
+    return name != nil && !isKnown && statuses.contains { $0.dropped != nil }
+  }
+
+  /// Drops the old addresses of nodes that have moved, and nodes that have left.
   private func forget() {
     let answering = places.filter { $0.reading != nil }.map(\.name)
-    places.removeAll { place in
-      guard place.reading == nil, !place.isAsking, !seeds.contains(place.address) else { return false }
-      return answering.contains(place.name) || place.known.duration(to: .now) > .seconds(Self.memorySeconds)
+    places = places.filter { place in
+      place.reading != nil || place.isAsking || seeds.contains(place.address)
+        || !answering.contains(place.name) && !hasLeft(place.name)
     }
   }
 
@@ -135,12 +137,12 @@ package actor ClusterSurvey {
     // What answers counts first, then the newest address.
     for place in places.filter({ $0.reading != nil }) + places.reversed() {
       let name = place.name ?? place.address.description
-      guard !nodes.contains(where: { $0.name == name }) else { continue }
+      guard !nodes.contains(where: { $0.name == name }), !hasLeft(place.name) else { continue }
       nodes.append(
         .init(
           name: name, address: place.address, state: place.reading == nil ? .unreachable : .up, reading: place.reading))
     }
-    for node in local {
+    for node in local where node.address != nil || !hasLeft(node.name) {
       var shown = nodes.first { $0.name == node.name } ?? .init(name: node.name, state: .unreachable)
       shown.http = node.http
       shown.address = node.address
@@ -149,6 +151,13 @@ package actor ClusterSurvey {
       nodes.append(shown)
     }
     return nodes
+  }
+}
+
+extension NodeStatus {
+  /// The other members, and the former ones that are missed.
+  fileprivate var knownNodes: [(name: String, address: String)] {
+    self.peers.map { ($0.name, $0.address) } + (self.dropped ?? []).map { ($0.name, $0.address) }
   }
 }
 

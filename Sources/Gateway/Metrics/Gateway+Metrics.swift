@@ -22,6 +22,9 @@ extension Gateway {
     metrics.gauge(
       "rialto_certificate_invalid", "Whether that certificate has expired or is not valid yet.",
       certificateFault() != nil)
+    metrics.counter(
+      "rialto_log_dropped_lines_total", "Lines of output that this process dropped because nothing read them in time.",
+      configuration.droppedLogLines())
     metrics.addProcess()
     return HTTPResponse(type: MetricsText.contentType, Array(metrics.text.utf8))
   }
@@ -33,7 +36,7 @@ extension MetricsText {
       "rialto_node_info", "gauge", "Who the node is.",
       [(["node": status.name, "cluster_id": status.clusterID, "version": status.version], "1")])
     gauge("rialto_uptime_seconds", "Time since the node started.", status.uptimeSeconds)
-    gauge("rialto_ready", "Whether the node takes orders.", status.ready)
+    gauge("rialto_ready", "Whether an order could become final at the node.", status.notReadyReason == nil)
     addLog(status)
     addCluster(status)
     addHealth(status)
@@ -62,6 +65,8 @@ extension MetricsText {
     gauge("rialto_tentative_entries", "Entries that are not final yet.", status.tentative)
     gauge("rialto_missing_entries", "Entries that other nodes hold and this one lacks.", status.missing)
     gauge("rialto_history_lag_entries", "Final entries that the tables of orders and fills lack.", status.auditLag)
+    gauge("rialto_wal_bytes", "Length of the write-ahead log of the node's SQLite file.", status.walBytes ?? 0)
+    gauge("rialto_wal_held", "Whether a long read makes the write-ahead log grow.", status.longReader != nil)
     gauge("rialto_resting_orders", "Orders in the book.", status.restingOrders)
     gauge(
       "rialto_finality_lag_seconds", "Age of the oldest entry that is not final.",
@@ -80,6 +85,13 @@ extension MetricsText {
     gauge("rialto_view_members", "Members of that view.", status.members.count)
     gauge("rialto_view_changing", "Whether the node is between two views.", status.isWedged)
     counter("rialto_view_changes_total", "Views that the node has entered.", status.viewChanges)
+    let missing = Set(status.missingNodes.map(\.name)).sorted()
+    gauge("rialto_missing_nodes", "Nodes that are down or cut off, and have not left.", missing.count)
+    family("rialto_node_missing", "gauge", "1 for each of those nodes.", missing.map { (["peer": $0], "1") })
+    let lead = status.clockLeadMilliseconds ?? 0
+    family(
+      "rialto_clock_lead_seconds", "gauge", "By how much the cluster's time is ahead of the node's clock.",
+      [([:], (lead < 0 ? "-" : "") + Self.seconds(lead.magnitude &* 1_000))])
     // Members of a list that was written by hand may share a name.
     func labels(_ peer: PeerStatus) -> Labels { ["peer": peer.name, "origin": "\(peer.origin)"] }
     family(

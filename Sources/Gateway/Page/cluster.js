@@ -26,7 +26,7 @@ const pageOf = member => `http://${member.http}/`;
 
 function takeCluster(next) {
   // A change of state is drawn at once; counters wait for the next frame.
-  const outline = () => JSON.stringify([cluster?.members.map(conditionOf), cluster?.findings, cluster?.agreement]);
+  const outline = () => JSON.stringify([cluster?.members.map(conditionOf), cluster?.findings, cluster?.good]);
   const before = outline();
   cluster = next;
   const draw = outline() === before ? drawSoon : drawNow;
@@ -43,7 +43,7 @@ function conditionOf(member) {
   if (isCutOff(member)) return ["cut off", "bad"];
   if (!member.member) return ["not a member", "warn"];
   if (member.finality_stopped) return ["finality stopped", "warn"];
-  if (!member.ready) return ["not ready", "warn"];
+  if (member.not_ready) return ["not ready", "warn"];
   return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
 }
 
@@ -59,14 +59,19 @@ function colourOf(hash) {
 function drawMembers() {
   const up = cluster.members.filter(member => member.state === "up");
   const agreeing = up.filter(member => member.verdict === "agrees").length;
+  const missing = cluster.members.filter(member => member.missing).map(member => member.name);
+  const unready = up.filter(member => member.member && member.not_ready).map(member => member.name);
   const [verdict, tone] = !cluster.agreement ? ["books differ", "bad"]
-    : !agreeing && !cluster.checkpoint ? ["no checkpoint to compare yet", ""]
     : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} cut off`, "warn"]
+    : missing.length ? [`${missing.join(", ")} missing`, "bad"]
+    : unready.length ? [`${unready.join(", ")} not ready`, "bad"]
+    : !agreeing && !cluster.checkpoint ? ["no checkpoint to compare yet", ""]
     : agreeing === cluster.members.length ? [agreeing > 1 ? `all ${agreeing} books agree` : "one node", "good"]
     : [`${agreeing} of ${cluster.members.length} books agree`, "warn"];
   show(byId("agreement"), verdict, `badge live ${tone}`);
   const compared = cluster.checkpoint ? ` · compared at checkpoint ${formatTime(cluster.checkpoint * 1000)}` : "";
   show(byId("cluster-facts"), `view ${cluster.view} · ${up.length} of ${cluster.members.length} up${compared}`);
+  showList(byId("remarks"), cluster.remarks, text => text, text => element("p", "note warn", text));
   set(byId("demo"), "hidden", !cluster.demo);
   set(byId("faults"), "hidden", !cluster.demo);
   showList(byId("members"), cluster.members, member => member.name, createMember, drawMember);

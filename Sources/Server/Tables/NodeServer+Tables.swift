@@ -26,6 +26,9 @@ struct NodeTables {
   /// When to look next whether other programs have changed them, if nobody asks.
   var nextLook = NIODeadline.now()
   var isLockLogged = false
+  /// Since when a reader keeps much in the write-ahead log.
+  var heldSince: NIODeadline?
+  var isReaderLogged = false
   /// What the backlog makes of tables that end at a key, until it grows.
   var unwritten: (after: OrderKey, rows: UnwrittenRows)?
 }
@@ -104,6 +107,7 @@ extension NodeServer {
     }
     if tables.backlog.forget(through: disk.tables.auditPosition) { logger.info("audit tables have caught up") }
     watchLock(now)
+    watchReaders(now)
     guard !phase.isStopping, !phase.isStartingAnew else { return }
     serveWaiters(now)
     if now >= tables.nextLook {

@@ -32,7 +32,7 @@ struct Doorkeeper {
   let evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
-  /// Nodes, and tickets of invitations; in the order in which they became known here.
+  /// Nodes, tickets of invitations and marks of departures; in the order in which they became known here.
   private(set) var expelled: [PublicKey]
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey], isInTransition: Bool) {

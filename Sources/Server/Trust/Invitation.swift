@@ -142,6 +142,8 @@ package enum MemberRequest: Hashable, Sendable {
   case invite(name: String, milliseconds: UInt64, ticket: PublicKey)
   /// 2. The answer is empty.
   case expel(name: String)
+  /// 3: a node that is down has left for good. The answer is empty.
+  case leave(name: String)
 
   static let mark: UInt8 = 254
   /// Ten years.
@@ -159,6 +161,9 @@ package enum MemberRequest: Hashable, Sendable {
     case .expel(let name):
       writer.write(2)
       writer.writeText(name)
+    case .leave(let name):
+      writer.write(3)
+      writer.writeText(name)
     }
     return writer.bytes
   }
@@ -173,6 +178,7 @@ package enum MemberRequest: Hashable, Sendable {
           name: name, milliseconds: try reader.readVarint("time", max: Self.millisecondsMax),
           ticket: try reader.readPublicKey())
       case 2: return .expel(name: name)
+      case 3: return .leave(name: name)
       default: throw .invalid(field: "kind")
       }
     }

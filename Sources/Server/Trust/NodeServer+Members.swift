@@ -10,7 +10,8 @@ import Wire
 
 /// Inviting nodes, and expelling them.
 extension NodeServer {
-  /// From member to member, over TLS: `count · public key…` of all nodes that the sender knows to be expelled.
+  /// From member to member: `count · public key…` of all nodes that the sender knows to be expelled, and the marks of
+  /// `Departure`. Without TLS only the marks count.
   static let expelledFrameType: UInt8 = 0x3f
 
   func answer(_ request: MemberRequest, _ number: UInt64, _ session: ClientSession) {
@@ -23,6 +24,9 @@ extension NodeServer {
       case .invite(let name, let milliseconds, let ticket): answer = try invite(name, milliseconds, ticket).bytes
       case .expel(let name):
         try expel(named: name)
+        answer = []
+      case .leave(let name):
+        try recordDeparture(of: name)
         answer = []
       }
       session.say(.answer(request: number, .inspection(answer)))
@@ -100,9 +104,10 @@ extension NodeServer {
     do { try expel(nodes) } catch { throw RequestRefusal(.storage, "\(error)") }
   }
 
-  private func expel(_ nodes: [PublicKey]) throws(StartError) {
+  func expel(_ nodes: [PublicKey]) throws(StartError) {
     guard trust.doorkeeper.expel(nodes) else { return }
-    logger.notice("a node is expelled", metadata: ["in_all": "\(trust.doorkeeper.expelled.count)"])
+    logger.notice(
+      "a node has left or is expelled", metadata: ["in_all": "\(trust.doorkeeper.expelled.count)"])
     reviewVisits()
     for link in network.links { if let link { tellExpelled(to: link) } }
     try ExpelledFile.save(trust.doorkeeper.expelled, in: configuration.dataDirectory)
@@ -110,9 +115,15 @@ extension NodeServer {
 
   /// On every new link, too: so a member that was down learns it.
   func tellExpelled(to link: Connection) {
-    guard link.isSecure, !trust.doorkeeper.expelled.isEmpty else { return }
+    let keys = trust.doorkeeper.expelled.filter { link.isSecure || Departure.isMark($0) }
+    guard !keys.isEmpty else { return }
+    if !link.isSecure {
+      // A node from before TLS ends the link at this frame. So each process is told once, not on every link.
+      if trust.departuresTold.count >= Limits.peerAddressesMax { trust.departuresTold = [:] }
+      guard trust.departuresTold.updateValue(keys.count, forKey: link.tag) != keys.count else { return }
+    }
     var writer = ByteWriter()
-    writer.writeList(trust.doorkeeper.expelled) { $0.write($1.bytes) }
+    writer.writeList(keys) { $0.write($1.bytes) }
     link.write(ByteBuffer(bytes: [UInt8].frame(type: Self.expelledFrameType, body: writer.bytes)))
     link.flush()
   }
@@ -123,9 +134,10 @@ extension NodeServer {
         try reader.readPublicKey()
       }
     }
-    guard link.isSecure, let sender = link.established?.publicKey, trust.doorkeeper.knows(sender, replica.viewValue)
-    else { return }
-    do { try expel(nodes) } catch { logger.error("\(error)") }
+    let isKnown = link.established?.publicKey.map { trust.doorkeeper.knows($0, replica.viewValue) } ?? false
+    // A joiner may not know the sender yet. Marks bar nobody, and without `--secure` anybody could join and send them.
+    let believed = nodes.filter { link.isSecure && isKnown || !configuration.isSecure && Departure.isMark($0) }
+    do { try expel(believed) } catch { logger.error("\(error)") }
   }
 }
 

@@ -13,6 +13,8 @@ struct NodeTrust {
   var doorkeeper: Doorkeeper
   /// Of accounts that have limits. Looked up only.
   var allowances: [AccountID: AccountAllowance] = [:]
+  /// How many departures each peer without TLS was told of, by the number of its process. Looked up only.
+  var departuresTold: [UInt64: Int] = [:]
   var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey]) {

@@ -1,0 +1,73 @@
+import RialtoClient
+import Testing
+
+@testable import Server
+
+/// A node that is down stays named until it is back or has left.
+@Suite(.endsIfItHangs) struct MissingNodeTests {
+  private func expectMissing(_ names: [String], at name: String, _ cluster: TestCluster) async throws {
+    let client = try await cluster.connect(name)
+    try await eventually("\(name) misses \(names)") {
+      let status = try await client.status()
+      return status.ready && status.dropped?.map(\.name) == names && status.missingNodes.map(\.name) == names
+    }
+  }
+
+  @Test func everyCommandNamesItUntilItIsBack() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      try await cluster.stop("n3")
+      try await expectMissing(["n3"], at: "n1", cluster)
+      let to = try cluster.address("n1").description
+      for command in [["status"], ["status", "--cluster"], ["hash", "--cluster"], ["findings", "--cluster"]] {
+        let run = try await rialto(command + ["--to", to])
+        #expect(run.code == 1 && (run.output + run.errors).contains("`rialto leave n3 --to "), "\(run)")
+        #expect(!run.output.contains("all agree"), "\(run)")
+      }
+      try await eventually("top names it") {
+        let top = try await rialto("top", "--to", to)
+        return top.code == 1 && top.output.contains("MISSING: n3")
+      }
+
+      // Nodes that start later know it from the view.
+      try await cluster.stop("n2")
+      try await cluster.start("n2", peers: ["n1"])
+      try await cluster.start("n4", peers: ["n1"])
+      for name in ["n2", "n4"] { try await expectMissing(["n3"], at: name, cluster) }
+
+      try await cluster.start("n3", peers: ["n1"])
+      try await eventually("all is well") { try await rialto("status", "--cluster", "--to", to).code == 0 }
+    }
+  }
+
+  @Test func aNodeThatHasLeftIsNotMissed() async throws {
+    try await withCluster(4) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      let to = try cluster.address("n1").description
+      #expect(try await rialto("leave", "n2", "--to", to).code == 1, "it runs")
+      #expect(try await rialto("leave", "n9", "--to", to).code == 2)
+      try await eventually("n4 leaves") {
+        try await rialto("leave", "--to", cluster.address("n4").description).code == 0
+      }
+      _ = try await cluster.waitUntilStopped("n4")
+      try await cluster.stop("n3")
+      try await expectMissing(["n3"], at: "n1", cluster)
+      #expect(try await rialto("leave", "n3", "--to", to).code == 0)
+      try await expectMissing([], at: "n2", cluster)
+
+      try await cluster.stop("n2")
+      try await cluster.start("n2", peers: ["n1"])
+      try await cluster.start("n5", peers: ["n2"])
+      for name in ["n2", "n5"] { try await expectMissing([], at: name, cluster) }
+
+      // It may come back, and then it counts again.
+      try await cluster.start("n3", peers: ["n1"])
+      let first = try await cluster.connect("n1")
+      try await eventually("n3 is a member") { try await first.status().members.contains("n3") }
+      try await cluster.stop("n3")
+      try await expectMissing(["n3"], at: "n1", cluster)
+    }
+  }
+}
