@@ -35,7 +35,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   func open(_ socket: WebSocket, _ gateway: isolated Gateway) {
     self.socket = socket
-    connectedSince = gateway.market.milliseconds
+    connectedSince = NodeClock.machineMilliseconds
   }
 
   func close(_ gateway: isolated Gateway) {
@@ -117,7 +117,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     case "session.logon":
       let key = try key(signed, for: [], gateway)
       try gateway.refuseIfSentAgain(signed.parameters)
-      logon = (key, gateway.market.milliseconds)
+      logon = (key, NodeClock.machineMilliseconds)
       return (200, status(gateway))
     case "session.status": return (200, status(gateway))
     case "session.logout":
@@ -168,7 +168,6 @@ final class CallSession: SocketSession, @unchecked Sendable {
   }
 
   private func status(_ gateway: isolated Gateway) -> JSON {
-    let now = gateway.market.milliseconds
     return JSON.object {
       if let (key, since) = logon {
         $0["apiKey"] = key.key
@@ -179,7 +178,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       }
       $0[time: "connectedSince"] = connectedSince
       $0["returnRateLimits"] = returnsLimits
-      $0[time: "serverTime"] = now
+      $0[time: "serverTime"] = NodeClock.machineMilliseconds
       $0["userDataStream"] = !subscriptions.isEmpty
     }
   }
