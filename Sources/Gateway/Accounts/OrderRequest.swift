@@ -38,7 +38,9 @@ struct OrderRequest: Sendable {
       try parameters.word("newOrderRespType", OrderWords.responseTypes, else: .invalid("newOrderRespType"))
       ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
     finalWithinMilliseconds = try parameters.finalWithin()
-    let clientTime = try parameters.time("timestamp").map { min($0, now) } ?? now
+    // The request is fresh by the machine's clock, and the cluster's time may be far ahead of that.
+    let oldest = now - min(now, UInt64(Parameters.windowMillisecondsMax))
+    let clientTime = try parameters.time("timestamp").map { min(max($0, oldest), now) } ?? now
     let rests = hasPrice && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate)
     if isIceberg && !rests { throw .combination }
 

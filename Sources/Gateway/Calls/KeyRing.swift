@@ -41,7 +41,7 @@ extension Parameters {
   static let windowMillisecondsMax = 60_000
 
   /// Checks that a signed request is fresh.
-  /// - Parameter now: by the node's clock, in milliseconds since 1970.
+  /// - Parameter now: by this machine's clock, in milliseconds since 1970.
   /// - Throws: -1021 if it is not; the error of a parameter that is missing or malformed.
   func checkTime(now: UInt64) throws(APIError) {
     guard let sent = try time("timestamp") else { throw .missing("timestamp") }
