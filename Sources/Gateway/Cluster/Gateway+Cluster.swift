@@ -63,7 +63,7 @@ extension Gateway {
   func readiness() async throws(APIError) -> JSON {
     let obstacle = await chooser.obstacle()
     guard door?.isClosing == false else { throw .notReady("This gateway is stopping.") }
-    if let obstacle { throw .notReady(obstacle) }
+    if let reason = obstacle ?? certificateFault() { throw .notReady(reason) }
     guard market.client != nil else { throw .notReady(market.refusal) }
     return JSON.object { $0["ready"] = true }
   }
