@@ -90,17 +90,16 @@ extension NodeServer: ConnectionOwner {
     }
   }
 
-  /// Wherever this process asks, another one with its key is there already, or it has no right to come.
-  private func noteRefusal(_ refusal: Refusal) {
+  /// Ends this process if all nodes refuse it: another one has its key, or it has no right to come.
+  /// - Parameter isFinal: ends it at once, even if other nodes admit it.
+  private func noteRefusal(_ refusal: Refusal, isFinal: Bool) {
     let now = NIODeadline.now()
     let since = network.refusedSince ?? now
     network.refusedSince = since
     let isAlone = replica.member != nil && replica.status.members.count == 1
-    guard !isAlone, network.links.allSatisfy({ $0 == nil }),
-      now - since >= .milliseconds(Self.refusedPatienceMilliseconds)
-    else {
-      return
-    }
+    let isShutOut =
+      network.links.allSatisfy { $0 == nil } && now - since >= .milliseconds(Self.refusedPatienceMilliseconds)
+    guard !isAlone, isShutOut || isFinal else { return }
     let reason = "no node lets this one in: \(refusal.text)"
     logger.critical("stopping: \(reason)")
     stopNow(reason)
@@ -212,7 +211,8 @@ extension NodeServer: ConnectionOwner {
       let isExpelled = refusal == Denial.expelled.refusal && connection.dialedAddress != nil
       let lacksSecure = refusal == Denial.plainNode.refusal && !configuration.isSecure
       if let refusal, refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure, !phase.isStopping {
-        noteRefusal(refusal)
+        // Members of earlier versions cannot tell that this node is open, and would give it the log.
+        noteRefusal(refusal, isFinal: lacksSecure && isUninvited)
       }
       if let dialed = connection.dialedAddress {
         if connection.tlsError == .notSpoken, !configuration.isSecure {
