@@ -60,6 +60,7 @@ def an_expired_certificate(cluster):
     status, body, _ = cluster.curl("/rialto/v1/ready", "--insecure")
     assert status == 503 and "expired on" in body["msg"], body
     assert "\nrialto_certificate_invalid 1\n" in cluster.curl("/metrics", "--insecure")[1]
+    assert "expired on" in cluster.curl("/rialto/v1/status", "--insecure")[1]["certificate_fault"]
     make_certificate("valid")
     wait_for("a valid one is served", lambda: "the certificate is valid now" in Path("n1.log").read_text())
     assert "\nrialto_certificate_invalid 0\n" in cluster.curl("/metrics")[1]

@@ -14,13 +14,16 @@ extension Gateway {
     switch (parts[0], parts.count) {
     case ("ready", 1):
       try expect(.GET)
+      if let fault = certificateFault() { throw APIError(503, -1001, fault) }
       return try await readiness()
     case ("live", 1):
       try expect(.GET)
       return JSON.object { $0["live"] = true }
     case ("status", 1):
       try expect(.GET)
-      return JSON(try await nodeStatus().json(at: market.node))
+      var status = try await nodeStatus().json(at: market.node)
+      if let fault = certificateFault() { status.add("certificate_fault", fault) }
+      return JSON(status)
     case ("cluster", 1):
       try expect(.GET)
       return JSON(await picture().json)
