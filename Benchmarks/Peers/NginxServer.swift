@@ -35,7 +35,7 @@ public final class NginxServer: @unchecked Sendable {
       if FileManager.default.fileExists(atPath: directory + "/nginx.pid") { return port }
       try await Task.sleep(for: .milliseconds(10))
     }
-    throw PeerError("nginx does not start:\n\(process.logTail)")
+    throw PeerError("nginx does not start: \(process.logTail)")
   }
 
   public var pid: Int32 { process?.pid ?? 0 }

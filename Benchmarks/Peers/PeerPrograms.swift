@@ -73,7 +73,7 @@ final class PeerProcess: @unchecked Sendable {
     pid = Int32(line.trimmingCharacters(in: .whitespacesAndNewlines)) ?? 0
     guard pid > 0 else {
       stop()
-      throw PeerError("\(program) does not start:\n\(logTail)")
+      throw PeerError("\(program) does not start: \(logTail)")
     }
   }
 
@@ -83,7 +83,7 @@ final class PeerProcess: @unchecked Sendable {
 
   var logTail: String {
     let text = String(decoding: FileManager.default.contents(atPath: logPath)?.suffix(8_192) ?? Data(), as: UTF8.self)
-    return text.split(separator: "\n").suffix(5).joined(separator: "\n")
+    return text.split(separator: "\n").suffix(5).joined(separator: "; ")
   }
 
   /// Kills it and waits until it is gone.

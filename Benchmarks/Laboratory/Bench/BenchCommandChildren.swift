@@ -152,7 +152,7 @@ struct InstructionsChild {
         flow: shape.rawValue, operations: operations, profile: try CallgrindProfile(text), bookHash: hash)
     } catch let error as CommandError {
       let lines = (try? Files.read(log)).map { String(decoding: $0, as: UTF8.self).split(separator: "\n").suffix(5) }
-      throw CommandError(error.message, advice: lines?.joined(separator: "\n       ") ?? error.advice)
+      throw CommandError(error.message, quoted: lines?.map(String.init) ?? [], advice: error.advice)
     }
   }
 

@@ -34,7 +34,7 @@ struct MaelstromCommand: ParsableCommand {
     signal(SIGPIPE, SIG_IGN)
     try explaining {
       let node = MaelstromNode(configuration: gossip.configuration, seed: seed)
-      var loop = MaelstromLoop(node: node, write: Output.result)
+      var loop = MaelstromLoop(node: node, write: Output.verbatim)
       do { try loop.run() } catch let error as MaelstromLoop.Failure { throw CommandError(error.description) }
     }
   }

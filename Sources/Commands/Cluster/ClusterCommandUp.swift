@@ -86,7 +86,7 @@ extension ClusterCommand {
         } catch is CancellationError {
           throw CancellationError()
         } catch {
-          Output.errorLine("\(error)")
+          Output.explain(error)
           failed.append((name, "\(error)"))
         }
       }

@@ -72,8 +72,8 @@ extension ClusterDirectory {
     if !attached, let running = try await files.runningSoon() { return process.listening(running) }
     let said = files.logTail(lines: 5)
     throw CommandError(
-      "node \(name) does not start" + (said.isEmpty ? ", and could not log why: is the disk full?" : ":\n\(said)"),
-      advice: "Its log: \(files.logPath)")
+      "node \(name) does not start" + (said.isEmpty ? ", and could not log why: is the disk full?" : ":"),
+      quoted: said, advice: "Its log: \(files.logPath)")
   }
 
   /// Ends those of the nodes that run, and waits until their processes have ended.
@@ -106,10 +106,12 @@ extension ClusterDirectory {
 }
 
 extension NodeDirectory {
-  package func logTail(lines count: Int) -> String {
-    guard let data = FileManager.default.contents(atPath: logPath) else { return "" }
-    let lines = String(decoding: data.suffix(16_384), as: UTF8.self).split(separator: "\n")
-    return lines.suffix(count).map { "         " + $0 }.joined(separator: "\n")
+  package func logTail(lines count: Int) -> [String] {
+    guard let file = FileHandle(forReadingAtPath: logPath), let end = try? file.seekToEnd() else { return [] }
+    let bytesMax = 16_384
+    try? file.seek(toOffset: end - min(end, UInt64(bytesMax)))
+    let data = (try? file.read(upToCount: bytesMax)) ?? Data()
+    return String(decoding: data, as: UTF8.self).split(separator: "\n").suffix(count).map(String.init)
   }
 }
 

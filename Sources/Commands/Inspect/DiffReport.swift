@@ -87,7 +87,9 @@ package struct DiffReport {
         }
       }
     }
-    if let advice { lines += section("what to do", advice) }
+    for (place, line) in (advice?.split(separator: "\n") ?? []).enumerated() {
+      lines += section(place == 0 ? "what to do" : "", String(line))
+    }
     lines.append("")
     let cost = divergence.cost
     lines.append("\(cost.exchanges.counted("question")), \(cost.bytes.byteText), \(milliseconds) ms")
@@ -128,11 +130,7 @@ package struct DiffReport {
 
   private static let titleColumns = 13
 
-  private func section(_ title: String, _ value: String) -> [String] {
-    value.split(separator: "\n", omittingEmptySubsequences: false).enumerated().map { place, line in
-      (place == 0 ? title : "").padded(Self.titleColumns) + line
-    }
-  }
+  private func section(_ title: String, _ value: String) -> [String] { [title.padded(Self.titleColumns) + value] }
 
   private func pair(_ one: String?, _ other: String?) -> [String] {
     let columns = max(left.count, right.count) + 2
@@ -323,6 +321,8 @@ package struct DiffReport {
     }
     // The fill table follows from the log: it can be rebuilt.
     if divergence.fill != nil, divergence.entry == nil { return fillAdvice }
+    // Line feeds in advice start lines, so names must not bring their own.
+    let culprit = culprit?.printable
     let whose = culprit ?? ""
     switch divergence.cause {
     case .missing where culprit != nil && !isCulpritRunning:
@@ -339,7 +339,8 @@ package struct DiffReport {
         rialto verify DIR --repair --from HOST:PORT
         """
     case .equivocation:
-      let author = culprit ?? findings.compactMap { $0.finding.isOpen ? $0.finding.member : nil }.last ?? "the author"
+      let named = findings.compactMap { $0.finding.isOpen ? $0.finding.member : nil }.last
+      let author = culprit ?? named?.printable ?? "the author"
       return """
         \(author) has signed two histories. Running nodes decide on one of them, and continue without \(author)
         under that name: compare again in a few seconds. Find out why it signed twice (two processes with one key,
@@ -359,6 +360,7 @@ package struct DiffReport {
   }
 
   private var fillAdvice: String {
+    let culprit = culprit?.printable
     let whose = "the table fills of \(culprit ?? "one of the two") is wrong, their logs are alike."
     return isCulpritRunning
       ? "\(whose) \(culprit ?? "That one") finds it\nby itself within seconds, "

@@ -218,7 +218,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       let answer = try await ask(for: reference, at: client, level)
       guard let detail = answer.order else { throw answer.explained() }
       let instrument = try await Instruments.known(to: client)[detail.symbol]
-      Output.result(json ? Self.json(detail, instrument).text : Self.lines(detail, instrument).joined(separator: "\n"))
+      Output.result(asJSON: json, Self.json(detail, instrument), Self.lines(detail, instrument))
     } else {
       let orders = try await client.openOrders(level: level)
       list(orders, try await Instruments.known(to: client))

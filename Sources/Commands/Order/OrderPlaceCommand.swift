@@ -158,11 +158,11 @@ struct OrderPlaceCommand: AsyncParsableCommand {
         }
       }
       line += ", \(told.finalityWord)"
+      Output.result(line)
       for fill in told.fills {
         let price = instrument.tick.decimal(fill.priceTicks)
-        line += "\n  \(lot.decimal(fill.quantityLots)) at \(price) with \(fill.counterparty)"
+        Output.result("  \(lot.decimal(fill.quantityLots)) at \(price) with \(fill.counterparty)")
       }
-      Output.result(line)
       return
     }
     var line = told.json

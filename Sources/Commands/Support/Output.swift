@@ -26,16 +26,27 @@ package struct CommandError: Error, Hashable, CustomStringConvertible {
   package var message: String
   /// One sentence; nil if the message says it already.
   package var advice: String?
+  /// Lines of another program's log, shown between the message and the advice.
+  package var quoted: [String]
 
-  package init(_ message: String, advice: String? = nil) {
+  package init(_ message: String, quoted: [String] = [], advice: String? = nil) {
     self.message = message
+    self.quoted = quoted
     self.advice = advice
   }
 
-  package var description: String { advice.map { "\(message)\n       \($0)" } ?? message }
+  /// On one line, for use within another message.
+  package var description: String { ([message] + quoted + (advice.map { [$0] } ?? [])).joined(separator: "; ") }
+
+  fileprivate var lines: [String] {
+    ["error: " + message] + quoted.map { "         " + $0 } + (advice.map { ["       " + $0] } ?? [])
+  }
 }
 
 /// Where a command's lines go: results to stdout, everything else to stderr.
+///
+/// Every line is made `printable` here, since it may hold text of clients, peers and files. So a line feed within a
+/// text never starts a line: callers pass each line by itself.
 package enum Output {
   /// Whether a result was lost, and its user was told.
   private static let hasLostResult = Atomic(false)
@@ -53,9 +64,12 @@ package enum Output {
   static var droppedLines: UInt64 { queues.withLock { $0.map { $0.results.dropped + $0.notes.dropped } ?? 0 } }
 
   /// One line on stdout, at once. If it cannot be written, the command goes on, and ends with `ExitCode.couldNot`.
-  package static func result(_ line: String) {
-    if let queue = queues.withLock({ $0?.results }) { return queue.add(line) }
-    let code = write(line + "\n", to: STDOUT_FILENO)
+  package static func result(_ line: String) { verbatim(line.printable) }
+
+  /// As `result`, without escaping: for text that has colours or several lines, and that the caller has made safe.
+  package static func verbatim(_ text: String) {
+    if let queue = queues.withLock({ $0?.results }) { return queue.add(text) }
+    let code = write(text + "\n", to: STDOUT_FILENO)
     if code != 0 { noteLostResult(code) }
   }
 
@@ -67,9 +81,12 @@ package enum Output {
   }
 
   /// One line on stderr, at once: tables, progress, warnings. Where it cannot be written there is nowhere to say so.
-  package static func note(_ line: String) {
-    if let queue = queues.withLock({ $0?.notes }) { return queue.add(line) }
-    _ = write(line + "\n", to: STDERR_FILENO)
+  package static func note(_ line: String) { note(lines: [line]) }
+
+  fileprivate static func note(lines: [String]) {
+    let text = lines.map(\.printable).joined(separator: "\n")
+    if let queue = queues.withLock({ $0?.notes }) { return queue.add(text) }
+    _ = write(text + "\n", to: STDERR_FILENO)
   }
 
   private static func noteLostResult(_ code: Int32) {
@@ -89,7 +106,14 @@ package enum Output {
   }
 
   /// `error: …` on stderr.
-  package static func errorLine(_ text: some CustomStringConvertible) { note("error: \(text)") }
+  package static func errorLine(_ text: some CustomStringConvertible) {
+    note(lines: (text as? CommandError ?? CommandError(text.description)).lines)
+  }
+
+  /// The same for any error.
+  package static func explain(_ error: any Error) {
+    errorLine(error as? CommandError ?? CommandError(ErrorText.words(error)))
+  }
 
   /// Whether somebody watches stderr: then progress may overwrite its line.
   package static var isTerminal: Bool { isatty(STDERR_FILENO) == 1 }
@@ -97,7 +121,7 @@ package enum Output {
   /// Replaces the line that the cursor is on; for terminals only.
   package static func progress(_ text: String) {
     guard isTerminal else { return }
-    _ = write("\r\u{1b}[K" + text, to: STDERR_FILENO)
+    _ = write("\r\u{1b}[K" + text.printable, to: STDERR_FILENO)
   }
 
   /// One system call a line, so that lines of several processes on one terminal do not mix.
@@ -116,9 +140,9 @@ package func explaining(_ work: () async throws -> Void) async throws {
 }
 
 extension ExitCode {
-  /// An `ExitCode` passes silently: whoever threw it has said why.
+  /// An `ExitCode` passes silently: the code that threw it has said why.
   fileprivate init(explaining error: any Error) {
-    if !(error is ExitCode) { Output.errorLine(ErrorText.words(error)) }
+    if !(error is ExitCode) { Output.explain(error) }
     self = error as? ExitCode ?? .couldNot
   }
 }
@@ -148,19 +172,25 @@ extension AsyncParsableCommand {
       if code == .failure { Output.end(ExitCode(explaining: error)) }
       let text = wrappingUsage(fullMessage(for: error))
       if code == .validationFailure {
-        Output.errorLine(text.dropFirst("Error: ".count))
+        Output.note(lines: lines(of: "error: " + text.dropFirst("Error: ".count)))
         Output.end(.couldNot)
       }
-      if !text.isEmpty { if code == .success { Output.result(text) } else { Output.note(text) } }
+      if !text.isEmpty {
+        if code == .success { Output.verbatim(text) } else { Output.note(lines: lines(of: text)) }
+      }
       Output.end(code)
     }
     Output.end(.good)
   }
 }
 
+private func lines(of text: String) -> [String] {
+  text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+}
+
 /// ArgumentParser wraps everything but the usage line.
 func wrappingUsage(_ text: String) -> String {
-  var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+  var lines = lines(of: text)
   for (place, line) in lines.enumerated() where line.count > 80 && line.lowercased().hasPrefix("usage: ") {
     var rows = [""]
     var word = ""
@@ -188,13 +218,13 @@ package struct TextTable {
   /// - Parameter columns: heading and alignment of each; numbers are best aligned right.
   package init(_ columns: [(heading: String, alignment: Alignment)]) {
     alignments = columns.map(\.alignment)
-    rows = [columns.map(\.heading)]
+    rows = [columns.map(\.heading.printable)]
   }
 
   /// - Precondition: one cell a column.
   package mutating func add(_ cells: [String]) {
     precondition(cells.count == alignments.count)
-    rows.append(cells)
+    rows.append(cells.map(\.printable))
   }
 
   /// The heading and the rows, without spaces at the ends.

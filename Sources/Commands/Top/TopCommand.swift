@@ -70,7 +70,7 @@ struct TopCommand: AsyncParsableCommand {
       try await Task.sleep(for: .milliseconds(200))
       let screen = TopScreen(cluster: picture, market: await market.look(at: address, symbol: symbol, steps: 0))
       for line in screen.lines(columns: Terminal.size?.columns ?? 100, rows: picture.nodes.count + 28) {
-        Output.result(line.text(hasColours: Self.hasColours))
+        Output.verbatim(line.text(hasColours: Self.hasColours))
       }
     }
     if !picture.isGood { throw ExitCode.notGood }

@@ -46,11 +46,10 @@ struct MetricsText {
 
   private static func escaped(_ value: String) -> String {
     var out = ""
-    for scalar in value.unicodeScalars {
+    for scalar in value.printable.unicodeScalars {
       switch scalar {
       case "\\": out += "\\\\"
       case "\"": out += "\\\""
-      case "\n": out += "\\n"
       default: out.unicodeScalars.append(scalar)
       }
     }
