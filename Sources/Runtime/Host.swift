@@ -53,6 +53,8 @@ package enum RuntimeEvent: Sendable {
   /// The log does not begin at its start, and there is no snapshot: both are set aside.
   case baseLost
   case logDamaged(LogDamage)
+  /// Batches of an origin that the stored view does not admit yet were set aside. They are fetched again.
+  case earlyBatches(OriginIndex, count: Int)
   /// The disk has lost what this node vouched for: it joins again under a new name.
   case nameLost
   case logRead(RecoveryReport, snapshot: UInt64)

@@ -151,6 +151,9 @@ extension NodeServer: Host {
     case .baseLost: logger.error("no snapshot is left, and the log does not begin at its start: both are set aside")
     case .logDamaged(let damage):
       logger.error("log damaged, fetching it again from peers", metadata: ["damage": "\(damage)"])
+    case .earlyBatches(let origin, let count):
+      logger.info(
+        "this node stopped while it caught up; it fetches \(count.counted("batch")) of origin \(origin) again")
     case .nameLost: logger.error("the disk has lost what this node vouched for: it joins again under a new name")
     case .logRead(let report, let snapshot):
       logger.info(

@@ -69,6 +69,8 @@ extension Store {
     case sealed = 1
     /// They, or one before them, are not what was written.
     case damaged = 2
+    /// No stored view admitted their origin at a start, so they could not be checked.
+    case early = 3
   }
 
   /// Moves the rows of an origin from `sequence` on out of the log; they stay in the file, for whoever looks.

@@ -69,7 +69,10 @@ extension Store {
 
   private func delete(_ damages: [LogDamage]) throws(StoreError) {
     try write {
-      for damage in damages { try setAside(damage.origin, from: damage.sequence, .damaged) }
+      for damage in damages {
+        let isEarly = chainStarts[damage.origin] == .zero && damage.sequence == 1 && damage.kind == .hashMismatch
+        try setAside(damage.origin, from: damage.sequence, isEarly ? .early : .damaged)
+      }
     }
     try loadHeads()
   }

@@ -15,11 +15,12 @@ enum NodePlace {
   /// The member list: the one that was given, else beside the node's file, else above it.
   static func genesis(_ given: String?, near directory: String) throws -> Genesis? {
     if let given { return try GenesisFile.load(given) }
-    for path in [directory + "/genesis.json", directory + "/../genesis.json"]
-    where FileManager.default.fileExists(atPath: path) {
-      return try GenesisFile.load(path)
-    }
-    return nil
+    return try memberLists(near: directory).first.map { try GenesisFile.load($0) }
+  }
+
+  /// Paths of the member lists that are in a node's directory and above it.
+  static func memberLists(near directory: String) -> [String] {
+    [directory + "/genesis.json", directory + "/../genesis.json"].filter(FileManager.default.fileExists(atPath:))
   }
 
   /// - Parameter warns: says so if the newest commits may be missing.
@@ -33,6 +34,9 @@ enum NodePlace {
         "\(directory): nothing says who its members are", advice: "Give the cluster's member list with --genesis.")
     }
     if warns, let fault = file.store.journalFault { Output.note("\(fault)") }
+    for origin in warns ? file.earlyOrigins : [] {
+      Output.note("origin \(origin) is in no view that this file knows yet: its entries are left out")
+    }
     return file
   }
 }
@@ -105,7 +109,7 @@ final class LineStream {
   init() { signal(SIGPIPE, SIG_IGN) }
 
   func write(_ line: String) throws {
-    buffer.append(contentsOf: line.utf8)
+    buffer.append(contentsOf: line.printable.utf8)
     buffer.append(UInt8(ascii: "\n"))
     if buffer.count >= Self.bytesMax { try flush() }
   }

@@ -66,6 +66,9 @@ public final class NodeFile {
   /// Origins by place; what the file's logs name beyond them is not known.
   public var origins: [RegisteredOrigin] { decision?.value.origins ?? [] }
 
+  /// Origins that have batches here and that the stored view does not admit: the node was catching up.
+  public var earlyOrigins: [OriginIndex] { store.heads.keys.filter { $0.int >= origins.count }.sorted() }
+
   public func name(_ origin: OriginIndex) -> String {
     origin.int < origins.count && !origins[origin.int].name.isEmpty ? origins[origin.int].name : "origin \(origin)"
   }
@@ -132,14 +135,14 @@ public final class NodeFile {
   /// - Parameters:
   ///   - bases: by place, from where on.
   ///   - body: returns false to end it.
-  /// - Returns: what was damaged; of those logs the rest was left out.
+  /// - Returns: what was damaged; the rest of those logs was left out. So were the logs of `earlyOrigins`.
   public func readLog(from bases: [LogBase], _ body: (Batch) throws -> Bool) throws -> [LogDamage] {
     let starts = chainStarts()
     do {
       var reader = try StoredLogReader(
         store, chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases)
       while let batch = try reader.next(), try body(batch) {}
-      return reader.damages
+      return reader.damages.filter { $0.origin.int < starts.count || $0.sequence > 1 || $0.kind != .hashMismatch }
     } catch let error as LogRecoveryError<StoreError> {
       switch error {
       case .damagedOwnLog(let damage): throw StoreError.damagedOwnLog(damage)
