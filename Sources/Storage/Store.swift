@@ -134,6 +134,7 @@ public final class Store {
     // In a transaction, so that nobody else writes to the log meanwhile.
     try database.transaction { try WriteAheadLog.settle(path + "-wal") }
     try StoreSchema.complete(database, identity: identity)
+    try StoreSchema.refreshViews(database)
     // A new file is only there for good when the directories say so.
     for place in [directory, directory + "/.."] { try syncDirectory(place) }
     let store = Store(database, isReadOnly: false, identity: identity, lock: lock)

@@ -35,7 +35,7 @@ enum StoreSchema {
         try database.execute("ALTER TABLE orders ADD COLUMN \(preventedSQL)")
       }
       if notesChanges { try database.execute(RowChanges.dropSQL) }
-      try database.execute("DROP VIEW IF EXISTS orders_readable; \(ordersViewSQL); \(RowChanges.sql)")
+      try database.execute(RowChanges.sql)
     }
   }
 
@@ -47,7 +47,7 @@ enum StoreSchema {
   private static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 
   private static func makeTables(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
-    for sql in [logSQL, voidSQL, snapshotSQL, checkpointsSQL, auditSQL, viewsSQL, checkpointsViewSQL] {
+    for sql in [logSQL, voidSQL, snapshotSQL, checkpointsSQL, auditSQL] {
       try database.execute(sql)
     }
     try database.run(
@@ -130,7 +130,7 @@ enum StoreSchema {
       origin INTEGER NOT NULL, first_sequence INTEGER NOT NULL, last_sequence INTEGER NOT NULL,
       first_stamp INTEGER NOT NULL, last_stamp INTEGER NOT NULL, view INTEGER NOT NULL, hash BLOB NOT NULL,
       signature BLOB NOT NULL, bytes BLOB NOT NULL,
-      reason INTEGER NOT NULL           -- 1 the origin was sealed before them, 2 damaged
+      reason INTEGER NOT NULL           -- 1 the origin was sealed before them, 2 damaged, 3 came before their view
     );
     CREATE INDEX void_log_by_origin ON void_log (origin, first_sequence);
     CREATE TABLE void_orders (          -- newest order of each client order id, of those cut off with the end of a log

@@ -2,12 +2,28 @@ import OrderBook
 
 /// Views for people with `sqlite3`: names instead of numbers, decimals instead of ticks, dates instead of stamps.
 extension StoreSchema {
-  static let ordersViewSQL = """
-    CREATE VIEW orders_readable AS SELECT
+  /// Makes the views that the file lacks, and replaces those of another version.
+  static func refreshViews(_ database: SQLiteConnection) throws(StoreError) {
+    var changes: [String] = []
+    for (name, select) in views {
+      let sql = "CREATE VIEW \(name) AS \(select)"
+      guard try database.string("SELECT sql FROM sqlite_master WHERE name = ?", [name]) != sql else { continue }
+      changes += ["DROP VIEW IF EXISTS \(name)", sql]
+    }
+    if !changes.isEmpty { try database.transaction { try database.execute(changes.joined(separator: ";")) } }
+  }
+
+  private static let views = [
+    ("orders_readable", ordersSQL), ("fills_readable", fillsSQL), ("rejections_readable", rejectionsSQL),
+    ("log_readable", batchesSQL), ("checkpoints_readable", keptCheckpointsSQL),
+  ]
+
+  private static let ordersSQL = """
+    SELECT
       \(dot("o.dot")) AS id,
       CASE WHEN o.stamp > 0 THEN \(time("o.stamp")) END AS time,
-      o.account AS account,
-      o.client_order_id AS client_order_id,
+      \(unsigned("o.account")) AS account,
+      \(printable("o.client_order_id")) AS client_order_id,
       coalesce(i.symbol, \(dot("o.instrument"))) AS symbol,
       CASE o.side WHEN 0 THEN 'buy' ELSE 'sell' END AS side,
       CASE o.type WHEN 0 THEN 'limit' WHEN 1 THEN 'market' WHEN 2 THEN 'stop' ELSE 'stop-limit' END AS type,
@@ -41,8 +57,8 @@ extension StoreSchema {
       AND o.expiry <= CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER) << 16)
     """
 
-  static let viewsSQL = """
-    CREATE VIEW fills_readable AS SELECT
+  private static let fillsSQL = """
+    SELECT
       f.number AS number,
       \(time("f.stamp")) AS time,
       coalesce(i.symbol, \(dot("f.instrument"))) AS symbol,
@@ -51,32 +67,52 @@ extension StoreSchema {
       \(decimal("f.quantity", "i.lot")) AS quantity,
       \(dot("f.maker")) AS maker,
       \(dot("f.taker")) AS taker
-    FROM fills f LEFT JOIN instruments i ON i.dot = f.instrument;
+    FROM fills f LEFT JOIN instruments i ON i.dot = f.instrument
+    """
 
-    CREATE VIEW rejections_readable AS SELECT
+  private static let rejectionsSQL = """
+    SELECT
       \(dot("dot")) AS id,
       \(time("stamp")) AS time,
       CASE kind WHEN 1 THEN 'instrument' WHEN 3 THEN 'cancel' WHEN 4 THEN 'amend' ELSE 'cancel-all' END AS kind,
-      account,
+      \(unsigned("account")) AS account,
       \(name("reason", RejectReason.self)) AS reason,
       CASE WHEN target > 0 THEN \(dot("target")) END AS target,
-      target_client_order_id
-    FROM rejections;
+      \(printable("target_client_order_id")) AS target_client_order_id
+    FROM rejections
+    """
 
-    CREATE VIEW log_readable AS SELECT
+  private static let batchesSQL = """
+    SELECT
       origin, first_sequence, last_sequence, last_sequence - first_sequence + 1 AS entries,
       \(time("first_stamp")) AS first_time, \(time("last_stamp")) AS last_time, view, length(bytes) AS bytes,
       lower(hex(hash)) AS hash
-    FROM log;
+    FROM log
     """
 
-  static let checkpointsViewSQL = """
-    CREATE VIEW checkpoints_readable AS SELECT
+  private static let keptCheckpointsSQL = """
+    SELECT
       number, strftime('%Y-%m-%dT%H:%M:%SZ', number, 'unixepoch') AS boundary, fills,
       lower(hex(hash)) AS hash, lower(hex(previous)) AS previous, lower(hex(book_hash)) AS book_hash,
       lower(hex(log_hash)) AS log_hash, lower(hex(fills_hash)) AS fills_hash
     FROM checkpoints
     """
+
+  /// SQLite's integers are signed, so a number of 2^63 or more is stored as a negative one. It is shown as text.
+  private static func unsigned(_ column: String) -> String {
+    let half = "((\(column) >> 1) & \(Int64.max))"
+    return "CASE WHEN \(column) >= 0 THEN \(column) ELSE (\(half) / 5) || (\(half) % 5 * 2 + (\(column) & 1)) END"
+  }
+
+  /// A client's text. If it has control characters or looks like a formula, it is shown as `X'…'`.
+  private static func printable(_ column: String) -> String {
+    """
+    CASE WHEN typeof(\(column)) = 'text' AND (\(column) GLOB '=*' OR \(column) GLOB '[+@-]*[(|!]*'
+        OR instr(CAST(\(column) AS BLOB), x'00')
+        OR \(column) GLOB '*[' || char(1, 45, 31, 127, 45, 159, 8232, 45, 8238, 8294, 45, 8297) || ']*')
+      THEN quote(CAST(\(column) AS BLOB)) ELSE \(column) END
+    """
+  }
 
   private static func dot(_ column: String) -> String {
     "(\(column) / \(AuditDot.originFactor)) || '-' || (\(column) % \(AuditDot.originFactor))"
