@@ -35,19 +35,24 @@ public enum FlowFile {
   ///
   /// What contradicts itself within a row is malformed. Numbers that make no sense for the book (a price below 1, more
   /// displayed than there is) are well formed, and the engine rejects the operation.
-  /// - Parameter units: what the file's numbers are; nil if the file may say it, and ticks and lots if it does not.
+  /// - Parameters:
+  ///   - units: what the file's numbers are; nil if the file may say it, and ticks and lots if it does not.
+  ///   - memoryBytesMax: a file that needs more, besides `bytes`, is refused before its rows are read.
   /// - Complexity: O(bytes); about 50 ns a row of five columns.
   public static func read(
-    _ bytes: [UInt8], format: FlowFormat = .auto, units: FlowUnits? = nil
+    _ bytes: [UInt8], format: FlowFormat = .auto, units: FlowUnits? = nil, memoryBytesMax: Int = .max
   ) throws(FlowFileError) -> FlowContent {
+    let copied = FlowText.bytesToConvert(bytes)
+    guard copied <= memoryBytesMax else { throw FlowFileError(line: 1, column: nil, .tooLarge(bytes: copied)) }
+    let memoryBytesMax = memoryBytesMax - copied
     let result = try FlowText.utf8(bytes).withUnsafeBufferPointer { buffer -> Result<FlowContent, FlowFileError> in
       Result { () throws(FlowFileError) -> FlowContent in
         let rows = FlowRows(buffer)
         if format == .lobster || format == .auto && LobsterFile.isRecognized(rows) {
-          return try LobsterFile.read(rows, units: units)
+          return try LobsterFile.read(rows, units: units, memoryBytesMax: memoryBytesMax)
         }
         var parser = try FlowParser(rows, units: units)
-        let operations = try parser.parse()
+        let operations = try parser.parse(memoryBytesMax: memoryBytesMax)
         return FlowContent(operations: operations, units: parser.units, notes: parser.notes)
       }
     }

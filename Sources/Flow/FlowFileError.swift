@@ -7,7 +7,11 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The file starts with an operation, or with something that is no header.
     case noHeader
     case repeatedColumn
-    case missingColumn
+    case missingColumns([FlowColumn])
+    /// A column names instruments, and this row's differs from that of an earlier row.
+    case secondInstrument(first: String)
+    /// The operations would need so many bytes of memory.
+    case tooLarge(bytes: Int)
     case missingField
     /// The line goes on after its last column; `count` is how many columns the header has.
     case excessField(columns: Int)
@@ -47,9 +51,12 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     switch problem {
     case .foreign(let form): "the file is \(form)"
     case .empty: "the file is empty; it must start with a header such as \(FlowFile.header)"
-    case .noHeader: "the first line must name the columns, such as \(FlowFile.header)"
+    case .noHeader: "the file has no header: the first line must name the columns, such as \(FlowFile.header)"
     case .repeatedColumn: "stands in the header twice; keep one"
-    case .missingColumn: "is missing from the header; needed are \(FlowFile.header)"
+    case .missingColumns(let missing):
+      "the header lacks \(missing.map { "'\($0.rawValue)'" }.joined(separator: ", ")); needed are \(FlowFile.header)"
+    case .secondInstrument(let first): "'\(value)' is another instrument than '\(first)' above, and a flow has one book"
+    case .tooLarge(let bytes): "the file needs \(bytes) bytes of memory"
     case .missingField: "the line ends before this column; write an empty field where a column does not apply"
     case .excessField(let columns): "'\(value)' stands after the last of \(columns) columns; name it or remove it"
     case .openQuote: "the quote before '\(value)' is never closed; close it, or remove it"

@@ -13,18 +13,26 @@ struct FlowHeader {
     "order_id": .id, "quantity": .quantity, "time_in_force": .timeInForce, "stop_price": .stop,
     "self_trade_prevention": .selfTradePrevention,
   ]
+  /// Names that other tools give to a column of instruments.
+  private static let instrumentNames: Set<String> = [
+    "symbol", "sym", "ticker", "instrument", "instrument_id", "instrument_name", "pair", "market", "product",
+    "product_id", "security", "security_id", "contract", "isin",
+  ]
 
   /// By position; nil for a column that is passed over.
   private(set) var columns: [FlowColumn?] = []
   /// As the file writes them, by position.
   private(set) var names: [String] = []
+  /// Positions of the columns that name an instrument.
+  private(set) var instrumentPositions: [Int] = []
   private(set) var linesAbove = 0
   private var line = 1
 
   /// Finds the header and the separator; then `rows` is at the first row below it.
   init(reading rows: inout FlowRows) throws(FlowFileError) {
     var best: (known: Int, header: FlowHeader)?
-    var first: FlowFileError?
+    var firstLine: Int?
+    var flaw: FlowFileError?
     for _ in 0...Self.linesAboveMax {
       var following = rows
       for separator in Self.separators {
@@ -32,21 +40,23 @@ struct FlowHeader {
         probe.separator = separator
         let fields: [FlowRows.Field]
         do throws(FlowFileError) {
-          guard let row = try probe.next() else { throw FlowFileError(line: 1, column: nil, .empty) }
+          guard let row = try probe.next() else { continue }
           fields = row
         } catch {
-          if first == nil { first = error }
+          // A line that cannot be split is no header. Its quotes matter only if it names columns.
+          firstLine = firstLine ?? error.line
+          if flaw == nil, Self.namesColumns(rows) { flaw = error }
           continue
         }
         if separator == FlowRows.comma { following = probe }
         if probe.isBlankRow { continue }
-        if first == nil { first = FlowFileError(line: probe.line, column: nil, .noHeader) }
+        firstLine = firstLine ?? probe.line
         let header = FlowHeader(fields, in: probe)
         let known = header.columns.count { $0 != nil }
-        if header.missing == nil {
+        if header.missing.isEmpty {
           try header.checkRepeats()
           self = header
-          linesAbove = header.line - (first?.line ?? header.line)
+          linesAbove = header.line - (firstLine ?? header.line)
           rows = probe
           addRowNames(probe)
           return
@@ -57,10 +67,18 @@ struct FlowHeader {
       following.separator = rows.separator
       rows = following
     }
-    guard let best, best.known > 1, let missing = best.header.missing else {
-      throw first ?? FlowFileError(line: 1, column: nil, .empty)
+    guard let best, best.known > 1 else {
+      throw flaw ?? FlowFileError(line: firstLine ?? 1, column: nil, firstLine == nil ? .empty : .noHeader)
     }
-    throw FlowFileError(line: best.header.line, column: missing.rawValue, .missingColumn)
+    throw FlowFileError(line: best.header.line, column: nil, .missingColumns(best.header.missing))
+  }
+
+  /// Whether the next line has the names of all required columns in it, however it is split.
+  private static func namesColumns(_ rows: FlowRows) -> Bool {
+    let line = rows.bytes[rows.position...].prefix(1_024).prefix { $0 != 10 && $0 != 13 }
+    let words = String(decoding: line, as: UTF8.self).lowercased().split { !$0.isLetter && $0 != "_" }
+    let named = words.compactMap { FlowColumn(rawValue: String($0)) ?? fullNames[String($0)] }
+    return FlowColumn.allCases.allSatisfy { !$0.isRequired || named.contains($0) }
   }
 
   private init(_ fields: [FlowRows.Field], in rows: FlowRows) {
@@ -73,10 +91,11 @@ struct FlowHeader {
       let word = rows.word(field)
       return FlowColumn(rawValue: word) ?? Self.fullNames[word]
     }
+    instrumentPositions = fields.indices.filter { Self.instrumentNames.contains(rows.word(fields[$0])) }
   }
 
-  /// The first column that every file has and this one lacks.
-  private var missing: FlowColumn? { FlowColumn.allCases.first { $0.isRequired && !columns.contains($0) } }
+  /// The columns that every file has and this one lacks.
+  private var missing: [FlowColumn] { FlowColumn.allCases.filter { $0.isRequired && !columns.contains($0) } }
 
   /// R names the rows of a table in a first column, and leaves that column out of the header.
   private mutating func addRowNames(_ rows: FlowRows) {
@@ -86,6 +105,7 @@ struct FlowHeader {
     else { return }
     columns.insert(nil, at: 0)
     names.insert("", at: 0)
+    instrumentPositions = instrumentPositions.map { $0 + 1 }
   }
 
   private func checkRepeats() throws(FlowFileError) {

@@ -106,6 +106,10 @@ extension FlowOperation.Kind {
     }
   }
 
+  public var isCancel: Bool { self == .cancel || self == .cancelAll }
+
+  public var isAmend: Bool { !isOrder && !isCancel }
+
   /// Whether a word in small letters stands for an operation.
   static func isLetter(_ word: String) -> Bool { allCases.contains { $0.letter.lowercased() == word } }
 

@@ -14,6 +14,11 @@ struct FlowParser {
   /// Whether there are more columns than every file has.
   private let hasFurther: Bool
 
+  /// By column that names instruments: the first name in it.
+  private var instruments: [Field?]
+
+  /// Memory of what an operation keeps apart: an account, a stop price and so on.
+  private static let furtherBytes = 96
   private static let columnCount = FlowColumn.allCases.count
   /// What stands for "nothing" where a tool writes no empty field.
   private static let missingWords: Set<String> = ["na", "n/a", "nan", "null", "none", "nil"]
@@ -28,20 +33,23 @@ struct FlowParser {
     hasGivenUnits = units != nil
     numbers = FlowNumbers(separator: rows.separator)
     hasFurther = header.columns.contains { $0.map { !$0.isRequired } ?? false }
+    instruments = header.instrumentPositions.map { _ in nil }
   }
 
   var notes: [String] { header.notes }
 
-  mutating func parse() throws(FlowFileError) -> ContiguousArray<FlowOperation> {
+  mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
     var operations = ContiguousArray<FlowOperation>()
-    operations.reserveCapacity(rows.estimate)
-    // By column rather than by position, the last one for those that are passed over; a row never allocates.
-    let fields = Fields.allocate(capacity: Self.columnCount + 1)
+    let rowBytes = MemoryLayout<FlowOperation>.stride + (hasFurther ? Self.furtherBytes : 0)
+    operations.reserveCapacity(try rows.countRows(bytesEach: rowBytes, memoryBytesMax: memoryBytesMax))
+    // By column rather than by position; then one for all that are passed over, then those that name instruments.
+    let fields = Fields.allocate(capacity: Self.columnCount + 1 + instruments.count)
     fields.initialize(repeating: 0..<0)
     defer { fields.deallocate() }
     let slots = UnsafeMutableBufferPointer<Int>.allocate(capacity: header.columns.count)
     _ = slots.initialize(from: header.columns.map { $0?.index ?? Self.columnCount })
     defer { slots.deallocate() }
+    for (place, position) in header.instrumentPositions.enumerated() { slots[position] = Self.columnCount + 1 + place }
     while let row = try rows.next(UnsafeBufferPointer(slots), into: fields) {
       for position in row.count..<slots.count { fields[slots[position]] = 0..<0 }
       guard let kind = try kind(fields[0]) else {
@@ -49,6 +57,7 @@ struct FlowParser {
         continue
       }
       if row.count < slots.count { try checkShortRow(row, kind, fields) }
+      if !instruments.isEmpty { try checkInstrument(fields) }
       operations.append(hasFurther ? try furtherOperation(kind, fields) : try operation(kind, fields))
     }
     try numbers.finish()
@@ -66,6 +75,21 @@ struct FlowParser {
     let lacksValue = absent.contains { column in column.map { used.contains($0) } ?? false }
     if row.isLast || mayHaveShifted || lacksValue {
       throw FlowFileError(line: rows.line, column: header.names[row.count], .missingField)
+    }
+  }
+
+  /// - Throws: if the row names another instrument than an earlier one: their orders would trade with each other.
+  @inline(never) private mutating func checkInstrument(_ fields: Fields) throws(FlowFileError) {
+    for place in instruments.indices {
+      let field = rows.trimmed(fields[Self.columnCount + 1 + place])
+      if let first = instruments[place], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
+      if field.isEmpty || isMissing(field) { continue }
+      if let first = instruments[place], rows.word(first) != rows.word(field) {
+        throw FlowFileError(
+          line: rows.line, column: header.names[header.instrumentPositions[place]], value: rows.text(field),
+          .secondInstrument(first: rows.text(first)))
+      }
+      instruments[place] = field
     }
   }
 

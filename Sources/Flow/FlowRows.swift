@@ -21,6 +21,9 @@ struct FlowRows {
   private static let quote = UInt8(ascii: "\"")
   private static let space = UInt8(ascii: " ")
   private static let hash = UInt8(ascii: "#")
+  /// Limits on what is copied from a line of any length: fields of a header, and bytes of a word.
+  private static let columnsMax = 16_384
+  private static let wordBytesMax = 256
   private static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
 
   let bytes: UnsafeBufferPointer<UInt8>
@@ -72,7 +75,12 @@ struct FlowRows {
   mutating func next() throws(FlowFileError) -> [Field]? {
     guard startRow() else { return nil }
     var fields: [Field] = []
-    repeat { fields.append(try field()) } while takeSeparator()
+    repeat {
+      guard fields.count < Self.columnsMax else {
+        throw FlowFileError(line: line, column: nil, .foreign("a table of more than \(Self.columnsMax) columns"))
+      }
+      fields.append(try field())
+    } while takeSeparator()
     endLine()
     return fields
   }
@@ -99,14 +107,17 @@ struct FlowRows {
     bytes[start..<position].allSatisfy { $0 == separator || $0 == Self.quote || $0 <= Self.space }
   }
 
-  /// About how many rows follow: as many to a byte as at the beginning, and a few more, so that an array of them seldom
-  /// grows and holds no pages for nothing.
-  var estimate: Int {
-    let rest = UnsafeBufferPointer(rebasing: bytes[position...])
-    let sample = rest.prefix(1 << 16)
-    let lines = max(sample.count { $0 == Self.lineFeed }, sample.count { $0 == Self.carriageReturn }) + 1
-    let rows = rest.count / max(1, sample.count / lines)
-    return rows + rows / 16
+  /// How many rows follow, at most.
+  /// - Throws: `tooLarge` if that many rows of `bytesEach` exceed `memoryBytesMax`.
+  func countRows(bytesEach: Int, memoryBytesMax: Int) throws(FlowFileError) -> Int {
+    var count = 1
+    for place in stride(from: position + 1, to: bytes.count, by: 1) {
+      count &+= isLineEnd(bytes[place]) && !isLineEnd(bytes[place &- 1]) ? 1 : 0
+    }
+    guard count * bytesEach <= memoryBytesMax else {
+      throw FlowFileError(line: line, column: nil, .tooLarge(bytes: count * bytesEach))
+    }
+    return count
   }
 
   // MARK: Fields
@@ -210,7 +221,7 @@ struct FlowRows {
 
   /// For comparisons: without blanks around it, in small letters, with `_` for a hyphen or a blank.
   func word(_ field: Field) -> String {
-    let small = bytes[trimmed(field)].map { byte -> UInt8 in
+    let small = bytes[trimmed(field)].prefix(Self.wordBytesMax).map { byte -> UInt8 in
       switch byte {
       case UInt8(ascii: "A")...UInt8(ascii: "Z"): byte | 0x20
       case Self.space, UInt8(ascii: "-"): UInt8(ascii: "_")

@@ -11,8 +11,14 @@ public enum FlowText {
     let units = (0..<bytes.count / 2).lazy.map {
       UInt16(bytes[2 * $0 + low]) | UInt16(bytes[2 * $0 + 1 - low]) << 8
     }
-    return Array(String(decoding: units, as: UTF16.self).utf8)
+    var text: [UInt8] = []
+    text.reserveCapacity(bytesToConvert(bytes))
+    _ = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: false) { text.append($0) }
+    return text
   }
+
+  /// The memory that `utf8` takes: none, unless the file is UTF-16.
+  static func bytesToConvert(_ bytes: [UInt8]) -> Int { byteOrder(bytes) == nil ? 0 : bytes.count / 2 * 3 }
 
   /// The lines of a text file, without what ends them.
   public static func lines(_ bytes: [UInt8]) throws(FlowFileError) -> [String] {
@@ -48,6 +54,10 @@ public enum FlowText {
     (Array("BZh".utf8), "compressed with bzip2; unpack it with bunzip2"),
     ([UInt8(ascii: "{")], "JSON; write a table with a header, as CSV"),
     ([UInt8(ascii: "[")], "JSON; write a table with a header, as CSV"),
+    ([0x04, 0x22, 0x4d, 0x18], "compressed with lz4; unpack it with unlz4"),
+    ([0x37, 0x7a, 0xbc, 0xaf], "a 7-Zip archive; unpack it"),
+    (Array("ARROW1".utf8), "an Arrow file; save the table as CSV"),
+    (Array("8=FIX".utf8), "a log of FIX messages; write a table with a header, as CSV"),
     (Array("PAR1".utf8), "a Parquet file; save the table as CSV"),
     (Array("SQLite format 3".utf8), "a database; a node's history is replayed from its directory"),
   ]

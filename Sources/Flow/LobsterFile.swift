@@ -44,9 +44,9 @@ enum LobsterFile {
     return isMessage(fields, in: rows) || rows.word(fields[0]) == columns[0] && rows.word(fields[5]) == columns[5]
   }
 
-  static func read(_ rows: FlowRows, units: FlowUnits?) throws(FlowFileError) -> FlowContent {
+  static func read(_ rows: FlowRows, units: FlowUnits?, memoryBytesMax: Int) throws(FlowFileError) -> FlowContent {
     var reader = try LobsterReader(rows, units: units)
-    try reader.readMessages()
+    try reader.readMessages(memoryBytesMax: memoryBytesMax)
     return FlowContent(operations: reader.operations(), units: units ?? Self.units, notes: reader.notes)
   }
 }

@@ -62,8 +62,11 @@ struct LobsterReader {
 
   // MARK: Reading
 
-  mutating func readMessages() throws(FlowFileError) {
-    messages.reserveCapacity(rows.estimate)
+  /// Memory of a message, its id and its operation; most if it names an order that the file does not submit.
+  private static let messageBytes = 512
+
+  mutating func readMessages(memoryBytesMax: Int) throws(FlowFileError) {
+    messages.reserveCapacity(try rows.countRows(bytesEach: Self.messageBytes, memoryBytesMax: memoryBytesMax))
     let fields = UnsafeMutableBufferPointer<FlowRows.Field>.allocate(capacity: columnCount)
     fields.initialize(repeating: 0..<0)
     defer { fields.deallocate() }

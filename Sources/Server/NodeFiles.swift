@@ -30,7 +30,7 @@ public enum KeyFile {
   }
 
   public static func load(_ path: String) throws(StartError) -> Ed25519 {
-    guard let data = FileManager.default.contents(atPath: path) else {
+    guard let data = try SavedText.read(path) else {
       throw StartError("the key file \(path) cannot be read")
     }
     guard let seed = [UInt8](hex: SavedText.trimmed(data)), let key = Ed25519(seed: seed) else {
@@ -74,7 +74,7 @@ public enum GenesisFile {
   }
 
   public static func load(_ path: String) throws(StartError) -> Genesis {
-    guard let data = FileManager.default.contents(atPath: path) else {
+    guard let data = try SavedText.read(path) else {
       throw StartError("the member list \(path) cannot be read; give one with --genesis")
     }
     let file: File

@@ -4,6 +4,20 @@ import Foundation
 enum SavedText {
   private static let byteOrderMark = CharacterSet(charactersIn: "\u{feff}")
 
+  private static let bytesMax = 1 << 20
+
+  /// - Returns: nil if the file cannot be read.
+  /// - Throws: if it is too long to be such a file.
+  static func read(_ path: String) throws(StartError) -> Data? {
+    guard let file = FileHandle(forReadingAtPath: path) else { return nil }
+    let data: Data
+    do { data = try file.read(upToCount: bytesMax + 1) ?? Data() } catch { return nil }
+    guard data.count <= bytesMax else {
+      throw StartError("\(path) has more than 1 MiB, the limit for a key or a member list; is it the right file?")
+    }
+    return data
+  }
+
   /// - Returns: the text without a byte order mark, and without blanks and line ends around it.
   static func trimmed(_ data: Data) -> String {
     let isWide = data.starts(with: [0xff, 0xfe]) || data.starts(with: [0xfe, 0xff])

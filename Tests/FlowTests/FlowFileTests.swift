@@ -140,11 +140,13 @@ struct FlowFileErrorTests {
     #expect(failure("") == FlowFileError(line: 1, column: nil, .empty))
     #expect(failure("\n") == FlowFileError(line: 1, column: nil, .empty))
     #expect(failure("\u{feff}") == FlowFileError(line: 1, column: nil, .empty))
-    #expect(failure("op,id,side,price\n") == FlowFileError(line: 1, column: "qty", .missingColumn))
+    #expect(failure("op,id,side,price\n") == FlowFileError(line: 1, column: nil, .missingColumns([.quantity])))
     #expect(
       failure("op,id,side,price,qty,id\n") == FlowFileError(line: 1, column: "id", value: "id", .repeatedColumn))
     let none = try #require(failure("L,1,B,1,1\n"))
-    #expect(none.description == "1: the first line must name the columns, such as op,id,side,price,qty")
+    #expect(
+      none.description
+        == "1: the file has no header: the first line must name the columns, such as op,id,side,price,qty")
   }
 
   @Test("what is printed of a field is short and harmless")

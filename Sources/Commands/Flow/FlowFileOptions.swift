@@ -1,6 +1,7 @@
 import ArgumentParser
 import Flow
 import OrderBook
+import Primitives
 
 extension FlowFormat: ExpressibleByArgument {}
 
@@ -14,6 +15,9 @@ struct FlowFileOptions: ParsableArguments {
       "Quantities in the file are decimals, and this is one lot, such as 0.00000001.", valueName: "size"))
   var lot: String?
   @Flag(help: "Let an id in the file be used again once its order has ended.") var reuseIds = false
+
+  /// Memory for each row while it is sent: the driver looks up which orders the file has placed.
+  private static let sendingBytes = 128
 
   /// - Throws: if one is given, and there is no file.
   func checkUnused() throws {
@@ -29,28 +33,44 @@ struct FlowFileOptions: ParsableArguments {
       tick: try tick.map { try InstrumentCommand.increment($0, "--tick") },
       lot: try lot.map { try InstrumentCommand.increment($0, "--lot") })
     let bytes = try Files.readSaved(path)
+    let room = MemoryRoom.now()
     do throws(FlowFileError) {
-      let content = try FlowFile.read(bytes, format: format, units: units == FlowUnits() ? nil : units)
+      let content = try FlowFile.read(
+        bytes, format: format, units: units == FlowUnits() ? nil : units, memoryBytesMax: room.bytes)
       for note in content.notes { Output.note("\(name): \(note)") }
       return content
     } catch {
-      let advice =
-        error.problem == .decimal
-        ? "for decimals, say what one tick and one lot are: --tick 0.01 --lot 0.00000001"
-        : "correct the line and run it again; nothing was applied"
-      throw CommandError("\(name):\(error)", advice: advice)
+      switch error.problem {
+      case .tooLarge(let needed): throw room.refusal("\(name) needs \(needed.byteText) for its rows")
+      // No line is at fault, and the reason says what to do.
+      case .foreign, .empty: throw CommandError("\(name): \(error.reason)")
+      default: throw CommandError("\(name):\(error)", advice: Self.advice(error.problem))
+      }
     }
   }
 
-  /// The same for sending: operations as a cluster knows them.
+  private static func advice(_ problem: FlowFileError.Problem) -> String {
+    switch problem {
+    case .decimal: "for decimals, say what one tick and one lot are: --tick 0.01 --lot 0.00000001"
+    case .noHeader, .missingColumns:
+      "a flow file has one order, cancel or amend a row; see `rialto replay --help`; nothing was applied"
+    case .secondInstrument: "make one file for each instrument; nothing was applied"
+    default: "correct the line and run it again; nothing was applied"
+    }
+  }
+
+  /// As `read`, with operations as a cluster knows them.
   /// - Parameters:
   ///   - account: for operations that name none.
   ///   - run: a number that no other run has, for a cluster that may have orders already.
   func readToSend(_ path: String, account: AccountID, run: UInt64? = nil) throws -> FlowContent {
     var content = try read(path)
     if reuseIds || content.operations.contains(where: { $0.kind == .partialCancel }) {
-      content.operations = try Replay.resolved(content.operations, reusesIDs: reuseIds, account: account, run: run)
+      content.operations = try Replay.resolved(
+        content.operations, reusesIDs: reuseIds, account: account, run: run, file: path)
     }
+    let count = content.operations.count
+    try MemoryRoom.require(count * Self.sendingBytes, "\(path == "-" ? "stdin" : path) has \(count.counted("row"))")
     return content
   }
 }

@@ -1,4 +1,5 @@
 import CZlib
+import Primitives
 
 enum Gzip {
   /// Automatic window size, and a gzip header.
@@ -8,8 +9,8 @@ enum Gzip {
   static func isPacked(_ bytes: [UInt8]) -> Bool { bytes.starts(with: [0x1f, 0x8b]) }
 
   /// All that is in the file; `cat a.gz b.gz` makes one file of two.
-  /// - Throws: if it is damaged or ends early.
-  static func unpack(_ bytes: [UInt8], name: String) throws -> [UInt8] {
+  /// - Throws: if it is damaged, ends early, unpacks to more than `bytesMax`, or does not fit into memory.
+  static func unpack(_ bytes: [UInt8], name: String, bytesMax: Int) throws -> [UInt8] {
     let damaged = CommandError(
       "\(name) is packed with gzip, and damaged or cut off", advice: "check it with `gzip -t`, and get it again")
     var stream = z_stream()
@@ -29,7 +30,7 @@ enum Gzip {
         guard inflateReset(&stream) == Z_OK else { throw damaged }
       }
       let taken = min(bytes.count - position, chunkBytes)
-      bytes.withUnsafeBufferPointer { input in
+      try bytes.withUnsafeBufferPointer { input in
         // zlib reads there only.
         stream.next_in = UnsafeMutablePointer(mutating: input.baseAddress?.advanced(by: position))
         stream.avail_in = UInt32(taken)
@@ -37,7 +38,10 @@ enum Gzip {
           stream.next_out = chunk.baseAddress
           stream.avail_out = UInt32(chunkBytes)
           status = inflate(&stream, Z_NO_FLUSH)
-          out.append(contentsOf: chunk[..<(chunkBytes - Int(stream.avail_out))])
+          let (before, count) = (out.count, chunkBytes - Int(stream.avail_out))
+          guard before + count <= bytesMax else { throw Files.tooLong(name, bytesMax: bytesMax) }
+          try MemoryRoom.reserve(before + count, in: &out, "\(name) unpacks to more than \(before.byteText)")
+          out.append(contentsOf: chunk[..<count])
         } while status == Z_OK && stream.avail_out == 0
       }
       position += taken - Int(stream.avail_in)

@@ -120,18 +120,22 @@ struct Replay: ~Copyable {
   /// - Parameter run: for a cluster that may have orders already, a number that no other run has. With `reusesIDs`,
   ///   each order of the flow then gets an id that nobody has; else a cancel could find somebody else's order.
   static func resolved(
-    _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, account: AccountID, run: UInt64? = nil
+    _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, account: AccountID, run: UInt64? = nil,
+    file: String = "-"
   ) throws -> ContiguousArray<FlowOperation> {
+    let memory = try ReplayMemory(operations, file: file, reusesIDs: reusesIDs, keepsCopy: true)
     var replay = Replay(reusesIDs: reusesIDs, account: account, run: run)
     replay.resolved = []
     replay.resolved?.reserveCapacity(operations.count)
-    try replay.run(operations)
+    try replay.run(operations, within: memory)
     return replay.resolved ?? []
   }
 
   /// Applies all operations; `trades` and `events` get CSV, piece by piece.
+  /// - Throws: what those two throw; if the book outgrows `memory`.
   mutating func run(
-    _ operations: ContiguousArray<FlowOperation>, trades: (([UInt8]) throws -> Void)? = nil,
+    _ operations: ContiguousArray<FlowOperation>, within memory: ReplayMemory? = nil,
+    trades: (([UInt8]) throws -> Void)? = nil,
     events: (([UInt8]) throws -> Void)? = nil
   ) throws {
     try trades?(Array("maker,taker,price,qty\n".utf8))
@@ -144,6 +148,7 @@ struct Replay: ~Copyable {
     while next < operations.count {
       let first = next
       let end = min(next + Self.operationsPerRound, operations.count)
+      try memory?.check(openOrders: restingOrders + waitingStops + end - first, line: operations[first].line)
       while next < end {
         apply(operations[next], number: next)
         if events != nil { eventEnds.append(tape.end) }

@@ -64,7 +64,8 @@ struct ReplayCommand: ParsableCommand {
         rialto replay prices-in-dollars.csv --tick 0.01 --lot 0.00000001
         rialto flow random --mix all --count 5000 --out - | rialto replay -
 
-      Exit codes: 0 done; 2 could not (no such file, malformed file, output that cannot be written).
+      Exit codes: 0 done; 2 could not (no such file, malformed file, too little memory, output that cannot be \
+      written).
       """)
 
   @Argument(
@@ -93,12 +94,14 @@ struct ReplayCommand: ParsableCommand {
     guard until == nil, genesis == nil else {
       throw CommandError("--until and --genesis are for a node's directory", advice: "\(file) is none")
     }
+    try outputs.check(inputs: [file])
     let operations = try flowFile.read(file).operations
+    let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds)
     let start = ContinuousClock.now
     try replay.run(
-      operations, trades: files.trades.map { file in { try file.write($0) } },
+      operations, within: memory, trades: files.trades.map { file in { try file.write($0) } },
       events: files.events.map { file in { try file.write($0) } })
     let duration = ContinuousClock.now - start
     let bookHash = replay.bookHash()
@@ -169,6 +172,10 @@ struct ReplayOutputs: ParsableArguments {
       guard let file, let other = files[..<index].first(where: { $0.1 == file }) else { continue }
       throw ValidationError("\(other.0) and \(name) name the same file.")
     }
+  }
+
+  func check(inputs: [String]) throws {
+    try OutputPaths.check(["--trades": trades, "--book": book, "--stops": stops, "--events": events], inputs: inputs)
   }
 
   struct Opened {

@@ -40,6 +40,7 @@ struct ReplayDirectory {
     guard let place = EntryPlace(until) else {
       throw CommandError("--until \(until) is no place in a history", advice: EntryPlace.advice)
     }
+    try outputs.check(inputs: genesis.map { [$0] } ?? NodePlace.memberLists(near: directory))
     let file = try NodePlace.open(directory, genesis: genesis)
     let files = try outputs.opened()
     let key = try place.key(in: file)
@@ -67,8 +68,9 @@ struct ReplayDirectory {
     try replay.withBook { book in
       var (levels, stops) = ("symbol,side,price,orders,qty\n", "symbol,side,stop,price,qty,id\n")
       for (dot, instrument) in book.instruments {
-        if files.book != nil { levels += book.levelsCSV(of: dot, prefix: "\(instrument.symbol),") }
-        if files.stops != nil { stops += book.stopsCSV(of: dot, prefix: "\(instrument.symbol),") { "\($0)" } }
+        let prefix = instrument.symbol.description.csvField + ","
+        if files.book != nil { levels += book.levelsCSV(of: dot, prefix: prefix) }
+        if files.stops != nil { stops += book.stopsCSV(of: dot, prefix: prefix) { "\($0)" } }
       }
       try files.book?.write(Array(levels.utf8))
       try files.stops?.write(Array(stops.utf8))

@@ -59,6 +59,7 @@ struct GenesisCommand: ParsableCommand {
       return Genesis.Member(publicKey: key, name: String(parts[0]), token: token)
     }
     let genesis = try Genesis(members: parsed)
+    try OutputPaths.check(["--out": out], writesMemberList: true)
     try AtomicFile.write(GenesisFile.encode(genesis), to: out)
     let id = genesis.clusterID.description
     if out == "-" { return Output.note("cluster \(id)") }

@@ -1,28 +1,36 @@
 import Flow
 import Glibc
+import Primitives
 
 package enum Files {
   private static let chunkBytes = 1 << 20
+  /// Of keys, invitations, scenarios and results.
+  private static let textBytesMax = 32 << 20
+  /// Memory for a line of such a text while it is split.
+  private static let lineBytes = 128
   private static let readAdvice = "give the path of a readable file, or - for stdin"
 
   /// The whole content of `path`, or of stdin for `-`.
-  package static func read(_ path: String) throws -> [UInt8] {
-    guard path != "-" else { return try readAll(STDIN_FILENO, name: "stdin") }
+  /// - Throws: also if it has more than `bytesMax`, or does not fit into memory.
+  package static func read(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
+    guard path != "-" else { return try readAll(STDIN_FILENO, name: "stdin", bytesMax: bytesMax) }
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw failure("cannot read \(path)", advice: readAdvice) }
     defer { close(descriptor) }
-    return try readAll(descriptor, name: path)
+    return try readAll(descriptor, name: path, bytesMax: bytesMax)
   }
 
   /// A file that a person may have written or packed: unpacked if it is packed with gzip.
-  package static func readSaved(_ path: String) throws -> [UInt8] {
-    let bytes = try read(path)
-    return Gzip.isPacked(bytes) ? try Gzip.unpack(bytes, name: path == "-" ? "stdin" : path) : bytes
+  package static func readSaved(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
+    let bytes = try read(path, bytesMax: bytesMax)
+    return Gzip.isPacked(bytes) ? try Gzip.unpack(bytes, name: path == "-" ? "stdin" : path, bytesMax: bytesMax) : bytes
   }
 
   /// The same as text: without a byte order mark, and with one kind of line end.
   package static func readText(_ path: String) throws -> String {
-    let bytes = try readSaved(path)
+    let bytes = try readSaved(path, bytesMax: textBytesMax)
+    let lines = bytes.count { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+    try MemoryRoom.require(8 * bytes.count + lines * lineBytes, "\(path) has \(bytes.count.byteText)")
     do throws(FlowFileError) {
       return try FlowText.lines(bytes).joined(separator: "\n")
     } catch {
@@ -30,10 +38,18 @@ package enum Files {
     }
   }
 
-  private static func readAll(_ descriptor: Int32, name: String) throws -> [UInt8] {
+  static func tooLong(_ name: String, bytesMax: Int) -> CommandError {
+    CommandError(
+      "\(name) has more than \(bytesMax >> 20) MiB, the limit for a file of this kind", advice: "is it the right file?")
+  }
+
+  private static func readAll(_ descriptor: Int32, name: String, bytesMax: Int) throws -> [UInt8] {
     var bytes: [UInt8] = []
     var status = stat()
-    if fstat(descriptor, &status) == 0, status.st_size > 0 { bytes.reserveCapacity(Int(status.st_size) + 1) }
+    if fstat(descriptor, &status) == 0, status.st_size > 0 {
+      guard status.st_size <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
+      try MemoryRoom.reserve(Int(status.st_size), in: &bytes, "\(name) has \(Int(status.st_size).byteText)")
+    }
     let chunk = UnsafeMutableRawBufferPointer.allocate(byteCount: chunkBytes, alignment: 16)
     defer { chunk.deallocate() }
     while true {
@@ -43,6 +59,9 @@ package enum Files {
         if errno == EINTR { continue }
         throw failure("cannot read \(name)", advice: readAdvice)
       }
+      let before = bytes.count
+      guard before + count <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
+      try MemoryRoom.reserve(before + count, in: &bytes, "\(name) has more than \(before.byteText)")
       bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: chunk[..<count]))
     }
   }
@@ -64,14 +83,21 @@ package enum Files {
     }
   }
 
+  /// The path without symbolic links; as it is, if it leads nowhere.
+  static func resolved(_ path: String) -> String {
+    guard let real = realpath(path, nil) else { return path }
+    defer { free(real) }
+    return String(cString: real)
+  }
+
   /// The last system call's error in words, after `what`.
   package static func failure(_ what: String, advice: String? = nil) -> CommandError {
     CommandError("\(what): \(String(cString: strerror(errno)))", advice: advice)
   }
 }
 
-/// A file that appears whole or not at all: written without a name, then put in its place. Who is killed leaves nothing
-/// behind.
+/// A file that appears whole or not at all: written without a name, then put in its place. A killed process leaves
+/// nothing behind.
 ///
 /// What is not a regular file (a pipe), or is only a name for something open (`/dev/stdout`), is written directly;
 /// `-` is stdout.
@@ -96,14 +122,14 @@ package final class AtomicFile {
       self.path = path == "-" ? "stdout" : path
       temporary = nil
       switch path {
-      // Opened anew it would be written from its start.
+      // Opened again, it would be written from its start.
       case "-", "/dev/stdout": descriptor = dup(STDOUT_FILENO)
       case "/dev/stderr": descriptor = dup(STDERR_FILENO)
       default: descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
       }
     } else {
       // A link stays a link, to the new content.
-      let target = exists ? Self.resolved(path) : path
+      let target = exists ? Files.resolved(path) : path
       let temporary = "\(target).\(getpid()).partial"
       self.path = target
       self.temporary = temporary
@@ -150,11 +176,5 @@ package final class AtomicFile {
     unlink(temporary)
     isNamed = linkat(AT_FDCWD, "/proc/self/fd/\(descriptor)", AT_FDCWD, temporary, AT_SYMLINK_FOLLOW) == 0
     return isNamed
-  }
-
-  private static func resolved(_ path: String) -> String {
-    guard let real = realpath(path, nil) else { return path }
-    defer { free(real) }
-    return String(cString: real)
   }
 }
