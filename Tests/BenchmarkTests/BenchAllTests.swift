@@ -1,3 +1,4 @@
+import ArgumentParser
 import EngineBenchmark
 import Foundation
 import TestSupport
@@ -91,8 +92,9 @@ struct BenchAllTests {
         let plan = BenchStep.plan(isQuick: isQuick, seed: 77, peers: peers)
         #expect(Set(plan.map(\.name)).count == plan.count)
         for step in plan {
-          #expect(throws: Never.self, "\(step.command)") { try BenchCommand.parseAsRoot(step.arguments) }
-          #expect(step.command.hasPrefix("rialto bench ") && step.command.contains("--seed 77"), "\(step.command)")
+          let root: any ParsableCommand.Type = step.arguments[0] == "bench" ? BenchCommand.self : ClusterCommand.self
+          #expect(throws: Never.self, "\(step.command)") { try root.parseAsRoot(Array(step.arguments.dropFirst())) }
+          #expect(step.command.hasPrefix("rialto ") && step.command.contains("--seed 77"), "\(step.command)")
         }
         #expect(plan.contains { $0.command.contains("--peer redis") } == peers.contains("redis"))
         #expect(plan.contains { $0.command.contains("--skip etcd") } == !peers.contains("etcd"))
@@ -124,6 +126,18 @@ struct BenchAllTests {
     #expect(page.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
     #expect(page.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && page.contains("1.42"))
     #expect(page.contains("Nothing was measured"), "most commands printed nothing here")
+  }
+
+  @Test("the random market is a figure of its own, and each command has its workload beside it")
+  func workloads() {
+    let cluster = #"{"entries_per_second":170000,"orders_per_second":94000,"workload":{"text":"random flow: a"}}"#
+    let replicate = #"{"runs":[{"rate":0,"orders_per_second":9,"tables_kept_up":false}],"workload":{"text":"b"}}"#
+    let report = Self.report(adding: ["cluster": cluster, "replicate": replicate])
+    #expect(
+      report.readme.contains("`rialto cluster run --nodes 3 --seconds 3 --seed 5 --json`<br>Workload: random flow: a."))
+    #expect(report.readme.contains("| a gateway in each node | 170,000 | 94,000 |"))
+    #expect(report.readme.contains("<br>Workload: b.") && report.readme.contains(" | no | "))
+    #expect(report.files().contains { $0.name == "throughput.svg" && $0.text.contains("workload: b") })
   }
 
   @Test("a command that fails is a line with its error; what it measured is shown all the same")

@@ -28,6 +28,31 @@ struct OutputTests {
     #expect(JSONLine.quoted("a\"b\\c\n\r\t\u{1b}\u{7f}\u{2028}é😀") == #""a\"b\\c\n\r\t\u001b\u007f\u2028é😀""#)
   }
 
+  @Test func controlCharactersBecomeEscapes() {
+    let text = "a\u{1b}[2J\r\n\u{9b}\u{202e}\\é😀".printable
+    #expect(text == #"a\u001b[2J\r\n\u009b\u202e\é😀"# && text.printable == text)
+    var table = TextTable([("id", .left), ("side", .left)])
+    table.add(["a\nb", "buy"])
+    #expect(table.lines == ["id    side", #"a\nb  buy"#])
+  }
+
+  @Test func aCSVFieldIsNoFormula() {
+    let fields = ["=1+1", " @a", "-A1", "+x,\"y\"", "-1.5", "a-b", "a\nb"].map(\.csvField)
+    #expect(fields == ["'=1+1", "' @a", "'-A1", #""'+x,""y""""#, "-1.5", "a-b", #"a\nb"#])
+  }
+
+  @Test func aWorkloadSaysWhetherTheTablesKeptUp() {
+    var workload = Workload("flow", accounts: 4, hasClientOrderIDs: true, gateways: 3)
+    workload.count(cancels: 446, amends: 1, of: 1_000)
+    workload.tables = Workload.Tables(behind: 50_001, operationsPerSecond: 50_000)
+    #expect(
+      workload.text == """
+        flow: 4 accounts, client order ids, 45 % cancels, 1 % amends; native protocol, no orders over HTTP, \
+        3 gateways running; tables did not keep up (50,001 entries behind)
+        """)
+    #expect(Workload.Tables(behind: 50_000, operationsPerSecond: 50_000).keptUp)
+  }
+
   @Test func tablesAlign() {
     var table = TextTable([("node", .left), ("orders", .right), ("state", .left)])
     table.add(["alpha", "7", "ok"])

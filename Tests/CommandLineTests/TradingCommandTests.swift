@@ -85,6 +85,10 @@ struct TradingCommandTests {
       let json = try await rialto("flow", file, "--to", node, "--json").json()
       #expect(json["taken"] as? Int == 4 && json["accepted"] as? Int == 0 && json["repeated"] as? Int == 1)
       #expect(json["final"] as? Bool == true)
+      let workload = try #require(json["workload"] as? [String: Any])
+      #expect(workload["accounts"] as? Int == 1 && workload["cancels_percent"] as? Int == 50)
+      #expect(workload["tables_kept_up"] as? Bool == true && workload["tables_behind"] is Int)
+      #expect(good.errors.contains("workload: file: 1 account, client order ids, no cancels"), "\(good)")
     }
   }
 }

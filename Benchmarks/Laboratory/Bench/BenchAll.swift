@@ -10,9 +10,9 @@ extension BenchCommand {
       abstract: "Run all benchmarks, one after the other, and write a report with pictures.",
       discussion: """
         Each benchmark is a command that can be typed by itself; it is printed before it runs, and stands in the \
-        report with its result hash and the machine's load just before it. The report is README.md in the directory, \
-        in Markdown, with SVG pictures and results.json beside it: what every command printed. With --only, what is \
-        measured takes its place in the report that is there, and the rest of it stays; each command has its time.
+        report with its workload, its result hash and the machine's load just before it. The report is README.md in \
+        the directory, in Markdown, with SVG pictures and results.json beside it: what every command printed. With \
+        --only, new results replace those in the report that is there, and the rest of it stays.
 
         A benchmark that fails, or takes too long, is a line of the report with its error; the others go on. Peers \
         come from Scripts/peers; those that are not there are left out, and named.
@@ -23,7 +23,7 @@ extension BenchCommand {
 
         Fields of --json:
           good, seed, quick, command, machine, report
-          later_commands        of runs with --only that measured parts of it anew
+          later_commands        of runs with --only that measured parts of it again
           steps                 each: name, command, began (UTC), exit_code, seconds,
                                 load_hundredths, error, result (what the command
                                 printed; null if it printed nothing)
@@ -97,7 +97,7 @@ extension BenchCommand {
       try file.commit()
     }
 
-    /// The report that is there, if this run is to measure parts of it anew.
+    /// The report that is there, if this run is to measure parts of it again.
     private func existing(fitFor new: AllReport) throws -> AllReport? {
       let path = out + "/results.json"
       guard !only.isEmpty, FileManager.default.fileExists(atPath: path) else { return nil }
@@ -154,26 +154,30 @@ extension BenchCommand {
 /// One command of `bench all`.
 struct BenchStep: Hashable, Sendable {
   var name: String
-  /// After `rialto bench`; files are relative to the report.
+  /// After `rialto`; files are relative to the report.
   var arguments: [String]
   /// It is ended after so long.
   var secondsMax: Int
 
-  var command: String { "rialto bench " + arguments.joined(separator: " ") }
+  var command: String { "rialto " + arguments.joined(separator: " ") }
 
   /// - Parameter peers: systems that are there to be measured beside Rialto.
   static func plan(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
     let longest = isQuick ? 300 : 900
     var steps: [BenchStep] = []
-    func add(_ name: String, _ words: String, quick: String? = nil, onlyFull: Bool = false) {
+    func add(
+      _ name: String, _ words: String, quick: String? = nil, onlyFull: Bool = false, of command: String = "bench"
+    ) {
       if isQuick, onlyFull { return }
       let chosen = isQuick ? quick ?? words : words
-      let arguments = chosen.split(separator: " ").map(String.init) + ["--seed", "\(seed)", "--json"]
+      let arguments = [command] + chosen.split(separator: " ").map(String.init) + ["--seed", "\(seed)", "--json"]
       steps.append(BenchStep(name: name, arguments: arguments, secondsMax: longest))
     }
     // First, while the disk has nothing to do yet.
     let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
     add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
+    add("cluster", "run --nodes 3 --seconds 20", quick: "run --nodes 3 --seconds 3", of: "cluster")
+    add("cluster-no-http", "run --nodes 3 --seconds 20 --no-http", onlyFull: true, of: "cluster")
     let beside = ["nats", "nats-synced", "redis", "etcd"].filter(peers.contains).map { " --peer \($0)" }.joined()
     add(
       "replicate", "replicate --nodes 3 --seconds 15 --no-drain" + beside,
@@ -182,6 +186,11 @@ struct BenchStep: Hashable, Sendable {
     add("five", "replicate --nodes 5 --seconds 5 --no-drain", onlyFull: true)
     add("ten", "replicate --nodes 10 --seconds 5 --no-drain", onlyFull: true)
     add("audit", "replicate --nodes 3 --seconds 2 --warm-up 1 --no-latency", onlyFull: true)
+    add("secure", "replicate --nodes 3 --seconds 5 --no-drain --no-latency --secure", onlyFull: true)
+    let withoutNginx = peers.contains("nginx") ? "" : " --skip nginx"
+    add(
+      "http", "http --seconds 4 --rounds 2" + withoutNginx,
+      quick: "http --seconds 1 --warm-up 1 --orders 200 --skip followers" + withoutNginx)
     add(
       "stages", "stages --history 100000,300000,1000000,3000000,10000000",
       quick: "stages --operations 200000 --repetitions 1 --history 100000,300000,1000000")

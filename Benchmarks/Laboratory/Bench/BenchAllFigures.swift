@@ -40,7 +40,7 @@ extension AllReport {
     let rates = [peak?["orders_per_second"].number] + peers.map { $0["writes_per_second"].number }
     let costs = [peak?["cpu_ns_per_order"].number] + peers.map { $0["cpu_ns_per_write"].number }
     return drawn(
-      "throughput.svg", "Orders a second, beside other replicated systems in the same run", ["replicate"],
+      "throughput.svg", "The simplest orders a second, beside other replicated systems in the same run", ["replicate"],
       [
         Panel(
           "Rialto: matched, on disk and final on all nodes; others: written to three members", x: "system",
@@ -339,7 +339,7 @@ extension AllReport {
           "Bytes exchanged", x: "entries of history", y: "bytes, at most", xScale: .logarithmic,
           [Panel.Series("bytes", points: curve("bytes_max"))]),
         Panel(
-          "Time, every hash worked out anew from stored bytes", x: "entries of history", y: "time, ms",
+          "Time, every hash computed from stored bytes", x: "entries of history", y: "time, ms",
           xScale: .logarithmic, yScale: .logarithmic, [Panel.Series("slowest", points: curve("ms_max"))]),
         panel("Questions asked, by kind of damage", "questions, at most", [("questions", "exchanges_max")]),
         panel("Time to find it, by kind of damage", "time, ms", [("median", "ms_median"), ("slowest", "ms_max")]),

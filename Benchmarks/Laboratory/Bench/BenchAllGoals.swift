@@ -1,7 +1,7 @@
 import Commands
 import Plots
 
-/// What was aimed at, what came of it, and why where it was missed.
+/// The goals, what was measured, and the reasons for those that were missed.
 extension AllReport {
   struct Aim {
     var step: String
@@ -14,7 +14,7 @@ extension AllReport {
   }
 
   var aims: [Aim] {
-    let measured = ["replicate", "latency", "detect", "join", "diff"].flatMap { step in
+    let measured = ["replicate", "latency", "http", "detect", "join", "diff"].flatMap { step in
       (result(step)?["goals"].items ?? []).map { goal in
         let name = goal["name"].text ?? ""
         return Aim(
@@ -86,7 +86,7 @@ extension AllReport {
   private var realAims: [Aim] {
     guard let real = points("real").first, let median = real["p50_us"].integer, let slowest = real["max_us"].integer
     else { return [] }
-    var reason = "All nodes share \(machine.processors) cores, and each syncs its disk for each entry."
+    var reason = "All nodes share \(machine.processors) cores, and each syncs every batch to the same disk."
     if let spent = real["cpu_ms"].integer, let time = real["measured_ms"].integer, time > 0 {
       let share = spent * 100 / (time * max(1, machine.processors))
       reason += " They were busy for \(share) % of the time, at \(real["rate"].integer ?? 0) entries a second."
@@ -113,8 +113,7 @@ extension AllReport {
     func length(_ point: JSONTree) -> String { (point["entries"].integer ?? 0).grouped }
     let second = points[1]
     let growth =
-      "From \(length(second)) entries on it is \(cost(last) * 100 / max(1, cost(second))) % after \(length(last)): "
-      + "what makes it dearer comes at the beginning."
+      "From \(length(second)) entries on it is \(cost(last) * 100 / max(1, cost(second))) % after \(length(last))."
     return [
       Aim(
         step: "stages",
@@ -123,7 +122,7 @@ extension AllReport {
         limit: Self.historyPercentMax, value: share(worst),
         reason: share(last) > Self.historyPercentMax
           ? growth
-          : "After \(length(last)) entries it is \(share(last)) %: it does not go on growing with the history.")
+          : "After \(length(last)) entries it is \(share(last)) %.")
     ]
   }
 
@@ -133,6 +132,7 @@ extension AllReport {
   private func reason(_ step: String, _ goal: String) -> String {
     switch step {
     case "replicate": throughputReason(goal)
+    case "latency" where goal.hasPrefix("author_commit"): "The other nodes sync to the same disk at the same time."
     case "latency": latencyReason
     case "join": joinReason(goal)
     default: ""
@@ -144,21 +144,22 @@ extension AllReport {
     guard let peak = tree?["runs"].items.first, let cost = peak["cpu_ns_per_order"].integer,
       let rate = peak["orders_per_second"].integer
     else { return "" }
+    // Processor time explains neither bytes nor rollbacks.
+    if goal.hasPrefix("journal_bytes") || goal.hasPrefix("reapplications") { return "" }
     let cores = max(1, machine.processors)
     if goal.hasPrefix("final_us_p99") {
       guard let half = tree?["runs"].items.last, let halfCost = half["cpu_ns_per_order"].integer,
         let halfRate = half["orders_per_second"].integer
       else { return "" }
-      return "At half the rate an order costs \(halfCost.grouped) ns instead of \(cost.grouped), since batches are "
-        + "smaller: the nodes keep \(halfCost * halfRate / 10_000_000 / cores) % of the cores busy, and wait for each "
-        + "other's turns and for the load."
+      return "At half the rate an order costs \(halfCost.grouped) ns instead of \(cost.grouped), and the nodes "
+        + "keep \(halfCost * halfRate / 10_000_000 / cores) % of the cores busy."
         + (half["commit_us_p99"].integer.map {
-          " One commit in a hundred took \($0.grouped) µs: all write to the same disk."
+          " One commit in a hundred took \($0.grouped) µs; all nodes write to the same disk."
         } ?? "")
     }
     var text =
-      "The nodes kept \(cost * rate / 10_000_000 / cores) % of the \(cores) cores busy; the load had its part of the "
-      + "rest."
+      "The nodes kept \(cost * rate / 10_000_000 / cores) % of the \(cores) cores busy; the load ran on the same "
+      + "cores."
     if let nats = tree?["peers"].items.first(where: { $0["system"].text == "nats" })?["cpu_ns_per_write"].integer {
       text += " A write costs NATS \(nats.grouped) ns, an order \(cost.grouped)."
     }
@@ -218,9 +219,8 @@ extension AllReport {
         })
       + [
         "",
-        "What the gossip does behind the Maelstrom protocol is judged by `Scripts/maelstrom`; goals and figures are on "
-          + "the page *Figures*. So is where the nodes' processor time goes, at several rates. The goals of `spread` "
-          + "are for its settings: 100 entries a second, fanout 3, links of 33 ms. The sweeps show what others cost.",
+        "Each goal is for the workload of its command. The goals of `spread` are for 100 entries a second, fanout 3 "
+          + "and links of 33 ms.",
         "",
       ]
   }

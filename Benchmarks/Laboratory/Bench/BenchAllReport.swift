@@ -10,7 +10,7 @@ struct AllReport {
   let command: String
   let seed: UInt64
   let isQuick: Bool
-  /// Of runs that measured parts of it anew.
+  /// Commands of later runs that measured parts of it again.
   private(set) var laterCommands: [String] = []
   var steps: [BenchStepResult]
   /// That commands drew themselves, and that are there to be linked.
@@ -26,7 +26,7 @@ struct AllReport {
 
   /// Reads a results.json.
   init(file path: String) throws {
-    try self.init(results: String(decoding: try Files.read(path), as: UTF8.self))
+    try self.init(results: try Files.readText(path))
   }
 
   /// Reads what `json` wrote.
@@ -91,7 +91,7 @@ struct AllReport {
     return line
   }
 
-  // MARK: Parts measured anew
+  // MARK: Parts measured again
 
   /// Whether figures of both can stand on one page: what its head says is then true of all of them.
   func isComparable(with other: AllReport) -> Bool {
@@ -117,6 +117,9 @@ struct AllReport {
   /// What a step printed; nil if it printed nothing that can be read.
   func result(_ name: String) -> JSONTree? { step(name).flatMap { JSONTree($0.output) } }
 
+  /// What a step says about its workload; nil if it says nothing.
+  func workload(_ name: String) -> String? { result(name)?["workload"]["text"].text }
+
   var machineText: String {
     "\(machine.processor), \(machine.processors) cores, \(machine.memoryBytes >> 30) GiB, Linux \(machine.kernel)"
   }
@@ -135,6 +138,7 @@ struct AllReport {
       lines.append(
         "\(step.command)   (load before it \(step.loadText)"
           + (hash.map { ", result \($0.prefix(16))…" } ?? "") + ")")
+      if let line = workload(name).map({ "workload: " + $0 }), !lines.contains(line) { lines.append(line) }
     }
     return lines
   }
@@ -182,16 +186,15 @@ struct AllReport {
     var lines = [
       "# Rialto: what the benchmarks say", "",
       "Written by `\(command)`" + (isQuick ? ", a quick run: its figures are rough." : "."),
-      "`rialto bench all --out DIR` writes it anew, with `--only NAME` one of its commands; `rialto bench all --from "
-        + "DIR/results.json --out DIR` only words and pictures. Every picture names its command, machine and seed "
-        + "below it.", "",
+      "Each section begins with its commands and their workloads. Figures of different workloads cannot be compared. "
+        + "The tables of orders and fills *kept up* if they lacked at most one second of the load. The load runs on "
+        + "the same cores as the nodes.", "",
     ]
     if !laterCommands.isEmpty {
       lines += [
-        "It is of several runs: parts were measured anew since, by "
+        "This report combines several runs. Parts were measured again by "
           + laterCommands.map { "`\($0)`" }.joined(separator: ", ")
-          + ". When each command began stands with it, at the "
-          + "end.", "",
+          + ". The last table says when each command began.", "",
       ]
     }
     lines += Self.table(
@@ -209,8 +212,8 @@ struct AllReport {
     lines += [
       "",
       bad.isEmpty
-        ? "All \(steps.count) commands were good: they ended, and what must hold held. What was aimed at is a list of "
-          + "its own, below."
+        ? "All \(steps.count) commands were good: they ended and passed their checks. Missed goals are listed "
+          + "[below](#goals)."
         : "\(bad.count) of \(steps.count) commands were not good:",
       "",
     ]
@@ -239,19 +242,20 @@ struct AllReport {
     }
     return [
       "## The commands", "",
-      "One at a time. The result hash is over what came of it, not over times; simulations and engine "
-        + "give the same hash everywhere, clusters of processes give another one each time.", "",
+      "They ran one at a time. The result hash covers results, not times. Simulations and the engine give the same "
+        + "hash everywhere; clusters of processes give another one in each run.", "",
     ] + Self.table(["name", "command", "", "result", "load before", "seconds", "began, UTC"], numbers: 3, rows)
   }
 
   /// A section of what a step measured, or why there is none.
   func section(_ title: String, _ names: [String], _ body: () -> [String]) -> [String] {
     var lines = ["## \(title)", ""]
-    for name in names {
-      guard let step = step(name) else { continue }
-      lines.append("`\(step.command)`" + (step.error.map { ": **not good**, \(Self.escaped($0))" } ?? ""))
-      lines.append("")
+    for step in names.compactMap(step) {
+      let error = step.error.map { ": **not good**, \(Self.escaped($0))" } ?? ""
+      lines.append(
+        "- `\(step.command)`" + error + (workload(step.name).map { "<br>Workload: \(Self.escaped($0))." } ?? ""))
     }
+    lines.append("")
     guard names.contains(where: { result($0) != nil }) else {
       return names.contains { step($0) != nil } ? lines + ["Nothing was measured.", ""] : []
     }

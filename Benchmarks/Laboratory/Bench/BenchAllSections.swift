@@ -5,9 +5,9 @@ import Plots
 extension AllReport {
   var sections: [[String]] {
     [
-      goalsSection, throughputSection, latencySection, stagesSection, historySection, engineSection, spreadSection,
-      lossSection,
-      partitionSection, realSection, sweepsSection, repairSection, membersSection, diffSection,
+      clusterSection, throughputSection, latencySection, httpSection, stagesSection, historySection, engineSection,
+      spreadSection, lossSection, partitionSection, realSection, sweepsSection, repairSection, membersSection,
+      diffSection, goalsSection,
     ]
   }
 
@@ -24,8 +24,38 @@ extension AllReport {
 
   // MARK: Throughput
 
+  private var clusterSection: [String] {
+    let runs = [("cluster", "a gateway in each node"), ("cluster-no-http", "no gateways")]
+    return section("A random market on three nodes", runs.map(\.0)) {
+      let rows = runs.compactMap { name, title in
+        result(name).map {
+          [
+            title, Self.grouped($0["entries_per_second"]), Self.grouped($0["orders_per_second"]),
+            Self.milliseconds($0["latency_us_p50"]), Self.milliseconds($0["latency_us_p99"]),
+            Self.grouped($0["convergence_ms"]), Self.grouped($0["workload"]["tables_behind"]),
+          ]
+        }
+      }
+      return Self.table(
+        [
+          "run", "operations/s accepted", "new orders/s among them", "accepted p50, ms", "p99",
+          "books equal after the last order, ms", "tables behind, entries",
+        ], numbers: 6, rows) + [
+          "",
+          "This is what `Scripts/cluster` runs. An operation is accepted when one node has it on disk. The client "
+            + "library sends the flow, with up to 1,000 operations unanswered at each node.",
+        ]
+    }
+  }
+
+  private static let replicateRuns = [
+    (name: "replicate", title: "three nodes"), (name: "reads", title: "three nodes, 100 final books a second read"),
+    (name: "five", title: "five nodes"), (name: "ten", title: "ten nodes"),
+    (name: "audit", title: "three nodes, then wait for the tables"), (name: "secure", title: "three nodes, TLS"),
+  ]
+
   private var throughputSection: [String] {
-    section("Throughput, beside other systems", ["replicate", "reads", "five", "ten", "audit"]) {
+    section("The simplest orders, beside other systems", Self.replicateRuns.map(\.name)) {
       var lines = picture("throughput.svg")
       let tree = result("replicate")
       let peak = tree?["runs"].items.first
@@ -49,7 +79,7 @@ extension AllReport {
       if tree != nil {
         lines += Self.table(
           [
-            "system", "operations a second", "server CPU each, ns", "Rialto's rate by it",
+            "system", "operations a second", "server CPU each, ns", "Rialto's rate ÷ this rate",
             "with values as long as an order",
           ], numbers: 4, rows)
         lines.append("")
@@ -57,9 +87,10 @@ extension AllReport {
           lines += ["No other system was there to be measured (`Scripts/peers` fetches them).", ""]
         }
         lines += [
-          "Rialto's operation is an order, matched in its place in the total order; the others' is a value of 100 "
-            + "bytes, which nobody matches. NATS takes them in batches, etcd in transactions of 128, Redis in "
-            + "pipelines. The load shares the cores.", "",
+          "This is Rialto's best case: the orders are encoded in advance, the load follows no single order, and the "
+            + "engine has a faster path for orders without client order ids. An order counts when it is final on all "
+            + "nodes. The other systems store values of 100 bytes and match nothing: NATS in batches, etcd in "
+            + "transactions of 128, Redis in pipelines.", "",
         ]
       }
       return lines + runsTable + readsLines
@@ -67,23 +98,20 @@ extension AllReport {
   }
 
   private var runsTable: [String] {
-    let names = [
-      "replicate": "three nodes", "reads": "three nodes, 100 final books a second read", "five": "five nodes",
-      "ten": "ten nodes", "audit": "three nodes, tables for audit waited for",
-    ]
     var rows: [[String]] = []
-    for name in ["replicate", "reads", "five", "ten", "audit"] {
+    for (name, title) in Self.replicateRuns {
       for run in result(name)?["runs"].items ?? [] {
         let peak = run["peak_rss"].items.compactMap(\.integer).max() ?? 0
         let lag = run["audit_lag"].items.compactMap(\.integer).max() ?? 0
         let drain = run["drain_us"].integer ?? 0
         rows.append([
-          (names[name] ?? name) + (run["rate"].integer == 0 ? "" : ", half the rate"),
+          title + (run["rate"].integer == 0 ? "" : ", half the rate"),
           Self.grouped(run["orders_per_second"]), Self.milliseconds(run["final_us_p50"]),
           Self.milliseconds(run["final_us_p99"]), Self.milliseconds(run["final_us_p999"]),
           Self.grouped(run["cpu_ns_per_order"]), Self.grouped(run["wire_bytes_per_order"]),
           Self.grouped(run["disk_bytes_per_order"]), Self.grouped(run["reapplications_per_1000"]), "\(peak >> 20)",
-          lag.grouped, drain == 0 ? "" : Self.grouped(run["drain_cpu_ns_per_entry"]),
+          run["tables_kept_up"].integer.map { $0 == 0 ? "no" : "yes" } ?? "", lag.grouped,
+          drain == 0 ? "" : Self.grouped(run["drain_cpu_ns_per_entry"]),
           drain == 0 ? "" : (lag * 1_000_000 / drain).grouped,
         ])
       }
@@ -92,18 +120,17 @@ extension AllReport {
     return Self.table(
       [
         "run", "orders/s final", "final p50, ms", "p99", "p99.9", "CPU ns/order, all nodes", "wire B/order",
-        "disk B/order", "applied again of 1,000", "peak MiB a node", "audit tables behind, entries",
-        "draining, CPU ns/entry, all nodes", "entries/s",
-      ], numbers: 12, rows)
+        "disk B/order", "applied again of 1,000", "peak MiB a node", "tables kept up", "tables behind, entries",
+        "catching up: CPU ns/entry, all nodes", "catching up: entries/s",
+      ], numbers: 13, rows)
   }
 
   private var readsLines: [String] {
     guard let run = result("reads")?["runs"].items.first, let count = run["reads"].integer, count > 0 else { return [] }
     return [
       "",
-      "A final book was read in \(Self.milliseconds(run["read_us_p50"])) ms (median), "
-        + "\(Self.milliseconds(run["read_us_p99"])) ms (p99), while orders came as fast as they go; \(count.grouped) "
-        + "were.",
+      "At the full rate of orders, \(count.counted("read")) of the final book took "
+        + "\(Self.milliseconds(run["read_us_p50"])) ms (median) and \(Self.milliseconds(run["read_us_p99"])) ms (p99).",
     ]
   }
 
@@ -122,6 +149,41 @@ extension AllReport {
       }
       lines += Self.table(["one at a time", "p50, µs", "p99, µs"], numbers: 2, rows)
       return lines + goals("latency")
+    }
+  }
+
+  private var httpSection: [String] {
+    section("Orders over HTTP", ["http"]) {
+      guard let tree = result("http") else { return [] }
+      let (single, followers) = (tree["latency"], tree["followers"])
+      let loads = [("rate", "signed orders, each answered when it is final"), ("nginx", "nginx, a constant answer")]
+      var lines = Self.table(
+        [
+          "\(Self.grouped(tree["rate"]["connections"])) connections", "a second", "p50, ms", "p99",
+          "server CPU each, ns",
+        ],
+        numbers: 4,
+        loads.filter { tree[$0.0]["orders_per_second"].integer != nil }.map { name, title in
+          let load = tree[name]
+          return [
+            title, Self.grouped(load["orders_per_second"]), Self.milliseconds(load["p50_us"]),
+            Self.milliseconds(load["p99_us"]), Self.grouped(load["cpu_ns_per_order"]),
+          ]
+        })
+      lines += [
+        "",
+        "One order at a time is final after \(Self.grouped(single["http_p50_us"])) µs over HTTP, and after "
+          + "\(Self.grouped(single["native_p50_us"])) µs over the native protocol (medians).",
+      ]
+      guard let workload = followers["workload"]["text"].text else { return lines }
+      return lines + [
+        "",
+        "While the gateway follows the market, the native flow reaches "
+          + "\(Self.grouped(followers["orders_per_second_without"])) orders a second. It reaches "
+          + "\(Self.grouped(followers["orders_per_second_with"])) when \(Self.grouped(followers["sockets"])) "
+          + "WebSockets follow the book, \(Self.grouped(followers["stalled"])) of which never read. "
+          + "Workload: \(workload).",
+      ]
     }
   }
 
@@ -157,25 +219,22 @@ extension AllReport {
         rows)
       lines += [
         "",
-        "CPU nanoseconds of one thread (store: of the process), medians of \(tree["repetitions"].integer ?? 0), over "
-          + "\(Self.grouped(tree["operations"])) operations (flow `\(tree["flow"].text ?? "")`) in batches of 1,000, "
-          + "\((tree["batch_bytes"].integer ?? 0) / max(1, tree["operations"].integer ?? 1)) bytes an operation in the "
-          + "log. Every stage runs alone over the same flow, but `order`, which is what is left of the replica's step "
-          + "(\(Self.thousandths(tree["core_ps"])) ns, submit to final, one member, "
-          + "\(Self.grouped(tree["log_entries"])) entries with the fills that it publishes; "
-          + "\(Self.thousandths(tree["core_kept_ps"])) ns where what is final is kept for tables and market data).",
+        "CPU nanoseconds of one thread (store: of the process), medians of \(tree["repetitions"].integer ?? 0) runs "
+          + "over \(Self.grouped(tree["operations"])) operations in batches of 1,000. An operation takes "
+          + "\((tree["batch_bytes"].integer ?? 0) / max(1, tree["operations"].integer ?? 1)) bytes in the log. "
+          + "Each stage runs alone, except `order`: that is the rest of the replica's step. The whole step of one "
+          + "member, from submit to final, takes \(Self.thousandths(tree["core_ps"])) ns an order, or "
+          + "\(Self.thousandths(tree["core_kept_ps"])) ns if it keeps final entries for tables and market data.",
         "",
-        "As often as three nodes do it, the stages cost **\(Self.thousandths(tree["cluster_ps"])) ns** an order, their "
-          + "floors \(Self.thousandths(tree["cluster_floor_ps"])) ns. That is rather too much: a fill is written into "
-          + "the log by one of the three, and `order` counts it at all of them."
+        "Counted as often as three nodes run them, the stages cost **\(Self.thousandths(tree["cluster_ps"])) ns** an "
+          + "order, and their floors \(Self.thousandths(tree["cluster_floor_ps"])) ns. The sum is a little high: one "
+          + "node publishes a fill, and `order` counts that three times."
           + (result("replicate")?["runs"].items.first.map {
-            " The whole cluster, measured above with orders of the same kind, takes "
-              + "\(Self.grouped($0["cpu_ns_per_order"])) ns an order at its full rate. Only there are reading and "
-              + "waking (event loop, system calls), answers to clients, acks, and caches that three nodes and the load "
-              + "share; and batches are as large as they come."
+            " The real cluster takes \(Self.grouped($0["cpu_ns_per_order"])) ns for the same orders. That includes "
+              + "what the stages leave out: event loop, system calls, answers to clients, acks and shared caches."
           } ?? ""),
         "",
-        "Taking a batch back and applying it again costs \(Self.thousandths(tree["rollback_ps"])) ns an order, a book "
+        "Rolling a batch back and applying it again costs \(Self.thousandths(tree["rollback_ps"])) ns an order, a book "
           + "hash every 1,000 operations \(Self.thousandths(tree["book_hash_ps"])) ns. Chain "
           + "`\(tree["chain_hash"].text?.prefix(16) ?? "")…`, book `\(tree["book_hash"].text?.prefix(16) ?? "")…`.",
       ]
@@ -186,8 +245,8 @@ extension AllReport {
   private var historySection: [String] {
     guard result("stages")?["history"].items.isEmpty == false else { return [] }
     return ["## Cost and length of history", ""] + picture("history.svg") + [
-      "A cluster of one member, its log on disk, in one process: the mean of the last 100,000 operations before the "
-        + "history was so long.", "",
+      "One member in one process, with the workload above. Its log goes straight into SQLite, without the journal. "
+        + "Each row is the mean of the 100,000 operations before the history reached that length.", "",
     ]
       + Self.table(
         ["entries of history", "core, ns an order", "log, ns an order", "resident, MiB"], numbers: 4,
@@ -219,6 +278,11 @@ extension AllReport {
               each.map { $0.grouped } ?? "", counted.map { Self.grouped($0["allocations"]) } ?? "",
             ]
           })
+      lines += [
+        "",
+        "The flows `swing` and `deep` have other prices and lifetimes; `mixed` has all order types, and 50 accounts. "
+          + "The C++ book has no undo journal, hash or accounts.",
+      ]
       if let note = tree["instructions_note"].text { lines += ["", Self.escaped(note)] }
       return lines
     }
@@ -251,7 +315,7 @@ extension AllReport {
     section("How entries spread: 25, 100 and 1,000 nodes", ["spread"]) {
       picture(of: "spread", "How entries spread: curves, and who knew what when")
         + pointsTable(["spread"])
-        + ["", "Simulated network and time, the real gossip core; the goals of the page *Figures* are checked."]
+        + ["", "The gossip code is the real one; network and time are simulated."]
     }
   }
 
@@ -325,7 +389,7 @@ extension AllReport {
   // MARK: Members and differences
 
   private var membersSection: [String] {
-    section("Members that die, and that join", ["detect", "join"]) {
+    section("Members that die, and that join", ["detect", "join", "join-short"]) {
       picture("members.svg").dropLast() + goals("detect") + goals("join")
     }
   }

@@ -104,6 +104,8 @@ actor ClusterWatch {
 
   private let cluster: LocalCluster
   private var clients: [String: RialtoClient] = [:]
+  /// The most entries that the tables of a node lacked, in all answers so far.
+  private(set) var tablesBehind: UInt64 = 0
 
   init(_ cluster: LocalCluster) { self.cluster = cluster }
 
@@ -121,6 +123,7 @@ actor ClusterWatch {
       var found: [Answer] = []
       for try await answer in group { if let answer { found.append(answer) } }
       try Task.checkCancellation()
+      tablesBehind = found.reduce(tablesBehind) { max($0, $1.status.auditLag) }
       return found.sorted { names.firstIndex(of: $0.name) ?? 0 < names.firstIndex(of: $1.name) ?? 0 }
     }
   }

@@ -80,14 +80,13 @@ extension BenchCommand {
       // Whoever writes to a process that has ended is to get an error.
       signal(SIGPIPE, SIG_IGN)
       try explaining {
-        let output = try files.opened()
+        let output = try files.opened(inputs: workloads)
         var plan = EngineBenchPlan(seed: seed, repetitions: repetitions ?? (quick ? 3 : 5))
         plan.workloads = workloads
         plan.parts = EnginePart.allCases.filter { !skipped.contains($0) }
         if quick { plan.makeQuick() }
         let report = try EngineBenchRun(plan: plan).run()
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(report.json, report.lines, .engine, asJSON: json, of: Self.self, seed: seed)
         for failure in report.failures { Output.errorLine(failure) }
         if !report.failures.isEmpty { throw ExitCode.notGood }
       }

@@ -116,20 +116,26 @@ extension BenchCommand {
         var report = ConvergeReport(machine: .here(), command: Program.commandLine, seed: seed, isChecked: check)
         let plans = try plans()
         let output = try files.opened()
+        var workload = Workload.simulatedGossip
         for (index, plan) in plans.enumerated() {
           let name = "\(index + 1) of \(plans.count): \(ConvergeReport.name(of: plan))"
           if real || !Output.isTerminal { Output.note(name) }
-          report.add(try await outcome(of: plan, name))
+          let (outcome, behind) = try await outcome(of: plan, name)
+          report.add(outcome)
+          if let behind, behind >= workload.tables?.behindEntries ?? 0 {
+            let perSecond = plan.rate * ConvergenceRun.orders(batchBytes: plan.batchBytes)
+            workload = .limitOrders("all rest", behind: behind, perSecond: perSecond)
+          }
         }
         if repair { report.repairs = RepairMeasurement.sizes.map { RepairMeasurement.run(missing: $0, seed: seed) } }
-        try output.write(report.json, svg: report.svg())
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(report.json, report.lines, workload, asJSON: json, of: Self.self, seed: seed) { report.svg() }
         for failure in report.failures { Output.errorLine(failure) }
         if !report.failures.isEmpty { throw ExitCode.notGood }
       }
     }
 
-    private func outcome(of plan: ConvergencePlan, _ name: String) async throws -> ConvergenceOutcome {
+    /// - Returns: for real nodes, also how far their tables were behind.
+    private func outcome(of plan: ConvergencePlan, _ name: String) async throws -> (ConvergenceOutcome, UInt64?) {
       guard !plan.isReal else {
         let further = [
           "--round-milliseconds", "\(roundMilliseconds)", "--push-milliseconds", "\(pushMilliseconds)",
@@ -137,12 +143,15 @@ extension BenchCommand {
         ]
         return try await BenchCluster.run(
           nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, directory: nil, further: further
-        ) { cluster in try await RealConvergence(plan: plan, cluster: cluster).run() }
+        ) { cluster in
+          let run = RealConvergence(plan: plan, cluster: cluster)
+          return (try await run.run(), await run.watch.tablesBehind)
+        }
       }
       var run = ConvergenceRun(plan: plan)
       let outcome = run.run { done, all in Output.progress("\(name): \(done * 100 / max(1, all)) %") }
       Output.progress("")
-      return outcome
+      return (outcome, nil)
     }
 
     // MARK: Points

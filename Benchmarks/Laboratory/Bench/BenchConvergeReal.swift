@@ -22,7 +22,7 @@ struct RealConvergence {
 
   let plan: ConvergencePlan
   let cluster: LocalCluster
-  private let watch: ClusterWatch
+  let watch: ClusterWatch
 
   init(plan: ConvergencePlan, cluster: LocalCluster) {
     self.plan = plan

@@ -75,8 +75,7 @@ extension BenchCommand {
         let report = try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster in
           try await DetectRun(plan: plan, cluster: cluster).run()
         }
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(report.json, report.lines, .idle, asJSON: json, of: Self.self, seed: seed)
         for failure in report.failures { Output.errorLine(failure) }
         if !report.failures.isEmpty || strict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
       }

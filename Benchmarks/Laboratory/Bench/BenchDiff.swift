@@ -101,8 +101,8 @@ extension BenchCommand {
           ? try await RunningDiff(scratch: scratch, seed: seed, runs: runs ?? 5).run([entries] + scales)
           : try await DiffMeasurement(scratch: scratch, seed: seed).run(
             entries: entries, runs: runs ?? 100, scales: scales)
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(
+          report.json, report.lines, .history(isRunning: running), asJSON: json, of: Self.self, seed: seed)
         if !report.isGood { throw ExitCode.notGood }
       }
     }
@@ -110,8 +110,7 @@ extension BenchCommand {
     private func runLive(_ output: BenchFiles.Opened) async throws {
       let plan = LiveDiffPlan(nodes: nodes, runs: runs ?? 5, seed: seed)
       let report = try await LiveDiffRun(plan: plan).run()
-      try output.write(report.json, of: Self.self, seed: seed)
-      if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+      try output.tell(report.json, report.lines, report.workload, asJSON: json, of: Self.self, seed: seed)
       if !report.isGood { throw ExitCode.notGood }
     }
   }

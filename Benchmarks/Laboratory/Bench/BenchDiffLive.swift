@@ -77,6 +77,7 @@ private struct LiveDiffKind {
       Output.note("\(kind.name), run \(number) of \(plan.runs): \(run.text)")
       if !run.mayGoOn { break }
     }
+    row.tablesBehind = await watch.tablesBehind
     return row
   }
 

@@ -50,6 +50,7 @@ struct LiveDiffReport {
   struct Row: Sendable {
     var kind: LiveDamage
     var runs: [Run] = []
+    var tablesBehind: UInt64?
 
     init(kind: LiveDamage) { self.kind = kind }
 
@@ -68,6 +69,11 @@ struct LiveDiffReport {
 
   var isGood: Bool {
     rows.count == LiveDamage.allCases.count && rows.allSatisfy { $0.right == plan.runs }
+  }
+
+  var workload: Workload {
+    let rate = LiveDiffRun.rate
+    return .limitOrders("\(rate) a second", behind: rows.compactMap(\.tablesBehind).max(), perSecond: rate)
   }
 
   var lines: [String] {

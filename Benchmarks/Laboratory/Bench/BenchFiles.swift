@@ -25,10 +25,8 @@ struct BenchFiles: ParsableArguments {
   }
 
   /// Before the work: what cannot be written fails here rather than after it.
-  func opened() throws -> Opened {
-    guard csv == nil || csv != svg else {
-      throw CommandError("--csv and --svg name the same file", advice: "Give each a file of its own.")
-    }
+  func opened(inputs: [String] = []) throws -> Opened {
+    try OutputPaths.check(["--csv": csv, "--svg": svg], inputs: inputs)
     return Opened(
       csv: try csv.map { try AtomicFile($0) }, svg: try svg.map { try AtomicFile($0) },
       loadHundredths: BenchStepRunner.loadHundredths())
@@ -39,13 +37,24 @@ struct BenchFiles: ParsableArguments {
     fileprivate let svg: AtomicFile?
     fileprivate let loadHundredths: Int
 
+    /// Writes the files and prints the result, each with its workload.
+    /// - Parameter svg: of a command that draws more than its result tells.
+    func tell(
+      _ result: JSONLine, _ lines: [String], _ workload: Workload, asJSON isJSON: Bool,
+      of command: any ParsableCommand.Type, seed: UInt64, svg: (() -> String)? = nil
+    ) throws {
+      var result = result
+      result.add("workload", workload.json)
+      if let svg { try write(result, svg: svg()) } else { try write(result, of: command, seed: seed) }
+      (isJSON ? [result.text] : workload.lines + lines).forEach(Output.result)
+    }
+
     /// Draws what the report of `bench all` has of that command.
     func write(_ result: JSONLine, of command: any ParsableCommand.Type, seed: UInt64) throws {
       try write(result, svg: picture(result.text, command.configuration.commandName ?? "", seed))
     }
 
-    /// - Parameter picture: of a command that draws more than its result tells.
-    func write(_ result: JSONLine, svg picture: @autoclosure () -> String) throws {
+    private func write(_ result: JSONLine, svg picture: @autoclosure () -> String) throws {
       try csv?.write(Array(result.csv.utf8))
       try csv?.commit()
       guard let svg else { return }
@@ -87,6 +96,8 @@ extension JSONLine {
       let part = Cell(name: "part", text: key)
       switch value {
       case .objects(let items): rows += items.map { [part] + $0.cells }
+      case .object(let item) where key == "workload":
+        whole += item.cells.map { Cell(name: "workload_" + $0.name, text: $0.text) }
       case .object(let item): rows.append([part] + item.cells)
       case .text, .texts, .raw: whole.append(Cell(name: key, text: value.cell))
       }
@@ -95,7 +106,7 @@ extension JSONLine {
     var columns: [String] = []
     for cell in rows.joined() where !columns.contains(cell.name) { columns.append(cell.name) }
     let cells = rows.map { row in columns.map { name in row.first { $0.name == name }?.text ?? "" } }
-    return ([columns] + cells).map { $0.map(Self.quotedCell).joined(separator: ",") + "\n" }.joined()
+    return ([columns] + cells).map { $0.map(\.csvField).joined(separator: ",") + "\n" }.joined()
   }
 
   private struct Cell {
@@ -112,11 +123,5 @@ extension JSONLine {
       case .text, .texts, .raw: [Cell(name: key, text: value.cell)]
       }
     }
-  }
-
-  /// As RFC 4180 has it.
-  private static func quotedCell(_ text: String) -> String {
-    guard text.contains(where: { $0 == "," || $0 == "\"" || $0.isNewline }) else { return text }
-    return "\"" + text.split(separator: "\"", omittingEmptySubsequences: false).joined(separator: "\"\"") + "\""
   }
 }

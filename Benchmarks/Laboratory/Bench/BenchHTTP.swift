@@ -40,7 +40,8 @@ extension BenchCommand {
           nginx      as rate, and single_p50_us (one request at a time)
           followers  sockets, stalled, orders_per_second_without and
                      orders_per_second_with (medians), cost_per_mille (median of
-                     the rounds), bytes_per_socket_min
+                     the rounds), bytes_per_socket_min, workload
+          workload   of latency and rate
           goals      each: name, limit, value, met
           book_hash  of all nodes, at the end
           failures   what must hold and did not; good: whether there is none
@@ -122,6 +123,9 @@ struct HTTPRun {
       Output.note("signed orders on \(options.connections.counted("connection"))")
       report.rate = try await rate(gateway, pid, instrument)
     }
+    let watch = ClusterWatch(cluster)
+    _ = try await watch.statuses(cluster.names)
+    report.tablesBehind = await watch.tablesBehind
     if let nginx {
       Output.note("the same to nginx")
       let address = Address(host: "127.0.0.1", port: try await nginx.start(answer: first.text))
@@ -132,7 +136,6 @@ struct HTTPRun {
     }
     // Last: it leaves the tables far behind.
     if !options.skipped.contains(.followers) { try await followers(gateway, &report) }
-    let watch = ClusterWatch(cluster)
     report.failures += try await watch.disagreement(cluster.names).map { [$0] } ?? []
     report.bookHash = try await watch.status(cluster.names[0])?.bookHash ?? ""
     return report
@@ -216,6 +219,7 @@ struct HTTPRun {
       measuresLatency: false, drains: false, seed: options.seed)
     let result = try await ReplicateRun(plan: plan, cluster: cluster).run()
     report.failures += result.failures
+    report.followedTables = result.runs[0].tables
     return UInt64(result.runs[0].ordersPerSecond)
   }
 }

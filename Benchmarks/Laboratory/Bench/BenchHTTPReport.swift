@@ -15,6 +15,20 @@ struct HTTPReport: Sendable {
   var bytesPerSocketMin = 0
   var bookHash = ""
   var failures: [String] = []
+  /// When the last signed order was answered.
+  var tablesBehind: UInt64?
+  /// In the last run of the native flow.
+  var followedTables: Workload.Tables?
+
+  private var workload: Workload {
+    let tables = tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: rate?.perSecond ?? 0) }
+    var workload = Workload.paired(route: .http, gateways: 1, tables: tables)
+    // The gateway gives each order an id.
+    workload.hasClientOrderIDs = true
+    return workload
+  }
+
+  private var followedWorkload: Workload { .paired(gateways: 1, tables: followedTables) }
 
   var stalled: Int { sockets / 10 }
 
@@ -55,12 +69,12 @@ struct HTTPReport: Sendable {
       JSONLine([
         "sockets": sockets, "stalled": stalled, "orders_per_second_without": rounds.map(\.without).median,
         "orders_per_second_with": rounds.map(\.with).median, "cost_per_mille": cost,
-        "bytes_per_socket_min": bytesPerSocketMin,
+        "bytes_per_socket_min": bytesPerSocketMin, "workload": followedWorkload.json,
       ])
     }
     return JSONLine([
       "latency": single, "rate": rate.map(json), "nginx": peer, "followers": followers, "goals": goals.map(\.json),
-      "book_hash": bookHash, "failures": failures, "good": failures.isEmpty,
+      "book_hash": bookHash, "failures": failures, "good": failures.isEmpty, "workload": workload.json,
     ])
   }
 
@@ -73,7 +87,7 @@ struct HTTPReport: Sendable {
   }
 
   var lines: [String] {
-    var lines: [String] = []
+    var lines = latency == nil && rate == nil ? [] : workload.lines
     func times(_ all: [UInt64]) -> String {
       "\((all.median / 1_000).grouped) µs (p50), \((all.percentile(permille: 990) / 1_000).grouped) µs (p99)"
     }
@@ -92,6 +106,7 @@ struct HTTPReport: Sendable {
     if let nginx {
       lines += ["nginx, a constant: \(words(nginx.rate))", "nginx, one request: \(nginx.singleMicroseconds) µs (p50)"]
     }
+    if !rounds.isEmpty { lines += followedWorkload.lines }
     for (without, with) in rounds {
       lines.append(
         "native flow: \(without.grouped) orders a second; \(with.grouped) with \(sockets.counted("follower")), "

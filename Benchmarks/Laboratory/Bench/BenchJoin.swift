@@ -103,8 +103,7 @@ extension BenchCommand {
         let report = try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster in
           try await JoinRun(plan: plan, cluster: cluster).run()
         }
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(report.json, report.lines, report.workload, asJSON: json, of: Self.self, seed: seed)
         for failure in report.failures { Output.errorLine(failure) }
         if !report.failures.isEmpty || strict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
       }
@@ -162,6 +161,7 @@ struct JoinRun: Sendable {
       await load.stop()
       throw error
     }
+    report.tablesBehind = try await watch.statuses(cluster.names).map(\.status.auditLag).max()
     await load.stop()
     report.mishaps = try await watch.disagreement(cluster.names).map { [$0] } ?? []
     (report.orders, report.unanswered) = load.counts
@@ -276,8 +276,8 @@ struct JoinRun: Sendable {
     }
     let died = BenchCluster.wallMicroseconds()
     guard let process = cluster.process(name), process.wasKilled else {
-      throw BenchFailure(
-        "\(name), which was to kill itself, has ended otherwise:\n\(cluster.directory.node(name).logTail(lines: 5))")
+      let said = cluster.directory.node(name).logTail(lines: 5).joined(separator: "; ")
+      throw BenchFailure("\(name), which was to kill itself, has ended otherwise: \(said)")
     }
     try cluster.forget(name)
     return died

@@ -60,6 +60,8 @@ struct JoinReport: Sendable {
   static let pauseGoalMilliseconds: UInt64 = 1_000
 
   let plan: JoinPlan
+  /// At the end of the steady load.
+  var tablesBehind: UInt64?
   var entriesHeld: UInt64 = 0
   var rounds: [Round] = []
   var leaseWasHeld: Bool?
@@ -111,6 +113,10 @@ struct JoinReport: Sendable {
     }
     if unanswered > 0 { found.append("refused or not answered: \(unanswered.grouped) of \(orders.counted("order"))") }
     return found
+  }
+
+  var workload: Workload {
+    .limitOrders("\(plan.rate.grouped) a second, after a random flow", behind: tablesBehind, perSecond: plan.rate)
   }
 
   var lines: [String] {

@@ -109,8 +109,7 @@ extension BenchCommand {
           for (_, system) in systems { system.stop() }
           await cluster.end(removing: dir == nil)
         }
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(report.json, report.lines, report.workload, asJSON: json, of: Self.self, seed: seed)
         for failure in report.failures { Output.errorLine(failure) }
         if !report.failures.isEmpty || strict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
       }
@@ -158,6 +157,7 @@ struct LatencyRun {
     report.peers = peers.map {
       OrderLatencyReport.Peer(name: $0.name, title: $0.system.title, client: $0.system.clientTitle)
     }
+    let watch = ClusterWatch(cluster)
     var left = plan.orders
     var nextNote = ContinuousClock.now + .seconds(5)
     while left > 0 {
@@ -167,6 +167,7 @@ struct LatencyRun {
       report.syncInPlace += try await Self.repeated(count) { try inPlace.write() }
       try await trader.trade(count)
       try await trader.ping(Self.pings)
+      _ = try await watch.statuses(cluster.names)
       for (index, peer) in peers.enumerated() {
         report.peers[index].writes += try await Self.repeated(count) { try peer.system.write(value) }
         report.peers[index].pings += try await Self.repeated(Self.pings) { try peer.system.ping() }
@@ -184,7 +185,8 @@ struct LatencyRun {
       report.commits.append(try await client.status().fsyncP50Microseconds)
       await client.close()
     }
-    report.failures = try await ClusterWatch(cluster).disagreement(cluster.names).map { [$0] } ?? []
+    report.tablesBehind = await watch.tablesBehind
+    report.failures = try await watch.disagreement(cluster.names).map { [$0] } ?? []
     return report
   }
 

@@ -27,6 +27,9 @@ struct OrderLatencyReport: Sendable {
   var commits: [UInt64] = []
   var peers: [Peer] = []
   var failures: [String] = []
+  var tablesBehind: UInt64?
+
+  var workload: Workload { .limitOrders("one at a time", behind: tablesBehind) }
 
   init(plan: LatencyPlan) { self.plan = plan }
 

@@ -63,7 +63,7 @@ extension BenchCommand {
                                 read_us_p99, commit_us_p99 (of the last thousand
                                 commits, at the node where it was most), audit_lag_max
                                 (looked at every 5 s), journal_bytes_per_order and
-                                file_bytes (of one node)
+                                file_bytes (of one node), tables_kept_up
           peers                 each: system, title, writes_per_second,
                                 cpu_ns_per_write, encoded_bytes,
                                 encoded_writes_per_second, per_rialto (rate of the peak
@@ -146,8 +146,7 @@ extension BenchCommand {
               if dir == nil { try? FileManager.default.removeItem(atPath: directory(of: name)) }
             })
         }
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(report.json, report.lines, report.workload, asJSON: json, of: Self.self, seed: seed)
         for failure in report.failures { Output.errorLine(failure) }
         if !report.failures.isEmpty { throw ExitCode.notGood }
       }

@@ -79,6 +79,8 @@ struct ReplicateReport: Sendable {
       counts.flatMap { $0.entries == 0 ? nil : $0.undone * 1_000 / ($0.entries * UInt64(max(1, auditLag.count))) }
     }
 
+    var tables: Workload.Tables { Workload.Tables(behind: auditLagMax, operationsPerSecond: ordersPerSecond) }
+
     var title: String { rate == 0 ? "as much as goes" : "at \(rate.grouped) orders a second" }
 
     /// Whether less became final than the rate says. One order more or less may be under way at either end.
@@ -107,7 +109,7 @@ struct ReplicateReport: Sendable {
           "sealed meanwhile: \(sealed.joined(separator: ", ")); the last orders there may count as final before they "
             + "are, and what the nodes have counted is left out")
       } else if counts == nil {
-        failures.append("a node did not say what it has counted, or began to count anew")
+        failures.append("a node did not say what it has counted, or began to count again")
       }
       return failures.map { "\(title): \($0)" }
     }
@@ -122,6 +124,9 @@ struct ReplicateReport: Sendable {
   var failures: [String] = []
 
   init(plan: ReplicatePlan) { self.plan = plan }
+
+  /// Of the first run; each run says what became of its own tables.
+  var workload: Workload { .paired(tables: runs.first?.tables) }
 
   /// Bytes that an order takes on its way to one node, with what is sent around it.
   var bytesPerCopy: Int {
@@ -261,6 +266,7 @@ extension ReplicateReport.Run {
     line.add("reads", read?.count ?? 0)
     add("read_us_p50", read?.p50)
     add("read_us_p99", read?.p99)
+    line.add("tables_kept_up", tables.keptUp)
     return line
   }
 
@@ -278,7 +284,8 @@ extension ReplicateReport.Run {
         + "\(text(reapplicationsPerThousand)) of 1,000; "
         + "peak memory a node \(peakResidentBytes.map { "\($0 >> 20)" }.joined(separator: ", ")) MiB",
       "  a node: \(text(journalBytesPerOrder)) B an order in its journal; \((fileBytes >> 20).grouped) MiB of files",
-      "  audit tables: \(auditLag.map(\.grouped).joined(separator: ", ")) entries behind, "
+      "  tables \(tables.keptUp ? "kept up" : "did not keep up"): "
+        + "\(auditLag.map(\.grouped).joined(separator: ", ")) entries behind, "
         + "at most \(auditLagMax.grouped)"
         + (drainMicroseconds == 0
           ? ""

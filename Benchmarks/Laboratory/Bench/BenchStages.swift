@@ -96,8 +96,9 @@ extension BenchCommand {
           if case .system = error { throw ExitCode.couldNot }
           throw ExitCode.notGood
         }
-        try output.write(report.json, of: Self.self, seed: seed)
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
+        try output.tell(
+          report.json, report.lines, .stages(flow, seed: seed, operations: operations), asJSON: json, of: Self.self,
+          seed: seed)
       }
     }
   }

@@ -42,7 +42,7 @@ final class BenchStepRunner: Sendable {
     result.began = Date.ISO8601FormatStyle().format(Date())
     let start = ContinuousClock.now
     do {
-      let program = try Program.ownPath()
+      let program = try step.arguments.first == "bench" ? Program.ownPath() : Program.rialto.path()
       let ended = try await run(program, arguments(of: step), secondsMax: step.secondsMax)
       result.exitCode = ended.exitCode
       result.output = ended.output.split(separator: "\n").last.map(String.init) ?? ""
@@ -55,9 +55,9 @@ final class BenchStepRunner: Sendable {
   }
 
   private func arguments(of step: BenchStep) -> [String] {
-    guard let peers, ["replicate", "latency"].contains(step.arguments.first) else { return ["bench"] + step.arguments }
+    guard let peers, ["replicate", "latency", "http"].contains(step.arguments[1]) else { return step.arguments }
     let path = URL(fileURLWithPath: peers).path
-    return ["bench"] + step.arguments + ["--peers", path]
+    return step.arguments + ["--peers", path]
   }
 
   struct Ended: Sendable {
@@ -180,6 +180,7 @@ enum PeerSystemNames {
     if (try? programs.path(of: "nats-server")) != nil { names.formUnion(["nats", "nats-synced"]) }
     if (try? programs.path(of: "redis-server")) != nil { names.insert("redis") }
     if (try? programs.path(of: "etcd")) != nil { names.insert("etcd") }
+    if (try? programs.path(of: "nginx")) != nil { names.insert("nginx") }
     return names
   }
 }

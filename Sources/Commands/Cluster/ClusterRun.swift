@@ -102,7 +102,8 @@ struct ClusterRun {
     let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
     let judges = areThere ? watchers : try await cluster.connectAll(account: Self.account)
     var summary = try await interruption.cancels { try await agree(judges, report, table) }
-    summary.report = await driver.verdicts(on: report)
+    summary.report = await driver.verdicts(on: summary.report)
+    summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
     summary.seed = seed
     summary.kills = kills
     let stores = try cluster.names.map { try Store.openReadOnly(directory: cluster.directory.node($0).path) }
@@ -168,11 +169,13 @@ struct ClusterRun {
     _ clients: [RialtoClient], _ report: FlowReport, _ table: ClusterTable
   ) async throws -> ClusterSummary {
     let last = report.total.lastAccepted ?? .now
+    var report = report
     var convergence: Duration?
     var statuses: [NodeStatus] = []
     let deadline = ContinuousClock.now + .seconds(Self.agreementSecondsMax)
     while ContinuousClock.now < deadline {
       statuses = try await Self.statuses(clients)
+      report.tablesBehind = statuses.reduce(report.tablesBehind ?? 0) { max($0, $1.auditLag) }
       if convergence == nil, Self.holdTheSame(statuses) { convergence = last.duration(to: .now) }
       if Self.areAtRest(statuses) { break }
       try await Task.sleep(for: .milliseconds(convergence == nil ? 5 : 50))

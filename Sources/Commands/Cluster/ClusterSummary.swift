@@ -41,6 +41,7 @@ struct ClusterSummary {
       "seconds": report.duration, "latency_us_p50": total.latency.percentile(permille: 500).microseconds,
       "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
+      "workload": report.workload.json,
     ])
   }
 
@@ -63,6 +64,7 @@ struct ClusterSummary {
         + "accepted after \(latency.percentile(permille: 500).short) (p50), "
         + "\(latency.percentile(permille: 990).short) (p99)")
     if report.failures > 0 { Output.result("of them \(report.total.rejections.text)") }
+    report.workload.lines.forEach(Output.result)
     if kills > 0 {
       Output.result(
         "\(kills) kills; acknowledged entries missing anywhere: \(missing) (all checked by log length, "

@@ -113,6 +113,7 @@ struct FlowCommand: AsyncParsableCommand {
   // MARK: To a file
 
   private func write(to path: String) throws {
+    try OutputPaths.check(["--out": path], inputs: isRandom ? [] : [flow])
     var source = isRandom ? randomSource(firstIDDefault: 1) : FlowSource(try operationsToWrite(), count: count)
     let file = try AtomicFile(path)
     var written = 0
@@ -171,8 +172,9 @@ struct FlowCommand: AsyncParsableCommand {
     let driver = FlowDriver(nodes: nodes, settings: settings)
     let signals = StopSignals { _ in driver.stop() }
     let watcher = Task { await watch(driver) }
-    let taken = await driver.run(source)
+    var taken = await driver.run(source)
     watcher.cancel()
+    taken.tablesBehind = await driver.tablesBehind()
     signals.cancel()
     Output.progress("")
     let report = await driver.verdicts(on: taken)

@@ -109,7 +109,21 @@ package final class FlowDriver: Sendable {
     var report = report(since: start)
     report.unsent = unsent
     report.isRandom = source.isRandom
+    report.accounts = groups.count
     return report
+  }
+
+  /// The most entries that the tables of a node lack now; nil if no node answers in time.
+  func tablesBehind() async -> UInt64? {
+    let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.status().auditLag } }
+    let timer = Task {
+      try await Task.sleep(for: .milliseconds(Self.finalMillisecondsMax))
+      for task in asking { task.cancel() }
+    }
+    defer { timer.cancel() }
+    var lags: [UInt64] = []
+    for task in asking { if let lag = try? await task.value { lags.append(lag) } }
+    return lags.max()
   }
 
   /// Waits until the book's word on everything that was taken is final, adds it, and closes the connections.

@@ -135,6 +135,8 @@ final class FlowLane: Sendable {
       case .accepted(let acceptance):
         let waited = max(0, pending.due.duration(to: now).microseconds)
         state.counts.accept(acceptance.dot, microseconds: UInt64(waited), at: now)
+        if pending.operation.kind.isCancel { state.counts.cancels += 1 }
+        if pending.operation.kind.isAmend { state.counts.amends += 1 }
         if pending.isUncertain { state.counts.perhapsTwice += 1 }
         if state.client === client {
           state.trouble = nil

@@ -19,6 +19,7 @@ extension FlowReport {
     if !hasVerdicts, total.accepted > 0 {
       Output.note("not everything is known to be final: the book may have rejected more than is told here")
     }
+    workload.lines.forEach(Output.note)
     Output.result(json ? line.text : sum)
   }
 
@@ -56,7 +57,7 @@ extension FlowReport {
       "latency_us_max": total.latency.maxMicroseconds, "taken": total.accepted,
       "rejected": total.rejections.reasons.total, "rejected_by_reason": total.rejections.reasons.json,
       "repeated": total.rejections.repeated, "unsent": unsent, "final": hasVerdicts,
-      "troubles": troubles.map { "\($0.name): \($0.reason)" },
+      "troubles": troubles.map { "\($0.name): \($0.reason)" }, "workload": workload.json,
     ])
   }
 }

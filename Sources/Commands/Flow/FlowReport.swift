@@ -128,6 +128,9 @@ struct FlowRejections: Sendable {
 struct FlowCounts: Sendable {
   /// Durable on the node's disk, whatever the book makes of it.
   var accepted = 0
+  /// Among those accepted.
+  var cancels = 0
+  var amends = 0
   var rejections = FlowRejections()
   /// Of those accepted, how many had been sent before without an answer: the book may have them twice.
   var perhapsTwice = 0
@@ -166,6 +169,8 @@ struct FlowCounts: Sendable {
 
   mutating func merge(_ other: FlowCounts) {
     accepted += other.accepted
+    cancels += other.cancels
+    amends += other.amends
     rejections.merge(other.rejections)
     perhapsTwice += other.perhapsTwice
     refused += other.refused
@@ -190,6 +195,19 @@ package struct FlowReport: Sendable {
   /// What the book has rejected is all known.
   var hasVerdicts = false
   var isRandom = false
+  var accounts = 1
+  /// Nodes with a gateway; nil if that is not known.
+  var gateways: Int?
+  /// Entries that the tables lacked when the flow ended, at the node where it was most; nil if no node said.
+  var tablesBehind: UInt64?
+
+  var workload: Workload {
+    var workload = Workload(
+      isRandom ? "random flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
+      tables: tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: acceptedPerSecond) })
+    workload.count(cancels: total.cancels, amends: total.amends, of: total.accepted)
+    return workload
+  }
 
   var acceptedPerSecond: Int { duration.perSecond(total.accepted) }
 

@@ -1,0 +1,95 @@
+import Primitives
+import RialtoClient
+
+/// What a figure was measured with. Rates differ tenfold between workloads, so every figure is printed beside one.
+package struct Workload: Hashable, Sendable {
+  package enum Route: Sendable {
+    /// Nothing is sent: the operations are applied within one process.
+    case none
+    /// Nodes run, and get no orders.
+    case idle
+    case native
+    case http
+  }
+
+  /// How far the tables of orders and fills fell behind the log.
+  package struct Tables: Hashable, Sendable {
+    /// Tables are written four times a second, so a few entries always wait.
+    private static let entriesUsual: UInt64 = 1_000
+
+    package let behindEntries: UInt64
+    /// Whether they lacked at most one second of the load.
+    package let keptUp: Bool
+
+    /// - Parameter behind: the most that a node reported.
+    package init(behind: UInt64, operationsPerSecond: Int) {
+      behindEntries = behind
+      keptUp = behind <= max(Self.entriesUsual, UInt64(clamping: operationsPerSecond))
+    }
+
+    package var text: String {
+      "tables \(keptUp ? "kept up" : "did not keep up") (\(behindEntries.counted("entry")) behind)"
+    }
+  }
+
+  /// The flow, in a few words.
+  package var name: String
+  /// 0 if no orders are matched.
+  package var accounts: Int
+  package var hasClientOrderIDs: Bool
+  /// Shares of all operations, rounded; amends include replaces.
+  package var cancelsPercent = 0
+  package var amendsPercent = 0
+  package var route: Route
+  /// Nodes that had a gateway, which follows the market; nil if that is not known.
+  package var gateways: Int?
+  /// Nil if there are no tables, or no node said.
+  package var tables: Tables?
+
+  package init(
+    _ name: String, accounts: Int = 1, hasClientOrderIDs: Bool = false, route: Route = .native, gateways: Int? = 0,
+    tables: Tables? = nil
+  ) {
+    self.name = name
+    self.accounts = accounts
+    self.hasClientOrderIDs = hasClientOrderIDs
+    self.route = route
+    self.gateways = gateways
+    self.tables = tables
+  }
+
+  package mutating func count(cancels: Int, amends: Int, of operations: Int) {
+    // A few among many are still some.
+    func percent(_ count: Int) -> Int { count == 0 ? 0 : max(1, (count * 200 / max(1, operations) + 1) / 2) }
+    (cancelsPercent, amendsPercent) = (percent(cancels), percent(amends))
+  }
+
+  private var parts: (orders: String, nodes: String) {
+    let orders = [
+      accounts.counted("account"), hasClientOrderIDs ? "client order ids" : "no client order ids",
+      cancelsPercent == 0 ? "no cancels" : "\(cancelsPercent) % cancels",
+      amendsPercent == 0 ? "no amends" : "\(amendsPercent) % amends",
+    ]
+    let running = gateways.map { $0 == 0 ? ", no gateway" : ", \($0.counted("gateway")) running" } ?? ""
+    let lag = tables?.text ?? "tables not measured"
+    let nodes =
+      switch route {
+      case .none: "no nodes, no HTTP, no tables"
+      case .idle: "nodes run without load\(running), nothing new for the tables"
+      case .native: "native protocol, no orders over HTTP\(running); \(lag)"
+      case .http: "signed orders over HTTP\(running); \(lag)"
+      }
+    return (accounts == 0 ? name : "\(name): " + orders.joined(separator: ", "), nodes)
+  }
+
+  package var text: String { parts.orders + "; " + parts.nodes }
+  package var lines: [String] { ["workload: " + parts.orders + ";", "          " + parts.nodes] }
+
+  package var json: JSONLine {
+    JSONLine([
+      "accounts": accounts, "client_order_ids": hasClientOrderIDs, "cancels_percent": cancelsPercent,
+      "amends_percent": amendsPercent, "http": route == .http, "gateways": gateways, "tables_kept_up": tables?.keptUp,
+      "tables_behind": tables?.behindEntries, "text": text,
+    ])
+  }
+}
