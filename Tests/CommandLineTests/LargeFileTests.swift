@@ -13,7 +13,7 @@ struct LargeFileTests {
       "head -c 50M /dev/zero | gzip -1 > a; cat a a a a a a a a a a a a > f; \"$0\" cluster run --flow f",
       "f unpacks to "
     ),
-    ("\"$0\" account list --keys /dev/zero", "more than 32 MiB"),
+    ("umask 77; truncate -s 40M k; \"$0\" account list --keys k", "more than 32 MiB"),
     ("\"$0\" log . --genesis /dev/zero", "more than 1 MiB"),
   ])
   func areRefusedWithTheCause(script: String, cause: String) async throws {
