@@ -26,7 +26,7 @@ struct AllReport {
 
   /// Reads a results.json.
   init(file path: String) throws {
-    try self.init(results: try Files.readText(path))
+    try self.init(results: String(decoding: try Files.read(path, bytesMax: 32 << 20), as: UTF8.self))
   }
 
   /// Reads what `json` wrote.

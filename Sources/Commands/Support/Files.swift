@@ -4,7 +4,7 @@ import Primitives
 
 package enum Files {
   private static let chunkBytes = 1 << 20
-  /// Of keys, invitations, scenarios and results.
+  /// For files of keys, invitations and scenarios.
   private static let textBytesMax = 32 << 20
   /// Memory for a line of such a text while it is split.
   private static let lineBytes = 128
