@@ -19,14 +19,19 @@ struct Answers<Row> {
 
   /// A line for each missing node, with what ends that.
   var missingLines: [String] {
-    let member = nodes.filter { $0.status.origin != nil }.max { $0.status.view < $1.status.view }
+    // Earlier versions cannot record that a node has left.
+    let member = nodes.filter { $0.status.origin != nil && $0.status.dropped != nil }
+      .max { $0.status.view < $1.status.view }
     return missing.map { node in
       if nodes.contains(where: { $0.status.name == node.name && $0.status.isObserver != true }) {
         return "\(node.name) runs, but the others have dropped it; it joins again once it reaches them"
       }
       let place = node.address.isEmpty ? "" : " (\(node.address))"
+      guard let member, !member.status.members.contains(node.name) else {
+        return "\(node.name)\(place) is down or cut off: start it, or repair the network"
+      }
       return "\(node.name)\(place) is down or cut off: start it, or, if it is gone for good, run `rialto leave "
-        + "\(node.name.quotedForShell) --to \(member?.address.description ?? "HOST:PORT")`"
+        + "\(node.name.quotedForShell) --to \(member.address)`"
     }
   }
 }
