@@ -127,7 +127,9 @@ actor NodeChooser {
     } catch {
       probes[index] = nil
       guard case .refused(let refusal) = error, refusal.code == .cluster else {
-        return (false, "the node at \(nodes[index]) does not answer: \(error)")
+        // The other errors speak of orders whose fate is unknown, and a probe sends none.
+        let cause = error.isOfConnecting ? ": \(error)" : ""
+        return (false, "the node at \(nodes[index]) does not answer\(cause)")
       }
       let text = "the node at \(nodes[index]) belongs to another cluster, and is not used; correct --to"
       if strangers.insert(index).inserted { logger.error("\(text)") }
@@ -149,5 +151,16 @@ actor NodeChooser {
     // Another node may have answered first meanwhile.
     guard client.clusterID == cluster else { throw .refused(Refusal(.cluster, "the node belongs to another cluster")) }
     return client
+  }
+}
+
+extension ClientError {
+  fileprivate var isOfConnecting: Bool {
+    switch self {
+    case .connectFailed, .connectTimedOut, .refused: true
+    case .connectionLost, .goodbye, .closed, .timedOut, .requestRefused, .void, .protocolViolation, .tooManyWaiting,
+      .cancelled:
+      false
+    }
   }
 }
