@@ -14,7 +14,6 @@ extension Gateway {
     switch (parts[0], parts.count) {
     case ("ready", 1):
       try expect(.GET)
-      if let fault = certificateFault() { throw APIError(503, -1001, fault) }
       return try await readiness()
     case ("live", 1):
       try expect(.GET)
