@@ -83,13 +83,16 @@ struct MarketTickerTests {
   }
 
   @Test func anAveragePriceHasTheLastFiveMinutes() throws {
-    var random = SeededGenerator(seed: 1)
-    let node = MarketHistory(&random, count: 1_000, from: 1_700_000_000_000, pause: 10_000)
-    var book = CandleBook(after: node.trades.last!.number)
-    let now = node.trades.last!.stamp.milliseconds / 1_000 * 1_000 + 1_000
-    let total = try read(&book, from: node) { AveragePrice.total(in: &$0, now: now) }
-    #expect(total.count == node.trades.count { $0.stamp.milliseconds >= now - 300_000 })
-    #expect((1..<node.trades.count).contains(total.count))
+    let start: UInt64 = 1_700_000_000_000
+    var node = MarketHistory()
+    node.trades = (1...600 as ClosedRange<UInt64>).map { second in
+      StoredFill(
+        number: second, instrument: MarketHistory.instrument, maker: .none, taker: .none, priceTicks: 100,
+        quantityLots: 1, takerSide: .buy, stamp: Stamp(milliseconds: start + second * 1_000))
+    }
+    var book = CandleBook(after: 600)
+    let total = try read(&book, from: node) { AveragePrice.total(in: &$0, now: start + 600_500) }
+    #expect(total.firstID == 300 && total.lastID == 600 && total.count == 301)
   }
 
   @Test func aStreamOfAllInstrumentsHasThoseThatChanged() {
