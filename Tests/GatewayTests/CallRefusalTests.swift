@@ -15,6 +15,10 @@ struct CallRefusalTests {
     }
   }
 
+  @Test func readsPassOverNamesThatMeanNothing() {
+    #expect(throws: Never.self) { try Operation.depth.check(Parameters([("symbol", "BTCUSD"), ("_", "17")])) }
+  }
+
   @Test(arguments: [
     ("/api/v3/trades?symbol=BTCUSD&startTime=1", "", 400, "Parameter 'startTime' sent when not required."),
     ("/api/v3/ticker/price?symbol=A&symbols=B", "", 400, "Send either 'symbol' or 'symbols'."),

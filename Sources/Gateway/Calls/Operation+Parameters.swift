@@ -1,12 +1,14 @@
-/// The parameters that each operation takes. It refuses all others by name, so that none is dropped in silence.
+/// The parameters that each operation takes. It refuses others by name, so that none is dropped in silence.
 extension Operation {
+  /// A read passes over names that the API does not have at all: clients add them to get past caches.
   /// - Throws: -1106 with the name of the first parameter that the operation does not take.
   func check(_ parameters: Parameters) throws(APIError) {
-    if let known = Self.parameters[self] { try parameters.refuseOthers(than: known) }
+    let known = Self.parameters[self] ?? []
+    try parameters.refuse { !known.contains($0) && (permission == .trade || Self.allNames.contains($0)) }
   }
 
-  private static let parameters: [Operation: Set<String>] = Dictionary(
-    uniqueKeysWithValues: allCases.compactMap { operation in operation.own.map { (operation, Set($0 + common)) } })
+  private static let parameters = Dictionary(uniqueKeysWithValues: allCases.map { ($0, Set($0.own + common)) })
+  private static let allNames = Set(allCases.flatMap(\.own))
 
   /// Libraries add these to requests of any kind.
   private static let common = ["apiKey", "signature", "timestamp", "recvWindow", "returnRateLimits"]
@@ -19,10 +21,8 @@ extension Operation {
     "newClientOrderId", "newOrderRespType", "selfTradePreventionMode", "goodTillDate", "finalWithin",
   ]
 
-  /// Nil for any: monitors add parameters to get past caches.
-  private var own: [String]? {
+  private var own: [String] {
     switch self {
-    case .ping, .time: nil
     case .exchangeInfo: Self.markets + ["permissions", "showPermissionSets"]
     case .depth: ["symbol", "symbolStatus", "limit"]
     case .trades, .historicalTrades: ["symbol", "fromId", "limit"]
@@ -48,7 +48,8 @@ extension Operation {
     case .account: ["omitZeroBalances"]
     case .accountTrades: Self.rows + ["orderId", "fromId"]
     case .renewListenKey, .endListenKey: ["listenKey"]
-    case .orderLimit, .createListenKey, .systemStatus, .delistSchedule, .accountStatus, .keyRestrictions: []
+    case .ping, .time, .orderLimit, .createListenKey, .systemStatus, .delistSchedule, .accountStatus, .keyRestrictions:
+      []
     }
   }
 }

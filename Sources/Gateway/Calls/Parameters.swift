@@ -64,8 +64,11 @@ struct Parameters: Sendable {
   }
 
   /// - Throws: -1106 with the first name that is not one of these.
-  func refuseOthers(than known: Set<String>) throws(APIError) {
-    if let name = names.first(where: { !known.contains($0) }) { throw .superfluous(name) }
+  func refuseOthers(than known: Set<String>) throws(APIError) { try refuse { !known.contains($0) } }
+
+  /// - Throws: -1106 with the first name that is refused.
+  func refuse(where isRefused: (String) -> Bool) throws(APIError) {
+    if let name = names.first(where: isRefused) { throw .superfluous(name) }
   }
 
   /// A value of a small vocabulary.
