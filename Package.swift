@@ -63,6 +63,9 @@ let package = Package(
     .target(
       name: "Journal", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Journal", swiftSettings: strict),
     .target(
+      name: "Present", dependencies: ["Primitives", "OrderBook", "EventLog", deque], path: "Sources/Core/Present",
+      swiftSettings: strict),
+    .target(
       name: "Membership", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Membership",
       swiftSettings: strict),
     .target(
@@ -96,9 +99,8 @@ let package = Package(
     .target(
       name: "Server",
       dependencies: [
-        "CMemory", "Journal", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire", "RialtoClient", nioCore,
-        nioPosix,
-        log,
+        "CMemory", "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
+        "RialtoClient", nioCore, nioPosix, log,
       ],
       swiftSettings: strict),
     // HTTP, WebSocket, metrics and the page: a client of a node, like any other.
@@ -210,13 +212,14 @@ let package = Package(
       dependencies: [
         "Commands", "Gateway", "Laboratory", "Server", "RialtoClient", "Flow", "OrderBook", "Primitives", "EventLog",
         "Membership",
-        "Gossip", "Wire", "Simulator", "Inspect", "TestSupport", nioCore,
+        "Gossip", "Wire", "Simulator", "Inspect", "Present", "TestSupport", nioCore,
       ], swiftSettings: tests),
     .testTarget(
       name: "ClusterTests",
       dependencies: [
         "Server", "RialtoClient", "Gossip", "EventLog", "Membership", "OrderBook", "Primitives", "Replica", "Runtime",
-        "Storage", "Wire", "Transport", "CSQLite", "Inspect", "Histories", "Commands", "Laboratory", "TestSupport",
+        "Gateway", "Present", "Storage", "Wire", "Transport", "CSQLite", "Inspect", "Histories", "Commands",
+        "Laboratory", "TestSupport",
         nioCore, log,
       ], swiftSettings: tests),
     .testTarget(

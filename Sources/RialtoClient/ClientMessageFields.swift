@@ -4,12 +4,6 @@ extension ByteWriter {
   /// Nil is written as an empty text.
   mutating func write(_ symbol: Symbol?) { writePrefixed(symbol?.utf8 ?? []) }
 
-  /// The low 64 bits, then the high ones.
-  mutating func writeQuantity(_ lots: UInt128) {
-    writeVarint(UInt64(truncatingIfNeeded: lots))
-    writeVarint(UInt64(truncatingIfNeeded: lots >> 64))
-  }
-
   /// - Precondition: `lots >= 0`.
   mutating func writeLots(_ lots: Int64) { writeVarint(UInt64(lots)) }
 }
@@ -36,11 +30,6 @@ extension ByteReader {
     if utf8.isEmpty { return nil }
     guard let symbol = Symbol(String(decoding: utf8, as: UTF8.self)) else { throw .invalid(field: "symbol") }
     return symbol
-  }
-
-  mutating func readQuantity(_ field: StaticName) throws(CodecError) -> UInt128 {
-    let low = try readVarint(field)
-    return UInt128(try readVarint(field)) << 64 | UInt128(low)
   }
 
   mutating func readLots(_ field: StaticName) throws(CodecError) -> Int64 {

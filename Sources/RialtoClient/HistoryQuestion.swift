@@ -9,6 +9,7 @@
 /// | 4 | trades of everybody | instrument · `HistoryWindow` |
 /// | 5 | what the account has traded in all | |
 /// | 6 | the newest checkpoints up to one | its number, varint |
+/// | 7 | orders of the account by time, from a stamp on | instrument · `HistoryWindow` · stamp |
 ///
 /// It is no case of `ClientQuery`, so that a program that switches over all of them goes on to compile. A node of an
 /// earlier version refuses it with `unsupported`.
@@ -34,9 +35,10 @@ public enum HistoryQuestion: Hashable, Sendable {
       writer.write([1, 2])
       writer.writePrefixed(id.utf8)
     case .orders(let instrument, let window):
-      writer.write(2)
+      writer.write(window.start == nil ? 2 : 7)
       writer.write(instrument)
       window.write(to: &writer)
+      if let start = window.start { writer.writeVarint(start.value) }
     case .accountTrades(let instrument, let order, let window):
       writer.write(3)
       writer.write(instrument)
@@ -71,9 +73,11 @@ public enum HistoryQuestion: Hashable, Sendable {
         self = .order(.client(id))
       default: throw .invalid(field: "order reference")
       }
-    case 2:
+    case 2, 7:
       let instrument = try reader.readSomeEntry("instrument")
-      self = .orders(instrument: instrument, try HistoryWindow(&reader))
+      var window = try HistoryWindow(&reader)
+      if kind == 7 { window.start = Stamp(try reader.readVarint("start")) }
+      self = .orders(instrument: instrument, window)
     case 3:
       let instrument = try reader.readSomeEntry("instrument")
       let order = try reader.readEntry("order id")
@@ -102,6 +106,8 @@ public struct HistoryWindow: Hashable, Sendable {
   public var until: UInt64
   /// 1 to `countMax`.
   public var count: Int
+  /// Of orders only: they go by time from this stamp on, and `first` merely leaves out lower numbers.
+  package var start: Stamp?
 
   public init(first: UInt64 = 0, since: UInt64 = 0, until: UInt64 = Self.timeMax, count: Int = 500) {
     self.first = first
@@ -114,7 +120,7 @@ public struct HistoryWindow: Hashable, Sendable {
   public static let timeMax: UInt64 = UInt64.max >> 16
 
   /// Whether the rows are counted from the newest one back.
-  public var isFromEnd: Bool { first == 0 && since == 0 }
+  public var isFromEnd: Bool { first == 0 && since == 0 && start == nil }
 
   func write(to writer: inout ByteWriter) {
     writer.writeVarint(first)

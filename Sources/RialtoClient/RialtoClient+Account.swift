@@ -2,6 +2,9 @@ import Synchronization
 
 /// What is final: events and history of this account, and the tape of all trades.
 ///
+/// An answer is whole. Otherwise the node refuses, and its text says what it lacks: `busy` while its tables are behind,
+/// `notFound` if the answer reaches back before the snapshot that it joined from.
+///
 /// Only nodes whose `NodeStatus.tellsAccounts` says so answer these.
 extension RialtoClient {
   /// Follows everything that becomes of this account's orders, through whatever node they came.
@@ -53,7 +56,7 @@ extension RialtoClient {
   }
 
   /// Orders that this account has placed in an instrument, whatever became of them: ascending by number if the window
-  /// begins with one, else by time. Those that were placed without a client order id are not among them.
+  /// begins with one, else by time. By number the node reads all of them for each page.
   public func finalOrders(
     of instrument: Dot, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [AccountOrder] {
@@ -61,7 +64,7 @@ extension RialtoClient {
   }
 
   /// Trades of this account, ascending. One with itself is there twice, the maker's side first.
-  /// - Parameter order: only of this one; none for all orders that were placed with a client order id.
+  /// - Parameter order: only of this one; none for all orders.
   public func finalTrades(
     of instrument: Dot, order: Dot = .none, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [AccountTrade] {

@@ -23,6 +23,8 @@ final class ClientSession {
   var lastRequest: UInt64 = 0
   var arrivals = Arrivals()
   var isDropped = false
+  /// The copy of the node's present that it fetches piece by piece.
+  var present: [UInt8] = []
   private unowned let server: NodeServer
 
   init(id: SessionID, connection: Connection, account: AccountID, name: String, server: NodeServer) {

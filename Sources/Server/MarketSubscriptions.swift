@@ -85,7 +85,6 @@ extension NodeServer {
     if request.content == .accountOrders || request.content == .tape { return follow(request, session) }
     // What happened before is in the snapshot: it must not be told again as a change.
     publishNow()
-    replica.keepsFinalRun = true
     session.say(.answer(request: request.request, .subscribed))
     var subscription = MarketSubscriptions.Subscription(
       session: session.id, number: request.request, symbol: request.symbol, content: request.content)

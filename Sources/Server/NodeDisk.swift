@@ -4,6 +4,7 @@ import Journal
 import Logging
 import Membership
 import NIOCore
+import Present
 import Primitives
 import Replica
 import Runtime
@@ -31,6 +32,8 @@ package final class NodeDisk {
   private(set) var commits = CommitFigures()
   /// Told of every failed write but those of the thread.
   var onFailure: (_ what: String, any Error) -> Void = { _, _ in }
+  /// The node's present, which is saved with each snapshot.
+  var present: () -> PresentState = { PresentState() }
   private var logger: Logger { configuration.logger }
 
   init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
@@ -131,7 +134,6 @@ package final class NodeDisk {
 
   func forgetAudit() {
     try? withFile(filing: false) { _ in thread.forgetAudit() }
-    reader.forgetHistory()
   }
 
   private func attempt<Value>(_ body: (Store) throws -> Value) -> Value? {
@@ -295,10 +297,18 @@ extension NodeDisk: Disk {
   package func finish(_ snapshot: Snapshot) -> Bool {
     hear()
     if snapshots.contains(snapshot.info) { return true }
-    _ = thread.offer { (store) throws(StoreError) in
-      if !store.snapshots.contains(snapshot.info) { try store.finish(snapshot) }
+    _ = thread.offer { [present = present()] (store) throws(StoreError) in
+      guard !store.snapshots.contains(snapshot.info) else { return }
+      // A restart begins with both, and needs a present that is not older than the snapshot.
+      try store.savePresent(present.bytes)
+      try store.finish(snapshot)
     }
     return false
+  }
+
+  /// - Returns: false if the thread has other work; then the caller tries again.
+  func save(_ present: PresentState) -> Bool {
+    thread.offer { (store) throws(StoreError) in try store.savePresent(present.bytes) }
   }
 
   package func dropSnapshots(after number: UInt64) -> Bool {

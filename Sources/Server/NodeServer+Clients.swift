@@ -24,7 +24,7 @@ extension NodeServer {
     guard clients.sessions[id]?.connection === connection else { return }
     clients.sessions[id] = nil
     clients.market.close(id)
-    clients.followers.remove(id)
+    clients.followers.remove(id, nil, &present.state)
     clients.reads.close(id)
     if !phase.isStopping { input(.sessionClosed(id)) }
   }
@@ -54,7 +54,7 @@ extension NodeServer {
     case .subscribe(let subscribe): open(subscribe, session)
     case .unsubscribe(let subscription):
       clients.market.unsubscribe(session.id, subscription)
-      clients.followers.remove(session.id, subscription)
+      clients.followers.remove(session.id, subscription, &present.state)
     case .ping(let nonce):
       // Whoever hears the answer has heard of everything that was in the book before it.
       if clients.market.subscriptions.contains(where: { $0.session == session.id }) { publishNow() }
@@ -86,19 +86,6 @@ extension NodeServer {
           session: session.id, firstRequest: first, after: submit.after,
           commands: run.count == count ? submit.commands : Array(submit.commands[run]),
           wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
-    }
-  }
-}
-
-extension Command {
-  /// Whose command it is; nil for one that belongs to nobody.
-  var account: AccountID? {
-    switch self {
-    case .instrument: nil
-    case .order(let order): order.account
-    case .cancel(let cancel): cancel.account
-    case .amend(let amend): amend.account
-    case .cancelAll(let all): all.account
     }
   }
 }

@@ -107,9 +107,13 @@ extension NodeServer: Host {
   // MARK: The node itself
 
   package func becameFinal() { collectFinal() }
-  package func willReadLog() { forgetBacklog() }
   package func halt(_ reason: String) { fail(reason) }
   package func left() { hasLeft() }
+
+  package func willReadLog() {
+    forgetBacklog()
+    loadPresent()
+  }
 
   package func mustRecover() {
     phase.isStartingAnew = true

@@ -16,7 +16,9 @@ extension NodeServer {
       if bytes.first == LogFault.mark {
         return inject(try bytes.withReader { (reader) throws(CodecError) in try LogFault(&reader) }, number, session)
       }
-      if bytes.first == HistoryQuestion.mark { return answer(try HistoryQuestion(bytes: bytes), number, session) }
+      let read = ClientRead(session: session, number: number)
+      if bytes.first == HistoryQuestion.mark { return answer(try HistoryQuestion(bytes: bytes), read) }
+      if bytes.first == PresentQuestion.mark { return answer(try PresentQuestion(bytes: bytes), read) }
       if bytes.first == MemberRequest.mark { return answer(try MemberRequest(bytes: bytes), number, session) }
       question = try Question(bytes: bytes)
     } catch {
@@ -69,9 +71,14 @@ extension NodeServer {
     session.say(.answer(request: number, .inspection(bytes)))
   }
 
+  private static let overviewEntriesAwaitedMax: UInt64 = 30_000
+
   /// It names fills and the newest checkpoint: what the one counts the other one has, unless the tables are far behind.
   private func sayOverview(_ number: UInt64, _ id: SessionID) {
-    let (whole, milliseconds) = (overview(), unknownEntries() == 0 ? Self.tablesWaitedMilliseconds / 2 : 0)
+    restoreTables()
+    wantTables()
+    let isNear = !tables.backlog.isBehind(disk.tables.auditPosition) && pendingAudit <= Self.overviewEntriesAwaitedMax
+    let (whole, milliseconds) = (overview(), isNear ? Self.tablesWaitedMilliseconds / 2 : 0)
     onceTables(milliseconds: milliseconds) {
       $0.counts.entries >= whole.finalEntries
     } then: { [self] _ in
@@ -117,7 +124,7 @@ extension NodeServer {
     past.batch = try? inspector.voidBatch(with: dot)
     var owner = account
     if case .command(.order(let order))? = (try? disk.store.voidEntry(dot))?.payload { owner = order.account }
-    if let now = try? present(dot, owner).dot, now != dot { past.again = now }
+    if let now = try? resolve(dot, owner).dot, now != dot { past.again = now }
     return past
   }
 
@@ -233,7 +240,6 @@ extension NodeServer {
     then: @escaping @Sendable (Value, ClientSession) -> Void
   ) {
     guard clients.inspectionReader.waiting < InspectionReader.queueMax else {
-      clients.followers.remove(session.id, number)
       return session.refuse(number, .busy, "\(InspectionReader.queueMax) questions about the file wait already")
     }
     let id = session.id
@@ -243,9 +249,7 @@ extension NodeServer {
       guard let session = clients.sessions[id] else { return }
       switch result {
       case .success(let value): then(value, session)
-      case .failure(let error):
-        clients.followers.remove(id, number)
-        session.refuse(number, .storage, "the file cannot be read: \(error)")
+      case .failure(let error): session.refuse(number, .storage, "the file cannot be read: \(error)")
       }
       scheduleTurn()
     }

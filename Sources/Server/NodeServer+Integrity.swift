@@ -32,6 +32,7 @@ extension NodeServer {
         "audit tables may be wrong above \(run.anew?.above ?? .zero): the log does not reach back to rewrite them")
       // What waits may overlap with it; they go on from where they end.
       forgetBacklog()
+      present = NodePresent(presentOfBook(), needsSaving: true)
       return fallBehind(run.items.count)
     }
     forgetBacklog()
@@ -62,7 +63,7 @@ extension NodeServer {
   private func dropFollowers() {
     let followers = clients.market.subscriptions.map(\.session) + clients.followers.followers.map(\.session)
     clients.market.subscriptions.removeAll()
-    clients.followers = FinalFollowers()
+    for id in followers { clients.followers.remove(id, nil, &present.state) }
     for id in followers {
       clients.sessions[id]?.drop("this node's book failed verification and is being rebuilt; connect to another node")
     }

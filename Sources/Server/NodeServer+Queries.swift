@@ -57,26 +57,26 @@ extension NodeServer {
   /// - Precondition: the stamp that it asks for, if any, has been reached.
   private func answerFinal(_ read: WaitingReads.Read, _ session: ClientSession) {
     switch read.query {
-    case .book, .openOrders:
+    case .book:
       // With a tentative tail, it has to be taken back for this and put on again.
       guard replica.hasTentative else { return answer(read.query, read.number, session, isFinal: true) }
       if !clients.reads.add(ofBook: read) {
         session.refuse(read.number, .busy, "\(WaitingReads.waitingMax) reads of the final book wait already")
       }
-    case .order, .trades, .finality, .status, .instruments, .peers, .fault, .inspect, .log, .findings:
+    case .order, .openOrders, .trades, .finality, .status, .instruments, .peers, .fault, .inspect, .log, .findings:
       answer(read.query, read.number, session, isFinal: true)
     }
   }
 
   private func answer(_ query: ClientQuery, _ number: UInt64, _ session: ClientSession, isFinal: Bool) {
     guard mayAnswer(query) else { return session.refuse(number, .rebuilding) }
+    let read = ClientRead(session: session, number: number)
     do {
       switch query {
       case .book(let symbol, let depth, _): answerBook(symbol, depth, number, session, isFinal: isFinal)
-      case .order(let reference, _): try answerOrder(reference, number, session, isFinal: isFinal)
-      case .openOrders(let after, _): try answerOpenOrders(after, number, session, isFinal: isFinal)
-      case .trades(let symbol, let count, _):
-        try answerTrades(symbol, count, number, session, isFinal: isFinal)
+      case .order(let reference, _): try answerOrder(reference, read, isFinal: isFinal)
+      case .openOrders(let after, _): answerOpenOrders(after, read, isFinal: isFinal)
+      case .trades(let symbol, let count, _): try answerTrades(symbol, count, read, isFinal: isFinal)
       case .status:
         let status = try status(isOnSameHost: session.connection.isOnSameHost)
         sayJSON(ClientAnswer.status(status), number, session)
@@ -136,7 +136,8 @@ extension NodeServer {
   }
 
   func symbol(of instrument: Dot) -> Symbol? {
-    replica.withBook { book in book.instruments.first { $0.dot == instrument }?.instrument.symbol }
+    present.state.symbol(of: instrument)
+      ?? replica.withBook { book in book.instruments.first { $0.dot == instrument }?.instrument.symbol }
   }
 
   func sides(of instrument: Dot, depth: Int) -> MarketSides {

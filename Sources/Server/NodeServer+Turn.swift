@@ -115,6 +115,7 @@ extension NodeServer {
     runtime.input(.tick)
     turn()
     if isRunning { runtime.keepSnapshots() }
+    if isRunning { tendPresent() }
     tendTables()
     if isRunning { stepAsideIfJournalIsFull() }
     scrubLog()

@@ -42,6 +42,7 @@ public final class NodeServer: @unchecked Sendable {
   var network: NodeNetwork
   var clients: NodeClients
   var trust: NodeTrust
+  var present = NodePresent()
   var tables = NodeTables()
   var phase = NodePhase()
   var ticks = NodeTicks()
@@ -69,6 +70,7 @@ public final class NodeServer: @unchecked Sendable {
     clients = NodeClients(inspectionReader: InspectionReader(directory: configuration.dataDirectory))
     trust = NodeTrust(configuration, expelled: expelled)
     runtime.host = self
+    disk.present = { [unowned self] in present.state }
     disk.onFailure = { [unowned self] in cannotWrite($0, $1) }
   }
 

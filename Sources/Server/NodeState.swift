@@ -69,9 +69,6 @@ struct NodeClients {
   var inspections = HeldBooks()
   let inspectionReader: InspectionReader
   var leaveRequest: LeaveRequest?
-
-  /// Whether somebody is told of final entries: from memory, whatever the tables lack.
-  var followFinal: Bool { !market.subscriptions.isEmpty || !followers.isEmpty }
 }
 
 /// What a node watches of itself.

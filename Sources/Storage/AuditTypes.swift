@@ -24,36 +24,6 @@ enum AuditDot {
   }
 }
 
-/// An order as the audit tables have it: what its final entries made of it.
-public struct AuditOrder: Equatable, Sendable {
-  public var dot: Dot
-  public var stamp: Stamp
-  /// What the entry asked for, with price and quantity as amended (or reduced) last; client time is not kept (0).
-  public var order: Order
-  public var status: OrderStatus
-  public var openLots: Int64
-  public var filledLots: Int64
-  /// Lots that were open when the order ended; 0 while it lives. `quantity = open + filled + unfilled`.
-  public var unfilledLots: Int64
-  /// Lots that amends and self-trade prevention took away; negative if amends added. Placed quantity = quantity +
-  /// reduced.
-  public var reducedLots: Int64
-  /// Lots that self-trade prevention took since the quantity was given, when the order was placed or last amended. Not
-  /// counted for what became of it while its node ran an earlier version.
-  public var preventedLots: Int64 = 0
-  /// Why it was cancelled, with status `cancelled`.
-  public var cancelReason: CancelReason?
-  /// Why it was rejected, with status `rejected`.
-  public var rejectReason: RejectReason?
-  /// With `repeated` and `duplicateID`, the first order of that client order id; else `none`.
-  public var refersTo: Dot
-  /// When a stop's price was reached: stamp of the entry whose application reached it; zero if it was not.
-  public var triggeredStamp: Stamp
-  /// The entry whose application changed the order last, and its stamp.
-  public var changedBy: Dot
-  public var changedStamp: Stamp
-}
-
 /// A cancel, amend, cancel-all or definition that had no effect.
 public struct AuditRejection: Equatable, Sendable {
   public var dot: Dot

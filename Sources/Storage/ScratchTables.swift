@@ -182,6 +182,8 @@ extension Store {
         UPDATE main.audit_state SET (stamp, origin, entries, orders, fills) =
           (SELECT stamp, origin, entries, orders, fills FROM derived.audit_state)
         """)
+      try forgetFillIndex()
+      try dropPresent()
     }
     tape = TradesTape()
     try loadAuditState()

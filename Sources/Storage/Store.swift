@@ -79,8 +79,6 @@ public final class Store {
   var tape = TradesTape()
   /// False of a file that only earlier versions have written, and that is only read.
   private(set) var countsPrevented = true
-  /// See `lacksHistory`; nil until somebody asks.
-  var lacksOrders: Bool?
   let sha = SHA256()
   /// Chain starts that a recovery was given; they let the first batch of an origin be checked, too.
   var chainStarts: [OriginIndex: Hash256] = [:]
@@ -140,6 +138,7 @@ public final class Store {
     let store = Store(database, isReadOnly: false, identity: identity, lock: lock)
     do throws(StoreError) {
       try store.load()
+      try store.write { try store.indexFills(through: store.audit.counts.fills) }
       try store.settleJournal(in: directory)
     } catch {
       store.close()

@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// What the tables say of an account's orders and trades.
+/// What the tables say of an account's orders and of trades. Every list is read in the order of an index, so that it
+/// costs what it returns, however long the history is.
 extension Store {
   /// Lets `body` read the tables as they are now, whatever their node writes meanwhile. `auditPosition` and `counts()`
   /// are those of what it reads.
@@ -12,70 +13,58 @@ extension Store {
     return try body()
   }
 
-  // MARK: Names
-
-  package func symbol(of instrument: Dot) throws(StoreError) -> Symbol? {
-    try database.string("SELECT symbol FROM instruments WHERE dot = ?", [instrument]).flatMap { Symbol($0) }
-  }
-
-  /// The first dot that an order ever had, by which its client knows it: its own, unless it was sent again.
-  package func firstDot(of order: Dot) throws(StoreError) -> Dot {
-    try database.first("SELECT first_dot FROM orders WHERE dot = ? AND first_dot <> 0", [order]) { try $0.firstDot(0) }
-      ?? order
-  }
-
-  /// The first dots of all orders that were sent again for void ones, by the dots that these have now.
-  package func firstDots() throws(StoreError) -> [Dot: Dot] {
-    let names = try database.rows("SELECT dot, first_dot FROM orders WHERE first_dot <> 0") {
-      (try $0.dot(0, "orders.dot"), try $0.firstDot(1))
-    }
-    return Dictionary(uniqueKeysWithValues: names)
+  /// Where tables begin that a snapshot has seeded: they lack the fills through `fills`, and the orders that had ended
+  /// by `stamp`. Nil if they have the whole history.
+  /// - Complexity: O(orders), unless the log begins at its start.
+  package func historyBeginning() throws(StoreError) -> (fills: UInt64, stamp: Stamp)? {
+    guard !logBases.isEmpty,
+      try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
+    else { return nil }
+    // Seeded instruments have the snapshot's stamp.
+    let stamp = Stamp(UInt64(clamping: try database.integer("SELECT min(stamp) FROM instruments") ?? 0))
+    let first = try database.integer("SELECT min(number) FROM fills").map { UInt64(clamping: $0) }
+    return (max(first ?? audit.counts.fills + 1, try firstFill(notBefore: Stamp(stamp.value + 1)), 1) - 1, stamp)
   }
 
   // MARK: Orders
 
-  /// An account's orders that were placed with a client order id, ascending by origin, then sequence.
-  /// - Complexity: O(n log n) for n of them; one index is read, and no row.
-  package func identifiedOrders(of account: AccountID) throws(StoreError) -> [Dot] {
-    let stored = try database.rows(
-      "SELECT dot FROM orders INDEXED BY orders_by_client WHERE account = ? AND client_order_id IS NOT NULL", [account]
-    ) { $0.int(0) }
-    return stored.sorted().compactMap(AuditDot.decode)
+  /// An account's orders in one instrument, by stamp, then dot. A repetition of an order is left out.
+  /// - Parameters:
+  ///   - number: leaves out orders whose `orderNumber` is lower.
+  ///   - byNumber: sorts by that number instead. No index has that order, so it reads all orders of the account.
+  ///   - count: so many, the first or the last ones.
+  package func orders(
+    of account: AccountID, in instrument: Dot, _ stamps: ClosedRange<Stamp>, from number: UInt64, byNumber: Bool,
+    count: Int,
+    fromEnd: Bool
+  ) throws(StoreError) -> [OrderState] {
+    let (direction, factor) = (fromEnd ? "DESC" : "", AuditDot.originFactor)
+    let name = "CASE first_dot WHEN 0 THEN dot ELSE first_dot END"
+    let orderNumber = "(\(name) % \(factor)) * 65536 + \(name) / \(factor)"
+    let found = try orders(
+      """
+      INDEXED BY orders_by_account
+      WHERE account = ?2 AND instrument = ?3 AND stamp BETWEEN ?4 AND ?5
+        AND \(orderNumber) >= ?6
+        AND NOT (status = \(OrderStatus.rejected.rawValue) AND reason = \(RejectReason.repeated.rawValue))
+      ORDER BY \(byNumber ? orderNumber : "stamp") \(direction), dot \(direction) LIMIT ?1
+      """, max: count,
+      [
+        account, instrument, Int64(clamping: stamps.lowerBound.value), Int64(clamping: stamps.upperBound.value),
+        Int64(clamping: number),
+      ])
+    return fromEnd ? found.reversed() : found
   }
 
-  /// When an order was placed, and in which instrument: in none if it was sent again although it was there, since then
-  /// it is but another name of the first.
-  package func placement(of order: Dot) throws(StoreError) -> (stamp: Stamp, instrument: Dot)? {
-    try database.first(
-      """
-      SELECT stamp, CASE WHEN first_dot <> 0 AND status = \(OrderStatus.rejected.rawValue)
-        AND reason = \(RejectReason.repeated.rawValue) THEN 0 ELSE instrument END
-      FROM orders WHERE dot = ?
-      """, [order]
-    ) {
-      ($0.stamp(0), try $0.dot(1, "orders.instrument"))
+  /// Every account that has an order, with the stamp of its first one.
+  /// - Complexity: O(orders).
+  package func accounts() throws(StoreError) -> [(account: AccountID, since: Stamp)] {
+    try database.rows("SELECT account, min(stamp) FROM orders GROUP BY account") {
+      (AccountID($0.bits(0)), $0.stamp(1))
     }
   }
 
-  /// Price × quantity, in ticks × lots, summed over all fills of an order.
-  /// - Complexity: O(log fills + fills of that order).
-  package func filledValue(of order: Dot) throws(StoreError) -> UInt128 {
-    let row = try database.statement(
-      """
-      SELECT price, quantity FROM fills WHERE maker = ?1 UNION ALL SELECT price, quantity FROM fills WHERE taker = ?1
-      """, [order])
-    defer { row.reset() }
-    var value: UInt128 = 0
-    while try row.step() { value += UInt128(row.int(0).magnitude) * UInt128(row.int(1).magnitude) }
-    return value
-  }
-
   // MARK: Fills
-
-  /// Number of the last fill before the first one that is here: tables that began with a snapshot lack those up to it.
-  package func fillsMissing() throws(StoreError) -> UInt64 {
-    try database.integer("SELECT min(number) FROM fills").map { UInt64(clamping: $0 - 1) } ?? audit.counts.fills
-  }
 
   /// The number of the first fill that is not older than a stamp; one more than there are if all are.
   /// - Complexity: O(log² fills): numbers and stamps ascend together.
@@ -92,76 +81,93 @@ extension Store {
     return low
   }
 
-  /// Fills of an instrument, ascending.
-  /// - Parameters:
-  ///   - count: so many, the first or the last ones.
-  /// - Complexity: O(log fills + count).
+  /// Fills of an instrument, or of all if it is none, ascending.
+  /// - Parameter count: so many, the first or the last ones.
   package func fills(
     of instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [StoredFill] {
     let found = try fills(
-      "WHERE instrument = ? AND number BETWEEN ? AND ? ORDER BY number \(fromEnd ? "DESC" : "") LIMIT ?",
-      [instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count])
+      """
+      WHERE \(instrument.isNone ? "?1 = 0" : "instrument = ?1") AND number BETWEEN ?2 AND ?3
+      ORDER BY number \(fromEnd ? "DESC" : "") LIMIT ?4
+      """, [instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count])
     return fromEnd ? found.reversed() : found
   }
 
-  /// What an order traded as it came, in the order of execution.
-  package func fills(taker: Dot, at stamp: Stamp, count: Int) throws(StoreError) -> [StoredFill] {
-    try fills("WHERE taker = ? AND stamp = ? ORDER BY number LIMIT ?", [taker, stamp, count])
-  }
-
-  /// A fill, and which of its orders are an account's.
-  package typealias AccountFill = (fill: StoredFill, isMaker: Bool, isTaker: Bool)
-
-  /// Fills of an account's orders that were placed with a client order id, in one instrument, ascending.
-  /// - Parameters:
-  ///   - count: so many, the first or the last ones.
-  ///   - byOrders: finds them by the account's orders, in O(these), not by looking at each fill of `numbers`.
+  /// Fills of an account in one instrument, ascending.
+  /// - Parameter count: so many, the first or the last ones.
   package func fills(
-    of account: AccountID, in instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool, byOrders: Bool
-  ) throws(StoreError) -> [AccountFill] {
-    func isOwn(_ side: String) -> String {
-      "EXISTS (SELECT 1 FROM orders o WHERE o.dot = f.\(side) AND o.account = ?1 AND o.client_order_id IS NOT NULL)"
-    }
-    func own(_ side: String) -> String {
-      """
-      SELECT g.number FROM orders o INDEXED BY orders_by_client CROSS JOIN fills g INDEXED BY fills_by_\(side)
-      ON g.\(side) = o.dot WHERE o.account = ?1 AND o.client_order_id IS NOT NULL AND g.number BETWEEN ?3 AND ?4
-      """
-    }
-    let isMeant =
-      byOrders
-      ? "f.number IN (\(own("maker")) UNION \(own("taker")))" : "(\(isOwn("maker")) OR \(isOwn("taker")))"
+    of account: AccountID, in instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
+  ) throws(StoreError) -> [OwnedFill] {
     let found = try database.rows(
       """
-      SELECT \(StoredFill.columns), \(isOwn("maker")), \(isOwn("taker")) FROM fills f
-      WHERE +f.instrument = ?2 AND f.number BETWEEN ?3 AND ?4 AND \(isMeant)
-      ORDER BY f.number \(fromEnd ? "DESC" : "") LIMIT ?5
-      """,
-      [account, instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count]
-    ) { AccountFill(try StoredFill($0), $0.int(8) != 0, $0.int(9) != 0) }
+      SELECT \(Self.ownedColumns) FROM account_fills a CROSS JOIN fills f ON f.number = a.number \(Self.owners)
+      WHERE a.account = ?1 AND a.instrument = ?2 AND a.number BETWEEN ?3 AND ?4
+      ORDER BY a.number \(fromEnd ? "DESC" : "") LIMIT ?5
+      """, [account, instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count]
+    ) { try OwnedFill($0) }
     return fromEnd ? found.reversed() : found
   }
 
-  /// Every fill of an account's orders that were placed with a client order id, once for each side that is theirs, in
-  /// no particular order.
-  /// - Complexity: O(these orders and their fills).
-  package func forEachFill(
-    of account: AccountID, _ body: (_ instrument: Dot, _ side: Side, _ priceTicks: Int64, _ lots: Int64) -> Void
-  ) throws(StoreError) {
-    for isMaker in [true, false] {
-      let side = isMaker ? "maker" : "taker"
-      let row = try database.statement(
-        """
-        SELECT f.instrument, f.taker_side, f.price, f.quantity
-        FROM orders o INDEXED BY orders_by_client CROSS JOIN fills f INDEXED BY fills_by_\(side) ON f.\(side) = o.dot
-        WHERE o.account = ? AND o.client_order_id IS NOT NULL
-        """, [account])
-      defer { row.reset() }
-      while try row.step() {
-        let taker: Side = try row.value(1, "fills.taker_side")
-        body(try row.dot(0, "fills.instrument"), isMaker ? taker.opposite : taker, row.int(2), row.int(3))
-      }
+  /// Every fill of an order, ascending.
+  package func ownedFills(of order: Dot) throws(StoreError) -> [OwnedFill] {
+    let select = "SELECT \(Self.ownedColumns) FROM fills f \(Self.owners)"
+    return try database.rows("\(select) WHERE f.maker = ?1 UNION ALL \(select) WHERE f.taker = ?1 ORDER BY 1", [order])
+    {
+      try OwnedFill($0)
     }
+  }
+
+  /// Every fill after a number, ascending.
+  package func forEachFill(after number: UInt64, _ body: (OwnedFill) -> Void) throws(StoreError) {
+    let row = try database.statement(
+      "SELECT \(Self.ownedColumns) FROM fills f \(Self.owners) WHERE f.number > ? ORDER BY f.number", [number])
+    defer { row.reset() }
+    while try row.step() { body(try OwnedFill(row)) }
+  }
+
+  private static let ownedColumns =
+    StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined()
+    + "m.account, m.first_dot, t.account, t.first_dot"
+  private static let owners = "CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker"
+
+  // MARK: The index of fills by account
+
+  /// Adds the fills that `account_fills` lacks: new ones, or all that an earlier version has written.
+  /// - Parameter last: number of the last fill.
+  /// - Precondition: in a transaction.
+  func indexFills(through last: UInt64) throws(StoreError) {
+    var indexed = UInt64(clamping: try database.integer("SELECT fills FROM account_fills_state") ?? 0)
+    guard indexed != last else { return }
+    if indexed > last {
+      try forgetFillIndex()
+      indexed = 0
+    }
+    for side in ["maker", "taker"] {
+      try database.run(
+        """
+        INSERT OR IGNORE INTO account_fills (account, instrument, number)
+        SELECT o.account, f.instrument, f.number FROM fills f CROSS JOIN orders o ON o.dot = f.\(side)
+        WHERE f.number > ?
+        """, [indexed])
+    }
+    try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [last])
+  }
+
+  /// The tables of orders and fills are being replaced, so what was made from them goes too.
+  /// - Precondition: in a transaction.
+  func forgetFillIndex() throws(StoreError) {
+    for table in ["account_fills", "account_fills_state"] { try database.run("DELETE FROM \(table)") }
+  }
+}
+
+extension OwnedFill {
+  fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
+    let fill = try StoredFill(row)
+    func owner(_ column: CInt, _ dot: Dot) throws(StoreError) -> Owner {
+      let first = try row.firstDot(column + 1)
+      return Owner(account: AccountID(row.bits(column)), order: first.isNone ? dot : first)
+    }
+    self.init(fill, maker: try owner(8, fill.maker), taker: try owner(10, fill.taker))
   }
 }

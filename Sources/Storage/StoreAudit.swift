@@ -15,22 +15,23 @@ extension Store {
   public func writeAudit(_ run: AppliedRun) throws(StoreError) {
     guard let first = run.items.firstIndex(where: { $0.key > audit.position }), let last = run.lastKey else { return }
     try checkNames(run, from: first)
-    let tally = AuditTally(run, from: first)
     var next = audit
-    next.position = last
-    next.counts.entries += UInt64(run.items.count - first)
-    next.counts.orders += tally.orders
-    next.counts.fills += UInt64(tally.fills.count)
     var restored = 0
     try writeUnsynced {
       restored = try putBackChangedRows()
+      let tally = try AuditTally(run, from: first, stored: progress(of:))
+      next.position = last
+      next.counts.entries += UInt64(run.items.count - first)
+      next.counts.orders += tally.placed
+      next.counts.fills += UInt64(tally.fills.count)
       for index in tally.instruments {
         let item = run.items[index]
         guard case .command(.instrument(let instrument)) = item.entry.payload else { continue }
         try writeInstrument(item.dot, instrument, item.entry.stamp)
       }
-      try writeOrders(tally, run)
+      try writeOrders(tally)
       try writeFills(tally, after: audit.counts.fills)
+      if !tally.fills.isEmpty { try indexFills(through: next.counts.fills) }
       try writeRejections(tally, run)
       try writeState(next)
     }
@@ -46,6 +47,8 @@ extension Store {
 
   func eraseAudit(leaving state: AuditState) throws(StoreError) {
     for table in DerivedTable.all.map(\.name) + [RowChanges.table] { try database.run("DELETE FROM \(table)") }
+    try forgetFillIndex()
+    try dropPresent()
     try writeState(state)
   }
 
@@ -53,7 +56,6 @@ extension Store {
   func restartAudit(at state: AuditState) {
     audit = state
     tape = TradesTape()
-    lacksOrders = nil
   }
 
   /// What a snapshot says of the past: the instruments, and the orders that are open. Of these it does not know when
@@ -62,19 +64,7 @@ extension Store {
     _ instruments: [(dot: Dot, instrument: Instrument)], _ open: [RestingOrder], stamp: Stamp
   ) throws(StoreError) {
     for (dot, instrument) in instruments { try writeInstrument(dot, instrument, stamp) }
-    try Self.newOrders.run(open.count, in: database) { place, row in
-      let resting = open[place]
-      let order = Order(
-        instrument: resting.instrument, account: resting.account, side: resting.side, type: resting.type,
-        timeInForce: resting.timeInForce, priceTicks: resting.priceTicks,
-        quantityLots: resting.openLots + resting.filledLots, selfTradePrevention: resting.selfTradePrevention,
-        postOnly: resting.postOnly, stopPriceTicks: resting.stopPriceTicks, displayLots: resting.displayLots,
-        expiry: resting.expiry, clientOrderID: resting.clientOrderID)
-      var change = OrderChange(
-        dot: resting.dot, item: nil, openLots: resting.openLots, changedBy: resting.dot, changedStamp: stamp)
-      change.filledMore = resting.filledLots
-      row.put(change, order, stamp: .zero)
-    }
+    try Self.newOrders.run(open.count, in: database) { $1.put(OrderState(open[$0], at: stamp)) }
   }
 
   // MARK: One transaction
@@ -132,43 +122,44 @@ extension Store {
       """, [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
   }
 
-  private func writeOrders(_ tally: AuditTally, _ run: AppliedRun) throws(StoreError) {
-    // Origin by origin, so that each row comes right behind the one before.
-    var byOrigin: [[(change: Int, item: Int)]] = []
-    let update = try database.statement(Self.updateOrderSQL)
-    for (place, change) in tally.changes.enumerated() {
-      if let item = change.item {
-        while byOrigin.count <= change.dot.origin.int { byOrigin.append([]) }
-        byOrigin[change.dot.origin.int].append((place, item))
-        continue
-      }
-      // No row means that the order is older than this node's audit history, which began with a snapshot.
-      try update.run(integers: [
-        change.dot.stored, change.openLots, change.filledMore, change.unfilledLots, change.status?.rawValue.stored,
-        change.reason.stored, change.priceTicks, change.quantityBeyondFilled, change.reducedMore,
-        change.refersTo.stored, change.changedBy.stored, change.changedStamp.stored, change.triggered?.stored,
-        change.preventedMore, change.isResized ? 1 : 0,
-      ])
-    }
-    let new = Array(byOrigin.joined())
-    try Self.newOrders.run(new.count, in: database) { place, row in
-      let entry = run.items[new[place].item].entry
-      guard case .command(.order(let order)) = entry.payload else { preconditionFailure("an order has placed it") }
-      row.put(tally.changes[new[place].change], order, stamp: entry.stamp)
+  /// An open order with the columns that events change. Its terms stay blank: no event depends on them.
+  /// - Returns: nil if the tables lack the order.
+  private func progress(of dot: Dot) throws(StoreError) -> OrderState? {
+    try database.first(
+      "SELECT price, quantity, open, filled, reduced, prevented, triggered FROM orders WHERE dot = ?", [dot]
+    ) { row in
+      var state = OrderState(blank: dot, openLots: row.int(2), filledLots: row.int(3))
+      (state.order.priceTicks, state.order.quantityLots) = (row.int(0), row.int(1))
+      (state.reducedLots, state.preventedLots, state.triggeredStamp) = (row.int(4), row.int(5), row.stamp(6))
+      return state
     }
   }
 
-  /// On the right-hand sides `filled` is the value before this run.
-  private static let updateOrderSQL = """
-    UPDATE orders SET
-      open = ?2, filled = filled + ?3, unfilled = ?4,
-      status = coalesce(?5, CASE WHEN filled + ?3 > 0 THEN \(OrderStatus.partiallyFilled.rawValue)
-        ELSE \(OrderStatus.open.rawValue) END),
-      reason = ?6, price = coalesce(?7, price), quantity = coalesce(filled + ?8, quantity), reduced = reduced + ?9,
-      refers_to = ?10, changed_by = ?11, changed_stamp = ?12, triggered = coalesce(?13, triggered),
-      prevented = CASE WHEN ?15 THEN 0 ELSE prevented END + ?14
-    WHERE dot = ?1
-    """
+  private func writeOrders(_ tally: AuditTally) throws(StoreError) {
+    // Origin by origin, so that each row comes right behind the one before.
+    var byOrigin: [[Int]] = []
+    let update = try database.statement(
+      """
+      UPDATE orders SET
+        price = ?2, quantity = ?3, open = ?4, filled = ?5, unfilled = ?6, reduced = ?7, prevented = ?8, status = ?9,
+        reason = ?10, refers_to = ?11, changed_by = ?12, changed_stamp = ?13, triggered = ?14
+      WHERE dot = ?1
+      """)
+    for (place, (state, isNew)) in tally.orders.enumerated() {
+      if isNew {
+        while byOrigin.count <= state.dot.origin.int { byOrigin.append([]) }
+        byOrigin[state.dot.origin.int].append(place)
+        continue
+      }
+      try update.run(integers: [
+        state.dot.stored, state.order.priceTicks, state.order.quantityLots, state.openLots, state.filledLots,
+        state.unfilledLots, state.reducedLots, state.preventedLots, state.status.rawValue.stored, state.reason.stored,
+        state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored,
+      ])
+    }
+    let new = Array(byOrigin.joined())
+    try Self.newOrders.run(new.count, in: database) { $1.put(tally.orders[new[$0]].state) }
+  }
 
   private static let newOrders = BulkInsert(
     into: "orders",
@@ -215,20 +206,18 @@ extension Store {
 
 extension BulkInsert.Row {
   /// As `Store.newOrders` has the columns.
-  fileprivate mutating func put(_ change: OrderChange, _ order: Order, stamp: Stamp) {
-    put(change.dot.stored, stamp.stored, order.account.stored, order.instrument.stored)
+  fileprivate mutating func put(_ state: OrderState) {
+    let order = state.order
+    put(state.dot.stored, state.stamp.stored, order.account.stored, order.instrument.stored)
     put(
       order.side.rawValue.stored, order.type.rawValue.stored, order.timeInForce.rawValue.stored,
       order.selfTradePrevention.rawValue.stored)
-    put(
-      order.postOnly ? 1 : 0, change.priceTicks ?? order.priceTicks, order.stopPriceTicks,
-      change.quantityBeyondFilled ?? order.quantityLots)
-    put(order.displayLots, order.expiry.stored, change.openLots, change.filledMore)
-    let status = change.status ?? (change.filledMore > 0 ? .partiallyFilled : .open)
-    put(change.unfilledLots, change.reducedMore, status.rawValue.stored, change.reason.stored)
-    put(change.refersTo.stored, change.changedBy.stored, change.changedStamp.stored, (change.triggered ?? .zero).stored)
+    put(order.postOnly ? 1 : 0, order.priceTicks, order.stopPriceTicks, order.quantityLots)
+    put(order.displayLots, order.expiry.stored, state.openLots, state.filledLots)
+    put(state.unfilledLots, state.reducedLots, state.status.rawValue.stored, state.reason.stored)
+    put(state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored)
     put(order.firstDot.stored)
-    put(change.preventedMore)
+    put(state.preventedLots)
     put(value: order.clientOrderID)
   }
 

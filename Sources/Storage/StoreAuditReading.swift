@@ -8,7 +8,7 @@ import Primitives
 extension Store {
   /// The order that an entry placed, whatever became of it.
   /// - Complexity: O(log orders).
-  public func order(_ dot: Dot) throws(StoreError) -> AuditOrder? {
+  package func order(_ dot: Dot) throws(StoreError) -> OrderState? {
     try orders("WHERE dot = ?2 LIMIT ?1", max: 1, [dot]).first
   }
 
@@ -17,7 +17,7 @@ extension Store {
   /// Ids may be used again once they are forgotten, so there may be several. A repetition has taken none: it says
   /// nothing of what became of the order.
   /// - Complexity: O(log orders + orders of that id).
-  public func order(account: AccountID, clientOrderID: ClientOrderID) throws(StoreError) -> AuditOrder? {
+  package func order(account: AccountID, clientOrderID: ClientOrderID) throws(StoreError) -> OrderState? {
     if clientOrderID.isNone { return nil }
     return try orders(
       "WHERE account = ?2 AND client_order_id = ?3 ORDER BY \(Self.isNamesake), stamp DESC, dot DESC LIMIT ?1", max: 1,
@@ -28,7 +28,7 @@ extension Store {
   /// The newest order that was sent again for a void one with this dot and has taken that name; if none has, the
   /// newest.
   /// - Complexity: O(log orders).
-  public func order(account: AccountID, firstDot dot: Dot) throws(StoreError) -> AuditOrder? {
+  package func order(account: AccountID, firstDot dot: Dot) throws(StoreError) -> OrderState? {
     try orders(
       """
       WHERE first_dot = ?2 AND first_dot <> 0 AND account = ?3
@@ -44,26 +44,11 @@ extension Store {
       WHEN reason IN (\(RejectReason.repeated.rawValue), \(RejectReason.duplicateID.rawValue)) THEN 2 ELSE 1 END
     """
 
-  /// Orders of an account that live, oldest first.
-  /// - Complexity: O(log orders + open orders of that account).
-  public func openOrders(account: AccountID, max count: Int = Int.max) throws(StoreError) -> [AuditOrder] {
-    try orders("WHERE account = ?2 AND status IN (0, 1, 2) ORDER BY stamp, dot LIMIT ?1", max: count, [account])
-  }
-
   /// Every fill of an order, as maker or taker, in the order of execution.
   /// - Complexity: O(log fills + fills of that order).
   public func fills(of dot: Dot) throws(StoreError) -> [StoredFill] {
     // Two searches: an order trades with itself never, so none is found twice.
     try fills("WHERE maker = ?1 UNION ALL SELECT \(StoredFill.columns) FROM fills WHERE taker = ?1 ORDER BY 1", [dot])
-  }
-
-  /// The newest trades, newest first; of all instruments if `symbol` is nil.
-  /// - Complexity: O(log fills + count).
-  public func trades(symbol: Symbol? = nil, newest count: Int) throws(StoreError) -> [StoredFill] {
-    guard let symbol else { return try fills("ORDER BY number DESC LIMIT ?", [count]) }
-    return try fills(
-      "WHERE instrument = (SELECT dot FROM instruments WHERE symbol = ?) ORDER BY number DESC LIMIT ?",
-      [symbol.description, count])
   }
 
   /// Why a cancel, amend, cancel-all or definition had no effect; nil if it had, or is not final yet.
@@ -77,17 +62,6 @@ extension Store {
 
   public func counts() -> AuditCounts { audit.counts }
 
-  /// Whether the tables began with a snapshot: then they lack orders that had ended before, and trades.
-  /// - Complexity: O(orders) the first time, unless the log begins at its start.
-  public func lacksHistory() throws(StoreError) -> Bool {
-    if logBases.isEmpty { return false }
-    if let known = lacksOrders { return known }
-    let rows = try database.integer("SELECT count(*) FROM orders") ?? 0
-    let lacksOrders = rows < audit.counts.orders
-    self.lacksOrders = lacksOrders
-    return lacksOrders
-  }
-
   // MARK: Rows
 
   func fills(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [StoredFill] {
@@ -97,7 +71,7 @@ extension Store {
   /// - Parameter values: from `?2` on; `?1` is the count.
   func orders(
     _ rest: String, max count: Int, _ values: [any SQLiteValue] = []
-  ) throws(StoreError) -> [AuditOrder] {
+  ) throws(StoreError) -> [OrderState] {
     try database.rows(
       """
       SELECT dot, stamp, account, client_order_id, instrument, side, type, time_in_force, self_trade, post_only,
@@ -105,11 +79,11 @@ extension Store {
         changed_by, changed_stamp, triggered, first_dot, \(countsPrevented ? "prevented" : "0")
       FROM orders \(rest)
       """, [count] + values
-    ) { try AuditOrder($0) }
+    ) { try OrderState($0) }
   }
 }
 
-extension AuditOrder {
+extension OrderState {
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
     let order = Order(
       instrument: try row.dot(4, "orders.instrument"), account: AccountID(row.bits(2)),
@@ -118,15 +92,15 @@ extension AuditOrder {
       selfTradePrevention: try row.value(8, "orders.self_trade"), postOnly: row.int(9) != 0,
       stopPriceTicks: row.int(11), displayLots: row.int(13), expiry: row.stamp(14),
       clientOrderID: try row.clientOrderID(3, "orders.client_order_id"), firstDot: try row.firstDot(25))
-    let status: OrderStatus = try row.value(19, "orders.status")
-    self.init(
-      dot: try row.dot(0, "orders.dot"), stamp: row.stamp(1), order: order, status: status, openLots: row.int(15),
-      filledLots: row.int(16), unfilledLots: row.int(17), reducedLots: row.int(18),
-      preventedLots: row.int(26),
-      cancelReason: status == .cancelled ? try row.value(20, "orders.reason") : nil,
-      rejectReason: status == .rejected ? try row.value(20, "orders.reason") : nil,
-      refersTo: try row.dot(21, "orders.refers_to"), triggeredStamp: row.stamp(24),
-      changedBy: try row.dot(22, "orders.changed_by"), changedStamp: row.stamp(23))
+    self.init(order, try row.dot(0, "orders.dot"), row.stamp(1))
+    status = try row.value(19, "orders.status")
+    (openLots, filledLots, unfilledLots) = (row.int(15), row.int(16), row.int(17))
+    (reducedLots, preventedLots) = (row.int(18), row.int(26))
+    if status == .cancelled { cancelReason = try row.value(20, "orders.reason") as CancelReason }
+    if status == .rejected { rejectReason = try row.value(20, "orders.reason") as RejectReason }
+    refersTo = try row.dot(21, "orders.refers_to")
+    triggeredStamp = row.stamp(24)
+    (changedBy, changedStamp) = (try row.dot(22, "orders.changed_by"), row.stamp(23))
   }
 }
 

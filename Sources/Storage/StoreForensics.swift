@@ -92,6 +92,7 @@ extension Store {
         try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
       }
       try database.run("DELETE FROM fills WHERE number > ?", [Int64(clamping: counts.fills)])
+      try forgetFillIndex()
       try seedAudit(instruments, open, stamp: state.position.stamp)
       try writeState(state)
     }

@@ -202,7 +202,7 @@ extension Store {
 
   /// Every order that is open, oldest first.
   /// - Complexity: O(open orders).
-  public func openOrders() throws(StoreError) -> [AuditOrder] {
+  package func openOrders() throws(StoreError) -> [OrderState] {
     try orders("WHERE status IN (0, 1, 2) ORDER BY stamp, dot LIMIT ?1", max: .max)
   }
 }

@@ -44,7 +44,4 @@ extension Store {
   }
 
   package func endReading() { if database.isInTransaction { try? database.run("ROLLBACK") } }
-
-  /// The tables may have begun anew.
-  package func forgetHistory() { lacksOrders = nil }
 }

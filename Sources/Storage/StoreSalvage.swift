@@ -183,6 +183,8 @@ extension Store {
     for table in ["snapshot_bases", "snapshots", "checkpoints"] where !(try copy(table)) {
       salvage.emptied.append(table)
     }
+    // Without it the node reads its tables instead.
+    _ = try copy("present_pieces")
     // A snapshot that does not say for what it stands is none.
     if salvage.emptied.contains("snapshot_bases") { try database.run("DELETE FROM main.snapshots") }
   }

@@ -27,13 +27,16 @@ enum StoreSchema {
     let isNew = try isEmpty(database)
     let notesChanges = try hasTable(RowChanges.table, database)
     let countsPrevented = try countsPrevented(database)
-    if notesChanges && countsPrevented { return }
+    let keepsPresent = try hasTable("present_pieces", database)
+    if notesChanges && countsPrevented && keepsPresent { return }
     try database.transaction {
       if isNew {
         try makeTables(database, identity: identity)
       } else if !countsPrevented {
         try database.execute("ALTER TABLE orders ADD COLUMN \(preventedSQL)")
       }
+      try database.execute(accountsSQL)
+      if notesChanges && countsPrevented { return }
       if notesChanges { try database.execute(RowChanges.dropSQL) }
       try database.execute(RowChanges.sql)
     }
@@ -174,6 +177,20 @@ enum StoreSchema {
       fills_hash BLOB NOT NULL,
       fills INTEGER NOT NULL            -- since the beginning of the log
     );
+    """
+
+  /// The indexes behind an account's history, and the node's saved present. Earlier versions have none of them.
+  private static let accountsSQL = """
+    CREATE INDEX IF NOT EXISTS orders_by_account ON orders (account, instrument, stamp);
+    CREATE TABLE IF NOT EXISTS account_fills (  -- each fill once for each account that is a side of it
+      account INTEGER NOT NULL, instrument INTEGER NOT NULL, number INTEGER NOT NULL,
+      PRIMARY KEY (account, instrument, number)
+    ) WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS account_fills_state (
+      id INTEGER PRIMARY KEY CHECK (id = 1),
+      fills INTEGER NOT NULL            -- account_fills has the fills through this number
+    );
+    CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
     """
 
   /// What final entries did. A dot is one integer, origin × 10^14 + sequence: it reads as both, and is the rowid.

@@ -11,10 +11,10 @@ import Testing
 
 /// Audit tables that are made from the log are those that are made from memory.
 @Suite(.endsIfItHangs) struct AuditBehindTests {
-  private func orders(_ cluster: TestCluster, _ name: String) throws -> [AuditOrder] {
+  private func orders(_ cluster: TestCluster, _ name: String) throws -> [OrderState] {
     let store = try Store.openReadOnly(directory: cluster.directory(name))
     defer { store.close() }
-    var found: [AuditOrder] = []
+    var found: [OrderState] = []
     for origin in cluster.names.indices {
       for sequence in 1...store.heads[OriginIndex(UInt32(origin)), default: Head(sequence: 1, hash: .zero)].sequence {
         if let order = try store.order(Dot(origin: OriginIndex(UInt32(origin)), sequence: sequence)) {

@@ -108,7 +108,9 @@ import Testing
         if isStopped { try await cluster.start("n1") }
         client = try await cluster.connect("n1")
         #expect(try await client.order(.dot(order.dot)) == expected, "stopped: \(isStopped)")
-        #expect(cluster.log.count("another program had changed") == (isStopped ? 2 : 1))
+        try await eventually("it is restored") {
+          cluster.log.count("another program had changed") == (isStopped ? 2 : 1)
+        }
       }
     }
   }

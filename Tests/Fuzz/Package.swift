@@ -5,6 +5,7 @@ import PackageDescription
 // and none there. `Rialto` and the files in `Edge` are links to the sources there; Scripts/fuzz builds and runs this.
 
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
+let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 
 // Coverage of every edge and comparison is what libFuzzer steers by; checks look at what is internal as well.
@@ -16,7 +17,10 @@ func decoder(_ name: String, _ dependencies: [Target.Dependency], path: String? 
 
 let package = Package(
   name: "Fuzz",
-  dependencies: [.package(url: "https://github.com/apple/swift-nio", from: "2.101.0")],
+  dependencies: [
+    .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
+    .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
+  ],
   targets: [
     .systemLibrary(
       name: "COpenSSL", path: "Rialto/System/COpenSSL", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
@@ -29,6 +33,7 @@ let package = Package(
     decoder("Flow", ["Primitives", "OrderBook"], path: "Rialto/Flow"),
     decoder("EventLog", ["Primitives", "OrderBook"]),
     decoder("Journal", ["Primitives", "EventLog"]),
+    decoder("Present", ["Primitives", "OrderBook", "EventLog", deque]),
     decoder("Membership", ["Primitives", "EventLog"]),
     decoder("Gossip", ["Primitives", "EventLog", "Membership"]),
     decoder("Wire", ["Primitives", "CTLS", nioCore], path: "Rialto/Protocol/Wire"),
@@ -42,7 +47,7 @@ let package = Package(
       name: "FuzzChecks",
       dependencies: [
         "Primitives", "OrderBook", "Flow", "EventLog", "Membership", "Gossip", "Wire", "RialtoClient", "Commands",
-        "Server", "Inspect", "Journal", nioCore,
+        "Server", "Inspect", "Journal", "Present", nioCore,
       ],
       path: "Checks", swiftSettings: [.treatAllWarnings(as: .error), .unsafeFlags(["-enable-testing"])]),
     .target(name: "CAllocations", path: "Allocations"),

@@ -71,6 +71,39 @@ struct MarketCandleTests {
     }
   }
 
+  /// The node's candles are asked for one length after the other, while trades go on.
+  @Test(arguments: 1...5 as ClosedRange<UInt64>)
+  func candlesBeginWithThoseOfTheNode(seed: UInt64) {
+    var random = SeededGenerator(seed: seed)
+    let all = MarketHistory(&random, count: 4_000, from: 1_700_000_000_000, pause: random.pick(1...60_000))
+    var node = MarketHistory()
+    node.trades = Array(all.trades.prefix(3_000))
+    var book = CandleBook(after: node.trades.last!.number)
+    book.beginSeed()
+    var pages: [CandleLength: CandlePage] = [:]
+    for length in CandleLength.allCases {
+      let kept = [Candle](node.trades, length: length.seconds * 1_000)
+      pages[length] = CandlePage(
+        through: node.trades.last!.number, firstStamp: node.trades[0].stamp,
+        older: kept.count > 50 ? .trades : .nothing,
+        candles: kept.suffix(50))
+      let more = all.trades[node.trades.count...].prefix(random.pick(1...200))
+      node.trades += more
+      book.add(more)
+    }
+    book.endSeed(pages)
+    #expect(book.firstTrade == node.trades[0].stamp.milliseconds)
+    for interval in CandleInterval.allCases {
+      let last = interval.period(of: node.trades.last!.stamp.milliseconds)
+      #expect(book.rows(interval, last...last) == candles(node.trades, interval, last...last), "it needs no trades")
+      let periods = last - min(last, 900)...last
+      while book.rows(interval, periods) == nil, let window = book.question() {
+        book.take(node.answer(window), for: window)
+      }
+      #expect(book.rows(interval, periods) == candles(node.trades, interval, periods))
+    }
+  }
+
   @Test(arguments: 1...5 as ClosedRange<UInt64>)
   func aDayBeginsWithinAMinute(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)

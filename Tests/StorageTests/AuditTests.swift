@@ -12,7 +12,7 @@ import Testing
       let found = try store.order(dot)
       #expect(found == expected)
     }
-    #expect(try store.trades(newest: Int.max) == history.fills.reversed())
+    #expect(try store.fills(from: 1, count: .max) == history.fills)
     for (dot, expected) in history.rejections {
       #expect(try store.rejection(dot) == expected)
     }
@@ -273,12 +273,13 @@ import Testing
       let expected = history.expected.values
         .filter { $0.order.account == AccountID(account) && !$0.status.isTerminal }
         .sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }
-      #expect(try store.openOrders(account: AccountID(account)) == expected)
-      #expect(try store.openOrders(account: AccountID(account), max: 2) == Array(expected.prefix(2)))
+      #expect(try store.openOrders().filter { $0.order.account == AccountID(account) } == expected)
     }
-    #expect(try store.trades(newest: 3) == history.fills.suffix(3).reversed())
-    #expect(try store.trades(symbol: Symbol("BTC-USD"), newest: 3) == history.fills.suffix(3).reversed())
-    #expect(try store.trades(symbol: Symbol("ETH-USD"), newest: 3) == [])
+    #expect(try store.fills(of: .none, 1 ... .max, count: 3, fromEnd: true) == history.fills.suffix(3))
+    let instrument = try #require(history.fills.last?.instrument)
+    #expect(try store.fills(of: instrument, 1 ... .max, count: 3, fromEnd: true) == history.fills.suffix(3))
+    let other = Dot(origin: OriginIndex(9), sequence: 9)
+    #expect(try store.fills(of: other, 1 ... .max, count: 3, fromEnd: true) == [])
   }
 
   @Test func fillOfAnOrderOlderThanTheHistoryIsKept() throws {

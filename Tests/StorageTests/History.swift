@@ -7,7 +7,7 @@ import Primitives
 /// A random history of final entries, and beside it what the audit tables should say: worked out event by event, with
 /// a dictionary, where the store writes each order once a run.
 struct History {
-  private(set) var expected: [Dot: AuditOrder] = [:]
+  private(set) var expected: [Dot: OrderState] = [:]
   private(set) var fills: [StoredFill] = []
   private(set) var rejections: [Dot: AuditRejection] = [:]
   private var live: [Dot] = []
@@ -59,11 +59,7 @@ struct History {
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
     pending = []
     if case .command(.order(let order)) = payload {
-      expected[dot] = AuditOrder(
-        dot: dot, stamp: Stamp(stamp), order: order, status: .pending, openLots: order.quantityLots, filledLots: 0,
-        unfilledLots: 0, reducedLots: 0, refersTo: .none, triggeredStamp: .zero, changedBy: dot,
-        changedStamp: Stamp(stamp))
-      expected[dot]?.order.clientTimeMilliseconds = 0
+      expected[dot] = OrderState(order, dot, Stamp(stamp))
     }
     body(&self, dot)
     run.append(dot: dot, entry: Entry(stamp: Stamp(stamp), payload: payload), events: pending)
@@ -258,10 +254,10 @@ struct History {
       }
     case .cancelled(let order, let reason, let open):
       change(order, by) {
-        $0.end(.cancelled, open)
+        $0.finish(.cancelled, open)
         $0.cancelReason = reason
       }
-    case .expired(let order, let open): change(order, by) { $0.end(.expired, open) }
+    case .expired(let order, let open): change(order, by) { $0.finish(.expired, open) }
     case .amended(let order, _, let price, let open, let reduced):
       change(order, by) {
         $0.order.priceTicks = price
@@ -272,7 +268,7 @@ struct History {
       }
     case .rejected(let entry, let reason, let order):
       change(entry, by) {
-        $0.end(.rejected, $0.openLots)
+        $0.finish(.rejected, $0.openLots)
         $0.rejectReason = reason
         $0.refersTo = order
       }
@@ -280,7 +276,7 @@ struct History {
     }
   }
 
-  private mutating func change(_ order: Dot, _ by: Dot, _ body: (inout AuditOrder) -> Void) {
+  private mutating func change(_ order: Dot, _ by: Dot, _ body: (inout OrderState) -> Void) {
     guard var row = expected[order] else { return }
     body(&row)
     row.changedBy = by
@@ -289,8 +285,8 @@ struct History {
   }
 }
 
-extension AuditOrder {
-  fileprivate mutating func end(_ newStatus: OrderStatus, _ open: Int64) {
+extension OrderState {
+  fileprivate mutating func finish(_ newStatus: OrderStatus, _ open: Int64) {
     status = newStatus
     unfilledLots = open
     openLots = 0

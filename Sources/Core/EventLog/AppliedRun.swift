@@ -16,6 +16,12 @@ public struct AppliedRun: Sendable {
       self.eventsEnd = eventsEnd
     }
     public var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
+
+    package var cause: OrderState.Cause {
+      var cause = OrderState.Cause(entry: dot, stamp: entry.stamp)
+      if case .command(.amend(let amend)) = entry.payload { cause.givesQuantity = amend.quantityLots != nil }
+      return cause
+    }
   }
 
   /// A run that does not go on where the one before ended.

@@ -9,6 +9,17 @@ public enum Command: Hashable, Sendable {
   case cancel(Cancel)
   case amend(Amend)
   case cancelAll(CancelAll)
+
+  /// Nil for an instrument, which belongs to nobody.
+  package var account: AccountID? {
+    switch self {
+    case .instrument: nil
+    case .order(let order): order.account
+    case .cancel(let cancel): cancel.account
+    case .amend(let amend): amend.account
+    case .cancelAll(let all): all.account
+    }
+  }
 }
 
 /// Defines a symbol. The first definition in key order wins; orders name an instrument by the dot of its definition.

@@ -93,21 +93,6 @@ struct FollowedOrders: Sendable {
     retiring.append(dot)
   }
 
-  /// The orders that an event concerns.
-  static func subjects(of event: OrderEvent) -> (Dot?, Dot?) {
-    switch event {
-    case .accepted(let order), .waiting(let order, _), .triggered(let order), .rested(let order, _),
-      .cancelled(let order, _, _), .expired(let order, _), .reduced(let order, _, _):
-      (order, nil)
-    // Only its place in the queue is another: nothing to tell.
-    case .refreshed: (nil, nil)
-    case .filled(let fill): (fill.maker, fill.taker)
-    case .amended(let order, _, _, _, _): (order, nil)
-    case .rejected(let entry, _, _): (entry, nil)
-    case .instrumentDefined(let entry): (entry, nil)
-    }
-  }
-
   private mutating func edit(_ dot: Dot?, _ change: (inout Tracked) -> Void) {
     guard let dot, var entry = tracked[dot] else { return }
     guard !closed.contains(entry.session) else {
@@ -127,7 +112,7 @@ struct FollowedOrders: Sendable {
     guard !tracked.isEmpty else { return }
     var isRejected = false
     for event in events {
-      let (first, second) = Self.subjects(of: event)
+      let (first, second) = event.subjects
       edit(first) { $0.now.append(.event(event)) }
       edit(second) { $0.now.append(.event(event)) }
       if case .rejected(dot, _, _) = event { isRejected = true }
@@ -140,7 +125,7 @@ struct FollowedOrders: Sendable {
     guard !tracked.isEmpty else { return }
     if let entry = tracked[dot], entry.now.last == .done { edit(dot) { $0.now.removeLast() } }
     for event in events.reversed() {
-      let (first, second) = Self.subjects(of: event)
+      let (first, second) = event.subjects
       edit(second) { $0.now.removeLast() }
       edit(first) { $0.now.removeLast() }
     }
@@ -154,7 +139,7 @@ struct FollowedOrders: Sendable {
       retiring.append(dot)
     }
     for event in events {
-      let (first, second) = Self.subjects(of: event)
+      let (first, second) = event.subjects
       edit(first) { $0.finalCount += 1 }
       edit(second) { $0.finalCount += 1 }
       switch event {
@@ -245,37 +230,17 @@ struct FollowedOrders: Sendable {
 
   /// Carries a report one event further.
   static func fold(_ event: OrderEvent, of dot: Dot, into report: inout OrderReport, isNew: Bool) {
-    func restingState() -> EntryState { report.filledLots > 0 ? .partiallyFilled : .open }
-    switch event {
-    case .accepted: report.state = restingState()
-    case .waiting(_, let open), .rested(_, let open), .reduced(_, _, let open):
-      report.openLots = open
-      report.state = restingState()
-    case .triggered, .refreshed: break
-    case .filled(let fill):
-      report.filledLots += fill.quantityLots
-      report.openLots = fill.maker == dot ? fill.makerOpenLots : fill.takerOpenLots
-      report.state = report.openLots == 0 ? .filled : .partiallyFilled
-      if isNew {
-        report.newFills.append(OrderFill(fill, of: dot))
-      } else {
-        report.fillsStanding += 1
-      }
-    case .cancelled(_, let reason, let open):
-      report.state = .cancelled
-      report.reason = reason.rawValue
-      report.openLots = open
-    case .expired(_, let open):
-      report.state = .expired
-      report.openLots = open
-    case .amended(_, _, _, let open, _):
-      report.openLots = open
-      report.state = restingState()
-    case .rejected(_, let reason, let order):
-      report.state = .rejected
-      report.reason = reason.rawValue
-      report.other = order
-    case .instrumentDefined: report.state = .done
-    }
+    if case .instrumentDefined = event { return report.state = .done }
+    if case .triggered = event { return }
+    var state = OrderState(blank: dot, openLots: report.openLots, filledLots: report.filledLots)
+    state.apply(event, by: OrderState.Cause(entry: dot, stamp: .zero))
+    report.state = EntryState(state.status)
+    report.reason = state.reason
+    report.other = state.refersTo
+    // A report of the end says how much was open then.
+    report.openLots = state.openLots + state.unfilledLots
+    report.filledLots = state.filledLots
+    guard case .filled(let fill) = event else { return }
+    if isNew { report.newFills.append(OrderFill(fill, of: dot)) } else { report.fillsStanding += 1 }
   }
 }

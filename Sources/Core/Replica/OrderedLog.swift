@@ -95,8 +95,6 @@ struct OrderedLog: ~Copyable {
     index + 1 < tail.count ? tail[index + 1].tapeStart : tape.end
   }
 
-  var tentativeEvents: EventRun { tape.run(from: tail.first?.tapeStart ?? tape.end, to: tape.end) }
-
   var appliedVector: VersionVector { VersionVector(logs.map(\.applied)) }
   var unapplied: UInt64 { live.reduce(0) { $0 + logs[$1].visible - logs[$1].applied } }
   var tentative: UInt64 { live.reduce(0) { $0 + logs[$1].held.sequence - logs[$1].final } }

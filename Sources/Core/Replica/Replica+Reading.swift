@@ -163,15 +163,26 @@ extension Replica {
   /// - Returns: nil if nothing tentative concerns it.
   /// - Complexity: O(tentative events).
   public func tentativeReport(of dot: Dot, after report: OrderReport) -> OrderReport? {
+    let events = tentativeEvents(of: dot, after: .zero)
     var now = report
-    var isConcerned = false
-    for event in orderedLog.tentativeEvents {
-      let (first, second) = FollowedOrders.subjects(of: event)
-      guard first == dot || second == dot else { continue }
-      isConcerned = true
-      FollowedOrders.fold(event, of: dot, into: &now, isNew: true)
+    for (event, _) in events { FollowedOrders.fold(event, of: dot, into: &now, isNew: true) }
+    return events.isEmpty ? nil : now
+  }
+
+  /// The tentative events that change an order, of entries with a key above `position`.
+  /// - Complexity: O(tentative events).
+  package func tentativeEvents(of dot: Dot, after position: OrderKey) -> [(event: OrderEvent, cause: OrderState.Cause)]
+  {
+    var found: [(event: OrderEvent, cause: OrderState.Cause)] = []
+    for index in orderedLog.tailIndex(above: position)..<orderedLog.tail.count {
+      for event in orderedLog.events(ofTail: index) {
+        let (first, second) = event.subjects
+        guard first == dot || second == dot else { continue }
+        found.append(
+          (event, OrderState.Cause(entry: orderedLog.tail[index].dot, stamp: orderedLog.tail[index].key.stamp)))
+      }
     }
-    return isConcerned ? now : nil
+    return found
   }
 
   /// Entries in memory of one origin from `sequence` on, if memory reaches back that far.

@@ -183,7 +183,7 @@ extension Replica {
     guard clients.orders.count > 0 else { return }
     for index in run.items.indices {
       for event in run.events(at: index) {
-        let (first, second) = FollowedOrders.subjects(of: event)
+        let (first, second) = event.subjects
         for dot in [first, second] {
           guard let dot else { continue }
           let order = orderedLog.engine.order(dot)

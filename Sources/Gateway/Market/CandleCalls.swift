@@ -13,15 +13,22 @@ extension Gateway {
     var last = grid.period(of: min(now, window.until))
     var first = last - min(last, UInt64(window.count) - 1)
     if window.since > 0 {
-      guard let begin = try await trades(of: asked, HistoryWindow(first: 1, count: 1)).first else {
-        return .array { _ in }
-      }
-      first = max(grid.firstPeriod(from: window.since), grid.period(of: begin.stamp.milliseconds))
+      guard let begin = try await firstTrade(of: asked) else { return .array { _ in } }
+      first = max(grid.firstPeriod(from: window.since), grid.period(of: begin))
       last = min(last, first + UInt64(window.count) - 1)
     }
     guard first <= last else { return .array { _ in } }
     let candles = try await candles(of: asked, grid, first...last, now: now)
     return JSON.array { json in for candle in candles { json.list { asked.write(candle, grid, to: &$0) } } }
+  }
+
+  /// When an instrument was first traded, in milliseconds; nil if it has not been, and 0 if the node lacks that trade.
+  private func firstTrade(of asked: Market) async throws(APIError) -> UInt64? {
+    let deadline = ContinuousClock.now + .milliseconds(Self.historyWaitedMilliseconds)
+    let known = try await readCandles(of: asked, until: deadline) { $0.needsSeed ? nil : [$0.firstTrade] }[0]
+    if let known { return known == .max ? nil : known }
+    guard let oldest = try? await trades(of: asked, HistoryWindow(first: 1, count: 1)) else { return 0 }
+    return oldest.first?.stamp.milliseconds
   }
 
   private func candles(

@@ -1,17 +1,19 @@
 import RialtoClient
 
-/// Candles from memory, and the older trades that they lack, from the node's history.
+/// Candles from memory. They begin with the node's candles, and older trades come from its history.
 extension Gateway {
   /// Waits until the older trades that `read` needs have been read.
   ///
   /// The gateway continues to read them after this has timed out, so a later call finds more.
   /// - Parameter read: nil while something is missing.
-  /// - Throws: -1007 after `deadline`.
+  /// - Throws: -1001 with the reason if the node lacks them; -1007 after `deadline`.
   func readCandles<Value>(
     of asked: Market, until deadline: ContinuousClock.Instant, _ read: (inout CandleBook) -> Value?
   ) async throws(APIError) -> Value {
+    let failures = market.candles[asked.dot]?.failure.count ?? 0
     while true {
       if let value = knownCandles(of: asked.dot, read) { return value }
+      if let failure = market.candles[asked.dot]?.failure, failure.count > failures { throw failure.error }
       guard .now < deadline, market.keeper?.isCancelled == false else { throw .timeout }
       await withCheckedContinuation { market.candleReaders.append($0) }
     }
@@ -39,19 +41,60 @@ extension Gateway {
   private func fillCandles() async {
     while let instrument = market.candlesToFill.first, market.keeper?.isCancelled == false {
       var isMissing = false
-      if let window = market.candles[instrument]?.question() {
-        isMissing = true
-        do {
-          guard let client = market.client else { throw ClientError.closed }
-          let page = try await client.tradeHistory(of: instrument, window)
-          market.candles[instrument]?.take(page, for: window)
-        } catch {
-          try? await Task.sleep(for: .milliseconds(Self.roundMilliseconds))
-        }
+      do throws(ClientError) {
+        isMissing = try await fillCandles(of: instrument)
+      } catch {
+        // The next connection may answer.
+        isMissing = error.isLostConnection
+        if !isMissing { market.candles[instrument]?.fail(APIError(reading: error)) }
+        if isMissing { try? await Task.sleep(for: .milliseconds(Self.roundMilliseconds)) }
       }
       market.candlesToFill.removeFirst()
       if isMissing { market.candlesToFill.append(instrument) }
       wakeCandleReaders()
     }
+  }
+
+  /// - Returns: false if nothing was missing.
+  private func fillCandles(of instrument: Dot) async throws(ClientError) -> Bool {
+    let needsSeed = market.candles[instrument]?.needsSeed ?? false
+    let window = market.candles[instrument]?.question()
+    guard needsSeed || window != nil else { return false }
+    guard let client = market.client else { throw .closed }
+    if needsSeed {
+      market.candles[instrument]?.beginSeed()
+      let pages = try await client.keptCandles(of: instrument)
+      market.candles[instrument]?.endSeed(pages)
+    } else if let window {
+      let page = try await client.tradeHistory(of: instrument, window)
+      market.candles[instrument]?.take(page, for: window)
+    }
+    return true
+  }
+}
+
+extension RialtoClient {
+  /// By length, all candles that the node keeps of an instrument; none if it is of an earlier version.
+  fileprivate func keptCandles(of instrument: Dot) async throws(ClientError) -> [CandleLength: CandlePage] {
+    var pages: [CandleLength: CandlePage] = [:]
+    do throws(ClientError) {
+      for length in CandleLength.allCases.reversed() {
+        // An instrument without a day's candle has no others.
+        if let days = pages[.day], days.candles.isEmpty {
+          pages[length] = days
+          continue
+        }
+        var page = try await candles(of: instrument, length, before: .max)
+        while page.older == .candles, let first = page.candles.first {
+          let more = try await candles(of: instrument, length, before: first.period)
+          (page.older, page.candles) = (more.older, more.candles + page.candles)
+        }
+        pages[length] = page
+      }
+    } catch {
+      guard case .requestRefused(let refusal) = error, refusal.code == .unsupported || refusal.code == .wrongAccount
+      else { throw error }
+    }
+    return pages
   }
 }

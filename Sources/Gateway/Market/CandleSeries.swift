@@ -1,3 +1,5 @@
+import RialtoClient
+
 /// The newest candles of one interval. It grows at both ends: by new trades, and by older ones that are read for it.
 struct CandleSeries: Sendable {
   /// Beyond this the series drops its oldest candles.
@@ -8,6 +10,28 @@ struct CandleSeries: Sendable {
   private(set) var rows: [Candle] = []
   /// The series had no room for older ones.
   private(set) var isCut = false
+  /// Reads the trades before the first candle.
+  private(set) var older: OlderTrades
+
+  /// - Parameter number: of the last trade that will not be added as a new one.
+  init(after number: UInt64) { older = OlderTrades(before: number + 1) }
+
+  /// Begins with the candles that a node keeps.
+  init(_ page: CandlePage, of length: CandleLength, _ interval: CandleInterval) {
+    if page.older == .nothing {
+      older = OlderTrades(before: 1)
+    } else if let first = page.candles.first {
+      older = OlderTrades(before: first.first, milliseconds: (first.period + 1) * length.seconds * 1_000 - 1)
+    } else {
+      older = OlderTrades(before: page.through + 1)
+    }
+    add([Candle](page.candles, of: length, interval))
+  }
+
+  /// - Parameter page: the answer to `older.window`.
+  mutating func take(_ page: [StoredFill], _ interval: CandleInterval) {
+    add(older: [Candle]([Candle](older.take(page), length: 1_000), interval))
+  }
 
   mutating func add(_ newer: [Candle]) {
     for candle in newer { rows.add(candle) }
@@ -17,7 +41,7 @@ struct CandleSeries: Sendable {
   }
 
   /// - Parameter older: directly before those that are here. The first one may lack its first trades.
-  mutating func add(older: [Candle]) {
+  private mutating func add(older: [Candle]) {
     var older = older
     if let first = rows.first, var last = older.last, last.period == first.period {
       last.add(first)
@@ -30,9 +54,8 @@ struct CandleSeries: Sendable {
   }
 
   /// Whether the candles from this interval on are complete, and the close before them is known.
-  /// - Parameter isWhole: all older trades have been read.
-  func covers(_ period: UInt64, isWhole: Bool) -> Bool {
+  func covers(_ period: UInt64) -> Bool {
     // The first one may lack trades, but not its last.
-    isWhole && !isCut || rows.first.map { $0.period < period } ?? false
+    older.isDone && !isCut || rows.first.map { $0.period < period } ?? false
   }
 }

@@ -147,23 +147,31 @@ extension Gateway {
   /// Reads what happened while no node was connected, so that nobody misses a trade.
   private func readMissingTrades(_ client: RialtoClient) async throws(ClientError) {
     guard let missing = market.tape.missing else { return }
-    var trades: [StoredFill] = []
-    if missing.count <= TradeSequence.missingMax {
-      for instrument in market.markets.all {
-        var window = HistoryWindow(first: missing.lowerBound, count: HistoryWindow.countMax)
-        while window.first <= missing.upperBound {
-          let page = try await client.tradeHistory(of: instrument.dot, window)
-          trades += page.prefix { $0.number <= missing.upperBound }
-          guard page.count == window.count, let last = page.last else { break }
-          window.first = last.number + 1
-        }
-      }
-      trades.sort { $0.number < $1.number }
-    } else {
-      market.trades = [:]
-      market.candles = [:]
+    var trades: [StoredFill]?
+    do throws(ClientError) {
+      if missing.count <= TradeSequence.missingMax { trades = try await readTrades(missing, client) }
+    } catch {
+      // The market must not wait for history that the node lacks.
+      guard case .requestRefused = error else { throw error }
     }
-    take(market.tape.fill(trades))
+    if trades == nil { (market.trades, market.candles) = ([:], [:]) }
+    take(market.tape.fill(trades ?? []))
+  }
+
+  private func readTrades(
+    _ numbers: ClosedRange<UInt64>, _ client: RialtoClient
+  ) async throws(ClientError) -> [StoredFill] {
+    var trades: [StoredFill] = []
+    for instrument in market.markets.all {
+      var window = HistoryWindow(first: numbers.lowerBound, count: HistoryWindow.countMax)
+      while window.first <= numbers.upperBound {
+        let page = try await client.tradeHistory(of: instrument.dot, window)
+        trades += page.prefix { $0.number <= numbers.upperBound }
+        guard page.count == window.count, let last = page.last else { break }
+        window.first = last.number + 1
+      }
+    }
+    return trades.sorted { $0.number < $1.number }
   }
 
   /// Waits for a node that is behind the previous one: it would show less than clients have seen.

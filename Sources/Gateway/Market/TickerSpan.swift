@@ -1,3 +1,5 @@
+import RialtoClient
+
 /// The time that a ticker covers.
 enum TickerSpan: Hashable, Sendable {
   /// The last 24 hours, to the millisecond.

@@ -67,7 +67,7 @@ extension Gateway {
   }
 
   /// Trades of a window, from memory if all of them are there.
-  /// - Throws: -1001 if no node answers; -1007 if it is too busy.
+  /// - Throws: -1001 if no node answers, or it lacks some of them.
   func trades(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [StoredFill] {
     if let known = market.trades[asked.dot]?.answer(window) { return Array(known) }
     guard let client = market.client else { throw .unavailable(market.refusal) }
@@ -88,8 +88,9 @@ extension APIError {
   /// Reading changes nothing, so any failure allows another try.
   init(reading error: ClientError) {
     switch error {
-    // The node's tables are behind its log.
-    case .requestRefused(let refusal) where refusal.code == .busy || refusal.code == .timedOut: self = .timeout
+    case .requestRefused(let refusal) where refusal.code == .timedOut: self = .timeout
+    // The text says what history the node lacks.
+    case .requestRefused(let refusal): self = .unavailable(refusal.text)
     case .timedOut: self = .timeout
     default: self = .unavailable("\(error)")
     }
@@ -106,9 +107,4 @@ extension Market {
     json["isBuyerMaker"] = trade.takerSide == .sell
     json["isBestMatch"] = true
   }
-}
-
-extension StoredFill {
-  /// In ticks × lots.
-  var value: UInt128 { UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude) }
 }

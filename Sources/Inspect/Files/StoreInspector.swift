@@ -190,7 +190,7 @@ extension ComparedOrder {
 
 extension RestingOrder {
   /// What the tables know of an open order: not how much an iceberg shows.
-  init(_ row: AuditOrder) {
+  init(_ row: OrderState) {
     let isWaiting = row.order.stopPriceTicks != 0 && row.triggeredStamp == .zero
     self.init(
       dot: row.dot, instrument: row.order.instrument, account: row.order.account, side: row.order.side,

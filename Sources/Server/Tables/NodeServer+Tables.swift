@@ -29,16 +29,14 @@ struct NodeTables {
   /// Since when a reader keeps much in the write-ahead log.
   var heldSince: NIODeadline?
   var isReaderLogged = false
-  /// What the backlog makes of tables that end at a key, until it grows.
-  var unwritten: (after: OrderKey, rows: UnwrittenRows)?
+  /// Outer nil until somebody has asked.
+  var beginning: HistoryBeginning??
 }
 
-/// The node's side of its tables: it wakes their thread, and answers from memory what they do not have yet.
+/// The node's side of its tables: it wakes their thread, and lets reads wait for them.
 extension NodeServer {
   /// What is to be written waits so long for more: few long transactions write fewer pages than many short ones.
   private static let lingerMilliseconds: Int64 = 250
-  /// So many final entries are looked through for who asks.
-  private static let unwrittenItemsMax = 30_000
   /// Whether other programs have changed the tables is looked at this often.
   private static let lookMilliseconds: Int64 = 1_000
   /// After they could not be made from the log.
@@ -53,15 +51,15 @@ extension NodeServer {
     let run = replica.takeFinalRun()
     if run.anew != nil { return auditAnew(run) }
     guard !run.isEmpty else { return }
+    let news = present.take(run)
     clients.market.collect(run)
-    tellFollowers(run)
     tables.backlog.append(run)
-    tables.unwritten = nil
+    tellFollowers(news)
     fallBehind(ifOver: 2 * configuration.auditBacklogMax)
   }
 
-  /// Before so much becomes final that the tables fall behind anyway: then nothing of it is kept for them. Who is no
-  /// member yet fetches a history, which comes in pieces.
+  /// Before so much becomes final that the tables fall behind anyway: then nothing of it is kept for them. A joining
+  /// node fetches history, which comes in pieces.
   func expectAudit() {
     guard replica.isBusy else { return }
     fallBehind(
@@ -79,13 +77,12 @@ extension NodeServer {
   func fallBehind(_ backlog: Int) {
     if tables.backlog.gap == nil { logger.info("audit tables fall behind", metadata: ["entries": "\(backlog)"]) }
     tables.backlog.fallBehind()
-    replica.keepsFinalRun = clients.followFinal
   }
 
   /// Another replica begins, whose final entries go on from the tables.
   func forgetBacklog() {
     tables.backlog = AuditBacklog()
-    tables.unwritten = nil
+    tables.beginning = nil
     disk.forgetAudit()
   }
 
@@ -147,7 +144,6 @@ extension NodeServer {
     if !tables.backlog.isKeeping {
       let keeps = pendingAudit <= configuration.auditBacklogMax / 2
       tables.backlog.skip(through: replica.finalKey, keeps: keeps)
-      replica.keepsFinalRun = keeps || clients.followFinal
     }
     let starts = isBehind ? (0..<replica.originCount).map { replica.chainStart(of: OriginIndex(UInt32($0))) } : []
     var onProgress: (@Sendable () -> Void)?
@@ -160,37 +156,16 @@ extension NodeServer {
   // MARK: Reading
 
   /// Final entries that are not in the audit tables yet.
-  var pendingAudit: UInt64 { pendingAudit(after: disk.tables.auditPosition, disk.tables.counts) }
-
-  private func pendingAudit(after position: OrderKey, _ counts: AuditCounts) -> UInt64 {
-    tables.backlog.isBehind(position)
-      ? replica.finalEntries - min(replica.finalEntries, counts.entries) : UInt64(tables.backlog.count(after: position))
+  var pendingAudit: UInt64 {
+    let position = disk.tables.auditPosition
+    guard tables.backlog.isBehind(position) else { return UInt64(tables.backlog.count(after: position)) }
+    return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
   }
 
-  /// Before a question about orders and fills is answered.
-  /// - Returns: final entries of which neither the tables nor `unwrittenRows` say anything.
-  func unknownEntries() -> UInt64 {
-    restoreTables()
+  /// Somebody has asked for what the tables lack: they get more time for a while.
+  func wantTables() {
     tables.isUrgent = true
-    let store = disk.store
-    let pending = pendingAudit(after: store.auditPosition, store.counts())
-    // What was cut off a log is known from the tables alone.
-    if disk.tables.filed < disk.journal.lastCut { return max(pending, 1) }
-    guard tables.backlog.isBehind(store.auditPosition) || pending > Self.unwrittenItemsMax else { return 0 }
     tables.pace.want(at: .now())
-    return pending
-  }
-
-  /// What the tables will say once everything final is in them; nil if it is, or is too much to look through.
-  func unwrittenRows() -> UnwrittenRows? {
-    let position = disk.store.auditPosition
-    guard !tables.backlog.isBehind(position),
-      (1...Self.unwrittenItemsMax).contains(tables.backlog.count(after: position))
-    else { return nil }
-    if tables.unwritten?.after != position {
-      tables.unwritten = (position, UnwrittenRows(tables.backlog.run(after: position, atMost: .max)))
-    }
-    return tables.unwritten?.rows
   }
 
   // MARK: Waiting
@@ -225,24 +200,6 @@ extension NodeServer {
         tables.waiters.append(waiter)
         tables.isUrgent = true
       }
-    }
-  }
-
-  /// Calls `body` once the tables have all that is final now; refuses the request if that takes too long.
-  ///
-  /// On a full disk nothing more will come: then they have what they will ever have.
-  func onceTablesHaveFinal(for session: ClientSession, _ number: UInt64, _ body: @escaping (ClientSession) -> Void) {
-    collectFinal()
-    restoreTables()
-    if phase.isDiskFull, !phase.isLockedOut { return body(session) }
-    let (id, entries, cut) = (session.id, replica.finalEntries, disk.journal.lastCut)
-    onceTables {
-      $0.counts.entries >= entries && $0.filed >= cut
-    } then: { [self] isThere in
-      guard let session = clients.sessions[id] else { return }
-      if isThere { return body(session) }
-      clients.followers.remove(id, number)
-      refuse(number, session, tablesBehind: max(pendingAudit, 1))
     }
   }
 }

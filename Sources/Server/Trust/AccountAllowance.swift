@@ -8,11 +8,9 @@ struct AccountAllowance {
   private static let recountAtLimit = TimeAmount.milliseconds(1)
   /// Orders through other nodes count after this at the latest.
   private static let recountAlways = TimeAmount.milliseconds(100)
-  private static let second: Int64 = 1_000_000_000
 
   let limits: AccountLimits
-  /// When the account has saved up a whole second of orders again, if it sends none.
-  private var rested = NIODeadline.distantPast
+  private var pace = OrderPace()
   /// As counted last, and those that were taken since.
   private var open = 0
   private var counted = NIODeadline.distantPast
@@ -37,13 +35,8 @@ struct AccountAllowance {
       }
     }
     if let limit = limits.ordersPerSecond {
-      let next = max(rested, now) + .nanoseconds(Self.second / Int64(limit))
-      let wait = (next - now).nanoseconds - Self.second
-      guard wait <= 0 else {
-        let text = "\(limit.counted("order")) a second; come again in \(wait / 1_000_000 + 1) ms"
-        return (.ordersPerSecond, RequestRefusal(.busy, limitOf: account, text))
-      }
-      rested = next
+      if let refusal = pace.refusal(of: account, perSecond: limit, now: now) { return (.ordersPerSecond, refusal) }
+      pace.count(perSecond: limit, now: now)
     }
     open += 1
     return nil

@@ -32,6 +32,8 @@ extension ClientQuery {
     // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
     case .log(_, let from, _): from == .max >> 1 ? [] : .admin
     case .fault: .admin
+    case .inspect(let bytes) where bytes.first == PresentQuestion.mark:
+      if case .candles? = try? PresentQuestion(bytes: bytes) { [] } else { .admin }
     case .inspect(let bytes):
       switch bytes.first == HistoryQuestion.mark ? try? HistoryQuestion(bytes: bytes) : nil {
       case .trades, .checkpoints: []

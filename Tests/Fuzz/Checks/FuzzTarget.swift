@@ -59,6 +59,9 @@ public struct FuzzTarget: Sendable {
       "snapshot", input: "which part u8 (0 book, 1 checkpoints, else its name), its bytes", bytesMax: 2048,
       allocationBytesPerByte: 16_384, allocationBytesFree: 1024 * 1024, check: SnapshotChecks.part),
     FuzzTarget(
+      "present", input: "which part u8 (0 question, 1 candles, else a present without its hash), its bytes",
+      allocationBytesPerByte: 512, check: PresentChecks.part),
+    FuzzTarget(
       "frame", input: "limit u8, cuts u8, stream of frames", bytesMax: 4096, allocationBytesFree: frameBytesFree,
       check: WireChecks.frames),
     FuzzTarget("hello", input: "which message u8, body of a handshake's frame", check: WireChecks.handshakeMessage),

@@ -6,60 +6,46 @@ import Replica
 import RialtoClient
 import Wire
 
-/// What this node cannot know, since it joined from a snapshot, it asks other members for: every node gives the same
-/// answer.
+/// A node that joined from a snapshot asks other members for what came before it.
 extension NodeServer {
   /// By this a node knows another one that asks for a client, and does not pass the question on.
   private static let askerName = "node asking for a client"
   private static let connectMilliseconds: Int64 = 1_000
   private static let answerMilliseconds: Int64 = 2_000
-  /// Questions that are under way at once; further ones are answered from what is here.
+  /// Questions that are under way at once.
   private static let questionsMax = 64
 
-  /// Whether something may be missing here that others have, and the question does not come from one of them.
-  func mayAskOthers(for session: ClientSession) throws -> Bool {
-    try session.name != Self.askerName && clients.questions < Self.questionsMax && disk.store.lacksHistory()
-  }
-
-  /// Whether another node asks for a client, and this one may lack it as well.
-  func isAskedInVain(_ session: ClientSession) throws -> Bool {
-    try session.name == Self.askerName && disk.store.lacksHistory()
-  }
-
-  func askOthers(
-    for reference: OrderReference, _ session: ClientSession, _ number: UInt64, isFinal: Bool,
-    otherwise here: OrderDetail?, _ missing: String
-  ) {
-    askOthers(session, number) { client in
-      .order(try await client.order(reference, level: isFinal ? .final : .tentative))
-    } otherwise: { asked, silent in
-      if let here { return .order(here) }
-      let others = asked.isEmpty ? "" : ", nor do \(asked.joined(separator: ", ")) know one"
-      let rest = silent.isEmpty ? "" : "; \(silent.joined(separator: ", ")) did not answer: ask there"
-      session.refuse(
-        number, .notFound,
-        "\(missing). This node joined from a snapshot and knows no order that had ended before\(others)\(rest)")
-      return nil
+  /// Answers with what another member says, or with what is here if none knows more.
+  func askOthers(_ request: ClientRead, _ ask: @escaping ClientRead.Ask, otherwise here: ClientAnswer) {
+    askOthers(request, ask) { request, _, _ in
+      if request.session.name == Self.askerName {
+        request.refuse(.notFound, "this node joined from a snapshot, too")
+      } else {
+        request.answer(here)
+      }
     }
   }
 
   /// Answers with what the first member says that knows.
-  /// - Parameters:
-  ///   - ask: throws or returns nil if that member does not know either.
-  ///   - otherwise: the answer if nobody does; of those that were asked, and those that could not be.
+  /// - Parameter otherwise: answers if none does; gets those that cannot tell, and those that could not be asked.
   func askOthers(
-    _ session: ClientSession, _ number: UInt64, _ ask: @escaping @Sendable (RialtoClient) async throws -> ClientAnswer?,
-    otherwise: @escaping ([String], [String]) -> ClientAnswer?
+    _ request: ClientRead, _ ask: @escaping ClientRead.Ask,
+    otherwise: @escaping (ClientRead, [String], [String]) -> Void
   ) {
-    let id = session.id
-    askOthers(for: session.account, ask) { [self] found, asked, silent in
-      guard let session = clients.sessions[id], let answer = found ?? otherwise(asked, silent) else { return }
-      session.say(.answer(request: number, answer))
+    guard request.session.name != Self.askerName else { return otherwise(request, [], []) }
+    guard clients.questions < Self.questionsMax else {
+      return request.refuse(.busy, "\(Self.questionsMax) questions about older history wait for other members already")
+    }
+    let (id, number) = (request.session.id, request.number)
+    askOthers(for: request.session.account, ask) { [self] found, asked, silent in
+      guard let session = clients.sessions[id] else { return }
+      let request = ClientRead(session: session, number: number)
+      if let found { request.answer(found) } else { otherwise(request, asked, silent) }
     }
   }
 
   /// Asks one member after the other until one knows.
-  /// - Parameter then: takes what it said, who was asked in vain, and who could not be asked.
+  /// - Parameter then: takes its answer, the members that cannot tell, and those that could not be asked.
   func askOthers<Value: Sendable>(
     for account: AccountID, _ ask: @escaping @Sendable (RialtoClient) async throws -> Value?,
     then: @escaping (Value?, [String], [String]) -> Void

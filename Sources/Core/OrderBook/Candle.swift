@@ -1,0 +1,108 @@
+import Primitives
+
+/// The trades of one interval, summed up.
+package struct Candle: Hashable, Sendable {
+  /// Number of the interval. Its length is up to the owner.
+  package var period: UInt64
+  package private(set) var openTicks: Int64 = 0
+  package private(set) var highTicks: Int64 = 0
+  package private(set) var lowTicks: Int64 = 0
+  package private(set) var closeTicks: Int64 = 0
+  /// Of the last trade.
+  package private(set) var lastLots: Int64 = 0
+  package private(set) var lots: UInt128 = 0
+  /// Price × quantity, in ticks × lots.
+  package private(set) var value: UInt128 = 0
+  /// What takers bought.
+  package private(set) var boughtLots: UInt128 = 0
+  package private(set) var boughtValue: UInt128 = 0
+  /// Numbers of the first and the last trade.
+  package private(set) var first: UInt64 = 0
+  package private(set) var last: UInt64 = 0
+  package private(set) var count = 0
+
+  package init(_ trade: StoredFill, period: UInt64) {
+    self.period = period
+    (openTicks, highTicks, lowTicks, closeTicks) =
+      (trade.priceTicks, trade.priceTicks, trade.priceTicks, trade.priceTicks)
+    lastLots = trade.quantityLots
+    lots = UInt128(trade.quantityLots.magnitude)
+    value = trade.value
+    if trade.takerSide == .buy { (boughtLots, boughtValue) = (lots, value) }
+    (first, last, count) = (trade.number, trade.number, 1)
+  }
+
+  /// A candle without trades repeats the close before it, or has 0 where there is none.
+  package init(period: UInt64, after before: Candle?) {
+    self.period = period
+    guard let before else { return }
+    let close = before.closeTicks
+    (openTicks, highTicks, lowTicks, closeTicks) = (close, close, close, close)
+    lastLots = before.lastLots
+  }
+
+  /// Adds what happened later in the same interval.
+  package mutating func add(_ later: Candle) {
+    highTicks = max(highTicks, later.highTicks)
+    lowTicks = min(lowTicks, later.lowTicks)
+    closeTicks = later.closeTicks
+    lastLots = later.lastLots
+    lots += later.lots
+    value += later.value
+    boughtLots += later.boughtLots
+    boughtValue += later.boughtValue
+    last = later.last
+    count += later.count
+  }
+
+  /// `period · open, high, low, close · last lots · lots, value, bought lots, bought value · first, last, count`.
+  package func write(to writer: inout ByteWriter) {
+    writer.writeVarint(period)
+    for number in [openTicks, highTicks, lowTicks, closeTicks, lastLots] { writer.writeSigned(number) }
+    for sum in [lots, value, boughtLots, boughtValue] { writer.writeQuantity(sum) }
+    for number in [first, last, UInt64(count)] { writer.writeVarint(number) }
+  }
+
+  package init(_ reader: inout ByteReader) throws(CodecError) {
+    period = try reader.readVarint("period", max: .max >> 16)
+    (openTicks, highTicks) = (try reader.readSigned("open"), try reader.readSigned("high"))
+    (lowTicks, closeTicks) = (try reader.readSigned("low"), try reader.readSigned("close"))
+    lastLots = try reader.readSigned("last quantity")
+    (lots, value) = (try reader.readQuantity("volume"), try reader.readQuantity("value"))
+    (boughtLots, boughtValue) = (try reader.readQuantity("bought volume"), try reader.readQuantity("bought value"))
+    (first, last) = (
+      try reader.readVarint("first trade", max: .max >> 2), try reader.readVarint("last", max: .max >> 2)
+    )
+    count = Int(try reader.readVarint("trades", max: .max >> 2))
+  }
+}
+
+/// The lengths of the candles that a node keeps. Each divides the next one; longer intervals are sums of these.
+package enum CandleLength: UInt8, CaseIterable, Sendable {
+  case second = 0, minute, quarterHour, hour, day
+
+  package var seconds: UInt64 {
+    switch self {
+    case .second: 1
+    case .minute: 60
+    case .quarterHour: 900
+    case .hour: 3_600
+    case .day: 86_400
+    }
+  }
+}
+
+extension ByteWriter {
+  /// The low 64 bits, then the high ones.
+  package mutating func writeQuantity(_ lots: UInt128) {
+    writeVarint(UInt64(truncatingIfNeeded: lots))
+    writeVarint(UInt64(truncatingIfNeeded: lots >> 64))
+  }
+}
+
+extension ByteReader {
+  package mutating func readQuantity(_ field: StaticName) throws(CodecError) -> UInt128 {
+    let low = try readVarint(field)
+    return UInt128(try readVarint(field)) << 64 | UInt128(low)
+  }
+}

@@ -1,0 +1,176 @@
+import Primitives
+
+/// What the book's events have made of an order.
+///
+/// `apply` is the only code that turns events into a state. Reports to clients, the open orders in a node's memory and
+/// the rows of its tables all come from it.
+package struct OrderState: Hashable, Sendable {
+  package var dot: Dot
+  /// Of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
+  package var stamp: Stamp
+  /// What the entry asked for, with price and quantity as amended or reduced last. The client's time is not kept.
+  package var order: Order
+  package var status = OrderStatus.pending
+  /// Why it was cancelled, with status `cancelled`.
+  package var cancelReason: CancelReason?
+  /// Why it was rejected, with status `rejected`.
+  package var rejectReason: RejectReason?
+  package var openLots: Int64
+  package var filledLots: Int64 = 0
+  /// Lots that were open when the order ended; 0 while it lives. `quantity = open + filled + unfilled`.
+  package var unfilledLots: Int64 = 0
+  /// Lots that amends and self-trade prevention took away; negative if amends added. Placed quantity = quantity +
+  /// reduced.
+  package var reducedLots: Int64 = 0
+  /// Lots that self-trade prevention took since the order was placed, or since an amend last gave its quantity.
+  package var preventedLots: Int64 = 0
+  /// With `repeated` and `duplicateID`, the first order of that client order id; else `none`.
+  package var refersTo = Dot.none
+  /// Stamp of the entry that triggered a stop; zero if none has.
+  package var triggeredStamp = Stamp.zero
+  /// The entry that changed the order last, and its stamp.
+  package var changedBy: Dot
+  package var changedStamp: Stamp
+
+  /// An order that has been placed. Its events follow.
+  package init(_ order: Order, _ dot: Dot, _ stamp: Stamp) {
+    (self.dot, self.stamp, self.order) = (dot, stamp, order)
+    self.order.clientTimeMilliseconds = 0
+    openLots = order.quantityLots
+    (changedBy, changedStamp) = (dot, stamp)
+  }
+
+  /// An open order as a book has it at `stamp`.
+  package init(_ resting: RestingOrder, at stamp: Stamp) {
+    let order = Order(
+      instrument: resting.instrument, account: resting.account, side: resting.side, type: resting.type,
+      timeInForce: resting.timeInForce, priceTicks: resting.priceTicks,
+      quantityLots: resting.openLots + resting.filledLots, selfTradePrevention: resting.selfTradePrevention,
+      postOnly: resting.postOnly, stopPriceTicks: resting.stopPriceTicks, displayLots: resting.displayLots,
+      expiry: resting.expiry, clientOrderID: resting.clientOrderID)
+    self.init(order, resting.dot, .zero)
+    filledLots = resting.filledLots
+    changedStamp = stamp
+    keepOpen(resting.openLots)
+  }
+
+  /// An open order of which only the lots are known.
+  package init(blank dot: Dot, openLots: Int64, filledLots: Int64) {
+    self.init(Order(instrument: .none, account: AccountID(0), side: .buy, priceTicks: 0, quantityLots: 0), dot, .zero)
+    self.filledLots = filledLots
+    keepOpen(openLots)
+  }
+
+  /// The dot by which its client knows it: the first one, if its node had to send it again.
+  package var name: Dot { order.firstDot.isNone ? dot : order.firstDot }
+  /// Raw value of the reason for its cancel or rejection; 0 for none.
+  package var reason: UInt8 { cancelReason?.rawValue ?? rejectReason?.rawValue ?? 0 }
+  /// A stop that has not been triggered.
+  package var isWaiting: Bool { order.stopPriceTicks != 0 && triggeredStamp == .zero && !status.isTerminal }
+
+  /// The entry whose application gave an event.
+  package struct Cause: Sendable {
+    package var entry: Dot
+    package var stamp: Stamp
+    /// It is an amend with a quantity.
+    package var givesQuantity: Bool
+
+    package init(entry: Dot, stamp: Stamp, givesQuantity: Bool = false) {
+      (self.entry, self.stamp, self.givesQuantity) = (entry, stamp, givesQuantity)
+    }
+  }
+
+  /// - Precondition: this order is among the event's `subjects`.
+  package mutating func apply(_ event: OrderEvent, by cause: Cause) {
+    switch event {
+    case .accepted: keepOpen(openLots)
+    case .rested(_, let lots), .waiting(_, let lots): keepOpen(lots)
+    case .triggered: triggeredStamp = cause.stamp
+    case .filled(let fill):
+      filledLots &+= fill.quantityLots
+      keepOpen(fill.maker == dot ? fill.makerOpenLots : fill.takerOpenLots)
+      if openLots == 0 { status = .filled }
+    case .reduced(_, let lots, let open):
+      // If nothing is left, a cancel follows.
+      resize(openLots: open, reducedLots: lots)
+      preventedLots &+= lots
+    case .amended(_, _, let priceTicks, let open, let lots):
+      order.priceTicks = priceTicks
+      resize(openLots: open, reducedLots: lots)
+      if open == 0 { status = .filled }
+      if cause.givesQuantity { preventedLots = 0 }
+    case .cancelled(_, let reason, let open):
+      end(.cancelled, unfilledLots: open)
+      cancelReason = reason
+    case .expired(_, let open): end(.expired, unfilledLots: open)
+    case .rejected(_, let reason, let other):
+      end(.rejected, unfilledLots: openLots)
+      rejectReason = reason
+      refersTo = other == dot ? .none : other
+    case .refreshed, .instrumentDefined: return
+    }
+    (changedBy, changedStamp) = (cause.entry, cause.stamp)
+  }
+
+  /// Ends a good-till-date order whose date is at or before `stamp`. The book drops it only with its next entry.
+  /// - Returns: whether it has expired now.
+  @discardableResult package mutating func expire(asOf stamp: Stamp) -> Bool {
+    guard !status.isTerminal, order.expiry != .zero, order.expiry <= stamp else { return false }
+    apply(.expired(order: dot, openLots: openLots), by: Cause(entry: changedBy, stamp: order.expiry))
+    return true
+  }
+
+  private mutating func keepOpen(_ lots: Int64) {
+    openLots = lots
+    status = filledLots > 0 ? .partiallyFilled : .open
+  }
+
+  private mutating func resize(openLots lots: Int64, reducedLots less: Int64) {
+    keepOpen(lots)
+    order.quantityLots = filledLots &+ lots
+    reducedLots &+= less
+  }
+
+  private mutating func end(_ last: OrderStatus, unfilledLots lots: Int64) {
+    (status, unfilledLots, openLots) = (last, lots, 0)
+  }
+}
+
+extension OrderEvent {
+  /// The orders whose state it changes, or the entry that it answers.
+  package var subjects: (first: Dot?, second: Dot?) {
+    switch self {
+    case .accepted(let order), .waiting(let order, _), .triggered(let order), .rested(let order, _),
+      .cancelled(let order, _, _), .expired(let order, _), .reduced(let order, _, _), .amended(let order, _, _, _, _):
+      (order, nil)
+    // Only the order's place in its queue changes.
+    case .refreshed: (nil, nil)
+    case .filled(let fill): (fill.maker, fill.taker)
+    case .rejected(let entry, _, _), .instrumentDefined(let entry): (entry, nil)
+    }
+  }
+}
+
+/// A final fill with the owners of its two orders.
+package struct OwnedFill: Hashable, Sendable {
+  package struct Owner: Hashable, Sendable {
+    package var account: AccountID
+    /// `OrderState.name` of the order.
+    package var order: Dot
+
+    package init(account: AccountID, order: Dot) { (self.account, self.order) = (account, order) }
+  }
+
+  package var fill: StoredFill
+  package var maker: Owner
+  package var taker: Owner
+
+  package init(_ fill: StoredFill, maker: Owner, taker: Owner) {
+    (self.fill, self.maker, self.taker) = (fill, maker, taker)
+  }
+}
+
+extension StoredFill {
+  /// Price × quantity, in ticks × lots.
+  package var value: UInt128 { UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude) }
+}

@@ -1,0 +1,227 @@
+import DequeModule
+import OrderBook
+import Primitives
+
+/// The present as a node saves it with each snapshot, and sends it to a node that lacks it.
+///
+/// ```
+/// present   "rialto.present.1", position, entries, fills, [beginning], markets, accounts, SHA-256 of all before
+/// market    dot, symbol, [first stamp], last forgotten trade, trades, for each length: is-cut u8, candles
+/// account   number, [first stamp], entry of its last forgotten order, last trade, holdings, open orders
+/// ```
+/// Numbers are varints, and lists begin with their length. Ended orders are left out, and all but an instrument's last
+/// `Bounds.fillsOfInstrument` trades. Unlike those of a snapshot, these bytes differ from node to node.
+extension PresentState {
+  private static let tag = Array("rialto.present.1".utf8)
+
+  /// - Complexity: O(open orders + accounts + candles).
+  package var bytes: [UInt8] {
+    var out = ByteWriter()
+    out.write(Self.tag)
+    out.writeVarint(position.stamp.value)
+    out.write(position.origin)
+    out.writeVarint(entries)
+    out.writeVarint(fills)
+    out.writeOptional(beginning) { $0.write($1) }
+    out.writeList(markets) { write($1, to: &$0) }
+    out.writeList(orders.owners.indices) { write(owner: $1, to: &$0) }
+    out.write(SHA256().hash(out.bytes))
+    return out.bytes
+  }
+
+  package init(bytes: [UInt8]) throws(CodecError) {
+    self = try bytes.withReader { (reader) throws(CodecError) in
+      var state = PresentState()
+      try state.read(&reader)
+      guard try reader.readHash("hash") == SHA256().hash(Array(bytes.dropLast(Hash256.byteCount))) else {
+        throw .invalid(field: "hash")
+      }
+      try reader.expectEnd()
+      return state
+    }
+  }
+
+  private mutating func read(_ reader: inout ByteReader) throws(CodecError) {
+    guard try reader.readBytes(Self.tag.count, "tag") == Self.tag else { throw .invalid(field: "tag") }
+    position = OrderKey(stamp: try reader.readStamp(), origin: try reader.readOrigin("origin"))
+    (entries, fills) = (
+      try reader.readVarint("entries", max: .max >> 2), try reader.readVarint("fills", max: .max >> 2)
+    )
+    if try reader.readFlag("has beginning") { beginning = try reader.readMark() }
+    for _ in 0..<(try reader.readCount("markets", max: Limits.instrumentsMax)) { try readMarket(&reader) }
+    for _ in 0..<(try reader.readCount("accounts", max: .max)) { try readOwner(&reader) }
+  }
+
+  // MARK: Markets
+
+  private func write(_ market: MarketRecord, to out: inout ByteWriter) {
+    out.write(market.dot)
+    out.writePrefixed(market.symbol.utf8)
+    out.writeOptional(market.firstStamp) { $0.writeVarint($1.value) }
+    var recent = market.recent
+    while recent.fills.count > bounds.fillsOfInstrument { recent.forgetOldest() }
+    out.write(recent.forgotten)
+    out.writeList(recent.fills) { $0.write($1) }
+    for length in CandleLength.allCases {
+      let series = market.series(length)
+      out.write(series.isCut)
+      out.writeList(series.candles) { $1.write(to: &$0) }
+    }
+  }
+
+  private mutating func readMarket(_ reader: inout ByteReader) throws(CodecError) {
+    let dot = try reader.readDot("instrument")
+    define(dot, try reader.readSymbol())
+    let slot = markets.count - 1
+    if try reader.readFlag("has traded") { markets[slot].firstStamp = try reader.readStamp() }
+    markets[slot].recent.forgotten = try reader.readMark()
+    for _ in 0..<(try reader.readCount("trades", max: bounds.fillsOfInstrument)) {
+      markets[slot].recent.fills.append(try reader.readTrade(of: dot))
+      fillsKept += 1
+    }
+    for length in CandleLength.allCases {
+      let isCut = try reader.readFlag("is cut")
+      let candles = try reader.readList("candles", max: length.keptMax, Candle.init)
+      markets[slot].restore(MarketRecord.Series(candles: Deque(candles), isCut: isCut), length)
+    }
+  }
+
+  // MARK: Accounts
+
+  private func write(owner slot: Int, to out: inout ByteWriter) {
+    let owner = orders.owners[slot]
+    let slots = orders.slots(of: slot)
+    func hasEnded(_ slot: Int) -> Bool { orders.records[slot].order.state.status.isTerminal }
+    out.writeVarint(owner.account.value)
+    out.writeOptional(owner.firstStamp) { $0.writeVarint($1.value) }
+    out.writeVarint(
+      max(owner.forgottenEntry, slots.first(where: hasEnded).map { orders.records[$0].changedEntry } ?? 0))
+    out.write(owner.lastFill)
+    out.writeList(holdings.of(slot)) { out, holding in
+      out.write(holding.instrument)
+      for sum in [holding.boughtLots, holding.boughtValue, holding.soldLots, holding.soldValue] {
+        out.writeQuantity(sum)
+      }
+    }
+    out.writeList(slots.reversed().filter { !hasEnded($0) }) { out, slot in
+      out.writeVarint(orders.records[slot].changedEntry)
+      out.write(open: orders.records[slot].order)
+    }
+  }
+
+  private mutating func readOwner(_ reader: inout ByteReader) throws(CodecError) {
+    let account = AccountID(try reader.readVarint("account"))
+    let owner = orders.makeOwner(account)
+    if try reader.readFlag("has placed") { orders.owners[owner].firstStamp = try reader.readStamp() }
+    orders.owners[owner].forgottenEntry = try reader.readVarint("forgotten entry")
+    orders.owners[owner].lastFill = try reader.readMark()
+    for _ in 0..<(try reader.readCount("holdings", max: Limits.instrumentsMax)) {
+      let holding = Holding(
+        instrument: try reader.readDot("instrument"), boughtLots: try reader.readQuantity("bought lots"),
+        boughtValue: try reader.readQuantity("bought value"), soldLots: try reader.readQuantity("sold lots"),
+        soldValue: try reader.readQuantity("sold value"))
+      guard let market = market(holding.instrument) else { throw .invalid(field: "instrument") }
+      holdings.put(holding, owner: owner, market: market)
+    }
+    for _ in 0..<(try reader.readCount("open orders", max: .max)) {
+      let entry = try reader.readVarint("changed entry")
+      let order = try reader.readOpenOrder(of: account)
+      guard !order.state.status.isTerminal, orders.slot(of: order.state.dot) == nil else {
+        throw .invalid(field: "order")
+      }
+      _ = orders.add(order, owner: owner, changedEntry: entry)
+    }
+  }
+}
+
+extension ByteWriter {
+  fileprivate mutating func write(_ mark: TradeMark) {
+    writeVarint(mark.number)
+    writeVarint(mark.stamp.value)
+  }
+
+  /// Without its instrument.
+  fileprivate mutating func write(_ trade: OwnedFill) {
+    write(TradeMark(trade.fill))
+    write(trade.fill.maker)
+    write(trade.fill.taker)
+    writeSigned(trade.fill.priceTicks)
+    writeSigned(trade.fill.quantityLots)
+    write(trade.fill.takerSide.rawValue)
+    for owner in [trade.maker, trade.taker] {
+      writeVarint(owner.account.value)
+      write(owner.order)
+    }
+  }
+
+  /// Without its account, and without what only an ended order has.
+  fileprivate mutating func write(open final: FinalOrder) {
+    let (state, order) = (final.state, final.state.order)
+    write(order.instrument)
+    write(order.side.rawValue)
+    write(order.type.rawValue)
+    write(order.timeInForce.rawValue)
+    writeSigned(order.priceTicks)
+    writeSigned(order.quantityLots)
+    write(order.selfTradePrevention.rawValue)
+    write(order.postOnly)
+    writeSigned(order.stopPriceTicks)
+    writeSigned(order.displayLots)
+    writeVarint(order.expiry.value)
+    writePrefixed(order.clientOrderID.utf8)
+    write(order.firstDot)
+    write(state.dot)
+    writeVarint(state.stamp.value)
+    write(state.status.rawValue)
+    writeSigned(state.openLots)
+    writeSigned(state.filledLots)
+    writeSigned(state.reducedLots)
+    writeSigned(state.preventedLots)
+    writeVarint(state.triggeredStamp.value)
+    write(state.changedBy)
+    writeVarint(state.changedStamp.value)
+    writeQuantity(final.filledValue)
+    writeVarint(final.fillCount)
+  }
+}
+
+extension ByteReader {
+  fileprivate mutating func readStamp() throws(CodecError) -> Stamp { Stamp(try readVarint("stamp")) }
+
+  fileprivate mutating func readMark() throws(CodecError) -> TradeMark {
+    TradeMark(number: try readVarint("trade"), stamp: try readStamp())
+  }
+
+  fileprivate mutating func readTrade(of instrument: Dot) throws(CodecError) -> OwnedFill {
+    let mark = try readMark()
+    let fill = StoredFill(
+      number: mark.number, instrument: instrument, maker: try readDot("maker"), taker: try readDot("taker"),
+      priceTicks: try readSigned("price"), quantityLots: try readSigned("quantity"), takerSide: try readCase("side"),
+      stamp: mark.stamp)
+    return OwnedFill(fill, maker: try readOwner(), taker: try readOwner())
+  }
+
+  private mutating func readOwner() throws(CodecError) -> OwnedFill.Owner {
+    OwnedFill.Owner(account: AccountID(try readVarint("account")), order: try readDot("order"))
+  }
+
+  fileprivate mutating func readOpenOrder(of account: AccountID) throws(CodecError) -> FinalOrder {
+    var order = Order(
+      instrument: try readDot("instrument"), account: account, side: try readCase("side"), type: try readCase("type"),
+      timeInForce: try readCase("time in force"), priceTicks: try readSigned("price"),
+      quantityLots: try readSigned("quantity"), selfTradePrevention: try readCase("self-trade prevention"),
+      postOnly: try readFlag("post-only"), stopPriceTicks: try readSigned("stop price"),
+      displayLots: try readSigned("display"), expiry: try readStamp(), clientOrderID: try readClientOrderID())
+    let first = try readDot("first dot")
+    guard first == .none || Order.mayBeFirst(first) else { throw .invalid(field: "first dot") }
+    order.firstDot = first
+    var final = FinalOrder(OrderState(order, try readDot("order"), try readStamp()))
+    final.state.status = try readCase("status")
+    (final.state.openLots, final.state.filledLots) = (try readSigned("open"), try readSigned("filled"))
+    (final.state.reducedLots, final.state.preventedLots) = (try readSigned("reduced"), try readSigned("prevented"))
+    final.state.triggeredStamp = try readStamp()
+    (final.state.changedBy, final.state.changedStamp) = (try readDot("changed by"), try readStamp())
+    (final.filledValue, final.fillCount) = (try readQuantity("filled value"), try readVarint("fills"))
+    return final
+  }
+}

@@ -1,0 +1,93 @@
+import OrderBook
+import Primitives
+
+/// What the present answers.
+extension PresentState {
+  package func symbol(of instrument: Dot) -> Symbol? { market(instrument).map { markets[$0].symbol } }
+
+  // MARK: Orders
+
+  /// An order that is open or has just ended.
+  package func order(_ dot: Dot) -> FinalOrder? { orders.slot(of: dot).map { orders.records[$0].order } }
+
+  /// The oldest first.
+  /// - Complexity: O(n log n) for the n orders of the account that are in memory.
+  package func openOrders(of account: AccountID) -> [FinalOrder] {
+    guard let owner = orders.owner(account) else { return [] }
+    // The orders themselves are large.
+    let open = orders.slots(of: owner).filter { !orders.records[$0].order.state.status.isTerminal }.map {
+      (stamp: orders.records[$0].order.state.stamp, dot: orders.records[$0].order.state.dot, slot: $0)
+    }
+    return open.sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }.map { orders.records[$0.slot].order }
+  }
+
+  /// The account's orders in memory that changed after the first `entries` final entries, the last change first.
+  package func orders(
+    of account: AccountID, changedAfter entries: UInt64, where isMeant: (borrowing OrderState) -> Bool
+  ) -> [FinalOrder] {
+    guard let owner = orders.owner(account) else { return [] }
+    return orders.slots(of: owner, changedAfter: entries).compactMap {
+      isMeant(orders.records[$0].order.state) ? orders.records[$0].order : nil
+    }
+  }
+
+  /// Tables that have this many final entries have every order of the account that memory has forgotten.
+  package func entriesForgotten(of account: AccountID) -> UInt64 {
+    orders.owner(account).map { orders.owners[$0].forgottenEntry } ?? 0
+  }
+
+  /// Whether it is certain that the account placed no order up to a stamp.
+  package func isNew(_ account: AccountID, after stamp: Stamp) -> Bool {
+    beginning == nil && orders.owner(account).flatMap { orders.owners[$0].firstStamp }.map { $0 > stamp } ?? true
+  }
+
+  // MARK: Trades
+
+  /// Ascending by instrument. They are whole unless `beginning` is after a trade.
+  package func holdings(of account: AccountID) -> [Holding] {
+    (orders.owner(account).map { holdings.of($0) } ?? []).sorted { $0.instrument < $1.instrument }
+  }
+
+  /// Whether it is certain that nothing of an instrument was traded up to a stamp.
+  package func isNew(instrument: Dot, after stamp: Stamp) -> Bool {
+    beginning?.number ?? 0 == 0 && market(instrument).flatMap { markets[$0].firstStamp }.map { $0 > stamp } ?? true
+  }
+
+  /// Nil if the instrument has no trade, or its first one may be lacking.
+  package func firstTrade(of instrument: Dot) -> Stamp? {
+    beginning?.number ?? 0 == 0 ? market(instrument).flatMap { markets[$0].firstStamp } : nil
+  }
+
+  package func recentFills(of instrument: Dot) -> RecentFills {
+    market(instrument).map { markets[$0].recent } ?? RecentFills()
+  }
+
+  /// Trades among which are the account's newest ones in an instrument.
+  package func recentFills(of instrument: Dot, for account: AccountID) -> RecentFills {
+    let all = recentFills(of: instrument)
+    let own = followedFills[account] ?? RecentFills(forgotten: lastFill(of: account))
+    return own.forgotten.number <= all.forgotten.number ? own : all
+  }
+
+  /// At least the newest `count` trades of all instruments, if memory has them.
+  package func recentFills(count: Int) -> RecentFills {
+    var all = RecentFills()
+    var found: [OwnedFill] = []
+    for market in markets {
+      let fills = market.recent.fills
+      let before = fills.count > count ? TradeMark(fills[fills.count - count - 1].fill) : market.recent.forgotten
+      if before.number > all.forgotten.number { all.forgotten = before }
+      found += fills.suffix(count)
+    }
+    let first = all.forgotten.number
+    all.fills.append(contentsOf: found.filter { $0.fill.number > first }.sorted { $0.fill.number < $1.fill.number })
+    return all
+  }
+
+  /// The candles of an instrument that have trades, oldest first.
+  /// - Returns: with `isCut`, older trades are in none of them, and the first one may lack some.
+  package func candles(of instrument: Dot, _ length: CandleLength) -> (candles: [Candle], isCut: Bool) {
+    guard let series = market(instrument).map({ markets[$0].series(length) }) else { return ([], false) }
+    return (Array(series.candles), series.isCut)
+  }
+}

@@ -1,0 +1,45 @@
+import OrderBook
+import Primitives
+
+/// Begins in the middle of a history: from a node's tables, or from a book alone.
+extension PresentState {
+  /// - Parameters:
+  ///   - entries: final entries through `position`; `fills` likewise.
+  ///   - open: every order that is open there.
+  ///   - beginning: nil if `replay` will be given every trade, and `note` every account. Else they get only those after
+  ///     it.
+  package init(
+    position: OrderKey, entries: UInt64, fills: UInt64, instruments: [(dot: Dot, symbol: Symbol)], open: [OrderState],
+    beginning: TradeMark?
+  ) {
+    self.init()
+    (self.position, self.entries, self.fills, self.beginning) = (position, entries, fills, beginning)
+    for (dot, symbol) in instruments {
+      define(dot, symbol)
+      guard let beginning, beginning.number > 0 else { continue }
+      markets[markets.count - 1].recent.forgotten = beginning
+      for length in CandleLength.allCases { markets[markets.count - 1].restore(.init(isCut: true), length) }
+    }
+    for state in open {
+      _ = orders.add(FinalOrder(state), owner: orders.makeOwner(state.order.account), changedEntry: entries)
+    }
+  }
+
+  /// An account placed orders through `position`, the first one at `stamp`.
+  package mutating func note(_ account: AccountID, since stamp: Stamp) {
+    let owner = orders.makeOwner(account)
+    orders.owners[owner].firstStamp = stamp
+    orders.owners[owner].forgottenEntry = entries
+  }
+
+  /// Counts a trade through `position`. Trades come in order, and before any `take`.
+  package mutating func replay(_ trade: OwnedFill) {
+    record(trade, maker: orders.makeOwner(trade.maker.account), taker: orders.makeOwner(trade.taker.account))
+    for dot in [trade.fill.maker, trade.fill.taker] {
+      if let slot = orders.slot(of: dot) { orders.records[slot].order.count(trade.fill) }
+    }
+  }
+
+  /// What it has taken up to now may be wrong: it counts as lacking.
+  mutating func distrust() { beginning = TradeMark(number: max(fills, 1), stamp: position.stamp) }
+}

@@ -1,0 +1,233 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// What traders need in order to trade, as of the newest final entry: open orders with what they have traded, the sums
+/// behind balances, and the newest trades and candles. It also keeps the orders that ended last.
+///
+/// A node answers from it without its tables, however far behind they are. It takes every final entry, in order.
+/// - Source: `docs/architecture.md`, "The present and the past".
+package struct PresentState: Sendable {
+  /// How much of the past memory keeps.
+  package struct Bounds: Sendable {
+    package var endedOrders = 32_768
+    /// An instrument keeps more than its last `fillsOfInstrument` trades while all together are fewer than `fills`.
+    package var fillsOfInstrument = 1_024
+    package var fills = 32_768
+    /// More ended orders, and more trades, of each followed account.
+    package var ofFollowed = 500
+  }
+
+  package var bounds = Bounds()
+  /// Key of the last entry that it has taken, and how many entries and fills there were up to there.
+  package internal(set) var position = OrderKey.zero
+  package internal(set) var entries: UInt64 = 0
+  package internal(set) var fills: UInt64 = 0
+  /// Set if it began with a book alone, at this point. Then holdings, candles and the sums of older orders lack
+  /// everything before.
+  package internal(set) var beginning: TradeMark?
+
+  var orders = FinalOrders()
+  var holdings = Holdings()
+  var markets: ContiguousArray<MarketRecord> = []
+  private var marketIndex = SlotIndex()
+  /// Trades that all markets hold.
+  var fillsKept = 0
+  /// By followed account.
+  var followedFills: [AccountID: RecentFills] = [:]
+
+  /// Before the first entry.
+  package init() {}
+
+  // MARK: Final entries
+
+  /// What an entry did to the orders of one followed account.
+  package struct Change: Sendable {
+    package struct Step: Sendable {
+      package let event: OrderEvent
+      /// After the event. `refersTo` is an order's name.
+      package let order: FinalOrder
+      package let trade: OwnedFill?
+    }
+
+    package let account: AccountID
+    /// By its name, if it places an order.
+    package let entry: Dot
+    package let stamp: Stamp
+    package internal(set) var steps: [Step] = []
+    /// The entry is the account's own, places no order, and had no effect.
+    package internal(set) var rejection: (reason: RejectReason, order: Dot)?
+  }
+
+  /// What a run did.
+  package struct News: Sendable {
+    package internal(set) var changes: [Change] = []
+    package internal(set) var fills: [StoredFill] = []
+    /// Changes from here on are of the entry at hand.
+    fileprivate var entryStart = 0
+  }
+
+  /// Takes final entries, and passes over those that it has taken.
+  /// - Precondition: the run leaves no gap after `position`.
+  /// - Complexity: O(events).
+  package mutating func take(_ run: AppliedRun) -> News {
+    var news = News()
+    run.items.withUnsafeBufferPointer { items in
+      run.events.withUnsafeBufferPointer { events in
+        var start = 0
+        for place in items.indices {
+          let end = items[place].eventsEnd
+          defer { start = end }
+          guard items[place].key > position else { continue }
+          position = items[place].key
+          entries += 1
+          news.entryStart = news.changes.count
+          begin(items[place], &news)
+          guard start < end else { continue }
+          let cause = items[place].cause
+          for event in start..<end { take(events[event], of: items[place], cause, &news) }
+          orders.trim(to: bounds)
+        }
+      }
+    }
+    return news
+  }
+
+  /// An account that is followed hears of each of its own entries, also of one without an effect.
+  @inline(__always) private mutating func begin(_ item: borrowing AppliedRun.Item, _ news: inout News) {
+    guard case .command(let command) = item.entry.payload else { return }
+    var author: Int?
+    if case .order(let order) = command {
+      let owner = orders.makeOwner(order.account)
+      if orders.owners[owner].firstStamp == nil { orders.owners[owner].firstStamp = item.entry.stamp }
+      _ = orders.add(FinalOrder(OrderState(order, item.dot, item.entry.stamp)), owner: owner, changedEntry: entries)
+      author = owner
+    } else if !followedFills.isEmpty {
+      author = command.account.flatMap { orders.owner($0) }
+    }
+    if let author, orders.owners[author].isFollowed { _ = change(of: author, by: item.cause, &news) }
+  }
+
+  @inline(__always) private mutating func take(
+    _ event: OrderEvent, of item: borrowing AppliedRun.Item, _ cause: OrderState.Cause, _ news: inout News
+  ) {
+    switch event {
+    case .filled(let fill): take(fill, event, cause, &news)
+    case .instrumentDefined(let dot):
+      if case .command(.instrument(let instrument)) = item.entry.payload { define(dot, instrument.symbol) }
+    case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
+      // Only the author can have heard of this entry so far, unless orders expired with it.
+      guard case .command(let command) = item.entry.payload,
+        let place = news.changes[news.entryStart...].firstIndex(where: { $0.account == command.account })
+      else { return }
+      news.changes[place].rejection = (reason, name(of: other))
+    case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected:
+      guard let dot = event.subjects.first, let slot = orders.slot(of: dot) else { return }
+      apply(event, to: slot, cause, trade: nil, &news)
+    }
+  }
+
+  private mutating func take(_ fill: Fill, _ event: OrderEvent, _ cause: OrderState.Cause, _ news: inout News) {
+    fills += 1
+    let stored = StoredFill(fill, number: fills, stamp: cause.stamp)
+    news.fills.append(stored)
+    // Only tables that have lost rows give a present without an order that trades.
+    guard let maker = orders.slot(of: fill.maker), let taker = orders.slot(of: fill.taker) else { return distrust() }
+    let trade = OwnedFill(stored, maker: owner(of: maker), taker: owner(of: taker))
+    record(trade, maker: Int(orders.records[maker].owner), taker: Int(orders.records[taker].owner))
+    orders.records[maker].order.count(stored)
+    apply(event, to: maker, cause, trade: trade, &news)
+    orders.records[taker].order.count(stored)
+    apply(event, to: taker, cause, trade: trade, &news)
+  }
+
+  @inline(__always) private mutating func apply(
+    _ event: OrderEvent, to slot: Int, _ cause: OrderState.Cause, trade: @autoclosure () -> OwnedFill?,
+    _ news: inout News
+  ) {
+    guard !orders.records[slot].order.state.status.isTerminal else { return }
+    orders.records[slot].order.state.apply(event, by: cause)
+    orders.touch(slot, entry: entries)
+    if orders.records[slot].order.state.status.isTerminal { orders.retire(slot) }
+    let owner = Int(orders.records[slot].owner)
+    guard orders.owners[owner].isFollowed else { return }
+    var order = orders.records[slot].order
+    order.state.refersTo = name(of: order.state.refersTo)
+    let place = change(of: owner, by: cause, &news)
+    news.changes[place].steps.append(Change.Step(event: event, order: order, trade: trade()))
+  }
+
+  /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.
+  private func change(of owner: Int, by cause: OrderState.Cause, _ news: inout News) -> Int {
+    let account = orders.owners[owner].account
+    if let known = news.changes[news.entryStart...].firstIndex(where: { $0.account == account }) { return known }
+    news.changes.append(Change(account: account, entry: name(of: cause.entry), stamp: cause.stamp))
+    return news.changes.count - 1
+  }
+
+  @inline(__always) private func owner(of slot: Int) -> OwnedFill.Owner {
+    OwnedFill.Owner(
+      account: orders.records[slot].order.state.order.account, order: orders.records[slot].order.state.name)
+  }
+
+  private func name(of dot: Dot) -> Dot { orders.slot(of: dot).map { orders.records[$0].order.state.name } ?? dot }
+
+  // MARK: Markets
+
+  @inline(__always) func market(_ instrument: Dot) -> Int? {
+    marketIndex[instrument.key].flatMap { markets[$0].dot == instrument ? $0 : nil }
+  }
+
+  mutating func define(_ instrument: Dot, _ symbol: Symbol) {
+    marketIndex.set(instrument.key, to: markets.count)
+    markets.append(MarketRecord(instrument, symbol))
+  }
+
+  /// Adds a trade to holdings, candles and the newest trades.
+  /// - Parameters:
+  ///   - maker: slot of the account, as is `taker`.
+  @inline(__always) mutating func record(_ trade: OwnedFill, maker: Int, taker: Int) {
+    guard let market = market(trade.fill.instrument) else { return }
+    holdings.add(trade.fill, trade.fill.takerSide.opposite, owner: maker, market: market)
+    holdings.add(trade.fill, trade.fill.takerSide, owner: taker, market: market)
+    markets[market].add(trade)
+    if fillsKept >= bounds.fills, markets[market].recent.fills.count > bounds.fillsOfInstrument {
+      markets[market].recent.forgetOldest()
+    } else {
+      fillsKept += 1
+    }
+    record(trade, of: maker)
+    if taker != maker { record(trade, of: taker) }
+  }
+
+  @inline(__always) private mutating func record(_ trade: OwnedFill, of owner: Int) {
+    orders.owners[owner].lastFill = TradeMark(trade.fill)
+    guard orders.owners[owner].isFollowed else { return }
+    let account = orders.owners[owner].account
+    followedFills[account]?.fills.append(trade)
+    if followedFills[account]?.fills.count ?? 0 > bounds.ofFollowed { followedFills[account]?.forgetOldest() }
+  }
+
+  // MARK: Following
+
+  /// From now on `take` tells the account's changes, and memory keeps more of its ended orders and trades.
+  package mutating func follow(_ account: AccountID) {
+    let owner = orders.makeOwner(account)
+    guard !orders.owners[owner].isFollowed else { return }
+    orders.owners[owner].isFollowed = true
+    followedFills[account] = RecentFills(forgotten: lastFill(of: account))
+  }
+
+  package mutating func unfollow(_ account: AccountID) {
+    guard let owner = orders.owner(account) else { return }
+    orders.unfollow(owner)
+    followedFills[account] = nil
+  }
+
+  /// The account has no trade after this one.
+  func lastFill(of account: AccountID) -> TradeMark {
+    let last = orders.owner(account).map { orders.owners[$0].lastFill } ?? TradeMark()
+    guard let beginning, beginning.number > last.number else { return last }
+    return beginning
+  }
+}

@@ -1,0 +1,101 @@
+import OrderBook
+import Present
+import Primitives
+import RialtoClient
+
+// The node's own types as clients get them.
+
+extension Symbol {
+  /// Stands for an instrument that was never defined.
+  static let unknown = Symbol("UNKNOWN")!
+}
+
+extension OrderDetail {
+  /// Without fills.
+  init(_ state: OrderState, as dot: Dot, _ symbol: Symbol?, isFinal: Bool) {
+    let order = state.order
+    self.init(
+      dot: dot, stamp: state.stamp, clientOrderID: order.clientOrderID, symbol: symbol ?? .unknown,
+      account: order.account, side: order.side, type: order.type, timeInForce: order.timeInForce,
+      postOnly: order.postOnly, isFinal: isFinal, priceTicks: order.priceTicks, quantityLots: order.quantityLots,
+      stopPriceTicks: order.stopPriceTicks, displayLots: order.displayLots, expiry: order.expiry,
+      selfTradePrevention: order.selfTradePrevention, isWaiting: state.isWaiting, openLots: state.openLots,
+      filledLots: state.filledLots, status: state.status)
+    reason = state.reason
+  }
+}
+
+extension AccountOrder {
+  init(_ order: FinalOrder, _ symbol: Symbol?) {
+    let state = order.state
+    self.init(
+      detail: OrderDetail(state, as: state.name, symbol, isFinal: true), filledValue: order.filledValue,
+      preventedLots: state.preventedLots, triggered: state.triggeredStamp, changed: state.changedStamp,
+      refersTo: state.refersTo)
+  }
+}
+
+extension AccountTrade {
+  init(_ trade: OwnedFill, isMaker: Bool) {
+    let fill = trade.fill
+    self.init(
+      number: fill.number, stamp: fill.stamp, order: isMaker ? trade.maker.order : trade.taker.order,
+      counterparty: isMaker ? trade.taker.order : trade.maker.order,
+      side: isMaker ? fill.takerSide.opposite : fill.takerSide, isMaker: isMaker, priceTicks: fill.priceTicks,
+      quantityLots: fill.quantityLots)
+  }
+}
+
+extension [AccountTrade] {
+  /// An account's sides of trades, as many as fit into a window. A trade of the account with itself has both sides or
+  /// none in it, unless there is room for only one.
+  init(_ trades: [OwnedFill], of account: AccountID, _ window: HistoryWindow) {
+    var found: [[AccountTrade]] = []
+    var count = 0
+    for trade in window.isFromEnd ? trades.reversed() : trades {
+      let sides = [true, false].filter { ($0 ? trade.maker : trade.taker).account == account }
+      guard count + sides.count <= window.count || count == 0 else { break }
+      found.append(sides.prefix(window.count).map { AccountTrade(trade, isMaker: $0) })
+      count += sides.count
+    }
+    self = Array((window.isFromEnd ? found.reversed() : found).joined())
+  }
+}
+
+extension AccountEntry {
+  /// - Returns: nil if nothing has happened for the account: its node has only sent an order again that was there.
+  init?(_ change: PresentState.Change, symbol: (Dot) -> Symbol?) {
+    self.init(
+      entry: change.entry, stamp: change.stamp, rejection: change.rejection?.reason,
+      target: change.rejection?.order ?? .none)
+    var isSentAgain = false
+    for step in change.steps {
+      let state = step.order.state
+      if state.rejectReason == .repeated, state.refersTo == state.name {
+        isSentAgain = true
+      } else if let (kind, lots) = step.event.told {
+        let trade = step.trade.map { AccountTrade($0, isMaker: $0.fill.maker == state.dot) }
+        events.append(
+          AccountEvent(kind, AccountOrder(step.order, symbol(state.order.instrument)), lots: lots, trade: trade))
+      }
+    }
+    if isSentAgain, events.isEmpty { return nil }
+  }
+}
+
+extension OrderEvent {
+  /// Nil for an event that says nothing new to the order's owner.
+  fileprivate var told: (kind: AccountEvent.Kind, lots: Int64)? {
+    switch self {
+    case .accepted: (.placed, 0)
+    case .triggered: (.triggered, 0)
+    case .filled: (.traded, 0)
+    case .reduced(_, let lots, _): (.prevented, lots)
+    case .amended: (.amended, 0)
+    case .cancelled: (.cancelled, 0)
+    case .expired: (.expired, 0)
+    case .rejected: (.rejected, 0)
+    case .rested, .waiting, .refreshed, .instrumentDefined: nil
+    }
+  }
+}

@@ -1,0 +1,162 @@
+import OrderBook
+import Present
+import Primitives
+import RialtoClient
+import Storage
+
+/// Why memory and tables together cannot give a whole answer.
+enum HistoryGap: Error, Equatable {
+  /// Memory has forgotten what the tables do not have yet. They need this many final entries and fills.
+  case behind(entries: UInt64 = 0, fills: UInt64 = 0)
+  /// The answer reaches back before the snapshot with which the tables began.
+  case beforeSnapshot
+}
+
+/// Where the tables of a node begin that joined from a snapshot.
+typealias HistoryBeginning = (fills: UInt64, stamp: Stamp)
+
+/// The trades in memory that a window asks for.
+struct RecentPart<Row: Sendable>: Sendable {
+  /// Ascending.
+  let rows: [Row]
+  /// Memory has all trades after this one.
+  let forgotten: TradeMark
+  /// No older trade belongs into the window.
+  let isWhole: Bool
+
+  /// - Parameter row: nil for a trade that is not meant.
+  init(_ recent: RecentFills, _ window: HistoryWindow, row: (OwnedFill) -> Row?) {
+    var found: [Row] = []
+    for step in recent.fills.indices where found.count < window.count {
+      let trade = recent.fills[window.isFromEnd ? recent.fills.count - 1 - step : step]
+      if window.holds(trade.fill), let row = row(trade) { found.append(row) }
+    }
+    rows = window.isFromEnd ? found.reversed() : found
+    forgotten = recent.forgotten
+    isWhole = forgotten.number == 0 || window.begins(after: forgotten) || window.isFromEnd && rows.count == window.count
+  }
+}
+
+/// An account's orders in memory that the tables may lack, or have in an older state.
+struct RecentOrders: Sendable {
+  let orders: [FinalOrder]
+  /// Tables with this many final entries have all others.
+  let entriesForgotten: UInt64
+}
+
+/// Joins a part of the node's memory with its tables. An answer is whole as of the moment when the part was taken, or
+/// the reader throws the `HistoryGap`.
+///
+/// It holds no reference to the node, so that long lists can be read in another thread.
+struct HistoryReader {
+  let store: Store
+  /// Nil if nothing that is asked about can be older than the tables.
+  let beginning: HistoryBeginning?
+
+  // MARK: Trades
+
+  func trades(of instrument: Dot, _ window: HistoryWindow, _ recent: RecentPart<StoredFill>) throws -> [StoredFill] {
+    try join(window, recent, \.number) {
+      try store.fills(of: instrument, $0, count: window.count, fromEnd: window.isFromEnd)
+    }
+  }
+
+  func trades(
+    of account: AccountID, in instrument: Dot, _ window: HistoryWindow, _ recent: RecentPart<OwnedFill>
+  ) throws -> [OwnedFill] {
+    try join(window, recent, \.fill.number) {
+      try store.fills(of: account, in: instrument, $0, count: window.count, fromEnd: window.isFromEnd)
+    }
+  }
+
+  private func join<Row>(
+    _ window: HistoryWindow, _ recent: RecentPart<Row>, _ number: (Row) -> UInt64,
+    stored: (ClosedRange<UInt64>) throws -> [Row]
+  ) throws -> [Row] {
+    let held = store.counts().fills
+    var rows = try numbers(window).map(stored) ?? []
+    let endsInTables =
+      window.until < store.auditPosition.stamp.milliseconds || !window.isFromEnd && rows.count == window.count
+    if !endsInTables {
+      guard held >= recent.forgotten.number else { throw HistoryGap.behind(fills: recent.forgotten.number) }
+      rows += recent.rows.filter { number($0) > held }
+      rows = Array(window.isFromEnd ? rows.suffix(window.count) : rows.prefix(window.count))
+    }
+    guard let beginning, beginning.fills > 0 else { return rows }
+    guard
+      window.isFromEnd
+        ? rows.count == window.count : window.begins(after: TradeMark(number: beginning.fills, stamp: beginning.stamp))
+    else { throw HistoryGap.beforeSnapshot }
+    return rows
+  }
+
+  /// Numbers of the trades in the tables that a window is about; nil if there is none.
+  private func numbers(_ window: HistoryWindow) throws -> ClosedRange<UInt64>? {
+    var first = max(window.first, 1)
+    if window.first == 0, window.since > 0 {
+      first = try store.firstFill(notBefore: Stamp(milliseconds: min(window.since, HistoryWindow.timeMax)))
+    }
+    var last = store.counts().fills
+    if window.until < HistoryWindow.timeMax {
+      last = try store.firstFill(notBefore: Stamp(milliseconds: window.until + 1)) - 1
+    }
+    return first <= last ? first...last : nil
+  }
+
+  // MARK: Orders
+
+  /// An account's orders in one instrument. A repetition of an order is left out.
+  func orders(
+    of account: AccountID, in instrument: Dot, _ window: HistoryWindow, _ recent: RecentOrders
+  ) throws -> [FinalOrder] {
+    guard store.counts().entries >= recent.entriesForgotten else {
+      throw HistoryGap.behind(entries: recent.entriesForgotten)
+    }
+    let first = window.start ?? Stamp(milliseconds: window.first > 0 ? 0 : min(window.since, HistoryWindow.timeMax))
+    let last = Stamp(window.until << 16 | 0xffff)
+    let (number, byNumber) = (window.first, window.first > 0 && window.start == nil)
+    guard first <= last else { return [] }
+    var found: [Dot: FinalOrder] = [:]
+    for state in try store.orders(
+      of: account, in: instrument, first...last, from: number, byNumber: byNumber, count: window.count,
+      fromEnd: window.isFromEnd)
+    {
+      found[state.dot] = try withSums(state)
+    }
+    for order in recent.orders {
+      let state = order.state
+      guard state.order.instrument == instrument, (first...last).contains(state.stamp),
+        state.name.orderNumber >= number,
+        state.rejectReason != .repeated, found[state.dot]?.state.changedStamp ?? .zero <= state.changedStamp
+      else { continue }
+      found[state.dot] = order
+    }
+    let keys = found.map { (rank: byNumber ? $1.state.name.orderNumber : $1.state.stamp.value, dot: $0) }
+      .sorted { ($0.rank, $0.dot) < ($1.rank, $1.dot) }
+    let page = window.isFromEnd ? keys.suffix(window.count) : keys.prefix(window.count)
+    if let beginning, first <= beginning.stamp {
+      guard window.isFromEnd, page.count == window.count, page.first?.rank ?? 0 > beginning.stamp.value else {
+        throw HistoryGap.beforeSnapshot
+      }
+    }
+    return page.compactMap { found[$0.dot] }
+  }
+
+  /// A row with the sums of its fills.
+  func withSums(_ state: OrderState) throws -> FinalOrder {
+    var order = FinalOrder(state)
+    if state.filledLots > 0 { for fill in try store.fills(of: state.dot) { order.count(fill) } }
+    return order
+  }
+}
+
+extension HistoryWindow {
+  /// Whether a trade is within its bounds, whatever its count.
+  func holds(_ fill: StoredFill) -> Bool {
+    (first > 0 ? fill.number >= first : fill.stamp.milliseconds >= since) && fill.stamp.milliseconds <= until
+  }
+
+  fileprivate func begins(after mark: TradeMark) -> Bool {
+    first > 0 ? first > mark.number : since > mark.stamp.milliseconds
+  }
+}

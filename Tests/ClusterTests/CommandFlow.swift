@@ -1,0 +1,90 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// Commands of all kinds around one price, as the book takes them; the same for the same seed.
+struct CommandFlow: ~Copyable {
+  static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
+  private var engine = MatchingEngine()
+  private var generator: SeededGenerator
+  private var sequences: [UInt64] = [0, 0, 0]
+  private var milliseconds: UInt64 = 1_700_000_000_000
+  private var placed: [(dot: Dot, order: Order)] = []
+
+  var openOrders: [RestingOrder] { engine.openOrders }
+
+  init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
+
+  mutating func run(_ entries: Int) -> AppliedRun {
+    var run = AppliedRun()
+    if sequences[0] == 0 { apply(.instrument(Instrument(symbol: TestCluster.symbol)), at: 0, &run) }
+    for _ in 0..<entries { apply(command(), at: Int(generator.below(3)), &run) }
+    return run
+  }
+
+  private mutating func apply(_ command: Command?, at origin: Int, _ run: inout AppliedRun) {
+    sequences[origin] += 1
+    milliseconds += generator.below(50) + 1
+    let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
+    let stamp = Stamp(milliseconds: milliseconds)
+    if case .order(let order)? = command { placed.append((dot, order)) }
+    var tape = EventTape()
+    engine.apply(command, at: dot, stamp: stamp, into: &tape)
+    let other = CheckpointAttestation(number: 1, fills: 0, bookHash: .zero, checkpointHash: .zero)
+    let entry = Entry(stamp: stamp, payload: command.map { .command($0) } ?? .checkpoint(other))
+    run.append(dot: dot, entry: entry, events: tape.run(from: 0, to: tape.end))
+  }
+
+  private mutating func account() -> AccountID { AccountID(generator.below(4) + 1) }
+
+  private mutating func command() -> Command? {
+    switch generator.below(20) {
+    case 0: return nil
+    case 1: return .cancelAll(CancelAll(account: account()))
+    case 2, 3, 4: return target().map { .cancel(Cancel(account: $0.account, target: $0.target)) }
+    case 5, 6, 7:
+      return target().map {
+        let quantity = generator.chance(2, of: 3) ? Int64(generator.pick(1...12)) : nil
+        let price = generator.chance(1, of: 2) ? 1_000 + Int64(generator.pick(0...10)) : nil
+        return .amend(Amend(account: $0.account, target: $0.target, priceTicks: price, quantityLots: quantity))
+      }
+    case 8:
+      // The same order once more, under its first dot or its client order id.
+      guard let (dot, before) = placed.randomElement(using: &generator) else { return nil }
+      var order = before
+      if generator.chance(2, of: 3) { order.firstDot = order.firstDot.isNone ? dot : order.firstDot }
+      return .order(order)
+    default: return .order(order())
+    }
+  }
+
+  /// Mostly an open order's, and mostly by its owner.
+  private mutating func target() -> (account: AccountID, target: OrderReference)? {
+    guard let (dot, order) = placed.suffix(60).randomElement(using: &generator) else { return nil }
+    let owner = generator.chance(1, of: 10) ? account() : order.account
+    let isByID = !order.clientOrderID.isNone && generator.chance(1, of: 2)
+    return (owner, isByID ? .client(order.clientOrderID) : .dot(dot))
+  }
+
+  private mutating func order() -> Order {
+    let type = OrderType.allCases[generator.chance(2, of: 3) ? 0 : generator.pick(0...3)]
+    let timeInForce = TimeInForce.allCases[generator.chance(1, of: 2) ? 0 : generator.pick(0...3)]
+    let hasID = generator.chance(2, of: 3)
+    var order = Order(
+      instrument: Self.instrument, account: account(), side: generator.chance(1, of: 2) ? .buy : .sell, type: type,
+      timeInForce: timeInForce,
+      priceTicks: type == .limit || type == .stopLimit ? 1_000 + Int64(generator.pick(0...10)) : 0,
+      quantityLots: Int64(generator.pick(0...12)),
+      selfTradePrevention: SelfTradePrevention.allCases[generator.pick(0...4)], postOnly: generator.chance(1, of: 9),
+      stopPriceTicks: type == .stop || type == .stopLimit ? 1_000 + Int64(generator.pick(0...10)) : 0,
+      displayLots: generator.chance(1, of: 6) ? 2 : 0,
+      expiry: timeInForce == .goodTillDate ? Stamp(milliseconds: milliseconds + generator.below(2_000)) : .zero,
+      clientOrderID: hasID ? ClientOrderID(generator.below(1 << 40) + 1) : .none,
+      clientTimeMilliseconds: hasID ? milliseconds : 0)
+    // Of a dot that is void: its node has sent it again.
+    if generator.chance(1, of: 12) {
+      order.firstDot = Dot(origin: OriginIndex(7), sequence: generator.below(1 << 30) + 1)
+    }
+    return order
+  }
+}

@@ -1,0 +1,260 @@
+import EventLog
+import Foundation
+import OrderBook
+import Present
+import Primitives
+import RialtoClient
+import Storage
+import Testing
+
+@testable import Server
+
+/// Memory, alone or joined with tables that are behind, says what complete tables say.
+@Suite(.endsIfItHangs) struct PresentTests {
+  private static let instrument = CommandFlow.instrument
+  private static let accounts = (1...4).map { AccountID($0) }
+
+  private func withStore(_ body: (Store) throws -> Void) throws {
+    let directory = NSTemporaryDirectory() + "rialto-present-\(UUID().uuidString)"
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let store = try Store.open(directory: directory, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
+    defer { store.close() }
+    try body(store)
+  }
+
+  /// It forgets soon.
+  private func small() -> PresentState {
+    var present = PresentState()
+    (present.bounds.endedOrders, present.bounds.ofFollowed) = (150, 10)
+    (present.bounds.fills, present.bounds.fillsOfInstrument) = (40, 8)
+    return present
+  }
+
+  private func expectSame(_ one: PresentState, _ other: PresentState) {
+    #expect((one.position, one.entries, one.fills) == (other.position, other.entries, other.fills))
+    for account in Self.accounts {
+      #expect(one.openOrders(of: account) == other.openOrders(of: account))
+      #expect(one.holdings(of: account) == other.holdings(of: account) && !one.holdings(of: account).isEmpty)
+    }
+    for length in CandleLength.allCases {
+      #expect(one.candles(of: Self.instrument, length) == other.candles(of: Self.instrument, length))
+    }
+    #expect(
+      one.recentFills(of: Self.instrument).fills.suffix(8) == other.recentFills(of: Self.instrument).fills.suffix(8))
+  }
+
+  @Test(arguments: 1...8 as ClosedRange<UInt64>) func followersHearWhatTheTablesHave(seed: UInt64) throws {
+    try withStore { store in
+      var flow = CommandFlow(seed: seed)
+      try store.writeAudit(flow.run(400))
+      var present = try PresentState(tables: store, beginning: nil)
+      let (followed, began) = ([AccountID(1), AccountID(3)], present.fills)
+      for account in followed { present.follow(account) }
+      var events: [AccountEvent] = []
+      for _ in 0..<12 {
+        let run = flow.run(300)
+        let changes = present.take(run).changes
+        #expect(present.take(run).changes.isEmpty, "entries were taken twice")
+        #expect(changes.allSatisfy { followed.contains($0.account) })
+        try store.writeAudit(run)
+        events += changes.flatMap { AccountEntry($0) { _ in TestCluster.symbol }?.events ?? [] }
+      }
+
+      var last: [Dot: AccountOrder] = [:]
+      for event in events where event.kind != .rejected { last[event.order.dot] = event.order }
+      #expect(last.count > 300 && Set(events.map(\.kind)) == Set(AccountEvent.Kind.allCases))
+      let reader = HistoryReader(store: store, beginning: nil)
+      for order in last.values {
+        let row = try #require(
+          try store.order(order.dot) ?? store.order(account: order.detail.account, firstDot: order.dot))
+        #expect(order == AccountOrder(try reader.withSums(row), TestCluster.symbol), "\(order.dot)")
+      }
+      // Each trade once for each side that is followed.
+      let told = events.compactMap(\.trade)
+      let sides = try store.fills(from: began + 1, count: .max).flatMap { [$0.maker, $0.taker] }
+      let expected = try sides.count { followed.contains(try #require(try store.order($0)).order.account) }
+      #expect(told.count == expected && Set(told.map { [$0.number, $0.isMaker ? 1 : 0] }).count == expected)
+
+      present.unfollow(followed[0])
+      #expect(Set(present.take(flow.run(100)).changes.map(\.account)) == [followed[1]])
+    }
+  }
+
+  /// From all entries, from its own bytes, or from the tables: it is the same, and it has the book's open orders.
+  @Test(arguments: 1...8 as ClosedRange<UInt64>) func everySourceGivesTheSame(seed: UInt64) throws {
+    try withStore { store in
+      var flow = CommandFlow(seed: seed)
+      var whole = small()
+      let first = flow.run(3_000)
+      _ = whole.take(first)
+      try store.writeAudit(first)
+      try store.savePresent(whole.bytes)
+      var saved = try PresentState(bytes: try store.savedPresent())
+      var derived = try PresentState(tables: store, beginning: nil)
+      let second = flow.run(1_000)
+      _ = (whole.take(second), saved.take(second), derived.take(second))
+      expectSame(whole, saved)
+      expectSame(whole, derived)
+
+      let open = Self.accounts.flatMap { whole.openOrders(of: $0) }.map(\.state).sorted { $0.dot < $1.dot }
+      let book = flow.openOrders.sorted { $0.dot < $1.dot }
+      #expect(!book.isEmpty && open.map(\.dot) == book.map(\.dot))
+      #expect(open.map { [$0.openLots, $0.filledLots] } == book.map { [$0.openLots, $0.filledLots] })
+
+      try store.writeAudit(second)
+      let fills = try store.fills(from: 1, count: .max)
+      let holdings = Self.accounts.flatMap { whole.holdings(of: $0) }
+      let value = fills.reduce(0) { $0 + $1.value }
+      #expect(holdings.reduce(0) { $0 + $1.boughtValue } == value && holdings.reduce(0) { $0 + $1.soldValue } == value)
+      for length in CandleLength.allCases {
+        let candles = whole.candles(of: Self.instrument, length).candles
+        let periods = fills.map { $0.stamp.milliseconds / 1_000 / length.seconds }
+        #expect(candles.map(\.period) == Set(periods).sorted() && candles.reduce(0) { $0 + $1.value } == value)
+      }
+    }
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func damagedBytesAreRefused(seed: UInt64) throws {
+    var flow = CommandFlow(seed: seed)
+    var (present, generator) = (small(), SeededGenerator(seed: seed))
+    _ = present.take(flow.run(300))
+    let bytes = present.bytes
+    for _ in 0..<50 {
+      var damaged = bytes
+      damaged[generator.pick(0...bytes.count - 1)] ^= 1 << generator.below(8)
+      #expect(throws: CodecError.self) { try PresentState(bytes: damaged) }
+      #expect(throws: CodecError.self) {
+        try PresentState(bytes: Array(bytes.prefix(generator.pick(0...bytes.count - 1))))
+      }
+    }
+  }
+
+  /// However far the tables are behind, a list is the true one or is refused.
+  @Test(arguments: 1...6 as ClosedRange<UInt64>) func listsAreWholeOrRefused(seed: UInt64) throws {
+    try withStore { store in
+      var flow = CommandFlow(seed: seed)
+      var (present, generator) = (small(), SeededGenerator(seed: seed))
+      present.follow(AccountID(1))
+      let reader = HistoryReader(store: store, beginning: nil)
+      var (answered, refused) = (0, 0)
+      for lag in [300, 20, 100, 600, 40, 900, 60] {
+        let run = flow.run(lag)
+        _ = present.take(run)
+        let questions = (0..<30).map { _ in
+          (account: Self.accounts[generator.pick(0...3)], window: window(present, &generator))
+        }
+        let early = try questions.map { try lists($0.account, $0.window, present, reader) }
+        try store.writeAudit(run)
+        for (question, early) in zip(questions, early) {
+          for (list, truth) in zip(early, try truth(question.account, question.window, store)) {
+            if list == nil { refused += 1 } else { answered += 1 }
+            #expect(list ?? truth == truth, "\(question), \(lag) behind")
+          }
+        }
+      }
+      #expect(answered > 200 && refused > 20)
+    }
+  }
+
+  private func window(_ present: PresentState, _ generator: inout SeededGenerator) -> HistoryWindow {
+    let time = present.position.stamp.milliseconds - generator.below(30_000)
+    let count = generator.pick(1...40)
+    return switch generator.below(4) {
+    case 0: HistoryWindow(count: count)
+    case 1: HistoryWindow(until: time, count: count)
+    case 2: HistoryWindow(since: time, until: time + generator.below(20_000), count: count)
+    default: HistoryWindow(first: generator.below(present.fills + 2) + 1, count: count)
+    }
+  }
+
+  /// All trades, the account's trades and its orders; nil for a list that is refused.
+  private func lists(
+    _ account: AccountID, _ window: HistoryWindow, _ present: PresentState, _ reader: HistoryReader
+  ) throws -> [[AnyHashable]?] {
+    func unlessBehind(_ read: () throws -> [AnyHashable]) throws -> [AnyHashable]? {
+      do { return try read() } catch HistoryGap.behind { return nil }
+    }
+    let all = RecentPart(present.recentFills(of: Self.instrument), window, row: \.fill)
+    let own = RecentPart(present.recentFills(of: Self.instrument, for: account), window) {
+      [$0.maker.account, $0.taker.account].contains(account) ? $0 : nil
+    }
+    let orders = RecentOrders(
+      orders: present.orders(of: account, changedAfter: reader.store.counts().entries) { _ in true },
+      entriesForgotten: present.entriesForgotten(of: account))
+    return [
+      try unlessBehind { all.isWhole ? all.rows : try reader.trades(of: Self.instrument, window, all) },
+      try unlessBehind {
+        (own.isWhole ? own.rows : try reader.trades(of: account, in: Self.instrument, window, own)).map(\.fill)
+      },
+      try unlessBehind { try reader.orders(of: account, in: Self.instrument, window, orders).map(\.state) },
+    ]
+  }
+
+  /// The same lists from complete tables, row by row and without an index.
+  private func truth(_ account: AccountID, _ window: HistoryWindow, _ store: Store) throws -> [[AnyHashable]] {
+    func page<Row: Hashable>(_ rows: [Row]) -> [AnyHashable] {
+      Array(window.isFromEnd ? rows.suffix(window.count) : rows.prefix(window.count))
+    }
+    let orders = try everyOrder(store).filter { $0.order.account == account && $0.rejectReason != .repeated }
+    let (dots, fills) = (Set(orders.map(\.dot)), try store.fills(from: 1, count: .max).filter(window.holds))
+    let inTime = orders.filter { (window.since...window.until).contains($0.stamp.milliseconds) }
+    let byNumber = orders.sorted { ($0.name.orderNumber, $0.dot) < ($1.name.orderNumber, $1.dot) }
+    return [
+      page(fills), page(fills.filter { dots.contains($0.maker) || dots.contains($0.taker) }),
+      page(window.first > 0 ? byNumber : inTime),
+    ]
+  }
+
+  private func everyOrder(_ store: Store) throws -> [OrderState] {
+    let dots = (0..<3).flatMap { origin in
+      (1...store.counts().entries / 2).map { Dot(origin: OriginIndex(UInt32(origin)), sequence: $0) }
+    }
+    return try dots.compactMap { try store.order($0) }.sorted { $0.stamp < $1.stamp }
+  }
+
+  /// An entry of the account is told whether or not it had an effect.
+  @Test func ownEntriesAreAlwaysTold() {
+    let account = AccountID(1)
+    var present = PresentState()
+    present.follow(account)
+    func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(0), sequence: sequence) }
+    var run = AppliedRun()
+    let cancel = Cancel(account: account, target: .dot(dot(9)))
+    run.append(
+      dot: dot(1), entry: Entry(stamp: Stamp(1), payload: .command(.cancel(cancel))),
+      events: [.rejected(entry: dot(1), reason: .notOpen, order: dot(9))])
+    run.append(
+      dot: dot(2), entry: Entry(stamp: Stamp(2), payload: .command(.cancelAll(CancelAll(account: account)))),
+      events: [])
+    run.append(
+      dot: dot(3), entry: Entry(stamp: Stamp(3), payload: .command(.cancelAll(CancelAll(account: AccountID(2))))),
+      events: [])
+    #expect(
+      present.take(run).changes.map { AccountEntry($0) { _ in nil } } == [
+        AccountEntry(entry: dot(1), stamp: Stamp(1), rejection: .notOpen, target: dot(9)),
+        AccountEntry(entry: dot(2), stamp: Stamp(2)),
+      ])
+  }
+
+  @Test func longEntriesAreToldInParts() throws {
+    let order = AccountOrder(FinalOrder(OrderState(blank: Self.instrument, openLots: 1, filledLots: 0)), nil)
+    func entry(_ number: UInt64, _ events: Int) -> AccountEntry {
+      AccountEntry(
+        entry: Dot(origin: OriginIndex(1), sequence: number), stamp: Stamp(number),
+        events: Array(repeating: AccountEvent(.placed, order), count: events))
+    }
+    let sizes = [0, 500, 12, 1, 600, 1_024, 1_025, 0, 3]
+    let updates = AccountUpdate.entries(inParts: sizes.enumerated().map { entry(UInt64($0.offset) + 1, $0.element) })
+    var found = Array(repeating: 0, count: sizes.count)
+    for update in updates {
+      guard case .entries(let entries) = update else { continue }
+      #expect(entries.reduce(0) { $0 + max($1.events.count, 1) } <= AccountUpdate.eventsMax)
+      for entry in entries {
+        let place = Int(entry.stamp.value) - 1
+        found[place] += entry.events.count
+        #expect(entry.isTruncated == (found[place] < sizes[place]))
+      }
+    }
+    #expect(found == sizes)
+  }
+}

@@ -1,0 +1,24 @@
+import Present
+import Primitives
+import RialtoClient
+
+/// A node's present as another node or a gateway gets it.
+enum PresentChecks {
+  /// First byte: which part.
+  @Sendable static func part(_ input: [UInt8]) throws(Finding) -> Bool {
+    let bytes = Array(input.dropFirst())
+    switch input.first {
+    case 0?:
+      guard let question = try? PresentQuestion(bytes: bytes) else { return false }
+      try expect(question.bytes == bytes, "encodes to other bytes")
+    case 1?:
+      guard let page = try? CandlePage(bytes: bytes) else { return false }
+      try expect(page.bytes == bytes, "encodes to other bytes")
+    default:
+      // No fuzzer would find the hash.
+      guard let again = try? PresentState(bytes: bytes + SHA256().hash(bytes).bytes).bytes else { return false }
+      try expect((try? PresentState(bytes: again))?.bytes == again, "what is encoded decodes to something else")
+    }
+    return true
+  }
+}
