@@ -22,6 +22,19 @@ struct OrderAnswerTests {
         """)
   }
 
+  /// 503 says that nothing has happened.
+  @Test(arguments: [false, true]) func aRefusalIsUncertainIfAnotherNodeMayHaveTheCommand(wasSentBefore: Bool) async {
+    let fate = await withCheckedContinuation { waiter in
+      let submission = Submission(
+        .cancelAll(CancelAll(account: AccountID(7))), Market.bitcoin.instrument.symbol, name: nil,
+        deadlineMilliseconds: 0, waiter)
+      submission.wasSentBefore = wasSentBefore
+      submission.refuse(.refused(RequestRefusal(.notReady, "this node only follows")))
+    }
+    let status = if case .failed(let error) = fate { error.status } else { 0 }
+    #expect(status == (wasSentBefore ? 504 : 503))
+  }
+
   @Test func aNewOrderIsToldWithItsTrades() {
     var order = AccountOrder.limit(
       "0-2003", .buy, priceTicks: 0, lots: 75_000_000, name: "my-order-9", at: 1_790_000_000_456)
@@ -158,10 +171,13 @@ struct OrderAnswerTests {
   }
 
   @Test func ordersHaveNumbersAndNames() throws {
-    #expect(try Self.naming([("orderId", "131203072")]).reference == .dot(Dot("0-2002")!))
-    #expect(try Self.naming([("orderId", "5")]).reference == nil)
-    #expect(try Self.naming([("origClientOrderId", "a")]).reference == .client(ClientOrderID("a")!))
-    #expect(try Self.naming([("origClientOrderId", "rialto-0-5")]).reference == .dot(Dot("0-5")!))
+    #expect(try Self.naming([("orderId", "131203072")]).references == [.dot(Dot("0-2002")!)])
+    #expect(try Self.naming([("orderId", "5")]).references.isEmpty)
+    #expect(try Self.naming([("origClientOrderId", "a")]).references == [.client(ClientOrderID("a")!)])
+    #expect(
+      try Self.naming([("origClientOrderId", "rialto-0-5")]).references == [
+        .client(ClientOrderID("rialto-0-5")!), .dot(Dot("0-5")!),
+      ])
     let both = [("orderId", "131203072"), ("origClientOrderId", "my-order-8")]
     #expect(try Self.naming(both).fits(Self.partlyFilled, .bitcoin))
     #expect(try !Self.naming([both[0], ("origClientOrderId", "other")]).fits(Self.partlyFilled, .bitcoin))

@@ -48,8 +48,7 @@ struct AccountBook: Sendable {
 
   mutating func take(_ event: AccountEvent) {
     take(event.order)
-    // Those of orders without a client order id are in no account's history.
-    guard let trade = event.trade, !event.order.detail.clientOrderID.isNone else { return }
+    guard let trade = event.trade else { return }
     let symbol = event.order.detail.symbol
     switch counting {
     case .off: break
@@ -74,10 +73,14 @@ struct AccountBook: Sendable {
     let (lots, value) = isOpen ? order.locked : (0, 0)
     let (lotsBefore, valueBefore) = before?.locked ?? (0, 0)
     guard lots != lotsBefore || value != valueBefore else { return }
-    positions[order.detail.symbol, default: .none].lockedLots += lots
+    hold((lots, value), of: order.detail.symbol)
     positions[order.detail.symbol, default: .none].lockedLots -= lotsBefore
-    positions[order.detail.symbol, default: .none].lockedValue += value
     positions[order.detail.symbol, default: .none].lockedValue -= valueBefore
+  }
+
+  mutating func hold(_ more: Hold, of symbol: Symbol) {
+    positions[symbol, default: .none].lockedLots += more.lots
+    positions[symbol, default: .none].lockedValue += more.value
   }
 
   // MARK: Dates
@@ -132,8 +135,7 @@ extension AccountBook.Position {
 }
 
 extension AccountOrder {
-  /// What an open order holds back: a sell order lots, a buy order price × lots.
-  var locked: (lots: UInt128, value: UInt128) {
+  var locked: Hold {
     let lots = UInt128(detail.openLots)
     if detail.side == .sell { return (lots, 0) }
     return (0, lots * UInt128(detail.priceTicks == 0 ? detail.stopPriceTicks : detail.priceTicks))

@@ -28,6 +28,12 @@ extension AccountOrder {
     self.detail.isWaiting = detail.stopPriceTicks != 0
   }
 
+  /// What it has traded in money. -1 is how this API says that it is not known: the node has the order from a snapshot,
+  /// and lacks its earlier fills.
+  func filledMoney(_ market: Market) -> String {
+    detail.stamp == .zero && detail.filledLots > 0 ? "-1" : market.money(filledValue)
+  }
+
   /// By time, then by number.
   func isOlder(than other: AccountOrder) -> Bool {
     (detail.stamp.milliseconds, dot.orderNumber) < (other.detail.stamp.milliseconds, other.dot.orderNumber)
@@ -151,7 +157,7 @@ extension AccountOrder {
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["origQuoteOrderQty"] = market.money(0)
-    json["cummulativeQuoteQty"] = market.money(filledValue)
+    json["cummulativeQuoteQty"] = filledMoney(market)
     json["status"] = status
     json["timeInForce"] = OrderWords.word(detail.timeInForce)
     json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)

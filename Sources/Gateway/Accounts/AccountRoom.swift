@@ -17,6 +17,11 @@ final class AccountRoom: @unchecked Sendable {
   private(set) var changed = Stamp.zero
   var lastUsedMilliseconds = AccountRooms.now()
 
+  /// The node enforces the account's orders a second. This copy tells beforehand what it will say.
+  var pace = OrderPace()
+  /// The last order of the last list of all its orders.
+  var lastListed = Dot.none
+
   // Connection
   /// Connects it, again and again.
   var keeper: Task<Void, Never>?
@@ -47,6 +52,8 @@ final class AccountRoom: @unchecked Sendable {
   private var tentative: [Dot: Submission] = [:]
   /// Of those, the first order with each client order id. Later ones repeat it.
   private var firstTentative: [ClientOrderID: Dot] = [:]
+  /// Orders that hold funds back, and that the node has not answered yet.
+  private var unanswered: [ObjectIdentifier: Submission] = [:]
   /// Waits for the next connection.
   private(set) var unsent: [Submission] = []
   private var entries: UInt64 = 0
@@ -119,7 +126,7 @@ final class AccountRoom: @unchecked Sendable {
 
   private func giveUpUnsent(where isOver: (Submission) -> Bool) {
     for submission in unsent where isOver(submission) {
-      submission.end(.failed(submission.wasSentBefore ? .timeout : .unavailable("No node answers.")))
+      submission.refuse(.unavailable("No node answers."))
     }
     unsent.removeAll { !$0.isAwaited }
   }
@@ -134,19 +141,21 @@ final class AccountRoom: @unchecked Sendable {
   }
 
   func send(_ submission: Submission) {
-    guard !isClosed else { return submission.end(.failed(submission.wasSentBefore ? .timeout : .closing)) }
+    guard !isClosed else { return submission.refuse(.closing) }
     guard isReady, let client else { return unsent.append(submission) }
+    if submission.hold != (0, 0) { unanswered[ObjectIdentifier(submission)] = submission }
     client.submit([submission.command]) { [self, connection] _, outcome in take(outcome, submission, connection) }
   }
 
   private func take(_ outcome: Outcome, _ submission: Submission, _ connection: Int) {
     let isCurrent = connection == self.connection
+    unanswered[ObjectIdentifier(submission)] = nil
     switch outcome {
     case .accepted(let acceptance) where isCurrent: take(acceptance, submission)
     case .refused(let refusal):
       submission.refusals += 1
       guard refusal.mayBeTakenElsewhere, submission.refusals < rooms.nodes else {
-        return submission.end(.failed(.refused(refusal)))
+        return submission.refuse(.refused(refusal))
       }
       unsent.append(submission)
       if isCurrent { loseConnection(.requestRefused(refusal)) }
@@ -234,7 +243,7 @@ final class AccountRoom: @unchecked Sendable {
       {
         rooms.gateway?.assumeIsolated { $0.tellWatchers(of: self, order, isCorrection: isCorrection) }
       }
-      if isCutOff { removeTentative(update.entry)?.end(.failed(RejectReason.sealed.apiError)) }
+      if isCutOff { removeTentative(update.entry)?.refuse(RejectReason.sealed.apiError) }
     }
   }
 
@@ -293,6 +302,14 @@ final class AccountRoom: @unchecked Sendable {
   /// Those that are not final yet. A repeated order is none of its own.
   var tentativeOrders: [AccountOrder] {
     firstTentative.compactMap { id, dot in book[.client(id)] == nil ? tentative[dot]?.order : nil }
+  }
+
+  /// Orders from the moment that they are sent until they are final, each once.
+  var ordersUnderWay: [Submission] {
+    var seen: Set<ClientOrderID> = []
+    return (Array(tentative.values) + unanswered.values + unsent).filter { submission in
+      submission.clientOrderID.map { book[.client($0)] == nil && seen.insert($0).inserted } ?? false
+    }
   }
 
   /// An open order, or one that is not final yet.

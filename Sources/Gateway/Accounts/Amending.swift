@@ -31,7 +31,7 @@ extension AccountOrder {
         json["executedQty"] = market.quantity(detail.filledLots)
         json["preventedQty"] = market.quantity(preventedLotsInAll)
         json["quoteOrderQty"] = market.money(0)
-        json["cumulativeQuoteQty"] = market.money(filledValue)
+        json["cumulativeQuoteQty"] = filledMoney(market)
         json["status"] = status
         json["timeInForce"] = OrderWords.word(detail.timeInForce)
         json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
@@ -50,8 +50,7 @@ extension Gateway {
     let naming = try OrderNaming(parameters)
     let within = try parameters.finalWithin()
     guard let lots = try parameters.count("newQty", of: market.instrument.lot, isNeeded: true) else { throw .lotSize }
-    guard let reference = naming.reference, let order = try await find(reference, of: account),
-      naming.fits(order, market)
+    guard let order = try await find(naming.references, of: account, isOpen: true), naming.fits(order, market)
     else { throw .notAmended("Unknown order sent.") }
     if let name = parameters["newClientOrderId"], name != order.name { throw .invalid("newClientOrderId") }
     if let flaw = order.flaw(ofAmendTo: lots) { throw flaw }

@@ -1,3 +1,4 @@
+import NIOCore
 import RialtoClient
 
 /// What became of a cancel and of the order that was to take its place.
@@ -54,6 +55,17 @@ extension Gateway {
       finalWithinMilliseconds: try parameters.finalWithin())
     // What is malformed cancels nothing.
     let order = try orderRequest(call, market)
+    let cancelsAtLimit = try parameters.word(
+      "orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true],
+      else: .invalid("orderRateLimitExceededMode"))
+    // The new order counts before the cancel is sent, whatever becomes of it.
+    let count = Result { () throws(APIError) in try limits.countOrder(of: account) }
+    if case .failure(let error) = count, cancelsAtLimit != true { throw error }
+    if cancelsAtLimit != true, let limit = trust.limits[account]?.ordersPerSecond,
+      let refusal = accounts.all[account]?.pace.refusal(of: account, perSecond: limit, now: .now())
+    {
+      throw .refused(refusal)
+    }
     var outcome: CancelReplace
     do throws(APIError) {
       outcome = CancelReplace(cancelled: .success(try await self.cancel(cancel, market, account)))
@@ -62,7 +74,7 @@ extension Gateway {
       if stopsOnFailure { return try outcome.answer() }
     }
     do throws(APIError) {
-      outcome.placed = .success(try await place(order, market))
+      outcome.placed = .success(try await place(order, market, counted: try count.get()))
     } catch {
       outcome.placed = .failure(error)
     }

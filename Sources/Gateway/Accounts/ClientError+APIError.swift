@@ -3,6 +3,11 @@ import RialtoClient
 extension APIError {
   static let closing = unavailable("The gateway is closing.")
 
+  /// - Parameter lack: what history the node lacks.
+  static func unknownOrder(because lack: String) -> APIError {
+    APIError(400, -2013, "Order does not exist, as far as is known here: \(lack).")
+  }
+
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }

@@ -61,7 +61,7 @@ struct ExecutionReport: Sendable {
       json["m"] = event.trade?.isMaker ?? false
       json["M"] = false
       json[time: "O"] = detail.stamp.milliseconds
-      json["Z"] = market.money(order.filledValue)
+      json["Z"] = order.filledMoney(market)
       json["Y"] = market.money(event.trade?.value ?? 0)
       json["Q"] = market.money(0)
       json["V"] = OrderWords.word(detail.selfTradePrevention)

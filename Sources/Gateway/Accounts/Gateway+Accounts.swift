@@ -67,46 +67,62 @@ extension Gateway {
     }
   }
 
-  /// Refuses an order that costs more than its account has.
-  ///
-  /// What is known here counts: not what other nodes have just taken. Nobody knows what a market order will cost; it
-  /// needs something to pay with.
-  func checkFunds(_ order: Order, _ market: Market) async throws(APIError) {
-    let room = try await countedRoom(order.account)
-    let asset = order.side == .buy ? market.quote : market.base
-    let new = AccountOrder(tentative: order, Acceptance(dot: .none, stamp: .zero), market.instrument.symbol)
-    // Orders that are not final yet hold back as much as if they were open.
-    let underWay = AccountBook(room.tentativeOrders + [new])
-    let assets = accounts.assets(of: self.market.markets)
-    let costs = underWay.balances([asset], assets, self.market.markets, credit: 0)
-    guard let balance = balances(in: room, [asset]).first, let cost = costs.first else { return }
-    let rest = balance.free - cost.locked
-    if rest.isNegative || new.locked == (0, 0) && rest == .zero { throw .funds }
-  }
-
   // MARK: History
 
   func allOrders(_ call: Call) async throws(APIError) -> JSON {
     let market = try await self.market(call)
-    let window = try call.parameters.window(first: "orderId")
+    let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
+    let window = try await byTime(asked, of: account)
     // First, so that one that becomes final meanwhile is not lost between the two.
-    let tentative = try await room(try call.signer()).tentativeOrders.filter {
+    let tentative = try await room(account).tentativeOrders.filter {
       $0.detail.symbol == market.instrument.symbol && $0.dot.orderNumber >= window.first
-        && $0.detail.stamp.milliseconds >= window.since && $0.detail.stamp.milliseconds <= window.until
+        && $0.detail.stamp >= window.start ?? Stamp(milliseconds: window.since)
+        && $0.detail.stamp.milliseconds <= window.until
     }
-    let final = try await ask(try call.signer()) { (client) throws(ClientError) in
-      try await client.finalOrders(of: market.dot, window)
+    let final = try await ask(account) { (client) throws(ClientError) in
+      do throws(ClientError) {
+        return try await client.finalOrders(of: market.dot, window)
+      } catch {
+        // A node of an earlier version lists by number only.
+        guard case .requestRefused(let refusal) = error, refusal.code == .unsupported else { throw error }
+        return try await client.finalOrders(of: market.dot, asked)
+      }
     }
     let known = Set(final.map(\.dot))
     // A repeated order is none of its own.
     let orders =
       final.filter { $0.detail.rejectReason != .repeated }
       + tentative.filter { !known.contains($0.dot) }.sorted { $0.isOlder(than: $1) }
-    return JSON.array { json in
-      for order in window.isFromEnd ? orders.suffix(window.count) : orders.prefix(window.count) {
-        json.element(order.json(market))
+    let page = window.isFromEnd ? orders.suffix(window.count) : orders.prefix(window.count)
+    if let last = page.last { accounts.all[account]?.lastListed = last.dot }
+    return JSON.array { json in for order in page { json.element(order.json(market)) } }
+  }
+
+  /// Turns `orderId` into a time.
+  ///
+  /// Numbers of orders ascend within one origin only, but clients use them as a cursor. So the number of one of the
+  /// account's orders means "from that order on", and one more means "after it". A number may be both. Then the end of
+  /// the last list decides, or else the earlier start counts, which skips nothing.
+  private func byTime(_ window: HistoryWindow, of account: AccountID) async throws(APIError) -> HistoryWindow {
+    guard window.first > 0 else { return window }
+    let room = try await room(account)
+    var starts: [Stamp] = []
+    for step: UInt64 in [0, 1] {
+      guard let dot = Dot(orderNumber: window.first - step) else { continue }
+      var stamp = room[.dot(dot)]?.detail.stamp
+      if stamp == nil {
+        stamp = try await ask(account) { (client) throws(ClientError) in
+          try await client.find(.dot(dot), isOpen: false).order?.detail.stamp
+        }
       }
+      guard let start = stamp.map({ Stamp($0.value + step) }) else { continue }
+      starts = dot == room.lastListed ? [start] : starts + [start]
+      if dot == room.lastListed { break }
     }
+    var byTime = window
+    (byTime.start, byTime.since) = (starts.min() ?? .zero, 0)
+    if !starts.isEmpty { byTime.first = 0 }
+    return byTime
   }
 
   func accountTrades(_ call: Call) async throws(APIError) -> JSON {

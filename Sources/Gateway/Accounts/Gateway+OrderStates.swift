@@ -7,7 +7,7 @@ extension Gateway {
     let wait = try parameters.integer("wait") ?? 0
     guard wait <= Parameters.finalWithinMillisecondsMax else { throw .invalid("wait") }
     guard let dot = Dot(id) ?? UInt64(id).flatMap({ Dot(orderNumber: $0) }), dot.sequence > 0,
-      dot.origin.int < Limits.originsMax, let order = try await find(.dot(dot), of: account)
+      dot.origin.int < Limits.originsMax, let order = try await find([.dot(dot)], of: account)
     else { throw .unknownOrder }
     let level: ReadLevel = wait == 0 ? .final : .atLeast(order.detail.stamp, waitMilliseconds: wait)
     // In this order, the tentative state is never older than the final one.

@@ -1,3 +1,4 @@
+import NIOCore
 import RialtoClient
 
 /// Placing orders, cancelling them, and looking at them.
@@ -25,22 +26,30 @@ extension Gateway {
     return request
   }
 
-  func place(_ request: OrderRequest, _ market: Market) async throws(APIError) -> Answer {
+  /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
+  func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
     var order = request.order
-    let room = try await room(order.account)
+    if configuration.checksFunds, order.type == .market { try await synchronizeMarket() }
+    let room = configuration.checksFunds ? try await countedRoom(order.account) : try await room(order.account)
     if let refusal = room.refusal { throw refusal }
-    if configuration.checksFunds {
-      do throws(APIError) {
-        try await checkFunds(order, market)
-      } catch {
-        // An order that is sent again has been paid for.
-        guard await first(named: order.clientOrderID, in: room) != nil else { throw error }
-      }
+    // An open order without an id goes by such a name.
+    if let dot = OrderWords.entry(named: order.clientOrderID.description),
+      room.book[.dot(dot)]?.detail.clientOrderID.isNone == true
+    {
+      throw .duplicate
     }
-    let count = try limits.countOrder(of: order.account)
-    // With an id it can be sent again, and is found in its account's history.
+    let hold = configuration.checksFunds ? hold(for: order, market, in: room) : (0, 0)
+    // An order that is sent again has been paid for.
+    if hold == nil, await first(named: order.clientOrderID, in: room) == nil { throw .funds }
+    let count = if let counted { counted } else { try limits.countOrder(of: order.account) }
+    if let limit = trust.limits[order.account]?.ordersPerSecond,
+      room.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
+    {
+      room.pace.count(perSecond: limit, now: .now())
+    }
+    // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
-    switch await submit(.order(order), market, within: request.finalWithinMilliseconds, room) {
+    switch await submit(.order(order), market, holding: hold ?? (0, 0), within: request.finalWithinMilliseconds, room) {
     case .final(let entry, _):
       let (placed, trades) = try await placed(by: entry, order.account)
       return Answer(placed.placed(market, request.responseType, trades), orderCount: count)
@@ -79,7 +88,8 @@ extension Gateway {
       return (order, events.compactMap(\.trade).filter { $0.order == order.dot && !$0.isMaker })
     }
     guard reason == .repeated else { throw reason.apiError }
-    let first = try await ask(account) { (client) throws(ClientError) in
+    // The order exists, so no error may say that nothing has happened.
+    let first = try? await ask(account) { (client) throws(ClientError) in
       try await client.finalOrder(.dot(order.refersTo))
     }
     guard let first else { throw .timeout }
@@ -92,8 +102,7 @@ extension Gateway {
   func order(_ call: Call) async throws(APIError) -> JSON {
     let market = try await self.market(call)
     let naming = try OrderNaming(call.parameters)
-    guard let reference = naming.reference, let order = try await find(reference, of: try call.signer()),
-      naming.fits(order, market)
+    guard let order = try await find(naming.references, of: try call.signer()), naming.fits(order, market)
     else { throw .unknownOrder }
     return order.json(market)
   }
@@ -124,7 +133,7 @@ extension Gateway {
   }
 
   func cancel(_ request: CancelRequest, _ market: Market, _ account: AccountID) async throws(APIError) -> JSON {
-    guard let reference = request.order.reference, let order = try await find(reference, of: account),
+    guard let order = try await find(request.order.references, of: account, isOpen: true),
       request.order.fits(order, market), !order.detail.status.isTerminal
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
@@ -137,11 +146,11 @@ extension Gateway {
       if let end = entry.events.last(where: { $0.order.dot == order.dot && $0.kind == .cancelled }) {
         return end.order.cancelled(market, by: name)
       }
+      guard wasSentBefore else { throw .unknownToCancel }
       // The cancel that was lost may have done it.
-      if wasSentBefore, let end = try await find(.dot(order.dot), of: account), end.detail.cancelReason == .requested {
-        return end.cancelled(market, by: name)
-      }
-      throw .unknownToCancel
+      guard let end = try? await find([.dot(order.dot)], of: account) else { throw .timeout }
+      guard end.detail.cancelReason == .requested else { throw .unknownToCancel }
+      return end.cancelled(market, by: name)
     case .taken: throw .timeout
     case .failed(let error): throw error
     }

@@ -103,37 +103,71 @@ extension Gateway {
   }
 
   /// An order of an account as it is final; one that is not, as if nothing had become of it.
-  /// - Returns: nil if nobody has heard of it.
-  func find(_ reference: OrderReference, of account: AccountID) async throws(APIError) -> AccountOrder? {
+  /// - Parameters:
+  ///   - references: its possible names, the likeliest first.
+  ///   - isOpen: only an open order is of use, so history that is behind or lacking does not matter.
+  /// - Returns: nil if there is none.
+  /// - Throws: -2013 with the reason, if only history that no node has could have it.
+  func find(
+    _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
+  ) async throws(APIError) -> AccountOrder? {
     let end = AccountRooms.now() + Self.searchMilliseconds
-    while true {
-      if let order = try await room(account)[reference] { return order }
-      let known = try await ask(account) { (client) throws(ClientError) in
-        if let known = try await client.finalOrder(reference) { return known.order as AccountOrder? }
-        do throws(ClientError) {
-          return AccountOrder(try await client.order(reference))
-        } catch {
-          if case .requestRefused(let refusal) = error, refusal.code == .notFound { return nil }
-          throw error
+    while !references.isEmpty {
+      let room = try await room(account)
+      if let order = references.lazy.compactMap({ room[$0] }).first { return order }
+      var lack: String?
+      for reference in references {
+        let found = try await ask(account) { (client) throws(ClientError) in
+          try await client.find(reference, isOpen: isOpen)
         }
+        if let order = found.order { return order }
+        lack = lack ?? found.lack
       }
-      if let known { return known }
-      guard AccountRooms.now() < end else { return nil }
+      guard AccountRooms.now() < end else {
+        if let lack { throw .unknownOrder(because: lack) }
+        break
+      }
       try? await Task.sleep(for: .milliseconds(Self.searchPauseMilliseconds))
     }
+    return nil
   }
 
   // MARK: Sending
 
   /// Submits a command, and waits until it is final.
+  /// - Parameter hold: a closure, since Swift 6.3 miscompiles async calls with 128-bit arguments.
   func submit(
-    _ command: Command, _ market: Market, name: String? = nil, within milliseconds: UInt64, _ room: AccountRoom
+    _ command: Command, _ market: Market, name: String? = nil, holding hold: @autoclosure () -> Hold = (0, 0),
+    within milliseconds: UInt64,
+    _ room: AccountRoom
   ) async -> Submission.Fate {
     await withCheckedContinuation { waiter in
-      room.send(
-        Submission(
-          command, market.instrument.symbol, name: name,
-          deadlineMilliseconds: AccountRooms.now() + Int64(milliseconds), waiter))
+      let submission = Submission(
+        command, market.instrument.symbol, name: name, deadlineMilliseconds: AccountRooms.now() + Int64(milliseconds),
+        waiter)
+      submission.hold = hold()
+      room.send(submission)
+    }
+  }
+}
+
+extension RialtoClient {
+  /// - Returns: without an order, what history the node lacks, if any.
+  func find(
+    _ reference: OrderReference, isOpen: Bool
+  ) async throws(ClientError) -> (order: AccountOrder?, lack: String?) {
+    do throws(ClientError) {
+      if !isOpen, let final = try await finalOrder(reference) { return (final.order, nil) }
+    } catch {
+      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+      return (nil, refusal.text)
+    }
+    do throws(ClientError) {
+      return (AccountOrder(try await order(reference)), nil)
+    } catch {
+      guard case .requestRefused(let refusal) = error, refusal.code == .notFound || isOpen && refusal.code == .busy
+      else { throw error }
+      return (nil, nil)
     }
   }
 }

@@ -18,12 +18,12 @@ struct OrderNaming: Sendable {
     dot = order.map { Dot(orderNumber: $0) ?? .none }
   }
 
-  /// Nil for what can be no order's name.
-  var reference: OrderReference? {
-    if let dot { return dot.isNone ? nil : .dot(dot) }
-    guard let name else { return nil }
-    if let dot = OrderWords.entry(named: name) { return .dot(dot) }
-    return ClientOrderID(name).map { .client($0) }
+  /// What it may stand for. A name such as `rialto-2-2140` is a client's own id first, and only then the name of an
+  /// order without one.
+  var references: [OrderReference] {
+    if let dot { return dot.isNone ? [] : [.dot(dot)] }
+    guard let name else { return [] }
+    return [ClientOrderID(name).map { .client($0) }, OrderWords.entry(named: name).map { .dot($0) }].compactMap(\.self)
   }
 
   /// Whether the order that was found is in the instrument, and has the name that was given besides its number.

@@ -19,6 +19,8 @@ final class Submission: @unchecked Sendable {
   let name: String?
   /// By `AccountRooms.now()`.
   let deadlineMilliseconds: Int64
+  /// What an order holds back until it is final, if funds are checked.
+  var hold: Hold = (0, 0)
   private var waiter: CheckedContinuation<Fate, Never>?
   var acceptance: Acceptance?
   /// A connection was lost before it was final.
@@ -46,6 +48,9 @@ final class Submission: @unchecked Sendable {
     waiter?.resume(returning: fate)
     waiter = nil
   }
+
+  /// Ends it with an error that says that nothing has happened, unless an earlier node may have taken it.
+  func refuse(_ error: APIError) { end(.failed(wasSentBefore ? .timeout : error)) }
 
   /// Nil if it places no order.
   var clientOrderID: ClientOrderID? {

@@ -1,0 +1,63 @@
+import RialtoClient
+
+/// What an open order holds back: a sell order lots, a buy order price × lots.
+typealias Hold = (lots: UInt128, value: UInt128)
+
+/// `--check-funds`: one gateway refuses orders that cost more than their account has.
+extension Gateway {
+  /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
+  /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
+  /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
+  func hold(for order: Order, _ market: Market, in room: AccountRoom) -> Hold? {
+    let symbol = market.instrument.symbol
+    let underWay = room.ordersUnderWay
+    var hold = AccountOrder(tentative: order, Acceptance(dot: .none, stamp: .zero), symbol).locked
+    if order.type == .market, order.side == .buy {
+      let before = underWay.filter { $0.symbol == symbol }.reduce(0) { $0 + $1.lotsToBuy }
+      let asks = self.market.book(of: market).asks
+      // If the earlier orders have traded already, these lots are the best ones, and cost less.
+      let all = asks.value(ofBest: before + UInt128(order.quantityLots))
+      hold.value = all == BookSide.valueMax ? all : all - asks.value(ofBest: before)
+    }
+    var held = AccountBook()
+    for submission in underWay { held.hold(submission.hold, of: submission.symbol) }
+    held.hold(hold, of: symbol)
+    let asset = order.side == .buy ? market.quote : market.base
+    let costs = held.balances([asset], accounts.assets(of: self.market.markets), self.market.markets, credit: 0)
+    guard let balance = balances(in: room, [asset]).first, let cost = costs.first else { return hold }
+    let rest = balance.free - cost.locked
+    // A market order into an empty book needs something to pay with, too.
+    return rest.isNegative || hold == (0, 0) && rest == .zero ? nil : hold
+  }
+}
+
+extension Submission {
+  fileprivate var lotsToBuy: UInt128 {
+    if case .order(let order) = command, order.side == .buy, order.type == .market {
+      UInt128(order.quantityLots)
+    } else {
+      0
+    }
+  }
+}
+
+extension BookSide {
+  /// Price × quantity of the best lots. Lots beyond the book count at its worst price, since icebergs may hide them.
+  func value(ofBest lots: UInt128) -> UInt128 {
+    var (left, value, price) = (lots, UInt128(0), UInt128(0))
+    func add(_ lots: UInt128) {
+      let (product, overflow) = lots.multipliedReportingOverflow(by: price)
+      value = overflow ? Self.valueMax : min(value + min(product, Self.valueMax), Self.valueMax)
+      left -= lots
+    }
+    for level in open where left > 0 {
+      price = UInt128(level.priceTicks)
+      add(min(left, level.quantityLots))
+    }
+    add(left)
+    return value
+  }
+
+  /// More than any order may be worth; sums of such values still fit.
+  fileprivate static let valueMax: UInt128 = 1 << 110
+}

@@ -1,0 +1,89 @@
+import Foundation
+import FoundationNetworking
+import Gateway
+import Logging
+import RialtoClient
+import Testing
+
+/// A client of a gateway that signs with the demo keys.
+struct HTTPTrader: Sendable {
+  struct Reply: @unchecked Sendable, CustomStringConvertible {
+    let status: Int
+    let description: String
+    private let json: Any?
+
+    init(_ status: Int, _ data: Data) {
+      self.status = status
+      description = String(decoding: data, as: UTF8.self)
+      json = try? JSONSerialization.jsonObject(with: data)
+    }
+
+    /// A member of an object as text; empty if there is none.
+    subscript(_ name: String) -> String { (json as? [String: Any])?[name].map { "\($0)" } ?? "" }
+    var rows: [Any] { json as? [Any] ?? [] }
+    func column(_ name: String) -> [String] { rows.map { ($0 as? [String: Any])?[name].map { "\($0)" } ?? "" } }
+
+    /// Free and locked together, of the answer about an account.
+    func balance(_ asset: String) -> Double? {
+      let all = (json as? [String: Any])?["balances"] as? [[String: String]]
+      return all?.first { $0["asset"] == asset }.flatMap { balance in
+        Double(balance["free"] ?? "").flatMap { free in Double(balance["locked"] ?? "").map { free + $0 } }
+      }
+    }
+  }
+
+  let address: Address
+
+  /// - Parameter account: nil for a request that needs no key.
+  func ask(_ method: String = "GET", _ path: String, _ query: String = "", as account: Int? = nil) async throws -> Reply
+  {
+    var query = query
+    if let account {
+      query += (query.isEmpty ? "" : "&") + "recvWindow=60000&timestamp=\(nowMilliseconds())"
+      query += "&signature=\(HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-\(account)".utf8)))"
+    }
+    var request = URLRequest(url: try #require(URL(string: "http://\(address)/api/v3/\(path)?\(query)")))
+    request.httpMethod = method
+    if let account { request.setValue("demo-\(account)", forHTTPHeaderField: "X-MBX-APIKEY") }
+    let (data, response) = try await URLSession.shared.data(for: request)
+    return Reply((response as? HTTPURLResponse)?.statusCode ?? 0, data)
+  }
+
+  /// About the test cluster's instrument.
+  func get(_ path: String, _ query: String = "", as account: Int? = nil) async throws -> Reply {
+    try await ask("GET", path, "symbol=\(TestCluster.symbol)" + (query.isEmpty ? "" : "&" + query), as: account)
+  }
+
+  /// - Parameter price: nil for a market order.
+  @discardableResult
+  func place(
+    _ side: String, _ quantity: Int, at price: Int?, as account: Int, _ more: String = ""
+  ) async throws -> Reply {
+    let kind = price.map { "type=LIMIT&timeInForce=GTC&price=\($0)" } ?? "type=MARKET"
+    let terms = "symbol=\(TestCluster.symbol)&side=\(side)&quantity=\(quantity)&\(kind)&finalWithin=10000"
+    return try await ask("POST", "order", terms + more, as: account)
+  }
+}
+
+extension TestCluster {
+  /// Runs `body` with a gateway in front of a node, once that shows the instrument's book.
+  func withGateway(
+    at name: String, configure: (inout GatewayConfiguration) -> Void = { _ in },
+    _ body: (HTTPTrader) async throws -> Void
+  ) async throws {
+    var configuration = GatewayConfiguration(
+      listen: Address(host: "127.0.0.1", port: 0), nodes: [try address(name)],
+      logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
+    configure(&configuration)
+    let (gateway, address) = try await Gateway.start(configuration)
+    do {
+      let trader = HTTPTrader(address: address)
+      try await eventually("the gateway shows the book") { try await trader.get("depth").status == 200 }
+      try await body(trader)
+    } catch {
+      await gateway.stop()
+      throw error
+    }
+    await gateway.stop()
+  }
+}

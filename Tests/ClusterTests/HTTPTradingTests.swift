@@ -1,0 +1,216 @@
+import Foundation
+import OrderBook
+import Present
+import Primitives
+import RialtoClient
+import Testing
+
+@testable import Server
+@testable import Storage
+
+/// Orders over HTTP at real nodes. The instrument has a tick and a lot of 1.
+@Suite(.endsIfItHangs) struct HTTPTradingTests {
+  private let symbol = "symbol=\(TestCluster.symbol)"
+
+  private func settle(_ command: Command, at client: RialtoClient) async throws {
+    try await client.waitUntilFinal(client.accepted(command), timeoutMilliseconds: UInt64(Patience.milliseconds))
+  }
+
+  @Test func anAccountTradesWhileTheFileIsLockedAndTheTablesAreFarBehind() async throws {
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start("n1", auditBacklogMax: 10)
+      let instrument = try await cluster.defineInstrument()
+      try await server.loop.submit { server.present.state.bounds.endedOrders = 5 }.get()
+      let lock = try SQLiteConnection(cluster.directory("n1") + "/" + Store.fileName)
+      lock.wait(milliseconds: CInt(Patience.milliseconds))
+      try lock.run("BEGIN IMMEDIATE")
+      let client = try await cluster.connect("n1")
+      var flow = TestFlow(instrument, seed: 1)
+      try await flow.run(200, to: client)
+      try await settle(.cancelAll(CancelAll(account: AccountID(1))), at: client)
+      try await settle(.limit(instrument, .sell, 2_000, 1, account: 8), at: cluster.connect("n1", account: 8))
+      let fills = try await client.status().fills
+      try await eventually("the lock is noticed") { cluster.log.contains("holds the write lock") }
+
+      try await cluster.withGateway(at: "n1") { http in
+        let placed = try await http.place("BUY", 5, at: 2_000, as: 7, "&newClientOrderId=a")
+        #expect(placed["status"] == "PARTIALLY_FILLED" && placed["cummulativeQuoteQty"] == "2000", "\(placed)")
+        let name = "\(symbol)&origClientOrderId=a"
+        let amended = try await http.ask("PUT", "order/amend/keepPriority", name + "&newQty=3", as: 7)
+        #expect(amended.status == 200, "\(amended)")
+        #expect(try await http.get("openOrders", as: 7).column("origQty") == ["3"])
+        #expect(try await http.get("depth").description.contains(#""bids":[["2000","2"]]"#))
+        #expect(try await http.ask("DELETE", "order", name, as: 7)["status"] == "CANCELED")
+
+        // Memory forgets the ended orders of others sooner than those of an account in use.
+        try await flow.run(50, to: client)
+        try await settle(.cancelAll(CancelAll(account: AccountID(1))), at: client)
+        #expect(try await http.ask("GET", "order", name, as: 7)["status"] == "CANCELED")
+        #expect(try await http.get("allOrders", as: 7).column("clientOrderId") == ["a"])
+        #expect(try await http.get("myTrades", as: 7).column("id") == ["\(fills + 1)"])
+        #expect(try await http.ask("GET", "account", as: 7).balance("USD") == 998_000)
+        let all = try await client.status().fills
+        #expect(try await http.get("ticker/24hr")["count"] == "\(all)")
+        let candles = try await http.get("klines", "interval=1m&startTime=0").rows
+        #expect(candles.reduce(0) { $0 + (($1 as? [Any])?[8] as? Int ?? 0) } == all)
+
+        // The past of a busy account is behind, and says so. An order that is not open needs none of it.
+        let past = try await http.get("allOrders", as: 1)
+        #expect(past.status == 503 && past["msg"].contains("behind"), "\(past)")
+        #expect(try await http.ask("DELETE", "order", "\(symbol)&origClientOrderId=none", as: 1)["code"] == "-2011")
+        #expect(try await client.status().auditLag > 250)
+        lock.close()
+        try await eventually("the tables catch up") { try await http.get("allOrders", as: 1).rows.count == 250 }
+      }
+    }
+  }
+
+  /// Ten trades of account 7 with an order of account 8 that has no client order id and stays open.
+  private func tradeUntilCompacted(_ cluster: TestCluster) async throws {
+    try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+    let instrument = try await cluster.defineInstrument()
+    let (buyer, seller) = (try await cluster.connect("n1", account: 7), try await cluster.connect("n1", account: 8))
+    try await settle(.limit(instrument, .sell, 100, 11, account: 8), at: seller)
+    for _ in 0..<10 { try await settle(.limit(instrument, .buy, 100, 1, account: 7), at: buyer) }
+    let other = try await cluster.connect("n1", account: 9)
+    try await eventually("the trades are in no log any more") {
+      try await settle(.limit(instrument, .buy, 1, 1, account: 9), at: other)
+      try await Task.sleep(for: .milliseconds(300))
+      return try await other.status().logBase.reduce(0, +) > 25
+    }
+    try await cluster.stop("n1")
+  }
+
+  private func expectThePresent(_ http: HTTPTrader) async throws {
+    let account = try await eventually("balances are known") {
+      let reply = try await http.ask("GET", "account", as: 7)
+      return reply.status == 200 ? reply : nil
+    }
+    #expect(account.balance("USD") == 999_000 && account.balance("BTC") == 1_000_010)
+    #expect(try await http.ask("GET", "account", as: 8).balance("USD") == 1_001_000)
+    let open = try await http.get("openOrders", as: 8)
+    #expect(open.column("cummulativeQuoteQty") == ["1000"] && open.column("time") != ["0"], "\(open)")
+    #expect(try await http.get("ticker/24hr")["volume"] == "10")
+    #expect(try await http.get("myTrades", as: 8).rows.count == 10)
+  }
+
+  @Test(arguments: [false, true]) func balancesSurviveARestart(losesSavedPresent: Bool) async throws {
+    try await withCluster(1) { cluster in
+      try await tradeUntilCompacted(cluster)
+      if losesSavedPresent {
+        let file = try SQLiteConnection(cluster.directory("n1") + "/" + Store.fileName)
+        try file.run("UPDATE present_pieces SET bytes = zeroblob(length(bytes))")
+        file.close()
+      }
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.withGateway(at: "n1", expectThePresent)
+      #expect(cluster.log.contains("from the tables") == losesSavedPresent)
+    }
+  }
+
+  @Test func aNodeThatJoinedFromASnapshotKeepsThePresentAndSaysWhatItLacks() async throws {
+    try await withCluster(1) { cluster in
+      try await tradeUntilCompacted(cluster)
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      try await eventually("n2 has the present") { cluster.log.contains("have come from another member") }
+      #expect(cluster.log.contains("starting from snapshot"))
+      try await cluster.withGateway(at: "n2") { http in
+        try await expectThePresent(http)
+        try await eventually("n1 has the past") { try await http.get("allOrders", as: 7).rows.count == 10 }
+        try await cluster.stop("n1")
+        try await expectThePresent(http)
+        let past = try await http.get("allOrders", as: 7)
+        #expect(past.status == 503 && past["msg"].contains("history begins at"), "\(past)")
+        // A new account has no past.
+        #expect(try await http.get("allOrders", as: 70).description == "[]")
+      }
+    }
+  }
+
+  @Test func oneGatewayLetsNoAccountSpendMoreThanItHas() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      _ = try await cluster.defineInstrument()
+      try await cluster.withGateway(at: "n1", configure: { ($0.checksFunds, $0.credit) = (true, 1_000) }) { http in
+        try await http.place("SELL", 1_000, at: 400, as: 8)
+        #expect(try await http.place("BUY", 3, at: nil, as: 7)["code"] == "-2010")
+        for account in 10..<20 {
+          let filled = try await withThrowingTaskGroup(of: String.self) { group in
+            for place in 0..<6 {
+              group.addTask {
+                let price = place.isMultiple(of: 2) ? 400 : nil
+                return try await http.place("BUY", 1, at: price, as: account, "&newClientOrderId=o\(place)")["status"]
+              }
+            }
+            return try await group.reduce(0) { $0 + ($1 == "FILLED" ? 1 : 0) }
+          }
+          #expect(filled == 2)
+          #expect(try await http.ask("GET", "account", as: account).balance("USD") == 200)
+        }
+      }
+    }
+  }
+
+  @Test func aReplacementBeyondTheLimitCancelsOnlyIfAskedTo() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1", account: 7)
+      try await settle(.limit(instrument, .buy, 5, 1, account: 7, id: ClientOrderID(1)), at: client)
+      try await cluster.withGateway(at: "n1", configure: { $0.ordersPerTenSeconds = 0 }) { http in
+        let terms =
+          "\(symbol)&side=BUY&type=LIMIT&timeInForce=GTC&quantity=1&price=6&cancelOrigClientOrderId=1"
+          + "&cancelReplaceMode=STOP_ON_FAILURE"
+        let refused = try await http.ask("POST", "order/cancelReplace", terms, as: 7)
+        #expect(refused.status == 429)
+        #expect(try await http.get("openOrders", as: 7).rows.count == 1)
+        let only = terms + "&orderRateLimitExceededMode=CANCEL_ONLY"
+        #expect(try await http.ask("POST", "order/cancelReplace", only, as: 7).status == 409)
+        #expect(try await http.get("openOrders", as: 7).description == "[]")
+      }
+    }
+  }
+
+  /// The numbers of orders of two nodes do not ascend with time, and many are neighbours.
+  @Test func pagesOfAllOrdersFollowTime() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      var ids: [String] = []
+      for name in ["n2", "n1", "n2"] {
+        let client = try await cluster.connect(name, account: 7)
+        for _ in 0..<12 {
+          ids.append("o\(ids.count)")
+          try await settle(
+            .limit(instrument, .buy, 5, 1, account: 7, id: ClientOrderID(ids[ids.count - 1])!), at: client)
+        }
+      }
+      try await cluster.withGateway(at: "n2") { http in
+        var (listed, cursor) = ([String](), 0)
+        for _ in 0..<ids.count {
+          let page = try await http.get("allOrders", "limit=5&orderId=\(cursor)", as: 7)
+          guard let last = page.column("orderId").last.flatMap({ Int($0) }) else { break }
+          (listed, cursor) = (listed + page.column("clientOrderId"), last + 1)
+        }
+        #expect(listed == ids)
+      }
+    }
+  }
+
+  @Test func aNameLeadsToOneOrder() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      try await settle(.limit(instrument, .buy, 10, 1, account: 7), at: cluster.connect("n1", account: 7))
+      try await cluster.withGateway(at: "n1") { http in
+        let given = try #require(try await http.get("openOrders", as: 7).column("clientOrderId").first)
+        #expect(try await http.place("BUY", 1, at: 20, as: 7, "&newClientOrderId=\(given)")["code"] == "-2010")
+        try await http.place("BUY", 1, at: 30, as: 7, "&newClientOrderId=rialto-0-3")
+        for (name, price) in [("rialto-0-3", "30"), (given, "10")] {
+          #expect(try await http.ask("DELETE", "order", "\(symbol)&origClientOrderId=\(name)", as: 7)["price"] == price)
+        }
+      }
+    }
+  }
+}
