@@ -15,7 +15,7 @@ import Wire
     .deletingLastPathComponent().appendingPathComponent("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
-  @Test(arguments: ["46244c0"], [false, true]) func aReleasedDirectoryOpensWhole(
+  @Test(arguments: ["46244c0", "0d73651"], [false, true]) func aReleasedDirectoryOpensWhole(
     release: String, isKilled: Bool
   ) async throws {
     let recorded = "\(Self.releases)/\(release)"
