@@ -146,6 +146,11 @@ import Testing
             return try await group.reduce(0) { $0 + ($1 == "FILLED" ? 1 : 0) }
           }
           #expect(filled == 2)
+          // An order that is sent again is answered with the first one, although nothing is left to pay with.
+          let paid = try #require(try await http.get("allOrders", as: account).column("clientOrderId").first)
+          let price = ["o0", "o2", "o4"].contains(paid) ? 400 : nil
+          #expect(
+            try await http.place("BUY", 1, at: price, as: account, "&newClientOrderId=\(paid)")["status"] == "FILLED")
           #expect(try await http.ask("GET", "account", as: account).balance("USD") == 200)
         }
       }

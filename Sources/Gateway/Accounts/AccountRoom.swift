@@ -307,7 +307,8 @@ final class AccountRoom: @unchecked Sendable {
   /// Orders from the moment that they are sent until they are final, each once.
   var ordersUnderWay: [Submission] {
     var seen: Set<ClientOrderID> = []
-    return (Array(tentative.values) + unanswered.values + unsent).filter { submission in
+    // Of several with one id, any may be the one that takes effect.
+    return (Array(tentative.values) + unanswered.values + unsent).sorted { $0.hold > $1.hold }.filter { submission in
       submission.clientOrderID.map { book[.client($0)] == nil && seen.insert($0).inserted } ?? false
     }
   }

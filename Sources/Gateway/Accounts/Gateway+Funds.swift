@@ -10,7 +10,8 @@ extension Gateway {
   /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
   func hold(for order: Order, _ market: Market, in room: AccountRoom) -> Hold? {
     let symbol = market.instrument.symbol
-    let underWay = room.ordersUnderWay
+    // Only one order with an id takes effect.
+    let underWay = room.ordersUnderWay.filter { $0.clientOrderID != order.clientOrderID }
     var hold = AccountOrder(tentative: order, Acceptance(dot: .none, stamp: .zero), symbol).locked
     if order.type == .market, order.side == .buy {
       let before = underWay.filter { $0.symbol == symbol }.reduce(0) { $0 + $1.lotsToBuy }

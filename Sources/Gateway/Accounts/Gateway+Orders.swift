@@ -39,8 +39,10 @@ extension Gateway {
       throw .duplicate
     }
     let hold = configuration.checksFunds ? hold(for: order, market, in: room) : (0, 0)
-    // An order that is sent again has been paid for.
-    if hold == nil, await first(named: order.clientOrderID, in: room) == nil { throw .funds }
+    // An open order that is sent again has been paid for, and the book rejects any other one with its id.
+    if hold == nil, room.book[.client(order.clientOrderID)] == nil {
+      return try await answer(unpaid: request, market, room)
+    }
     let count = if let counted { counted } else { try limits.countOrder(of: order.account) }
     if let limit = trust.limits[order.account]?.ordersPerSecond,
       room.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
@@ -60,6 +62,19 @@ extension Gateway {
       return Answer(first.placed(market, request.responseType, []), orderCount: count)
     case .failed(let error): throw error
     }
+  }
+
+  /// An order that the account cannot pay for is never sent, but it may repeat one that has ended.
+  private func answer(
+    unpaid request: OrderRequest, _ market: Market, _ room: AccountRoom
+  ) async throws(APIError) -> Answer {
+    guard let first = await first(named: request.order.clientOrderID, in: room) else { throw .funds }
+    let asked = AccountOrder(tentative: request.order, Acceptance(dot: .none, stamp: .zero), market.instrument.symbol)
+    guard first.hasTerms(of: asked) else { throw .duplicate }
+    let final = try? await ask(room.account) { (client) throws(ClientError) in
+      try await client.finalOrder(.dot(first.dot))
+    }
+    return Answer((final?.order ?? first).placed(market, request.responseType, final?.trades ?? []))
   }
 
   /// The order that has a client order id, as far as that is known before the book has said so.
