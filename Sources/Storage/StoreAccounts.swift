@@ -139,7 +139,7 @@ extension Store {
   func indexFills(through last: UInt64) throws(StoreError) {
     var indexed = UInt64(clamping: try database.integer("SELECT fills FROM account_fills_state") ?? 0)
     guard indexed != last else { return }
-    if indexed > last {
+    if indexed > last || indexed == 0 {
       try forgetFillIndex()
       indexed = 0
     }

@@ -22,6 +22,9 @@ extension Store {
     Array(try database.rows("SELECT bytes FROM present_pieces ORDER BY place") { $0.bytes(0) }.joined())
   }
 
+  /// It may have come from a wrong book.
+  package func forgetPresent() throws(StoreError) { try write { try dropPresent() } }
+
   /// - Precondition: in a transaction.
   func dropPresent() throws(StoreError) { try database.run("DELETE FROM present_pieces") }
 }

@@ -183,8 +183,9 @@ extension Store {
     for table in ["snapshot_bases", "snapshots", "checkpoints"] where !(try copy(table)) {
       salvage.emptied.append(table)
     }
-    // Without it the node reads its tables instead.
-    _ = try copy("present_pieces")
+    // Files of earlier versions have none. Without it the node reads its tables.
+    let columns = try? database.integer("SELECT count(*) FROM pragma_table_info('present_pieces', 'damaged')")
+    if columns ?? 0 > 0 { _ = try copy("present_pieces") }
     // A snapshot that does not say for what it stands is none.
     if salvage.emptied.contains("snapshot_bases") { try database.run("DELETE FROM main.snapshots") }
   }

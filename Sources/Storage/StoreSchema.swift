@@ -191,7 +191,19 @@ enum StoreSchema {
       fills INTEGER NOT NULL            -- account_fills has the fills through this number
     );
     CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
+    -- Triggers run for other programs and earlier versions only. After them the index is made again.
+    CREATE TRIGGER IF NOT EXISTS fills_replaced AFTER DELETE ON fills BEGIN
+      DELETE FROM account_fills_state; DELETE FROM present_pieces;
+    END;
     """
+    + ["INSERT", "UPDATE", "DELETE"].map {
+      """
+      CREATE TRIGGER IF NOT EXISTS account_fills_\($0.lowercased()) AFTER \($0) ON account_fills BEGIN
+        INSERT INTO \(RowChanges.table) (name, key) SELECT 'account_fills', 0 FROM account_fills_state;
+        DELETE FROM account_fills_state;
+      END;
+      """
+    }.joined()
 
   /// What final entries did. A dot is one integer, origin × 10^14 + sequence: it reads as both, and is the rowid.
   private static let auditSQL = """

@@ -59,6 +59,30 @@ import Testing
     try Store.open(directory: directory.path, identity: identity).close()
   }
 
+  @Test func everyFillIsFoundByItsAccounts() throws {
+    let directory = try unpacked()
+    let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
+    let fills = try store.fills(from: 1, count: .max)
+    #expect(!fills.isEmpty)
+    // The index is made again after another program has changed it.
+    try directory.tamper("DELETE FROM account_fills WHERE number = 1")
+    #expect(try store.restoreChangedRows() == 1)
+    for fill in fills {
+      for order in [fill.maker, fill.taker] {
+        let account = try #require(try store.order(order)).order.account
+        let found = try store.fills(of: account, in: fill.instrument, 1 ... .max, count: 1_000, fromEnd: false)
+        #expect(found.contains { $0.fill == fill })
+      }
+    }
+  }
+
+  @Test func aFileWithoutTheLaterTablesCanBeSalvaged() throws {
+    let directory = try unpacked()
+    let identity = try Store.identity(of: directory.path)
+    _ = try Store.salvage(directory: directory.path, identity: identity) { _, _ in }
+    #expect(try !Store.open(directory: directory.path, identity: identity).openOrders().isEmpty)
+  }
+
   /// What was noted of other programs' changes before there was the column is put back after it has come.
   @Test func notedChangesSurviveTheNewColumn() throws {
     let directory = try unpacked()
