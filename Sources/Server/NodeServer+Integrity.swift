@@ -56,11 +56,14 @@ extension NodeServer {
     logger.notice("health", metadata: ["is": "\(now)"])
     guard served, !now.serves else { return }
     clients.market.trades.removeAll()
+    _ = disk.ifUnlocked("the saved present cannot be dropped") { (store) throws(StoreError) in try store.forgetPresent()
+    }
+    present.needsSaving = true
     dropFollowers()
   }
 
   /// Whoever follows the market or what is final begins again, best at another node.
-  private func dropFollowers() {
+  func dropFollowers() {
     let followers = clients.market.subscriptions.map(\.session) + clients.followers.followers.map(\.session)
     clients.market.subscriptions.removeAll()
     for id in followers { clients.followers.remove(id, nil, &present.state) }

@@ -5,7 +5,7 @@ import Primitives
 /// The present as a node saves it with each snapshot, and sends it to a node that lacks it.
 ///
 /// ```
-/// present   "rialto.present.1", position, entries, fills, [beginning], markets, accounts, SHA-256 of all before
+/// present   "rialto.present.1", position, entries, fills, seeded entries, [beginning], markets, accounts, SHA-256
 /// market    dot, symbol, [first stamp], last forgotten trade, trades, for each length: is-cut u8, candles
 /// account   number, [first stamp], entry of its last forgotten order, last trade, holdings, open orders
 /// ```
@@ -22,6 +22,7 @@ extension PresentState {
     out.write(position.origin)
     out.writeVarint(entries)
     out.writeVarint(fills)
+    out.writeVarint(entriesSeeded)
     out.writeOptional(beginning) { $0.write($1) }
     out.writeList(markets) { write($1, to: &$0) }
     out.writeList(orders.owners.indices) { write(owner: $1, to: &$0) }
@@ -47,6 +48,7 @@ extension PresentState {
     (entries, fills) = (
       try reader.readVarint("entries", max: .max >> 2), try reader.readVarint("fills", max: .max >> 2)
     )
+    entriesSeeded = try reader.readVarint("seeded entries")
     if try reader.readFlag("has beginning") { beginning = try reader.readMark() }
     for _ in 0..<(try reader.readCount("markets", max: Limits.instrumentsMax)) { try readMarket(&reader) }
     for _ in 0..<(try reader.readCount("accounts", max: .max)) { try readOwner(&reader) }

@@ -33,7 +33,7 @@ extension PresentState {
 
   /// Tables that have this many final entries have every order of the account that memory has forgotten.
   package func entriesForgotten(of account: AccountID) -> UInt64 {
-    orders.owner(account).map { orders.owners[$0].forgottenEntry } ?? 0
+    max(entriesSeeded, orders.owner(account).map { orders.owners[$0].forgottenEntry } ?? 0)
   }
 
   /// Whether it is certain that the account placed no order up to a stamp.

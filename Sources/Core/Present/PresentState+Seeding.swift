@@ -14,6 +14,7 @@ extension PresentState {
   ) {
     self.init()
     (self.position, self.entries, self.fills, self.beginning) = (position, entries, fills, beginning)
+    entriesSeeded = entries
     for (dot, symbol) in instruments {
       define(dot, symbol)
       guard let beginning, beginning.number > 0 else { continue }
@@ -29,7 +30,6 @@ extension PresentState {
   package mutating func note(_ account: AccountID, since stamp: Stamp) {
     let owner = orders.makeOwner(account)
     orders.owners[owner].firstStamp = stamp
-    orders.owners[owner].forgottenEntry = entries
   }
 
   /// Counts a trade through `position`. Trades come in order, and before any `take`.

@@ -27,6 +27,9 @@ package struct PresentState: Sendable {
   /// everything before.
   package internal(set) var beginning: TradeMark?
 
+  /// It has no ended order of the entries through this number: it began there.
+  var entriesSeeded: UInt64 = 0
+
   var orders = FinalOrders()
   var holdings = Holdings()
   var markets: ContiguousArray<MarketRecord> = []

@@ -33,7 +33,8 @@ struct CandleBook: Sendable {
   private(set) var needsSeed = true
   /// While they are: the trades that have come since.
   private var sinceSeed: [StoredFill]?
-  /// When the instrument was first traded, in milliseconds: `.max` if it has not been, nil if that is not known.
+  /// When the instrument was first traded, in milliseconds: `.max` if it has not been, 0 if the node lacks that trade,
+  /// nil if the node has not said.
   private(set) var firstTrade: UInt64?
   /// Why the last read failed, and how many have.
   private(set) var failure: (count: Int, error: APIError) = (0, .timeout)
@@ -71,6 +72,8 @@ struct CandleBook: Sendable {
       firstTrade = days.firstStamp.milliseconds
     } else if days.older == .nothing {
       firstTrade = newer.first?.stamp.milliseconds ?? .max
+    } else {
+      firstTrade = 0
     }
   }
 
@@ -80,7 +83,7 @@ struct CandleBook: Sendable {
       edge?.isLacking = true
       return
     }
-    needsSeed = needsSeed || firstTrade == nil
+    needsSeed = needsSeed || firstTrade == 0
     (sinceSeed, wanted, failure) = (nil, [:], (failure.count + 1, error))
   }
 

@@ -27,8 +27,7 @@ extension Gateway {
     let deadline = ContinuousClock.now + .milliseconds(Self.historyWaitedMilliseconds)
     let known = try await readCandles(of: asked, until: deadline) { $0.needsSeed ? nil : [$0.firstTrade] }[0]
     if let known { return known == .max ? nil : known }
-    guard let oldest = try? await trades(of: asked, HistoryWindow(first: 1, count: 1)) else { return 0 }
-    return oldest.first?.stamp.milliseconds
+    return try await trades(of: asked, HistoryWindow(first: 1, count: 1)).first?.stamp.milliseconds
   }
 
   private func candles(

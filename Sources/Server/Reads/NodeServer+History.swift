@@ -13,7 +13,14 @@ extension NodeServer {
     guard !isFetchingLog else { return request.session.refuse(request.number, .fetchingLog) }
     collectFinal()
     let account = request.session.account
-    let elsewhere: ClientRead.Ask = { .inspection(try await $0.inspect(question.bytes)) }
+    let elsewhere: ClientRead.Ask = { client in
+      let bytes = try await client.inspect(question.bytes)
+      // A member of an earlier version answers like this if it joined from a snapshot, too.
+      if case .order(let order, _) = try HistoryAnswer(bytes: bytes), order?.detail.stamp ?? .zero == .zero {
+        throw ClientError.requestRefused(RequestRefusal(.notFound, "no such order"))
+      }
+      return .inspection(bytes)
+    }
     do {
       switch question {
       case .checkpoints(let last): request.answer(checkpoints(through: last))
@@ -57,7 +64,7 @@ extension NodeServer {
       return request.refuse(
         .notFound,
         "balances are unknown at this node: it lacks the trades before \(beginning.stamp.utcText), and no member has "
-          + "sent their sums yet. Retry in a few seconds, or ask a node that was a member then")
+          + "sent their sums. That takes seconds after a join; it lasts for good if no member has them")
     }
     let holdings = present.state.holdings(of: request.session.account).map {
       AccountHolding(

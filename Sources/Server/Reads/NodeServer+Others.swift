@@ -11,7 +11,7 @@ extension NodeServer {
   /// By this a node knows another one that asks for a client, and does not pass the question on.
   private static let askerName = "node asking for a client"
   private static let connectMilliseconds: Int64 = 1_000
-  private static let answerMilliseconds: Int64 = 2_000
+  static let answerMilliseconds: Int64 = 2_000
   /// Questions that are under way at once.
   private static let questionsMax = 64
 
@@ -47,7 +47,8 @@ extension NodeServer {
   /// Asks one member after the other until one knows.
   /// - Parameter then: takes its answer, the members that cannot tell, and those that could not be asked.
   func askOthers<Value: Sendable>(
-    for account: AccountID, _ ask: @escaping @Sendable (RialtoClient) async throws -> Value?,
+    for account: AccountID, answerMilliseconds: Int64 = NodeServer.answerMilliseconds,
+    _ ask: @escaping @Sendable (RialtoClient) async throws -> Value?,
     then: @escaping (Value?, [String], [String]) -> Void
   ) {
     clients.questions += 1
@@ -61,7 +62,7 @@ extension NodeServer {
         do {
           let client = try await RialtoClient.connect(
             to: member.address, account: account, name: Self.askerName, clusterID: cluster, group: group,
-            timeoutMilliseconds: Self.connectMilliseconds, requestTimeoutMilliseconds: Self.answerMilliseconds,
+            timeoutMilliseconds: Self.connectMilliseconds, requestTimeoutMilliseconds: answerMilliseconds,
             credential: member.credential)
           let found: Value?
           do {

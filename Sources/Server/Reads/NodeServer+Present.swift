@@ -18,7 +18,8 @@ extension NodeServer {
       let bytes = try disk.store.savedPresent()
       if !bytes.isEmpty {
         let saved = try PresentState(bytes: bytes)
-        if saved.entries >= replica.restoredEntries { return present = NodePresent(saved) }
+        let isBest = try saved.beginning == nil || tablesBeginning() != nil
+        if isBest, saved.entries >= replica.restoredEntries { return present = NodePresent(saved) }
       }
     } catch {
       logger.warning("the saved present cannot be read, so the tables are read instead: \(error)")
@@ -46,6 +47,14 @@ extension NodeServer {
 
   /// Called at every tick.
   func tendPresent() {
+    collectFinal()
+    guard replica.healthState.serves, isRunning, !phase.isStartingAnew else { return }
+    if present.state.entries < replica.finalEntries {
+      logger.warning(
+        "the repair of the book has skipped final entries, so balances and candles come from another member")
+      dropFollowers()
+      present = NodePresent(presentOfBook(), needsSaving: true)
+    }
     if present.beginAsking(at: .now()) { fetchPresent() }
     if let before = present.adopt() {
       logger.info("balances, candles and the times of open orders have come from another member")
@@ -54,8 +63,11 @@ extension NodeServer {
     if present.needsSaving, disk.save(present.state) { present.needsSaving = false }
   }
 
+  /// A member may need seconds to write out millions of open orders.
+  private static let presentMilliseconds: Int64 = 60_000
+
   private func fetchPresent() {
-    askOthers(for: AccountID(0)) { client -> PresentState? in
+    askOthers(for: AccountID(0), answerMilliseconds: Self.presentMilliseconds) { client -> PresentState? in
       var bytes: [UInt8] = []
       while true {
         let piece = try await client.inspect(PresentQuestion.piece(offset: UInt64(bytes.count)).bytes)
