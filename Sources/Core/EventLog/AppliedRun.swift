@@ -51,6 +51,12 @@ public struct AppliedRun: Sendable {
     items.append(Item(dot: dot, entry: entry, eventsEnd: events.count))
   }
 
+  /// The same for every final entry of a replica. A generic function is not specialized for callers in other modules.
+  package mutating func append(dot: Dot, entry: Entry, tape: EventRun) {
+    for event in tape { events.append(event) }
+    items.append(Item(dot: dot, entry: entry, eventsEnd: events.count))
+  }
+
   /// The events of the item at `index`, in the order in which they happened.
   public func events(at index: Int) -> ArraySlice<OrderEvent> {
     let start = index == 0 ? 0 : items[index - 1].eventsEnd

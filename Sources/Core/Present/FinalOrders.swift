@@ -114,7 +114,7 @@ struct FinalOrders: Sendable {
 
   /// Forgets the ended orders that are too many. Slots stay valid until this is called.
   @inline(__always) mutating func trim(to bounds: PresentState.Bounds) {
-    while ended.count > bounds.endedOrders {
+    while ended.count > bounds.endedOrdersNow {
       let slot = ended.removeFirst()
       let owner = records[Int(slot)].owner
       if owners[Int(owner)].isFollowed { spare(slot, of: owner, atMost: bounds.ofFollowed) } else { forget(Int(slot)) }
@@ -151,5 +151,5 @@ struct FinalOrders: Sendable {
 }
 
 extension Dot {
-  @inline(__always) var key: UInt64 { sequence &<< 16 | UInt64(origin.value) }
+  @inline(__always) var key: UInt64 { UInt64(origin.value) &<< 48 | sequence }
 }

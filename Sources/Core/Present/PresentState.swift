@@ -11,6 +11,10 @@ package struct PresentState: Sendable {
   /// How much of the past memory keeps.
   package struct Bounds: Sendable {
     package var endedOrders = 32_768
+    /// Ended orders bridge the gap to the tables. While no number of them could, few are kept: they stay in the cache.
+    package var areTablesNear = true
+    var endedOrdersNow: Int { areTablesNear ? endedOrders : min(endedOrders, 512) }
+    var fillsNow: Int { areTablesNear ? fills : 0 }
     /// An instrument keeps more than its last `fillsOfInstrument` trades while all together are fewer than `fills`.
     package var fillsOfInstrument = 1_024
     package var fills = 32_768
@@ -194,10 +198,10 @@ package struct PresentState: Sendable {
     holdings.add(trade.fill, trade.fill.takerSide.opposite, owner: maker, market: market)
     holdings.add(trade.fill, trade.fill.takerSide, owner: taker, market: market)
     markets[market].add(trade)
-    if fillsKept >= bounds.fills, markets[market].recent.fills.count > bounds.fillsOfInstrument {
+    fillsKept += 1
+    while fillsKept > bounds.fillsNow, markets[market].recent.fills.count > bounds.fillsOfInstrument {
       markets[market].recent.forgetOldest()
-    } else {
-      fillsKept += 1
+      fillsKept -= 1
     }
     record(trade, of: maker)
     if taker != maker { record(trade, of: taker) }

@@ -14,9 +14,9 @@ struct SlotIndex: Sendable {
   private var cells = ContiguousArray(repeating: Cell(), count: 16)
   private var count = 0
 
+  /// Fibonacci hashing: the top bits of the product spread consecutive keys evenly.
   @inline(__always) private func home(_ key: UInt64) -> Int {
-    let bits = (key ^ key &>> 29) &* 0x9E37_79B9_7F4A_7C15
-    return Int(truncatingIfNeeded: bits &>> 32) & (cells.count &- 1)
+    Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) &>> UInt64(64 &- cells.count.trailingZeroBitCount))
   }
 
   /// The cell of a key, or the free one where it belongs.

@@ -366,7 +366,7 @@ struct OrderedLog: ~Copyable {
     guard keepsFinalRun else { return }
     for (offset, place) in final.places.enumerated() {
       finalRun.append(
-        dot: tail[index + offset].dot, entry: final.batch.entries[place], events: events(ofTail: index + offset))
+        dot: tail[index + offset].dot, entry: final.batch.entries[place], tape: events(ofTail: index + offset))
     }
   }
 

@@ -98,6 +98,13 @@ extension Replica {
     return run
   }
 
+  /// Takes back a run that nobody keeps, so that the next one needs no new memory.
+  package mutating func reuse(_ run: consuming AppliedRun) {
+    guard finalRunCount == 0 else { return }
+    run.removeAll()
+    orderedLog.finalRun = run
+  }
+
   /// Whether `takeFinalRun` has anything to give: false spares the work, and what becomes final meanwhile can be had
   /// from the log only.
   public var keepsFinalRun: Bool {

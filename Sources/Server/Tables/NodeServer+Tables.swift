@@ -48,12 +48,14 @@ extension NodeServer {
 
   /// Takes what has become final; tables and trade subscribers get it later.
   func collectFinal() {
+    guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
     if run.anew != nil { return auditAnew(run) }
-    guard !run.isEmpty else { return }
+    present.state.bounds.areTablesNear = tables.backlog.isKeeping
     let news = present.take(run)
     clients.market.collect(run)
     tables.backlog.append(run)
+    if !tables.backlog.isKeeping { replica.reuse(consume run) }
     tellFollowers(news)
     fallBehind(ifOver: 2 * configuration.auditBacklogMax)
   }
