@@ -183,11 +183,16 @@ extension Store {
     for table in ["snapshot_bases", "snapshots", "checkpoints"] where !(try copy(table)) {
       salvage.emptied.append(table)
     }
-    // Files of earlier versions have none. Without it the node reads its tables.
-    let columns = try? database.integer("SELECT count(*) FROM pragma_table_info('present_pieces', 'damaged')")
-    if columns ?? 0 > 0 { _ = try copy("present_pieces") }
+    // Without it the node reads its tables.
+    try copyIfThere("present_pieces")
     // A snapshot that does not say for what it stands is none.
     if salvage.emptied.contains("snapshot_bases") { try database.run("DELETE FROM main.snapshots") }
+  }
+
+  /// For a table that files of earlier versions lack, and that may be lost.
+  private func copyIfThere(_ table: String) throws(StoreError) {
+    let columns = try? database.integer("SELECT count(*) FROM pragma_table_info('\(table)', 'damaged')")
+    if columns ?? 0 > 0 { _ = try copy(table) }
   }
 
   private func copyDerived(_ salvage: inout Salvage) throws(StoreError) {
@@ -195,7 +200,7 @@ extension Store {
     for table in Self.derivedTables where !(try copy(table)) { unreadable.append(table) }
     guard !unreadable.isEmpty else {
       // Rows that another program has changed are put back from here.
-      _ = try copy(RowChanges.table)
+      try copyIfThere(RowChanges.table)
       return
     }
     salvage.emptied += unreadable
