@@ -128,6 +128,25 @@ import Testing
     }
   }
 
+  @Test func aGatewayForgetsTheTradesOfAWrongBook() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      try await settle(.limit(instrument, .sell, 5, 100), at: client)
+      try await cluster.withGateway(at: "n2") { http in
+        for lots: Int64 in 1...4 {
+          if lots == 2 { _ = try await cluster.connect("n2").inject(.corrupt(.skipFill, seed: 1)) }
+          try await settle(.limit(instrument, .buy, 5, lots), at: client)
+          _ = try await http.get("trades")
+        }
+        try await eventually("the trades are right") {
+          try await http.get("trades").column("qty") == ["1", "2", "3", "4"]
+        }
+      }
+    }
+  }
+
   @Test func oneGatewayLetsNoAccountSpendMoreThanItHas() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")

@@ -66,7 +66,13 @@ extension Gateway {
     let obstacle = await chooser.obstacle()
     guard door?.isClosing == false else { throw .notReady("This gateway is stopping.") }
     if let reason = obstacle ?? certificateFault() { throw .notReady(reason) }
-    guard market.client != nil else { throw .notReady(market.refusal) }
+    guard let client = market.client else { throw .notReady(market.refusal) }
+    // Without balances, funds cannot be checked, and every order is refused.
+    do throws(ClientError) {
+      if configuration.checksFunds { _ = try await client.holdings() }
+    } catch {
+      if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
+    }
     return JSON.object { $0["ready"] = true }
   }
 

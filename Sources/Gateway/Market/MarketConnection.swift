@@ -64,6 +64,8 @@ extension Gateway {
     _ client: RialtoClient, _ end: AsyncStream<ClientError>.Continuation
   ) async throws(ClientError) {
     client.setUpdates(false)
+    // The last node may have told trades of a wrong book. This one has the newest in memory.
+    (market.trades, market.candles) = ([:], [:])
     market.clock = try await client.clock()
     market.take(try await client.instruments())
     _ = try await client.followLevels { [weak self] result in

@@ -90,7 +90,7 @@ extension APIError {
     switch error {
     case .requestRefused(let refusal) where refusal.code == .timedOut: self = .timeout
     // The text says what history the node lacks.
-    case .requestRefused(let refusal): self = .unavailable(refusal.text)
+    case .requestRefused(let refusal): self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")
     case .timedOut: self = .timeout
     default: self = .unavailable("\(error)")
     }
