@@ -49,8 +49,11 @@ struct ExplainCommand: AsyncParsableCommand {
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")
     }
-    guard case .overview(let overview) = try await witness.ask(.overview),
-      case .batch(var stored) = try await witness.ask(.batch(dot.origin, sequence: dot.sequence))
+    let (state, place) = (
+      try await witness.ask(.overview), try await witness.ask(.batch(dot.origin, sequence: dot.sequence))
+    )
+    if case .unavailable(let reason) = place { throw CommandError(reason) }
+    guard case .overview(let overview) = state, case .batch(var stored) = place
     else { throw CommandError("\(client.welcome.nodeName) does not say where it has the order") }
     let fork = try await fork(witness, dot, overview.cluster)
     var text = HistoryText([])
