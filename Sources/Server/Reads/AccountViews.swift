@@ -32,6 +32,8 @@ extension AccountOrder {
       detail: OrderDetail(state, as: state.name, symbol, isFinal: true), filledValue: order.filledValue,
       preventedLots: state.preventedLots, triggered: state.triggeredStamp, changed: state.changedStamp,
       refersTo: state.refersTo)
+    // The book drops it with some later entry, but clients may have been told before.
+    if state.status == .expired { changed = state.order.expiry }
   }
 }
 

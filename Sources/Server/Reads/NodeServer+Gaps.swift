@@ -59,7 +59,7 @@ extension NodeServer {
         var text = lack
         if !asked.isEmpty { text += "; \(asked.joined(separator: ", ")) cannot tell either" }
         if !silent.isEmpty { text += "; \(silent.joined(separator: ", ")) did not answer: ask there" }
-        if missing == nil { text += ". Ask for later times, or at a node that was a member before" }
+        if missing == nil { text += ". Ask for later times, or at a node whose history begins earlier" }
         request.refuse(.notFound, text)
       }
     }

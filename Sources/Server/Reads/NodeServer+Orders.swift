@@ -22,13 +22,16 @@ extension NodeServer {
     let account = request.session.account
     let missing = isFinal ? "no such order of account \(account) is final" : "no such order of account \(account)"
     let elsewhere: ClientRead.Ask = { .order(try await $0.order(reference, level: isFinal ? .final : .tentative)) }
+    collectFinal()
+    if case .dot(let named) = reference, let end = replica.end(ofSealed: named.origin), named.sequence > end,
+      try resolve(named, account).dot == named, try voidOrder(named) == nil
+    {
+      let text = "\(named) is void: the log of origin \(named.origin) was sealed after entry \(end)"
+      return request.refuse(.notFound, text)
+    }
     do {
       guard let found = try find(reference, of: account, isFinal: isFinal) else {
-        guard let named = try dot(of: reference, account), let end = replica.end(ofSealed: named.origin),
-          named.sequence > end
-        else { return request.refuse(.notFound, missing) }
-        return request.refuse(
-          .notFound, "\(named) is void: the log of origin \(named.origin) was sealed after entry \(end)")
+        return request.refuse(.notFound, missing)
       }
       let state = found.order.state
       var detail = OrderDetail(state, as: found.name, symbol(of: state.order.instrument), isFinal: found.isFinal)
