@@ -66,8 +66,8 @@ struct CallRefusalTests {
         _ = try await client.upgrade("/ws-api/v3")
         try await client.say(#"{"id":1,"method":"sor.order.place"}"#)
         #expect(try await client.frame().contains("Rialto has no smart order routing: sor.order.place"))
-        try await client.say(#"{"id":2,"method":"depth","params":{"symbol":"BTCUSD","levels":5}}"#)
-        #expect(try await client.frame().contains("Parameter 'levels' sent when not required."))
+        try await client.say(#"{"id":2,"method":"depth","params":{"symbol":"BTCUSD","fromId":5}}"#)
+        #expect(try await client.frame().contains("Parameter 'fromId' sent when not required."))
       }
     }
   }

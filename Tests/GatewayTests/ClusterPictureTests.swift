@@ -94,6 +94,6 @@ struct ClusterPictureTests {
   @Test func aNameCannotAddAMetric() {
     var metrics = MetricsText()
     metrics.add(Self.status("a\"} 1\r\nevil\\"))
-    #expect(metrics.text.contains("rialto_node_info{node=\"a\\\"} 1\r\\nevil\\\\\",cluster_id="))
+    #expect(metrics.text.contains(#"rialto_node_info{node="a\"} 1\\r\\nevil\\",cluster_id="#))
   }
 }

@@ -50,15 +50,20 @@ struct SocketAccountTests {
   }
 
   @Test func anOrderIsToldItsAccountsLimitEvenIfItFails() async throws {
-    let time = NodeClock.machine.nowMilliseconds
-    let payload = Array("apiKey=demo-7&recvWindow=60000&timestamp=\(time)".utf8)
-    let signature = HMAC().code(of: [payload[...]], secret: Array("demo-7".utf8))
-    let parameters = #"{"apiKey":"demo-7","recvWindow":60000,"timestamp":\#(time),"signature":"\#(signature)"}"#
     try await withLonelyGateway { _, address in
       try await DoorClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3")
-        try await client.say(#"{"method":"order.place","params":\#(parameters)}"#)
-        #expect(try await client.frame().contains(#""rateLimits":[{"rateLimitType":"ORDERS""#))
+        var answer: String
+        // On a busy machine a request can be too old when it arrives.
+        repeat {
+          let time = NodeClock.machine.nowMilliseconds
+          let payload = Array("apiKey=demo-7&recvWindow=60000&timestamp=\(time)".utf8)
+          let signature = HMAC().code(of: [payload[...]], secret: Array("demo-7".utf8))
+          let parameters = #"{"apiKey":"demo-7","recvWindow":60000,"timestamp":\#(time),"signature":"\#(signature)"}"#
+          try await client.say(#"{"method":"order.place","params":\#(parameters)}"#)
+          answer = try await client.frame()
+        } while answer.contains("outside of the recvWindow")
+        #expect(answer.contains(#""rateLimits":[{"rateLimitType":"ORDERS""#), "\(answer)")
       }
     }
   }
