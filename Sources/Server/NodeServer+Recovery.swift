@@ -58,10 +58,12 @@ extension NodeServer {
       return try TokenFile.load(directory) ?? StoreToken(UInt64.random(in: 1 ... .max, using: &generator))
     }
     TokenFile.remove(directory)
+    // Each start has a seed of its own, also within one process: a token that is drawn twice admits nobody.
+    let boot = configuration.wallClock()
     var settings = ReplicaConfiguration(
       cluster: configuration.genesis.clusterID, records: records, name: configuration.name,
       listenAddress: configuration.told(listeners)?.description ?? "", seeds: configuration.peers.map(\.description),
-      bootMilliseconds: configuration.wallClock(), seed: configuration.seed)
+      bootMilliseconds: boot, seed: configuration.seed &+ boot)
     settings.otherName = configuration.otherName
     settings.wantsMembership = configuration.wantsMembership
     settings.gossip = configuration.gossip

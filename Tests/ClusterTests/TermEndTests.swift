@@ -5,6 +5,8 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import Server
+
 /// As whom a process comes back. Of two members neither can seal the other meanwhile.
 @Suite(.endsIfItHangs) struct TermEndTests {
   /// Starts the first member again, and waits until it takes orders.
@@ -37,6 +39,24 @@ import Wire
       let status = try await [client, cluster.connect("n2")].expectAgreement()
       #expect(status.view == 1 && status.members.sorted() == cluster.names)
       for order in orders { _ = try await client.order(order, is: .open) }
+    }
+  }
+
+  /// A repair starts the node anew from its disk, and so ends its term.
+  @Test func oneProcessRenewsItsTermAgainAndAgain() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      let server = try cluster.server("n1")
+      var orders = [try await place(cluster.connect("n1"), instrument)]
+      for start in 1...3 {
+        try await server.loop.submit { server.mustRecover() }.get()
+        try await eventually("the term is over") { cluster.log.count("goes on as a new origin") == start }
+        let client = try await cluster.connect("n1")
+        try await eventually("it takes orders") { try await client.status().ready }
+        orders.append(try await place(client, instrument))
+      }
+      #expect(Set(orders.map(\.origin)).count == 4)
     }
   }
 
