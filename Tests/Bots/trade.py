@@ -40,7 +40,7 @@ def running(name, *command):
 
 def has_trades():
     with contextlib.suppress(ConnectionError):
-        status, trades = ask(GATEWAY, b"GET /api/v3/trades?symbol=BTCUSD HTTP/1.1\r\n\r\n")
+        status, trades = ask(GATEWAY, b"GET /api/v3/trades?symbol=BTCUSD HTTP/1.1\r\nHost: node\r\n\r\n")
         return status == 200 and trades
 
 

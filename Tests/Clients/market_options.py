@@ -69,7 +69,8 @@ def tickers(node):
 
 def selections(node):
     assert get(node, "/api/v3/ticker/price?symbolStatus=HALT") == []
-    assert ask(node, b"GET /api/v3/depth?symbol=GOLDUSD&symbolStatus=BREAK HTTP/1.1\r\n\r\n")[1]["code"] == -1220
+    halted = b"GET /api/v3/depth?symbol=GOLDUSD&symbolStatus=BREAK HTTP/1.1\r\nHost: node\r\n\r\n"
+    assert ask(node, halted)[1]["code"] == -1220
     assert get(node, "/api/v3/exchangeInfo?permissions=MARGIN")["symbols"] == []
     assert market(node, "exchangeInfo", showPermissionSets=False)["symbols"][0]["permissionSets"] == []
     test = signed("POST", "order/test", new_key(), {**limit("BUY", 1), "computeCommissionRates": True})
