@@ -63,7 +63,7 @@ package struct CandlePage: Hashable, Sendable {
 
   /// The candles have every trade through this number.
   package var through: UInt64
-  /// Of the instrument's first trade; zero if it has none, or the node does not know it.
+  /// When the instrument first traded; zero if it never did, or the node does not know it.
   package var firstStamp: Stamp
   package var older: Older
   /// Those with trades, oldest first.

@@ -3,7 +3,7 @@ import RialtoClient
 /// What the nodes of one cluster have answered.
 struct Answers<Row> {
   var rows: [Row] = []
-  /// Of the same nodes, in the same order.
+  /// The node that gave each row, in the order of the rows.
   var nodes: [(address: Address, status: NodeStatus)] = []
   var failures: [(address: Address, error: any Error)] = []
 

@@ -12,7 +12,7 @@ final class LineQueue: @unchecked Sendable {
   private let condition = NSCondition()
   // Under the condition's lock.
   private var waiting: [[UInt8]] = []
-  /// Of the lines that wait or are being written.
+  /// The size of the lines that wait or are being written.
   private var byteCount = 0
   private var droppedInAll: UInt64 = 0
   private var droppedUntold: UInt64 = 0

@@ -8,7 +8,7 @@ package struct Candle: Hashable, Sendable {
   package private(set) var highTicks: Int64 = 0
   package private(set) var lowTicks: Int64 = 0
   package private(set) var closeTicks: Int64 = 0
-  /// Of the last trade.
+  /// The quantity of the last trade.
   package private(set) var lastLots: Int64 = 0
   package private(set) var lots: UInt128 = 0
   /// Price × quantity, in ticks × lots.

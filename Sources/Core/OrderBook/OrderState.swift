@@ -6,7 +6,7 @@ import Primitives
 /// the rows of its tables all come from it.
 package struct OrderState: Hashable, Sendable {
   package var dot: Dot
-  /// Of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
+  /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
   package var stamp: Stamp
   /// What the entry asked for, with price and quantity as amended or reduced last. The client's time is not kept.
   package var order: Order

@@ -31,7 +31,7 @@ struct FinalOrders: Sendable {
 
   struct Owner {
     let account: AccountID
-    /// Of its first order.
+    /// When its first order was placed.
     var firstStamp: Stamp?
     /// Memory has all of its orders that changed after the final entry of this number.
     var forgottenEntry: UInt64 = 0

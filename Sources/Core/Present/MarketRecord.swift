@@ -24,7 +24,7 @@ struct MarketRecord: Sendable {
 
   let dot: Dot
   let symbol: Symbol
-  /// Of its first trade.
+  /// When its first trade happened.
   var firstStamp: Stamp?
   var recent = RecentFills()
   /// By `CandleLength`, without `second`.
