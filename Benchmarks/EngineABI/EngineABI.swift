@@ -209,7 +209,7 @@ struct EngineABI: ~Copyable {
   }
 
   @inline(never) private mutating func settle() {
-    engine.settle(through: engine.journalMark)
+    engine.settle(through: engine.undoMark)
     if sequence >= nextPublishing {
       engine.takeChangedLevels(into: &changes)
       nextPublishing = sequence + Self.published

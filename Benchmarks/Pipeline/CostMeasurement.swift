@@ -247,7 +247,7 @@ struct StageWork {
     var tape = EventTape()
     var match: UInt64 = 0
     var journal: UInt64 = 0
-    var settled = engine.journalMark
+    var settled = engine.undoMark
     var records: UInt64 = 0
     for (number, batch) in batches.enumerated() {
       let start = CPUTime.now()
@@ -264,7 +264,7 @@ struct StageWork {
       tape.removeAll()
       match += CPUTime.now() - start
       guard number % Pipeline.settledBatches == 0 || number == batches.count - 1 else { continue }
-      let mark = engine.journalMark
+      let mark = engine.undoMark
       records += mark - settled
       settled = mark
       let settling = CPUTime.now()

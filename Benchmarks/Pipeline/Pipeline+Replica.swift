@@ -66,6 +66,6 @@ private struct FinalBook: ~Copyable {
     }
     engine.apply(command, at: item.dot, stamp: item.entry.stamp, into: &tape)
     tape.removeAll()
-    engine.settle(through: engine.journalMark)
+    engine.settle(through: engine.undoMark)
   }
 }

@@ -164,7 +164,7 @@ public struct Pipeline {
 /// An engine, its tape, and how far the one log that it follows is applied.
 struct PipelineBook: ~Copyable {
   struct Mark {
-    var journal: UInt64
+    var undoLog: UInt64
     var tape: UInt64
     var sequence: UInt64
   }
@@ -173,7 +173,7 @@ struct PipelineBook: ~Copyable {
   private var tape = EventTape()
   private var sequence: UInt64 = 0
 
-  var mark: Mark { Mark(journal: engine.journalMark, tape: tape.end, sequence: sequence) }
+  var mark: Mark { Mark(undoLog: engine.undoMark, tape: tape.end, sequence: sequence) }
 
   mutating func apply(_ batch: EntryList) {
     for entry in batch {
@@ -184,12 +184,12 @@ struct PipelineBook: ~Copyable {
   }
 
   mutating func rollback(to mark: Mark) {
-    engine.rollback(to: mark.journal)
+    engine.rollback(to: mark.undoLog)
     tape.truncate(to: mark.tape)
     sequence = mark.sequence
   }
 
-  mutating func settle() { engine.settle(through: engine.journalMark) }
+  mutating func settle() { engine.settle(through: engine.undoMark) }
 
   /// Empties the tape.
   /// - Returns: how many fills were on it.

@@ -105,7 +105,7 @@ extension Runtime {
   ) throws -> RecoveryReport {
     let state = try snapshot.map { StateBox(try contents(of: $0, settings)) }
     replica = Replica(
-      configuration: settings, signatures: signatures, from: state?.take(), journal: replica.journal)
+      configuration: settings, signatures: signatures, from: state?.take(), arrivals: replica.arrivals)
     dropEverything()
     host.willReadLog()
     let value = settings.records.view.value

@@ -104,13 +104,13 @@ extension NodeServer {
   }
 
   private func trace(_ dot: Dot, _ stamp: Stamp) -> EntryTrace {
-    let arrival = replica.journal.arrival(of: dot)
+    let arrival = replica.arrivals.arrival(of: dot)
     return EntryTrace(
       name: name, arrivedMilliseconds: arrival?.milliseconds,
       source: arrival?.source.map { replica.registered($0)?.name ?? "origin \($0)" } ?? "",
       isHeld: replica.holds(dot), isFinal: replica.isFinal(dot),
-      finalMilliseconds: replica.isFinal(dot) ? replica.journal.finalMilliseconds(of: stamp) : nil,
-      rollbacks: replica.journal.rollbacks(of: OrderKey(stamp: stamp, origin: dot.origin))
+      finalMilliseconds: replica.isFinal(dot) ? replica.arrivals.finalMilliseconds(of: stamp) : nil,
+      rollbacks: replica.arrivals.rollbacks(of: OrderKey(stamp: stamp, origin: dot.origin))
         .suffix(EntryTrace.rollbacksMax).map {
           EntryTrace.Rollback(milliseconds: $0.milliseconds, entries: $0.depth)
         })
@@ -119,7 +119,7 @@ extension NodeServer {
   /// - Parameter account: whose order it is, if its entry is not kept here.
   private func past(_ dot: Dot, _ account: AccountID) -> EntryPast? {
     guard let end = replica.end(ofSealed: dot.origin), dot.sequence > end else { return nil }
-    var past = EntryPast(end: end, view: replica.journal.end(of: dot.origin), batch: nil, again: nil)
+    var past = EntryPast(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
     let inspector = StoreInspector(disk.store, register: replica.viewValue.register, cluster: cluster)
     past.batch = try? inspector.voidBatch(with: dot)
     var owner = account

@@ -41,8 +41,8 @@ struct NodeHistoryTests {
       let dot = try await clients[0].accepted(.limit(instrument, .buy, 100, 1)).dot
       _ = try await clients.rested()
       let server = try cluster.server("n2")
-      func arrival() async throws -> ArrivalJournal.Arrival? {
-        try await server.loop.submit { server.replica.journal.arrival(of: dot) }.get()
+      func arrival() async throws -> ArrivalHistory.Arrival? {
+        try await server.loop.submit { server.replica.arrivals.arrival(of: dot) }.get()
       }
       let before = try #require(try await arrival())
       #expect(before.source == cluster.origin("n1"))

@@ -36,7 +36,7 @@ struct RandomFlowEngineTests {
         if case .filled = event { fills += 1 }
         if case .rejected(_, let why, _) = event { reason = why }
       }
-      if sequence % 4_096 == 0 { engine.settle(through: engine.journalMark) }
+      if sequence % 4_096 == 0 { engine.settle(through: engine.undoMark) }
       return reason
     }
 

@@ -39,7 +39,7 @@ import Testing
     #expect(before == dots)
     let slots = dots.map { book.engine.index.slot(of: $0) }
     _ = book.apply(.cancelAll(CancelAll(account: AccountID(1))))
-    book.engine.settle(through: book.engine.journalMark)
+    book.engine.settle(through: book.engine.undoMark)
     let others = (0..<100).map { _ in book.place(2) }
     #expect(Set(others.map { book.engine.index.slot(of: $0) }) == Set(slots), "the slots are used again")
     let after = book.dots(of: 1)
@@ -64,7 +64,7 @@ import Testing
     for _ in 0..<70_000 {
       let dot = book.place(2)
       _ = book.apply(.cancel(Cancel(account: AccountID(2), target: .dot(dot))))
-      book.engine.settle(through: book.engine.journalMark)
+      book.engine.settle(through: book.engine.undoMark)
     }
     let isStillIndexed = book.isIndexed
     #expect(!isStillIndexed)

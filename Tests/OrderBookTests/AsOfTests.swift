@@ -71,7 +71,7 @@ import Testing
     if let text = EngineState(&engine).difference(from: before) { return ("asking changed it: \(text)", due.count) }
     if engine.bookHash() != hash { return ("asking changed the hash", due.count) }
 
-    let mark = engine.journalMark
+    let mark = engine.undoMark
     var tape = EventTape()
     engine.apply(nil, at: next.dot, stamp: stamp, into: &tape)
     let after = EngineState(&engine)
@@ -134,7 +134,7 @@ import Testing
       var tape = EventTape()
       var view: [Key: LevelSummary] = [:]
       var stamp = Stamp.zero
-      var points = [(mark: engine.journalMark, position: 0)]
+      var points = [(mark: engine.undoMark, position: 0)]
       var position = 0
       while position < entries.count {
         if generator.chance(1, of: 10) {
@@ -156,7 +156,7 @@ import Testing
         let entry = entries[position]
         engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
         position += 1
-        points.append((engine.journalMark, position))
+        points.append((engine.undoMark, position))
       }
       return nil
     }

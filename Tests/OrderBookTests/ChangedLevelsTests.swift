@@ -20,7 +20,7 @@ import Testing
       engine.tracksChangedLevels = true
       var tape = EventTape()
       var view: [Key: LevelSummary] = [:]
-      var points = [(mark: engine.journalMark, position: 0)]
+      var points = [(mark: engine.undoMark, position: 0)]
       var position = 0
       while position < entries.count {
         if generator.chance(1, of: 10) {
@@ -63,7 +63,7 @@ import Testing
         let entry = entries[position]
         engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
         position += 1
-        points.append((engine.journalMark, position))
+        points.append((engine.undoMark, position))
       }
       return nil
     }

@@ -20,7 +20,7 @@ import Testing
     var log = TestLog()
     var tape = EventTape()
     let instrument = log.define("BTC-USD", in: &engine)
-    var points = [(mark: engine.journalMark, log: log)]
+    var points = [(mark: engine.undoMark, log: log)]
     for step in 0..<1500 {
       if generator.chance(1, of: 40) {
         let index = generator.pick(Swift.max(0, points.count - 60)...points.count - 1)
@@ -35,7 +35,7 @@ import Testing
       let entry = log.next()
       let order = Self.order(UInt64(step), instrument, entry.stamp)
       engine.apply(.order(order), at: entry.dot, stamp: entry.stamp, into: &tape)
-      points.append((engine.journalMark, log))
+      points.append((engine.undoMark, log))
       if generator.chance(1, of: 30) {
         let index = generator.pick(0...points.count - 1)
         engine.settle(through: points[index].mark)
@@ -55,7 +55,7 @@ import Testing
       let entry = log.next()
       engine.apply(
         .order(Self.order(number, instrument, entry.stamp)), at: entry.dot, stamp: entry.stamp, into: &tape)
-      engine.settle(through: engine.journalMark)
+      engine.settle(through: engine.undoMark)
       #expect(engine.ids.total - engine.ids.first <= 10)
     }
     #expect(engine.order(account: AccountID(1), clientOrderID: ClientOrderID(89)) == nil)

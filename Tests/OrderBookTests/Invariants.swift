@@ -45,7 +45,7 @@ extension MatchingEngine {
     try ensure(seen.expiring == expiries.count, "the queue of expiries names orders that are not open")
     try expiries.check(orders)
     try tombstones.check()
-    if journal.start == journal.end {
+    if undoLog.start == undoLog.end {
       try ensure(orders.count == found, "slots of removed orders are kept after settling")
       try ensure(orders.terms.count == seen.terms, "terms of removed orders are kept after settling")
       try ids.check { Int($0) < seen.references.count ? seen.references[Int($0)] : 0 }

@@ -82,13 +82,13 @@ import Testing
     for name in [Self.void, again] { #expect(books.engine.order(account: AccountID(1), named: name) == first) }
     // Long after the window: an open order keeps its names.
     _ = books.apply(Self.cancel(.client(ClientOrderID(99))), after: 700_000)
-    books.engine.settle(through: books.engine.journalMark)
+    books.engine.settle(through: books.engine.undoMark)
     _ = books.apply(nil, after: 700_000)
     #expect(
       books.apply(Self.cancel(.dot(again))) == [.cancelled(order: first, reason: .requested, openLots: 5)])
-    books.engine.settle(through: books.engine.journalMark)
+    books.engine.settle(through: books.engine.undoMark)
     _ = books.apply(Self.cancel(.client(ClientOrderID(98))), after: 700_000)
-    books.engine.settle(through: books.engine.journalMark)
+    books.engine.settle(through: books.engine.undoMark)
     _ = books.apply(nil)
     #expect(books.engine.ids.dotNames == 0)
     #expect(books.engine.order(account: AccountID(1), named: Self.void) == nil)
@@ -174,7 +174,7 @@ import Testing
       let events = books.apply(command, by: origin, after: milliseconds)
       #expect(late.apply(command, by: origin, after: milliseconds) == events)
       // The other one never settles anything.
-      books.engine.settle(through: books.engine.journalMark)
+      books.engine.settle(through: books.engine.undoMark)
       return events
     }
     let forged = Self.dot(3, 1)

@@ -22,13 +22,13 @@ import Testing
       engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       let expected = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
       if tape.events != expected { return "\(entry.dot) gave \(tape.events), the oracle \(expected)" }
-      if settling && position % 7 == 0 { engine.settle(through: engine.journalMark) }
+      if settling && position % 7 == 0 { engine.settle(through: engine.undoMark) }
       if position % checkPeriod == 0, let broken = engine.brokenInvariant { return "after \(entry.dot): \(broken)" }
       if position % period == period - 1, let text = differenceInState(&engine, oracle) {
         return "after \(entry.dot): \(text)"
       }
     }
-    engine.settle(through: engine.journalMark)
+    engine.settle(through: engine.undoMark)
     return engine.brokenInvariant.map { "at the end: \($0)" } ?? differenceInState(&engine, oracle)
   }
 

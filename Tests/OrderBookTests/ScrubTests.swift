@@ -48,8 +48,8 @@ import Testing
     var mark: UInt64 = 0
     var engine = Self.book(seed: seed, entries: 3_000) { engine, count in
       if count % 97 == 0 { _ = engine.bookHash() }
-      if count % 131 == 0 { engine.settle(through: engine.journalMark) }
-      if count % 400 == 0 { mark = engine.journalMark }
+      if count % 131 == 0 { engine.settle(through: engine.undoMark) }
+      if count % 400 == 0 { mark = engine.undoMark }
       engine.scrub(&cursor, unitsMax: 3 + count % 60, &damages)
     }
     _ = mark
@@ -234,7 +234,7 @@ import Testing
     var crowd = Crowd(600, ofNames: ofNames)
     _ = crowd.engine.bookHash()
     // With each slice half of what it may look at is added.
-    var mark = crowd.engine.journalMark
+    var mark = crowd.engine.undoMark
     var log = crowd.log
     let slices = crowd.slices(3, max: 1_000) { crowd, slice in
       if slice % 3 == 0 {
@@ -242,7 +242,7 @@ import Testing
         crowd.log = log
       }
       for number in 1...16 { crowd.add(600 + UInt64(slice) * 16 + UInt64(number)) }
-      mark = crowd.engine.journalMark
+      mark = crowd.engine.undoMark
       log = crowd.log
       for number in 1...8 { crowd.add(1 << 20 + UInt64(slice) * 16 + UInt64(number)) }
     }

@@ -55,7 +55,7 @@ import Testing
     for (position, entry) in entries.enumerated() {
       tape.removeAll()
       other.removeAll()
-      let mark = restored.journalMark
+      let mark = restored.undoMark
       original.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       restored.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &other)
       if tape.events != other.events { return "\(entry) gave \(other.events), without a restart \(tape.events)" }
@@ -67,7 +67,7 @@ import Testing
         if tape.events != other.events { return "\(entry) gave \(other.events) again, first \(tape.events)" }
       }
       // The original is settled at other times than it is written.
-      if generator.chance(1, of: 13) { original.settle(through: original.journalMark) }
+      if generator.chance(1, of: 13) { original.settle(through: original.undoMark) }
       guard generator.chance(1, of: 17) || position == entries.count - 1 else { continue }
       settled += 1
       let bytes = Self.bytes(original)
@@ -154,7 +154,7 @@ import Testing
     for id in UInt64(97)...98 {
       apply(.cancel(Cancel(account: AccountID(2), target: .client(ClientOrderID(id)))), by: 0, after: 700_000)
     }
-    engine.settle(through: engine.journalMark)
+    engine.settle(through: engine.undoMark)
     #expect(engine.ids.first == engine.ids.total)
     try check()
     apply(order(5, id: 7), by: 2)

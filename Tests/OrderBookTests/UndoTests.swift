@@ -19,7 +19,7 @@ import Testing
     var engine = MatchingEngine(clientOrderIDsMax: idsMax)
     var tape = EventTape()
     var seen: [[OrderEvent]] = []
-    var points = [Point(mark: engine.journalMark, position: 0, hash: engine.bookHash(), state: EngineState(&engine))]
+    var points = [Point(mark: engine.undoMark, position: 0, hash: engine.bookHash(), state: EngineState(&engine))]
     var position = 0
     while position < entries.count {
       if generator.chance(1, of: 25), points.count > 1 {
@@ -42,7 +42,7 @@ import Testing
       position += 1
       let hash = generator.chance(1, of: 3) ? engine.bookHash() : engine.recomputedBookHash()
       let state = generator.chance(1, of: 3) ? EngineState(&engine) : nil
-      points.append(Point(mark: engine.journalMark, position: position, hash: hash, state: state))
+      points.append(Point(mark: engine.undoMark, position: position, hash: hash, state: state))
       // Who asks next for an account's orders has them looked for.
       if generator.chance(1, of: 10) { engine.accounts.drop() }
       if settling && generator.chance(1, of: 25) {
@@ -51,7 +51,7 @@ import Testing
         points.removeSubrange(..<index)
       }
     }
-    engine.settle(through: engine.journalMark)
+    engine.settle(through: engine.undoMark)
     if let broken = engine.brokenInvariant { return "at the end: \(broken)" }
     if engine.bookHash() != points.last?.hash { return "at the end, the hash is another" }
     var straight = MatchingEngine(clientOrderIDsMax: idsMax)
@@ -120,7 +120,7 @@ import Testing
       let all = log.next()
       engine.apply(.cancelAll(CancelAll(account: AccountID(1))), at: all.dot, stamp: all.stamp, into: &tape)
       #expect(engine.orders.count == 40)
-      engine.settle(through: engine.journalMark)
+      engine.settle(through: engine.undoMark)
       _ = engine.bookHash()
       #expect(engine.orders.count == 0)
       #expect(engine.ladder.pages.inUse == 0)
@@ -134,7 +134,7 @@ import Testing
     var tape = EventTape()
     var log = TestLog()
     let instrument = log.define("BTC-USD", in: &engine)
-    let mark = engine.journalMark
+    let mark = engine.undoMark
     let start = log
     for _ in 0..<20 {
       log = start

@@ -21,7 +21,7 @@ import Testing
     var longTape = EventTape()
     short.tracksChangedLevels = true
     long.tracksChangedLevels = true
-    var points = [Point(short: short.journalMark, long: long.journalMark, flow: flow)]
+    var points = [Point(short: short.undoMark, long: long.undoMark, flow: flow)]
     for step in 0..<6_000 {
       let entry = flow.next()
       shortTape.removeAll()
@@ -32,7 +32,7 @@ import Testing
       long.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &longTape)
       let events = shortTape.events
       try #require(events == longTape.events, "step \(step) of seed \(seed): \(entry)")
-      points.append(Point(short: short.journalMark, long: long.journalMark, flow: flow))
+      points.append(Point(short: short.undoMark, long: long.undoMark, flow: flow))
       guard step % 20 == 19 else { continue }
       if flow.generator.chance(1, of: 2) {
         let index = flow.generator.pick(0...points.count - 1)
@@ -57,7 +57,7 @@ import Testing
       }
     }
     // The short way was taken: it leaves fewer records.
-    let (few, many) = (short.journalMark, long.journalMark)
+    let (few, many) = (short.undoMark, long.undoMark)
     #expect(few * 10 < many * 9)
   }
 
@@ -79,7 +79,7 @@ import Testing
     var base = engine.ladder[0].base
     for (position, entry) in entries.enumerated() {
       if position % 100 == 50 {
-        let mark = engine.journalMark
+        let mark = engine.undoMark
         for later in entries[position...].prefix(700) {
           engine.apply(later.command, at: later.dot, stamp: later.stamp, into: &tape)
         }
@@ -89,12 +89,12 @@ import Testing
       tape.removeAll()
       engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       tally.entries += 1
-      tally.records[engine.journal[engine.journalMark - 1].kind, default: 0] += 1
+      tally.records[engine.undoLog[engine.undoMark - 1].kind, default: 0] += 1
       if engine.ladder[0].base != base { tally.windows += 1 }
       base = engine.ladder[0].base
       let expected = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
       if tape.events != expected { return "\(entry.dot) gave \(tape.events), the oracle \(expected)" }
-      if position % 500 == 499 { engine.settle(through: engine.journalMark) }
+      if position % 500 == 499 { engine.settle(through: engine.undoMark) }
       guard position % 50 == 49 || position == entries.count - 1 else { continue }
       if let broken = engine.brokenInvariant { return "after \(entry.dot): \(broken)" }
       if let text = OracleTests.differenceInState(&engine, oracle) { return "after \(entry.dot): \(text)" }

@@ -19,7 +19,7 @@ struct CheckpointTests {
     var checkpoints: [Checkpoint] = []
     func close() {
       guard let number = interval.number else { return }
-      let mark = engine.journalMark
+      let mark = engine.undoMark
       // No node of these clusters has this place.
       engine.apply(nil, at: Dot(origin: OriginIndex(40), sequence: 1), stamp: Checkpoint.boundary(number), into: &tape)
       let book = engine.recomputedBookHash()

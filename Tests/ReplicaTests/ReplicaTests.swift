@@ -325,11 +325,11 @@ extension ReplicaTests {
     // It waits for the one before it, which comes over another node.
     cluster.give(.message(from: cluster.peer(0), .batch(batches[2].sealed)), to: 1, flush: false)
     cluster.give(.linkDown(cluster.peer(0)), to: 1)
-    let journal = { cluster.nodes[1].replica.journal.arrival(of: $0)?.source }
-    #expect(journal(dots[0]) == cluster.origin(0) && journal(dots[2]) == nil)
+    let arrivals = { cluster.nodes[1].replica.arrivals.arrival(of: $0)?.source }
+    #expect(arrivals(dots[0]) == cluster.origin(0) && arrivals(dots[2]) == nil)
     cluster.give(.message(from: cluster.peer(2), .batch(batches[1].sealed)), to: 1)
-    #expect(journal(dots[2]) == cluster.origin(0))
-    #expect(cluster.nodes[0].replica.journal.arrival(of: dots[0])?.source == nil, "its own")
+    #expect(arrivals(dots[2]) == cluster.origin(0))
+    #expect(cluster.nodes[0].replica.arrivals.arrival(of: dots[0])?.source == nil, "its own")
   }
 
   @Test func whatEndedTentativelyCanBeLookedUp() throws {

@@ -281,7 +281,7 @@ extension AllReport {
       lines += [
         "",
         "The flows `swing` and `deep` have other prices and lifetimes; `mixed` has all order types, and 50 accounts. "
-          + "The C++ book has no undo journal, hash or accounts.",
+          + "The C++ book has no undo log, hash or accounts.",
       ]
       if let note = tree["instructions_note"].text { lines += ["", Self.escaped(note)] }
       return lines

@@ -39,7 +39,7 @@ extension BenchCommand {
           instructions  instructions and memory allocations of an operation,
                         counted by valgrind if it is there
 
-        The undo journal and the tracking of changed levels are on. Times are CPU time of one thread where nothing \
+        The undo log and the tracking of changed levels are on. Times are CPU time of one thread where nothing \
         else is said; engine and reference take turns, and medians are given. A whole run takes one or two minutes and \
         up to 2 GB of memory; --quick takes less of both and gives rougher figures.
 

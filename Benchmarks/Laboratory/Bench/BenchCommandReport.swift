@@ -103,7 +103,7 @@ extension EngineBenchReport {
     table.add(["system", "Linux \(machine.kernel), \(machine.architecture)"])
     table.add(["build", machine.isOptimised ? "release" : "debug: these figures say nothing"])
     table.add(["run", "seed \(plan.seed), \(plan.repetitions.counted("repetition"))\(plan.isQuick ? ", quick" : "")"])
-    table.add(["engine", "undo journal and changed levels on, and let go within the time: the journal every 1,024"])
+    table.add(["engine", "undo log and changed levels on, and let go within the time: the journal every 1,024"])
     table.add(["", "operations, the levels every 262,144 and at the end; a node looks every 20 ms"])
     table.add(["C++", "a plain book: std::map, std::list, std::unordered_map; no journal, no hash, no accounts"])
     return table.lines

@@ -12,7 +12,7 @@ extension BenchCommand {
       abstract: "Measure what each stage of an order's way costs, beside the least that it could.",
       discussion: """
         One seeded flow goes through each stage alone, in batches of 1,000: decoding a client's request, encoding, \
-        hashing, signing, checking, decoding, ordering, matching, letting the undo journal go, storing, sending. Right \
+        hashing, signing, checking, decoding, ordering, matching, letting the undo log go, storing, sending. Right \
         after each its floor is measured: what the machine needs for the same bytes when nothing is made of them. CPU \
         time of one thread; of store, of the process. Medians of the repetitions.
 

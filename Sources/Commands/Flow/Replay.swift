@@ -99,7 +99,7 @@ struct Replay: ~Copyable {
   /// The next operation has the next stamp: a file of any length lies within a few seconds, so that no client order id
   /// is forgotten on the way. An operation is one millisecond of an order's lifetime nevertheless.
   private static let start = Stamp(milliseconds: 1_000_000_000)
-  /// Operations between two looks at the tape, and two settlings of the journal.
+  /// Operations between two looks at the tape, and two settlings of the undo log.
   private static let operationsPerRound = 4_096
 
   init(reusesIDs: Bool = false, account: AccountID = AccountID(1), run: UInt64? = nil) {
@@ -161,7 +161,7 @@ struct Replay: ~Copyable {
       tape.removeAll()
       lines.removeAll(keepingCapacity: true)
       eventEnds.removeAll(keepingCapacity: true)
-      engine.settle(through: engine.journalMark)
+      engine.settle(through: engine.undoMark)
     }
   }
 

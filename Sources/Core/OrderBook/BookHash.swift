@@ -34,11 +34,11 @@ extension MatchingEngine {
   public mutating func bookHash() -> Hash256 {
     while let (level, marks) = ladder.pages.takeDirty() {
       hasher.refresh(level, marks, &ladder.pages, ofStops: false, &books, orders, ids)
-      ladder.unmarked(level / LevelPages.width, journal)
+      ladder.unmarked(level / LevelPages.width, undoLog)
     }
     while let (level, marks) = stops.pages.takeDirty() {
       hasher.refresh(level, marks, &stops.pages, ofStops: true, &books, orders, ids)
-      stops.unmarked(level / LevelPages.width, journal)
+      stops.unmarked(level / LevelPages.width, undoLog)
     }
     for book in 0..<books.count where books[book].isDirty {
       let tops = hasher.tops(of: books[book])

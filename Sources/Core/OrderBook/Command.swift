@@ -2,7 +2,7 @@ import Primitives
 
 /// What a client may ask of the book; each becomes one entry of its node's log.
 ///
-/// Plain values without references: a command is copied through log, journal and book without touching the heap.
+/// Plain values without references: a command is copied through log, undo log and book without touching the heap.
 public enum Command: Hashable, Sendable {
   case instrument(Instrument)
   case order(Order)

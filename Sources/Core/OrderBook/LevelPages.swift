@@ -89,7 +89,7 @@ struct LevelPage {
   var isUsed: Bool { marked != 0 }
 }
 
-/// A page that has lost its last mark, and the end of the undo journal at that time.
+/// A page that has lost its last mark, and the end of the undo log at that time.
 struct IdlePage {
   var page: UInt32
   var since: UInt64
@@ -240,7 +240,7 @@ struct LevelPages: ~Copyable {
   @inline(__always) func isIdle(_ page: UInt32) -> Bool { headers.address(page).pointee.marked == 1 }
 
   /// The page is idle since now. An order that left it may still come back.
-  /// - Parameter end: of the undo journal.
+  /// - Parameter end: of the undo log.
   mutating func retire(_ page: UInt32, at end: UInt64) {
     idleSince.reserve(headers.capacity)
     // On the list once at most: else it would grow with every hash while nothing is settled.
@@ -250,7 +250,7 @@ struct LevelPages: ~Copyable {
   }
 
   /// Takes the next page off the list of idle ones that no order can come back to.
-  /// - Parameter mark: what came before it in the undo journal is settled.
+  /// - Parameter mark: what came before it in the undo log is settled.
   mutating func takeIdle(through mark: UInt64) -> UInt32? {
     while idleStart < idle.count, idle[idleStart].since <= mark {
       let next = idle[idleStart]

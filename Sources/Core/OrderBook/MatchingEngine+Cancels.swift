@@ -107,7 +107,7 @@ extension MatchingEngine {
       stone.id = id
     }
     if tombstones.count >= Int(ids.recordsMax) { lift(tombstones.oldest) }
-    journal.push(UndoRecord(.tombstoneLaid, slot: tombstones.lay(stone)))
+    undoLog.push(UndoRecord(.tombstoneLaid, slot: tombstones.lay(stone)))
   }
 
   /// The entry `dot` is being applied: no cancel waits for it any more.

@@ -10,7 +10,7 @@ extension MatchingEngine {
       if newValue == ladder.pages.tracksChanges { return }
       ladder.pages.tracksChanges = newValue
       vanishedLevels.removeAll()
-      while let (level, _) = ladder.pages.takeChanged() { ladder.unmarked(level / LevelPages.width, journal) }
+      while let (level, _) = ladder.pages.takeChanged() { ladder.unmarked(level / LevelPages.width, undoLog) }
     }
   }
 
@@ -27,7 +27,7 @@ extension MatchingEngine {
     changes.removeAll(keepingCapacity: true)
     while let (level, marks) = ladder.pages.takeChanged() {
       addChanges(of: level, marks, to: &changes)
-      ladder.unmarked(level / LevelPages.width, journal)
+      ladder.unmarked(level / LevelPages.width, undoLog)
     }
     let live = changes.count
     for gone in vanishedLevels where !changes[..<live].contains(where: { $0.isSameLevel(gone) }) {

@@ -9,7 +9,7 @@ extension MatchingEngine {
       openLots: incoming.openLots, filledLots: incoming.filledLots, flags: incoming.flags,
       clientRecord: incoming.clientRecord)
     index.set(incoming.dot, to: slot)
-    journal.push(UndoRecord(.inserted, slot: slot))
+    undoLog.push(UndoRecord(.inserted, slot: slot))
     if UInt64(bitPattern: incoming.displayLots) | incoming.expiry != 0 {
       setTerms(slot, display: incoming.displayLots, expiry: incoming.expiry)
     }
@@ -70,7 +70,7 @@ extension MatchingEngine {
     let order = orders.address(slot)
     let hasExtras = order.pointee.clientRecord | order.pointee.terms != noSlot
     unlink(slot, indexedAt: cell)
-    journal.push(UndoRecord(.removed, slot: slot, hasExtras: hasExtras))
+    undoLog.push(UndoRecord(.removed, slot: slot, hasExtras: hasExtras))
   }
 
   @inline(__always) private mutating func unlink(_ slot: UInt32, indexedAt cell: Int) {
@@ -124,14 +124,14 @@ extension MatchingEngine {
   mutating func reduce(_ slot: UInt32, by lots: Int64) {
     orders[slot].openLots -= lots
     lower(slot, lots)
-    journal.push(UndoRecord(.reduced, slot: slot, old: UInt64(bitPattern: lots)))
+    undoLog.push(UndoRecord(.reduced, slot: slot, old: UInt64(bitPattern: lots)))
   }
 
   @inline(never) mutating func show(_ slot: UInt32, _ lots: Int64) {
     let before = orders.terms[orders[slot].terms].visibleLots
     if before == lots { return }
     setVisible(slot, lots)
-    journal.push(UndoRecord(.shown, slot: slot, old: UInt64(bitPattern: before)))
+    undoLog.push(UndoRecord(.shown, slot: slot, old: UInt64(bitPattern: before)))
   }
 
   mutating func setVisible(_ slot: UInt32, _ lots: Int64) {
@@ -151,7 +151,7 @@ extension MatchingEngine {
     }
     ladder.moveToTail(slot, orders)
     ladder.pages.mark(order.level, order.side)
-    journal.push(UndoRecord(.requeued, slot: slot))
+    undoLog.push(UndoRecord(.requeued, slot: slot))
   }
 
   /// A slot whose order can never come back.
@@ -168,7 +168,7 @@ extension MatchingEngine {
 
   mutating func lift(_ stone: UInt32) {
     tombstones.lift(stone)
-    journal.push(UndoRecord(.tombstoneLifted, slot: stone))
+    undoLog.push(UndoRecord(.tombstoneLifted, slot: stone))
   }
 
   // MARK: The same, backwards

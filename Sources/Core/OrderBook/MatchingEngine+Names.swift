@@ -57,7 +57,7 @@ extension MatchingEngine {
     _ name: ClientOrderID, _ dot: Dot, _ account: UInt64, _ fingerprint: UInt64, of head: UInt32
   ) -> UInt32 {
     let record = ids.add(name, dot, account: account, fingerprint: fingerprint, second: second, head: head)
-    journal.push(UndoRecord(.identified, slot: record))
+    undoLog.push(UndoRecord(.identified, slot: record))
     return record
   }
 

@@ -32,7 +32,7 @@ extension MatchingEngine {
         dot, account: order.account.value, book: book, ticks: order.priceTicks, openLots: order.quantityLots,
         filledLots: 0, flags: OrderFlags(bits: UInt32(order.side.rawValue)), clientRecord: record)
       index.set(dot, to: slot)
-      journal.push(UndoRecord(.inserted, slot: slot))
+      undoLog.push(UndoRecord(.inserted, slot: slot))
       tape.append(.accepted(order: dot))
       tape.append(.rested(order: dot, openLots: order.quantityLots))
       return

@@ -36,7 +36,7 @@ extension MatchingEngine {
     waitingStops += 1
     if accounts.isKept { accounts.add(slot, incoming.account) }
     if incoming.expiry != 0 { expiries.insert(slot, &orders) }
-    journal.push(UndoRecord(.inserted, slot: slot))
+    undoLog.push(UndoRecord(.inserted, slot: slot))
   }
 
   /// The instrument traded at this price: the stops that it reaches stop waiting, and will enter in the order of their

@@ -19,7 +19,7 @@ extension MatchingEngine {
       if waitingStops != 0 { trigger(incoming.book, ticks) }
     }
     if last != 0 && books[incoming.book].lastTradeTicks != last {
-      journal.push(
+      undoLog.push(
         UndoRecord(.lastTrade, slot: incoming.book, old: UInt64(bitPattern: books[incoming.book].lastTradeTicks)))
       books[incoming.book].lastTradeTicks = last
       books[incoming.book].isDirty = true
@@ -63,7 +63,7 @@ extension MatchingEngine {
     order.pointee.openLots &-= lots
     order.pointee.filledLots &+= lots
     lower(slot, lots)
-    journal.push(UndoRecord(.filled, slot: slot, old: UInt64(bitPattern: lots)))
+    undoLog.push(UndoRecord(.filled, slot: slot, old: UInt64(bitPattern: lots)))
   }
 
   /// Meets one order that may be the incoming one's own account's, an iceberg, or of limited time.

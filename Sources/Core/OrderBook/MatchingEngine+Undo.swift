@@ -3,36 +3,36 @@ import Primitives
 extension MatchingEngine {
   /// Takes back everything after `mark`: the earlier state, exactly.
   ///
-  /// - Precondition: `mark` is a `journalMark` between two entries, not settled away and not ahead.
+  /// - Precondition: `mark` is a `undoMark` between two entries, not settled away and not ahead.
   /// - Complexity: O(undo records after `mark`).
   public mutating func rollback(to mark: UInt64) {
-    precondition(mark >= journal.start && mark <= journal.end, "no such mark in the undo journal")
+    precondition(mark >= undoLog.start && mark <= undoLog.end, "no such mark in the undo log")
     let stopsBefore = waitingStops
-    while journal.end > mark { undo(journal.pop()) }
+    while undoLog.end > mark { undo(undoLog.pop()) }
     finish()
     if !defects.isEmpty { misremember(stopsBefore: stopsBefore) }
   }
 
   /// Everything before `mark` stays: its undo records go, and the slots of orders that it removed.
   ///
-  /// - Precondition: `mark` is a `journalMark` between two entries, not ahead. An earlier settled mark does nothing.
+  /// - Precondition: `mark` is a `undoMark` between two entries, not ahead. An earlier settled mark does nothing.
   /// - Complexity: O(undo records let go).
   public mutating func settle(through mark: UInt64) {
-    precondition(mark <= journal.end, "no such mark in the undo journal")
+    precondition(mark <= undoLog.end, "no such mark in the undo log")
     // Without a branch, since any record may let a slot go; and without a look at the slot, which no cache may hold any
     // more.
-    let first = journal.start
+    let first = undoLog.start
     var tags: UInt32 = 0
     var released = orders.freeEnd
     for position in first..<max(first, mark) {
-      let record = journal[position]
+      let record = undoLog[position]
       released.pointee = record.slot
       released += Int(truncatingIfNeeded: record.releasedOrders)
       tags |= record.tag
     }
     orders.release(to: released)
     if tags & (UndoRecord.extras | UndoRecord.other) != 0 { settleOthers(through: mark) }
-    journal.settle(through: mark)
+    undoLog.settle(through: mark)
     ladder.releaseIdle(through: mark)
     stops.releaseIdle(through: mark)
   }
@@ -41,8 +41,8 @@ extension MatchingEngine {
   @inline(never) private mutating func settleOthers(through mark: UInt64) {
     let recordsBefore = settledRecords
     let secondBefore = settledSecond
-    for position in journal.start..<mark {
-      let record = journal[position]
+    for position in undoLog.start..<mark {
+      let record = undoLog[position]
       if record.tag & UndoRecord.extras != 0 { releaseExtras(of: record.slot) }
       switch record.kind {
       case .identified: settledRecords += 1

@@ -164,7 +164,7 @@ extension MatchingEngine {
   @inline(__always) private func isQuiet(
     _ entry: UnsafePointer<PackedEntry>, _ tape: borrowing EventTape
   ) -> Bool {
-    entry.pointee.stamp > lastKey.stamp.value && entry.pointee.stamp < quietEnd && journal.hasRoom && tape.hasRoom
+    entry.pointee.stamp > lastKey.stamp.value && entry.pointee.stamp < quietEnd && undoLog.hasRoom && tape.hasRoom
   }
 
   /// May an order have this price and quantity, whatever they are multiplied?
@@ -181,7 +181,7 @@ extension MatchingEngine {
   @inline(__always) private mutating func finishUsually(
     _ kind: UndoKind, _ slot: UInt32, _ entry: UnsafePointer<PackedEntry>, hasExtras: Bool = false
   ) {
-    journal.put(
+    undoLog.put(
       UndoRecord(kind, slot: slot, old: lastKey.stamp.value, payload: lastKey.origin.value, hasExtras: hasExtras))
     lastKey = OrderKey(stamp: Stamp(entry.pointee.stamp), origin: OriginIndex(entry.pointee.origin))
   }

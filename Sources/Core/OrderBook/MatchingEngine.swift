@@ -24,7 +24,7 @@ public struct MatchingEngine: ~Copyable {
   var ids: ClientIDIndex
   var tombstones = Tombstones()
   var expiries = ExpiryQueue()
-  var journal = UndoJournal()
+  var undoLog = UndoLog()
   var hasher = BookHasher()
 
   var lastKey = OrderKey.zero
@@ -42,7 +42,9 @@ public struct MatchingEngine: ~Copyable {
   public internal(set) var waitingStops = 0
   /// Position after the newest undo record. Only what this is between two entries is a mark.
   // Not for each entry: whoever reads it lends a copy of the whole engine. `apply` returns it.
-  public var journalMark: UInt64 { journal.end }
+  public var undoMark: UInt64 { undoLog.end }
+  @available(*, deprecated, renamed: "undoMark")
+  public var journalMark: UInt64 { undoMark }
   /// None, but in tests of the simulator.
   package var defects: Defects = []
   let bounds = Bounds()
@@ -92,12 +94,12 @@ public struct MatchingEngine: ~Copyable {
 
   /// Applies one entry, as above, where it lies.
   /// - Precondition: it is not kept elsewhere.
-  /// - Returns: `journalMark`.
+  /// - Returns: `undoMark`.
   @inline(never) @discardableResult public mutating func apply(
     _ entry: UnsafePointer<PackedEntry>, into tape: inout EventTape
   ) -> UInt64 {
     _ = apply(entry, &tape)
-    return journal.end
+    return undoLog.end
   }
 
   /// Applies one entry of a batch, as above.
@@ -181,7 +183,7 @@ public struct MatchingEngine: ~Copyable {
       stamp.value > before.stamp.value || stamp.value == before.stamp.value && dot.origin.value > before.origin.value,
       "entries are applied in the order of their keys")
     if expiries.next <= stamp.value { expire(through: stamp.value, &tape) }
-    journal.push(
+    undoLog.push(
       UndoRecord(.applied, slot: noSlot, old: before.stamp.value, payload: before.origin.value))
     lastKey = OrderKey(stamp: stamp, origin: dot.origin)
     index.advance(dot.origin, to: dot.sequence)
@@ -206,7 +208,7 @@ public struct MatchingEngine: ~Copyable {
   private mutating func applyInstrument(_ instrument: Instrument, _ dot: Dot, _ tape: inout EventTape) {
     if books.find(instrument.symbol) != nil { return tape.refuse(dot, .instrumentExists) }
     if books.count >= Limits.instrumentsMax { return tape.refuse(dot, .tooManyInstruments) }
-    journal.push(UndoRecord(.defined, slot: addBook(dot, instrument)))
+    undoLog.push(UndoRecord(.defined, slot: addBook(dot, instrument)))
     tape.append(.instrumentDefined(entry: dot))
   }
 
@@ -223,7 +225,7 @@ public struct MatchingEngine: ~Copyable {
 
   @inline(never) private mutating func advanceClock(to second: UInt64) {
     if second == self.second { return }
-    journal.push(UndoRecord(.clock, slot: 0, old: self.second))
+    undoLog.push(UndoRecord(.clock, slot: 0, old: self.second))
     setClock(second)
     while tombstones.oldest != noSlot,
       tombstones[tombstones.oldest].second + ClientIDIndex.windowSeconds < second

@@ -202,12 +202,12 @@ struct PriceLadder: ~Copyable {
 
   /// A level of the page has lost its marks: if the page has no others, it is given back as soon as no order can come
   /// back to it.
-  @inline(__always) mutating func unmarked(_ page: UInt32, _ journal: borrowing UndoJournal) {
-    if pages.isIdle(page) { retire(page, journal) }
+  @inline(__always) mutating func unmarked(_ page: UInt32, _ undoLog: borrowing UndoLog) {
+    if pages.isIdle(page) { retire(page, undoLog) }
   }
 
-  @inline(never) private mutating func retire(_ page: UInt32, _ journal: borrowing UndoJournal) {
-    if journal.start == journal.end { release(page) } else { pages.retire(page, at: journal.end) }
+  @inline(never) private mutating func retire(_ page: UInt32, _ undoLog: borrowing UndoLog) {
+    if undoLog.start == undoLog.end { release(page) } else { pages.retire(page, at: undoLog.end) }
   }
 
   /// Gives back the idle pages that no order can come back to.

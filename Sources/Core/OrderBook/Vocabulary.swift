@@ -42,7 +42,7 @@ public struct AccountID: Hashable, Comparable, Sendable, CustomStringConvertible
 
 /// A client's own name for its order: nothing, an integer, or 1 to 36 bytes of UTF-8.
 ///
-/// Kept inline: orders are copied through the log, the journal and the book without touching the heap. An integer and
+/// Kept inline: orders are copied through the log, the undo log and the book without touching the heap. An integer and
 /// its decimal text are the same id, and always in integer form.
 public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
   public enum Kind: UInt8, Sendable { case none = 0, integer = 1, text = 2 }

@@ -6,7 +6,7 @@ import Primitives
 struct Application: Sendable {
   var key: OrderKey
   var sequence: UInt64
-  /// Engine journal before it.
+  /// The mark of the undo log before it.
   var mark: UInt64
   /// Tape position before it.
   var tapeStart: UInt64

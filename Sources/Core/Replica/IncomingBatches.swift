@@ -135,7 +135,7 @@ extension Replica {
       }
       for batch in batches {
         append(batch)
-        journal.note(batch, from: growth.source.origin, clock.ownMilliseconds)
+        arrivals.note(batch, from: growth.source.origin, clock.ownMilliseconds)
         gossip.offer(batch, from: growth.source.peer, &actions)
       }
     }

@@ -165,7 +165,7 @@ struct OrderedLog: ~Copyable {
     let applied = batch.entries.withPacked { entries, inBatch in
       var place = first
       let end = first + min(count, there)
-      var mark = engine.journalMark
+      var mark = engine.undoMark
       while place < end, entries[place].key < bound {
         let entry = entries + place
         let sequence = entry.pointee.entryDot.sequence
@@ -179,7 +179,7 @@ struct OrderedLog: ~Copyable {
           mark = engine.apply(entry, into: &tape)
         } else {
           applyOther(batch.entries[place], entry.pointee.entryDot)
-          mark = engine.journalMark
+          mark = engine.undoMark
         }
         place += 1
       }
@@ -372,7 +372,7 @@ struct OrderedLog: ~Copyable {
 
   /// The first `count` records of the tail are final, and are let go.
   mutating func endFinal(_ count: Int) {
-    let mark = count < tail.count ? tail[count].mark : engine.journalMark
+    let mark = count < tail.count ? tail[count].mark : engine.undoMark
     let tapeEnd = tapeEnd(ofTail: count - 1)
     engine.settle(through: mark)
     tail.removeFirst(count)

@@ -106,7 +106,7 @@ extension Replica {
   /// Hash of the book without the orders that are due at a boundary: as if an entry stamped there had come.
   package static func bookHash(at boundary: Stamp, of engine: inout MatchingEngine) -> Hash256 {
     guard engine.hasDueOrders(asOf: boundary) else { return engine.bookHash() }
-    let mark = engine.journalMark
+    let mark = engine.undoMark
     var tape = EventTape()
     engine.apply(
       nil, at: Dot(origin: nobody, sequence: engine.appliedSequence(nobody) + 1), stamp: boundary, into: &tape)

@@ -56,7 +56,7 @@ extension Replica {
     let depth = orderedLog.tail.count - index
     guard depth > 0 else { return }
     undoReports(fromTailIndex: index)
-    journal.noteRollback(
+    arrivals.noteRollback(
       first: orderedLog.tail[index].key, last: orderedLog.tail[orderedLog.tail.count - 1].key, depth: depth,
       clock.ownMilliseconds)
     orderedLog.rollBack(toTailIndex: index)

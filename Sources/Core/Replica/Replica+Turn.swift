@@ -10,7 +10,7 @@ extension Replica {
   mutating func recover(_ batch: Batch) {
     precondition(!orderedLog.hasRecovered)
     let isOwn = batch.origin == me
-    // What was known final before the restart needs no undo journal: apply it as it comes. Batches arrive by first
+    // What was known final before the restart needs no undo log: apply it as it comes. Batches arrive by first
     // stamp, so everything below this one's is here.
     applyRecovered(through: min(Stamp(batch.firstStamp.value - 1), configuration.finalStamp))
     if isOwn { notePublished(batch) }
@@ -75,7 +75,7 @@ extension Replica {
     var actions: [GossipAction] = []
     for batch in sealed {
       append(batch)
-      journal.note(batch, from: nil, clock.ownMilliseconds)
+      arrivals.note(batch, from: nil, clock.ownMilliseconds)
       gossip.offer(batch, from: nil, &actions)
       if equivocations.equivocatesNext { equivocate(with: batch, &actions) }
     }
@@ -109,7 +109,7 @@ extension Replica {
     applyAndFinalize()
     if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
-    journal.noteFinal(stamp, clock.ownMilliseconds)
+    arrivals.noteFinal(stamp, clock.ownMilliseconds)
     clients.endDueOrders(asOf: stamp, in: orderedLog)
     if health.state.serves { report() }
   }

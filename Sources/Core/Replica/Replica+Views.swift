@@ -209,7 +209,7 @@ extension Replica {
     if membership.former != nil { storeSealed() }
     for place in value.base.indices {
       let origin = OriginIndex(UInt32(place))
-      if end(ofSealed: origin) == nil, value.cut(of: origin) != nil { journal.noteEnd(of: origin, view: value.number) }
+      if end(ofSealed: origin) == nil, value.cut(of: origin) != nil { arrivals.noteEnd(of: origin, view: value.number) }
       noteCut(origin, value)
       guard value.cut(of: origin) != nil, orderedLog.logs[place].held.sequence > value.base[place].sequence else {
         continue

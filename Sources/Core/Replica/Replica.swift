@@ -51,7 +51,7 @@ public struct Replica: ~Copyable {
   var health: HealthRecord
 
   /// When batches came, and over whom, for those who ask.
-  public internal(set) var journal: ArrivalJournal
+  public internal(set) var arrivals: ArrivalHistory
   /// Whether something has come since the last `flush` that is worth one at once; else the next tick will do.
   public internal(set) var isTurnDue = false
   /// What the present step wants done, in order; empty between steps.
@@ -60,13 +60,13 @@ public struct Replica: ~Copyable {
   /// - Parameters:
   ///   - configuration: whose records name every origin that the snapshot knows.
   ///   - state: a snapshot to start from; the log above it follows as `Input.recover`.
-  ///   - journal: of the replica in whose place this one comes.
+  ///   - arrivals: those of the replica that this one replaces.
   public init(
     configuration: ReplicaConfiguration, signatures: any Signatures, from state: consuming SnapshotContents? = nil,
-    journal: ArrivalJournal = ArrivalJournal()
+    arrivals: ArrivalHistory = ArrivalHistory()
   ) {
     self.configuration = configuration
-    self.journal = journal
+    self.arrivals = arrivals
     self.signatures = signatures
     generator = SeededGenerator(seed: configuration.seed)
     var changing = ViewChange.Configuration(cluster: configuration.cluster, seed: generator.next())

@@ -9,7 +9,7 @@ import Replica
 /// audit tables are behind.
 ///
 /// Batches come in the order of their first stamps, as `LogRecovery` gives them; their entries are merged and applied
-/// in key order. Nothing is ever taken back, so the journal is settled as it goes: what is held is the book, and the
+/// in key order. Nothing is ever taken back, so the undo log is settled as it goes: what is held is the book, and the
 /// batches of one second. Checkpoints are closed by the code that closes a replica's.
 ///
 /// ```swift
@@ -18,7 +18,7 @@ import Replica
 /// try replay.finish(&observer)
 /// ```
 public struct HistoryReplay: ~Copyable {
-  /// Applied entries between two settlings of the journal.
+  /// Applied entries between two settlings of the undo log.
   private static let entriesPerSettling: UInt64 = 4_096
 
   private var engine: MatchingEngine
@@ -141,7 +141,7 @@ public struct HistoryReplay: ~Copyable {
   }
 
   private mutating func settle() {
-    engine.settle(through: engine.journalMark)
+    engine.settle(through: engine.undoMark)
     unsettled = 0
   }
 

@@ -8,7 +8,7 @@ import Primitives
 ///
 /// Kept for an hour of this node's own clock, or as much of it as there is room for. It says what happened at this
 /// node, differs from node to node, and nothing depends on it.
-public struct ArrivalJournal: Sendable {
+public struct ArrivalHistory: Sendable {
   public static let keptMilliseconds: UInt64 = 3_600_000
   /// 40 bytes each.
   public static let arrivalsMax = 262_144

@@ -1,4 +1,4 @@
-/// What a record of the undo journal takes back. Below 32.
+/// What a record of the undo log takes back. Below 32.
 enum UndoKind: UInt8 {
   /// An order left its level, or a stop those that wait. slot: the order, whose links still name its neighbours.
   case removed = 0
@@ -71,7 +71,7 @@ struct UndoRecord {
 
   @inline(__always) var kind: UndoKind {
     guard let kind = UndoKind(rawValue: UInt8(truncatingIfNeeded: tag & 31)) else {
-      preconditionFailure("the undo journal is damaged")
+      preconditionFailure("the undo log is damaged")
     }
     return kind
   }
@@ -81,7 +81,7 @@ struct UndoRecord {
 }
 
 /// The undo records that are not settled yet, by absolute position: a ring in raw memory that doubles when full.
-struct UndoJournal: ~Copyable {
+struct UndoLog: ~Copyable {
   // Unchecked: a masked position cannot lie outside.
   private var ring = Slab<UndoRecord>(capacity: 1 << 9)
   private var mask: UInt64 = 1 << 9 - 1
