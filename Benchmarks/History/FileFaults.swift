@@ -17,10 +17,10 @@ public struct FileFaults {
   ///   - directory: of a node that does not run, or a copy.
   ///   - key: of an author whose log is forked; only for `equivocate`.
   ///   - genesis: the member list, for a file of view 0 that does not know its view.
-  /// - Throws: `CannotTell` if the file is in use, or has nothing of what is to be damaged.
+  /// - Throws: `Inconclusive` if the file is in use, or has nothing of what is to be damaged.
   public static func put(
     _ kind: FileFault.Kind, in directory: String, seed: UInt64, key: Ed25519? = nil, genesis: Genesis? = nil
-  ) throws(CannotTell) -> FileFault {
+  ) throws(Inconclusive) -> FileFault {
     do {
       let file = try NodeFile(directory, genesis: genesis, holdingStill: false)
       let store = try Store.open(directory: directory, identity: file.store.identity)
@@ -28,7 +28,7 @@ public struct FileFaults {
       var faults = FileFaults(store: store, file: file, generator: SeededGenerator(seed: seed))
       return try faults.put(kind, key)
     } catch {
-      throw CannotTell(error)
+      throw Inconclusive(error)
     }
   }
 
@@ -68,10 +68,10 @@ public struct FileFaults {
       places[index].stamp <= final
         && accepts(places[index].origin, index + 1 == places.count || places[index + 1].origin != places[index].origin)
     }
-    guard !fitting.isEmpty else { throw CannotTell("there is no batch to damage") }
+    guard !fitting.isEmpty else { throw Inconclusive("there is no batch to damage") }
     let place = places[fitting[Int(generator.below(UInt64(fitting.count)))]]
     guard let row = try store.logRows(of: place.origin, after: place.first - 1, max: 1).first else {
-      throw CannotTell("the log has changed meanwhile")
+      throw Inconclusive("the log has changed meanwhile")
     }
     return row
   }
@@ -170,13 +170,13 @@ public struct FileFaults {
       fault.last = last.lastSequence
       return fault
     }
-    throw CannotTell("there are no neighbours to damage")
+    throw Inconclusive("there are no neighbours to damage")
   }
 
   private mutating func equivocate(_ key: Ed25519?) throws -> FileFault {
-    guard let key else { throw CannotTell("equivocate needs the key of a member") }
+    guard let key else { throw Inconclusive("equivocate needs the key of a member") }
     guard file.decision?.value.register.index(of: key.publicKey) != nil else {
-      throw CannotTell("this key is no member's")
+      throw Inconclusive("this key is no member's")
     }
     return try alter(.equivocate, key: key)
   }
@@ -216,7 +216,7 @@ public struct FileFaults {
       (fault.before, fault.after) = (was, now)
       return fault
     }
-    throw CannotTell("there is no order to alter")
+    throw Inconclusive("there is no order to alter")
   }
 
   private static var noSignature: Signature {
@@ -235,7 +235,7 @@ public struct FileFaults {
     for candidate in try store.batchPlaces()
     where candidate.origin == origin && candidate.last == row.firstSequence - 1 { place = candidate }
     guard let place, let before = try store.logRows(of: origin, after: place.first - 1, max: 1).first?.hash else {
-      throw CannotTell("the log before \(row.firstSequence) is not there")
+      throw Inconclusive("the log before \(row.firstSequence) is not there")
     }
     return before
   }
@@ -243,11 +243,11 @@ public struct FileFaults {
   // MARK: What follows from it
 
   private mutating func flipBook() throws -> FileFault {
-    guard let info = store.snapshots.last else { throw CannotTell("there is no snapshot to damage") }
+    guard let info = store.snapshots.last else { throw Inconclusive("there is no snapshot to damage") }
     let snapshot = try store.snapshot(info)
     let bytes = snapshot.bytes
     guard let orders = SnapshotComparison.orders(bytes), !orders.isEmpty else {
-      throw CannotTell("the newest snapshot has no order to damage")
+      throw Inconclusive("the newest snapshot has no order to damage")
     }
     for _ in 0..<1_000 {
       let order = orders[Int(generator.below(UInt64(orders.count)))]
@@ -268,7 +268,7 @@ public struct FileFaults {
         text:
           "order \(order.dot) in snapshot \(info.number) has \(after.openLots) open lots instead of \(order.openLots)")
     }
-    throw CannotTell("no order of the newest snapshot could be damaged so that it can be read still")
+    throw Inconclusive("no order of the newest snapshot could be damaged so that it can be read still")
   }
 
   /// Where a snapshot has the open lots of an order; see `EngineFormat`.
@@ -303,12 +303,12 @@ public struct FileFaults {
 
   private mutating func flipOrders() throws -> FileFault {
     let dots = try store.openOrderDots(max: 1_000_000)
-    guard !dots.isEmpty else { throw CannotTell("no open order is in the derived tables") }
+    guard !dots.isEmpty else { throw Inconclusive("no open order is in the derived tables") }
     let dot = dots[Int(generator.below(UInt64(dots.count)))]
     let columns = ["open", "price", "quantity", "filled"]
     let column = columns[Int(generator.below(UInt64(columns.count)))]
     guard let (before, after) = try store.flip(bit: Int(generator.below(20)), of: column, in: dot) else {
-      throw CannotTell("order \(dot) is not in the derived tables")
+      throw Inconclusive("order \(dot) is not in the derived tables")
     }
     return FileFault(
       kind: .bitflipOrders, order: dot, before: "\(column)=\(before)", after: "\(column)=\(after)",
@@ -318,7 +318,7 @@ public struct FileFaults {
   /// Stamped before or after the newest entry that the tables know.
   private mutating func add() throws -> FileFault {
     let count = store.counts().fills
-    guard var fill = try store.fill(count) else { throw CannotTell("there is no fill to repeat") }
+    guard var fill = try store.fill(count) else { throw Inconclusive("there is no fill to repeat") }
     fill.number = count + 1
     fill.quantityLots += 1 + Int64(generator.below(9))
     if generator.chance(1, of: 2) { fill.stamp = Stamp(store.auditPosition.stamp.value + generator.below(1_000)) }
@@ -332,7 +332,7 @@ public struct FileFaults {
   private mutating func swap() throws -> FileFault {
     let first = try firstDerivedFill()
     let count = store.counts().fills
-    guard first < count else { throw CannotTell("no two fills lie in the retained history") }
+    guard first < count else { throw Inconclusive("no two fills lie in the retained history") }
     for _ in 0..<1_000 {
       let number = first + generator.below(count - first)
       guard let one = try store.fill(number), var other = try store.fill(number + 1) else { continue }
@@ -344,7 +344,7 @@ public struct FileFaults {
         kind: .swapFills, stamp: min(one.stamp, other.stamp), fill: number,
         text: "the fills \(number) and \(number + 1) stand in each other's place")
     }
-    throw CannotTell("all fills are alike")
+    throw Inconclusive("all fills are alike")
   }
 
   /// The first that follows from what is kept of the log.
@@ -357,11 +357,11 @@ public struct FileFaults {
 
   private mutating func skip() throws -> FileFault {
     let count = store.counts().fills
-    guard count > 0 else { throw CannotTell("there is no fill to skip") }
+    guard count > 0 else { throw Inconclusive("there is no fill to skip") }
     let first = try firstDerivedFill()
-    guard first <= count else { throw CannotTell("no fill lies in the retained history") }
+    guard first <= count else { throw Inconclusive("no fill lies in the retained history") }
     let number = first + generator.below(count - first + 1)
-    guard let fill = try store.fill(number) else { throw CannotTell("fill \(number) is not in the derived tables") }
+    guard let fill = try store.fill(number) else { throw Inconclusive("fill \(number) is not in the derived tables") }
     let checkpoints = try checkpoints(omitting: number)
     try store.skipFill(number)
     var records: [(key: String, value: [UInt8])] = []

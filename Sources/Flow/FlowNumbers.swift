@@ -2,7 +2,7 @@ import OrderBook
 
 /// Reads the numbers of a file into counts, and watches that all of them are written in one way.
 struct FlowNumbers {
-  private struct Doubt {
+  private struct Dispute {
     var error: FlowFileError
     var mark: FlowNumber.DecimalMark
     /// Whether that holds if nothing else in the file says otherwise.
@@ -13,7 +13,7 @@ struct FlowNumbers {
   /// What separates decimals in this file, and the line that shows it.
   private var habit: FlowNumber.DecimalMark?
   private var habitLine = 0
-  private var doubt: Doubt?
+  private var doubt: Dispute?
 
   private static let powersOfTen = (0...18).map { exponent in
     (0..<exponent).reduce(Int64(1)) { power, _ in power * 10 }
@@ -89,7 +89,7 @@ struct FlowNumbers {
       guard habit == nil, error == .offGrid, let other = try? FlowNumber(bytes, habit: reading.other),
         other.isDoubtful, let count = try? other.count(of: increment)
       else { throw refusal }
-      try remember(Doubt(error: refusal, mark: reading.other, isUsual: false))
+      try remember(Dispute(error: refusal, mark: reading.other, isUsual: false))
       return count
     }
     if let mark = number.mark, mark != habit {
@@ -103,7 +103,7 @@ struct FlowNumbers {
     if number.isDoubtful, habit == nil {
       let isPoint = bytes.contains(FlowNumber.DecimalMark.point.rawValue)
       try remember(
-        Doubt(
+        Dispute(
           error: failure(.conflict(Self.doubtText)), mark: reading,
           isUsual: increment != nil && isPoint && separator != FlowRows.semicolon))
     }
@@ -111,7 +111,7 @@ struct FlowNumbers {
   }
 
   /// Remembers the first number that can be read in two ways; all others must be read in the same way.
-  private mutating func remember(_ next: Doubt) throws(FlowFileError) {
+  private mutating func remember(_ next: Dispute) throws(FlowFileError) {
     guard let first = doubt else {
       doubt = next
       return

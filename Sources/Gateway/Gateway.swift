@@ -16,30 +16,30 @@ public actor Gateway {
 
   let chooser: NodeChooser
   /// Instruments, books, trades and candles.
-  var market: MarketRoom
-  let accounts: AccountRooms
+  var market: MarketState
+  let accounts: AccountSessions
   var keys: KeyRing
   var trust: GatewayTrust
   var limits: RateLimits
   var listenKeys = ListenKeys()
-  var events = EventRoom()
+  var events = EventSubscribers()
   let survey: ClusterSurvey
   /// Actions of the demo cluster that are running.
   var demoActions = 0
-  private(set) var door: Door?
+  private(set) var door: HTTPListener?
 
   public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
   private init(_ configuration: GatewayConfiguration) {
     precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     self.configuration = configuration
-    market = MarketRoom(node: configuration.nodes[0])
+    market = MarketState(node: configuration.nodes[0])
     logger = configuration.logger
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
     executor = LoopExecutor(loop)
     chooser = NodeChooser(configuration, loop: loop)
-    accounts = AccountRooms(loop, nodes: configuration.nodes.count)
+    accounts = AccountSessions(loop, nodes: configuration.nodes.count)
     keys = KeyRing(configuration.keys)
     trust = GatewayTrust(configuration)
     limits = RateLimits(configuration)
@@ -60,7 +60,7 @@ public actor Gateway {
   }
 
   private func open() async throws -> Address {
-    let (door, address) = try await Door.open(configuration.listen, for: self)
+    let (door, address) = try await HTTPListener.open(configuration.listen, for: self)
     self.door = door
     await startMarket()
     return address

@@ -13,9 +13,9 @@ public struct MissingNode: Codable, Hashable, Sendable {
     let view = statuses.map(\.view).max()
     let newest = statuses.filter { $0.view == view }
     // Earlier versions forget a node once the view has dropped it.
-    let witnesses = newest.contains { $0.dropped != nil } ? newest.filter { $0.dropped != nil } : newest
-    let members = witnesses.filter { $0.origin != nil }
-    let lists = (members.isEmpty ? witnesses : members).map(\.missingNodes)
+    let sources = newest.contains { $0.dropped != nil } ? newest.filter { $0.dropped != nil } : newest
+    let members = sources.filter { $0.origin != nil }
+    let lists = (members.isEmpty ? sources : members).map(\.missingNodes)
     return (lists.first ?? []).filter { node in
       lists.allSatisfy { $0.contains { $0.name == node.name } }
         && !newest.contains { $0.name == node.name && $0.origin != nil }

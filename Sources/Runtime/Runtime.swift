@@ -108,8 +108,8 @@ package final class Runtime<Machine: Host> {
     case .install(let snapshot, let ends, let records): install(snapshot, ends: ends, records: records)
     case .dropSnapshots(let number): dropSnapshots(after: number)
     case .readLog(let reading): host.readSoon(reading)
-    case .mendLog(let hole, let batches):
-      if let isDone = host.disk.mend(hole, batches) { input(.logMended(hole, isDone)) }
+    case .repairLog(let hole, let batches):
+      if let isDone = host.disk.mend(hole, batches) { input(.logRepaired(hole, isDone)) }
     case .beginLog(let hole): beginLog(after: hole)
     case .notice(let notice): host.noticed(notice)
     case .halt(let reason): host.halt(reason)

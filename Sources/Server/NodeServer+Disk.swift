@@ -75,7 +75,7 @@ extension NodeServer {
   func cannotWrite(_ what: String, _ error: any Error) {
     // What else was to be written in the same turn fails as well.
     guard !phase.isDiskFull else { return }
-    if let error = error as? StoreError, startsAnew(after: error) { return }
+    if let error = error as? StoreError, reloads(after: error) { return }
     switch error as? StoreError {
     case .full?:
       logger.critical("\(what): \(error)")

@@ -117,7 +117,7 @@ extension NodeServer: Host {
 
   package func mustRecover() {
     phase.isStartingAnew = true
-    loop.execute { [self] in beginAnew() }
+    loop.execute { [self] in reloadFromDisk() }
   }
 
   package func noticed(_ notice: Notice) {

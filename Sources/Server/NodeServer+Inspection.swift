@@ -117,9 +117,9 @@ extension NodeServer {
   }
 
   /// - Parameter account: whose order it is, if its entry is not kept here.
-  private func past(_ dot: Dot, _ account: AccountID) -> EntryPast? {
+  private func past(_ dot: Dot, _ account: AccountID) -> VoidEntry? {
     guard let end = replica.end(ofSealed: dot.origin), dot.sequence > end else { return nil }
-    var past = EntryPast(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
+    var past = VoidEntry(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
     let inspector = StoreInspector(disk.store, register: replica.viewValue.register, cluster: cluster)
     past.batch = try? inspector.voidBatch(with: dot)
     var owner = account
@@ -245,7 +245,7 @@ extension NodeServer {
     let id = session.id
     clients.inspectionReader.read(on: loop, body) { [weak self] result in
       guard let self else { return }
-      if case .failure(let error as StoreError) = result { _ = startsAnew(after: error) }
+      if case .failure(let error as StoreError) = result { _ = reloads(after: error) }
       guard let session = clients.sessions[id] else { return }
       switch result {
       case .success(let value): then(value, session)

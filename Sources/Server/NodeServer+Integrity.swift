@@ -24,7 +24,7 @@ extension NodeServer {
 
   /// Some of what the audit tables say came from a book that was wrong: they are rewritten from the whole log. A log
   /// that does not begin at its start cannot give them again; they keep what they have, and the log says so.
-  func auditAnew(_ run: AppliedRun) {
+  func rebuildTables(_ run: AppliedRun) {
     // What they were told of final entries may be wrong.
     dropFollowers()
     guard disk.store.logBase.isEmpty else {

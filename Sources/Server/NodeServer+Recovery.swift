@@ -96,7 +96,7 @@ extension NodeServer {
   // MARK: While it runs
 
   /// A replica from what is on disk, in the place of one that is done.
-  func beginAnew() {
+  func reloadFromDisk() {
     guard !phase.isStopping else { return }
     for session in clients.sessions.values {
       session.drop("this node is restarting from what is on disk; connect again")
@@ -118,10 +118,10 @@ extension NodeServer {
   }
 
   /// Whoever meets damaged pages, the store takes note of it.
-  func startsAnewIfDamaged() -> Bool { disk.pageDamage.map { startsAnew(after: $0) } ?? false }
+  func startsAnewIfDamaged() -> Bool { disk.pageDamage.map { reloads(after: $0) } ?? false }
 
   /// - Returns: whether the error says that pages are damaged; then the node starts anew from what can be read.
-  func startsAnew(after error: StoreError) -> Bool {
+  func reloads(after error: StoreError) -> Bool {
     // A store that has met them does not write any more, and says only that.
     let error = disk.pageDamage ?? error
     guard error.needsSalvage, !phase.isStopping, !phase.hasFailed else { return false }
@@ -135,7 +135,7 @@ extension NodeServer {
       } catch {
         return fail("\(error)")
       }
-      beginAnew()
+      reloadFromDisk()
     }
     return true
   }

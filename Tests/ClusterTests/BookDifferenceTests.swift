@@ -10,12 +10,12 @@ import Testing
 
 /// A book that is not what its log leads to, found by `diff` while the node leaves it as it is.
 @Suite struct BookDifferenceTests {
-  private static func witness(_ cluster: TestCluster, _ name: String) async throws -> NodeWitness {
-    NodeWitness(client: try await cluster.connect(name), address: try cluster.address(name))
+  private static func source(_ cluster: TestCluster, _ name: String) async throws -> NodeSource {
+    NodeSource(client: try await cluster.connect(name), address: try cluster.address(name))
   }
 
-  private static func file(_ cluster: TestCluster, _ name: String) throws -> DirectoryWitness {
-    try DirectoryWitness(try NodeFile(cluster.directory(name), genesis: cluster.genesis), label: "file of \(name)")
+  private static func file(_ cluster: TestCluster, _ name: String) throws -> DirectorySource {
+    try DirectorySource(try NodeFile(cluster.directory(name), genesis: cluster.genesis), label: "file of \(name)")
   }
 
   /// Rests orders at prices from one on, alternately at all that run.
@@ -58,7 +58,7 @@ import Testing
       try await Self.rest(30, above: 10, instrument, clients)
       let done = try await Self.flip(clients[1], seed: seed)
       let report = try await Comparison(
-        try await Self.witness(cluster, "n1"), try await Self.witness(cluster, "n2")
+        try await Self.source(cluster, "n1"), try await Self.source(cluster, "n2")
       ).report()
       try Self.expect(report, names: done)
       // Once it may, the node finds it by itself.
@@ -82,7 +82,7 @@ import Testing
       try await Self.rest(20, above: 50, instrument, clients)
       _ = try await clients[0].accepted(.limit(instrument, .sell, 55, 70_000))
       _ = try await clients.quiet()
-      let node = try await Self.witness(cluster, "n2")
+      let node = try await Self.source(cluster, "n2")
       let equal = try await Comparison(try Self.file(cluster, "n3"), node).report()
       #expect(equal.divergence.verdict == .equal && equal.divergence.cause == .onlyLag, "\(equal.lines)")
       #expect(equal.divergence.remarks.isEmpty)

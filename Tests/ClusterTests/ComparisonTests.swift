@@ -9,12 +9,12 @@ import Testing
 
 /// What `diff` tells of nodes that run.
 @Suite struct ComparisonTests {
-  private static func witness(_ cluster: TestCluster, _ name: String) async throws -> NodeWitness {
-    NodeWitness(client: try await cluster.connect(name), address: try cluster.address(name))
+  private static func source(_ cluster: TestCluster, _ name: String) async throws -> NodeSource {
+    NodeSource(client: try await cluster.connect(name), address: try cluster.address(name))
   }
 
   private static func compare(_ cluster: TestCluster, _ one: String, _ other: String) async throws -> DiffReport {
-    try await Comparison(try await witness(cluster, one), try await witness(cluster, other)).report()
+    try await Comparison(try await source(cluster, one), try await source(cluster, other)).report()
   }
 
   private static func order(_ instrument: Dot, _ price: Int64, _ side: Side = .buy) -> Command {
@@ -97,9 +97,9 @@ import Testing
       }
       #expect(report.json.text.contains("\"forks\":[{\"author\":\"n1\""))
       _ = try await cluster.stop("n2")
-      let file = try DirectoryWitness(
+      let file = try DirectorySource(
         try NodeFile(cluster.directory("n2"), genesis: cluster.genesis), label: "file")
-      let other = try await Comparison(file, try await Self.witness(cluster, "n3")).report()
+      let other = try await Comparison(file, try await Self.source(cluster, "n3")).report()
       #expect(other.divergence.forks.first?.log.first == fork.log.first)
     }
   }
@@ -108,7 +108,7 @@ import Testing
   @Test func whoIsInterruptedIsToldToTryAgain() async throws {
     try await withCluster(2) { cluster in
       try await cluster.startAll()
-      let (one, other) = (try await Self.witness(cluster, "n1"), try await Self.witness(cluster, "n2"))
+      let (one, other) = (try await Self.source(cluster, "n1"), try await Self.source(cluster, "n2"))
       await one.client.close()
       let error = await #expect(throws: CommandError.self) { try await Comparison(one, other).report() }
       #expect(error?.message == "n1 ended the connection while it was compared")

@@ -13,7 +13,7 @@ import Wire
   @Test func aClientThatBreaksTheProtocolIsToldWhatWasWrong() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()
-      let witness = try await cluster.connect("n1")
+      let source = try await cluster.connect("n1")
       var submit = ByteWriter()
       ClientRequest.submit(SubmitRequest(firstRequest: 1, commands: [.limit(.none, .buy, 1, 1)])).write(to: &submit)
       let hello = Hello(clusterID: .zero, nonce: RawConnection.nonce(), sender: .client(account: 1, name: "x"))
@@ -42,9 +42,9 @@ import Wire
           continue
         }
         #expect(reason.contains("protocol error") && reason.contains(text), "\(what): \(reason)")
-        try await witness.ping()
+        try await source.ping()
       }
-      #expect(try await witness.status().entries == 0)
+      #expect(try await source.status().entries == 0)
     }
   }
 
@@ -90,11 +90,11 @@ import Wire
       try await eventually("n2 is ready, too") { try await second.status().ready }
       voices[0].finish()
       _ = try await voices[0].end()
-      let witness = try await cluster.connect("n1")
-      try await body(cluster, witness, batch(cluster, of: "n3", signedBy: "n3"))
+      let source = try await cluster.connect("n1")
+      try await body(cluster, source, batch(cluster, of: "n3", signedBy: "n3"))
       voices[1].finish()
       _ = try await voices[1].end()
-      try await afterwards(cluster, witness)
+      try await afterwards(cluster, source)
     }
   }
 
@@ -145,7 +145,7 @@ import Wire
   private func frame(_ message: PeerMessage) -> [UInt8] { .frame(type: message.frameType, body: message.body) }
 
   @Test func aMemberThatBreaksTheProtocolIsClosed() async throws {
-    try await withHostileThird { cluster, witness, good in
+    try await withHostileThird { cluster, source, good in
       let heartbeat = PeerMessage.heartbeat(Heartbeat(view: 0, speaker: nil, beat: nil, acks: []))
       let hello = Hello(clusterID: .zero, nonce: RawConnection.nonce(), sender: .client(account: 1, name: "x"))
       let cases: [(what: String, bytes: [UInt8])] = [
@@ -168,14 +168,14 @@ import Wire
           return try await raw.end()
         }
         #expect(end == .closed, "\(what)")
-        try await witness.ping()
+        try await source.ping()
       }
     }
   }
 
   @Test func aForgedBatchOfAnotherIsNotTakenFromAMember() async throws {
-    try await withHostileThird { cluster, witness, _ in
-      let entries = try await witness.status().entries
+    try await withHostileThird { cluster, source, _ in
+      let entries = try await source.status().entries
       // The second has written nothing yet: this would be the first of its log.
       try await forge(cluster)
       // Of this node itself, and of an origin that nobody has: neither concerns it.
@@ -186,7 +186,7 @@ import Wire
         .announce(Announcement([LogRange(origin: OriginIndex(778), from: 1, through: 5)])),
       ]
       try await say(messages.map(frame), cluster)
-      #expect(try await witness.status().entries == entries)
+      #expect(try await source.status().entries == entries)
     } afterwards: { cluster, _ in
       try await thirdJoins(cluster)
     }
@@ -196,15 +196,15 @@ import Wire
   func aForgedBatchLeavesNothingToBeAskedForForEver() async throws {
     try await withHostileThird { cluster, _, _ in
       try await forge(cluster)
-    } afterwards: { cluster, witness in
+    } afterwards: { cluster, source in
       try await thirdJoins(cluster)
-      try await eventually("nothing is missing") { try await witness.status().missing == 0 }
+      try await eventually("nothing is missing") { try await source.status().missing == 0 }
     }
   }
 
   @Test
   func boundlessClaimsDoNoHarm() async throws {
-    try await withHostileThird { cluster, witness, _ in
+    try await withHostileThird { cluster, source, _ in
       let beyond = LogRange(origin: cluster.origin("n2"), from: 1, through: .max)
       let end = try await cluster.undisturbed("a range that is none") {
         let raw = try await cluster.rawMember("n3", to: "n1")
@@ -228,8 +228,8 @@ import Wire
           return asked.count == claims.count ? true : nil
         }
         // What was asked for and never comes is asked for again, or given up.
-        _ = try await witness.status()
-        try await witness.ping()
+        _ = try await source.status()
+        try await source.ping()
         return asked
       }
       #expect(asked == Set(claims.map(\.origin)))
@@ -255,8 +255,8 @@ import Wire
 
   /// Sends a batch to the first node again and again, each time with another bit flipped.
   private func sendFlipped(_ good: SealedBatch, _ cluster: TestCluster) async throws {
-    let witness = try await cluster.connect("n1")
-    let entries = try await witness.status().entries
+    let source = try await cluster.connect("n1")
+    let entries = try await source.status().entries
     let body = PeerMessage.batch(good).body
     var generator = SeededGenerator(seed: 3)
     for round in 0..<12 {
@@ -271,7 +271,7 @@ import Wire
         raw.finish()
         _ = try await raw.end()
       }
-      #expect(try await witness.status().entries == entries, "round \(round), byte \(place)")
+      #expect(try await source.status().entries == entries, "round \(round), byte \(place)")
     }
   }
 
@@ -286,11 +286,11 @@ import Wire
   }
 
   @Test func aHeartbeatOfAnotherViewCountsForNothing() async throws {
-    try await withHostileThird { cluster, witness, _ in
-      let instrument = try #require(try await witness.instruments().first).dot
+    try await withHostileThird { cluster, source, _ in
+      let instrument = try #require(try await source.instruments().first).dot
       let second = try await cluster.connect("n2")
       let stamps = try await cluster.undisturbed("the right view") { () -> (order: Stamp, before: Stamp) in
-        let order = try await witness.accepted(.limit(instrument, .buy, 10, 1))
+        let order = try await source.accepted(.limit(instrument, .buy, 10, 1))
         let raw = try await cluster.rawMember("n3", to: "n1")
         // With it the order would be final at once: the third is the only one not heard from.
         let beat = Beat(promise: Stamp(order.stamp.value + 1), head: Head(sequence: 0, hash: .zero))
@@ -304,12 +304,12 @@ import Wire
         for _ in 0..<3 {
           last = try await second.accepted(.limit(instrument, .buy, 9, 1), after: last.stamp)
           let dot = last.dot
-          _ = try await eventually("the first has it") { try await witness.orderIfAny(.dot(dot)) }
+          _ = try await eventually("the first has it") { try await source.orderIfAny(.dot(dot)) }
         }
-        let before = Stamp(try await witness.status().finalStamp)
+        let before = Stamp(try await source.status().finalStamp)
         raw.send(frame(.heartbeat(Heartbeat(view: 0, speaker: cluster.origin("n3"), beat: beat, acks: []))))
         try await eventually("one of the right view counts") {
-          try await witness.status().finalStamp >= order.stamp.value
+          try await source.status().finalStamp >= order.stamp.value
         }
         return (order.stamp, before)
       }
@@ -318,13 +318,13 @@ import Wire
   }
 
   @Test func aFalseClaimOfLostEntriesDoesNotStopANode() async throws {
-    try await withHostileThird { cluster, witness, _ in
-      let instrument = try #require(try await witness.instruments().first).dot
+    try await withHostileThird { cluster, source, _ in
+      let instrument = try #require(try await source.instruments().first).dot
       var claimed = [UInt64](repeating: 0, count: 3)
       claimed[cluster.origin("n1").int] = 1_000
       try await say([frame(.vector(VersionVector(claimed)))], cluster)
       try await eventually("it was noticed") { cluster.log.contains("claims 1,000 entries of this node's log") }
-      try await witness.accepted(.limit(instrument, .buy, 10, 1))
+      try await source.accepted(.limit(instrument, .buy, 10, 1))
     } afterwards: { cluster, _ in
       try await thirdJoins(cluster)
     }
@@ -332,7 +332,7 @@ import Wire
 
   @Test(arguments: [1, 2] as [UInt64])
   func randomFramesFromAMemberDoNoHarm(seed: UInt64) async throws {
-    try await withHostileThird { cluster, witness, good in
+    try await withHostileThird { cluster, source, good in
       var generator = SeededGenerator(seed: seed)
       for _ in 0..<60 {
         let body = (0..<generator.pick(0...200)).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
@@ -349,7 +349,7 @@ import Wire
           _ = try await raw.end()
         }
       }
-      try await witness.ping()
+      try await source.ping()
     } afterwards: { cluster, _ in
       try await thirdJoins(cluster)
     }

@@ -74,7 +74,7 @@ import Wire
       #expect(damaged.damages.first?.first == second.firstSequence)
 
       var repair = try Repair(directory, genesis: cluster.genesis)
-      try await repair.mendLog(damaged) { origin, first, last in
+      try await repair.repairLog(damaged) { origin, first, last in
         let answer = try await clients[2].log(of: origin, from: first, through: last)
         return [
           (

@@ -46,7 +46,7 @@ struct NodeHistoryTests {
       }
       let before = try #require(try await arrival())
       #expect(before.source == cluster.origin("n1"))
-      try await server.loop.submit { server.beginAnew() }.get()
+      try await server.loop.submit { server.reloadFromDisk() }.get()
       #expect(try await arrival() == before)
     }
   }

@@ -10,11 +10,11 @@ import Wire
   static let levels = 2_000
 
   /// A node in a process of its own, so that its memory can be seen, with a deep book.
-  private func withDeepBook(_ body: (RialtoProcess, Witness, Dot) async throws -> Void) async throws {
+  private func withDeepBook(_ body: (RialtoProcess, ReplicaSource, Dot) async throws -> Void) async throws {
     try await withCluster(1) { cluster in
       let process = try cluster.launch("n1")
-      let witness = Witness(process, try await process.connect(clusterID: cluster.genesis.clusterID))
-      let instrument = try await witness.ask { client in
+      let source = ReplicaSource(process, try await process.connect(clusterID: cluster.genesis.clusterID))
+      let instrument = try await source.ask { client in
         try await client.accepted(.instrument(Instrument(symbol: TestCluster.symbol))).dot
       }
       var commands: [Command] = []
@@ -24,10 +24,10 @@ import Wire
       }
       for start in stride(from: 0, to: commands.count, by: 100) {
         let some = Array(commands[start..<start + 100])
-        _ = try await witness.ask { try await $0.submit(some) }
+        _ = try await source.ask { try await $0.submit(some) }
       }
-      _ = try await witness.ask { try await [$0].quiet() }
-      try await body(process, witness, instrument)
+      _ = try await source.ask { try await [$0].quiet() }
+      try await body(process, source, instrument)
       process.signal(SIGTERM)
       #expect(try await process.exitCode() == 0)
     }
@@ -35,7 +35,7 @@ import Wire
 
   /// Sends `request(n)` for ever, reads nothing, until the node is done with this client.
   private func flood(
-    _ process: RialtoProcess, _ witness: Witness, _ request: (UInt64) -> [ClientRequest]
+    _ process: RialtoProcess, _ source: ReplicaSource, _ request: (UInt64) -> [ClientRequest]
   ) async throws {
     let before = try process.residentBytes()
     var most = before
@@ -55,7 +55,7 @@ import Wire
         if !rest.isEmpty { break }
       }
       // Others are served all the while.
-      try await witness.ask { try await $0.ping() }
+      try await source.ask { try await $0.ping() }
       most = max(most, try process.residentBytes())
       return process.errors.contains("slow client dropped")
     }
@@ -64,31 +64,31 @@ import Wire
     #expect(grown < 4 * Limits.clientQueueBytesMax, "\(grown >> 20) MiB more")
     // It is over for this one, whether it reads now or not.
     if case .refused = try await raw.end() { Issue.record("refused after the handshake") }
-    try await witness.ask { try await $0.ping() }
+    try await source.ask { try await $0.ping() }
   }
 
   @Test func whoAsksAndDoesNotReadIsDropped() async throws {
-    try await withDeepBook { process, witness, instrument in
-      try await flood(process, witness) { number in
+    try await withDeepBook { process, source, instrument in
+      try await flood(process, source) { number in
         [.query(request: number, .book(TestCluster.symbol, depth: Self.levels, .tentative))]
       }
-      try await witness.ask { try await $0.accepted(.limit(instrument, .buy, 1, 1)) }
+      try await source.ask { try await $0.accepted(.limit(instrument, .buy, 1, 1)) }
     }
   }
 
   @Test func aSubscriberThatDoesNotReadIsDropped() async throws {
-    try await withDeepBook { process, witness, instrument in
-      try await flood(process, witness) { number in
+    try await withDeepBook { process, source, instrument in
+      try await flood(process, source) { number in
         // Each subscription begins with the whole book.
         let subscribe = SubscribeRequest(request: number, symbol: TestCluster.symbol, content: .levels)
         return [.subscribe(subscribe), .unsubscribe(subscription: number)]
       }
-      try await witness.ask { try await $0.accepted(.limit(instrument, .buy, 1, 1)) }
+      try await source.ask { try await $0.accepted(.limit(instrument, .buy, 1, 1)) }
     }
   }
 
   @Test func aStalledClientIsToldWhy() async throws {
-    try await withDeepBook { process, witness, _ in
+    try await withDeepBook { process, source, _ in
       // All at once, so that the node is past its limit before it has sent anything to speak of.
       var writer = ByteWriter()
       for number in 1...2_000 as ClosedRange<UInt64> {
@@ -104,7 +104,7 @@ import Wire
         return reason
       }
       #expect(reason.contains("too slow: 16 MiB wait to be read"))
-      try await witness.ask { try await $0.ping() }
+      try await source.ask { try await $0.ping() }
       #expect(process.isRunning)
     }
   }
@@ -114,7 +114,7 @@ import Wire
 ///
 /// The library gives a node up that says nothing for 15 s, which on a busy machine means nothing: then it comes back
 /// and asks again. Nothing that these tests ask does harm if it is done twice.
-private final class Witness {
+private final class ReplicaSource {
   private let process: RialtoProcess
   private var client: RialtoClient
 

@@ -34,7 +34,7 @@ struct LargeFileTests {
     func replay(_ kind: FlowOperation.Kind, bytes: Int) throws {
       let operations = ContiguousArray(
         (1...12_000).map { FlowOperation(kind, id: UInt64($0), priceTicks: Int64($0), quantityLots: 1, line: $0 + 1) })
-      let room = MemoryRoom(bytes: bytes, limit: "the test")
+      let room = AvailableMemory(bytes: bytes, limit: "the test")
       var replay = Replay()
       try replay.run(operations, within: ReplayMemory(operations, file: "f", reusesIDs: false, room: room))
     }
@@ -53,7 +53,7 @@ struct LargeFileTests {
       "/sys/fs/cgroup/memory/memory.limit_in_bytes": "500\n", "/sys/fs/cgroup/memory/memory.usage_in_bytes": "200\n",
       "/sys/fs/cgroup/memory/memory.stat": "inactive_file 1\ntotal_inactive_file 50\n",
     ]
-    func rooms(_ membership: String) -> [Int] { MemoryRoom.cgroups(membership) { files[$0] ?? "" }.map(\.bytes) }
+    func rooms(_ membership: String) -> [Int] { AvailableMemory.cgroups(membership) { files[$0] ?? "" }.map(\.bytes) }
     #expect(rooms("0::/a/b\n") == [700])
     #expect(rooms("5:cpu:/a\n4:memory:/docker/1\n0::/\n") == [350])
   }

@@ -11,7 +11,7 @@ struct BookSearchTests {
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
 
   /// A node that runs and has this book; of its log and tables it has nothing to tell.
-  private struct Held: Witness {
+  private struct Held: ReplicaSource {
     var label: String
     var isStored = false
     var capture: BookCapture?
@@ -32,7 +32,7 @@ struct BookSearchTests {
   }
 
   /// Puts its book right after it was asked for once.
-  private actor Mended: Witness {
+  private actor Mended: ReplicaSource {
     nonisolated let label = "n2"
     nonisolated let isStored = false
     private let damaged: Held
@@ -71,7 +71,7 @@ struct BookSearchTests {
       capture: BookCapture(BookImage(&engine, isRaw: true), id: 1, stamp: Stamp(40), finalVector: .zero))
   }
 
-  private static func search(_ one: Held, _ other: any Witness) async throws -> Divergence {
+  private static func search(_ one: Held, _ other: any ReplicaSource) async throws -> Divergence {
     try await DivergenceSearch.run(one, other, signatures: key)
   }
 

@@ -61,8 +61,8 @@ import Testing
   private static func search(_ left: String, _ right: String) async throws -> Divergence {
     let signatures = try #require(Ed25519(seed: [UInt8](repeating: 9, count: 32)))
     return try await DivergenceSearch.run(
-      try DirectoryWitness(try NodeFile(left), label: "left"),
-      try DirectoryWitness(try NodeFile(right), label: "right"),
+      try DirectorySource(try NodeFile(left), label: "left"),
+      try DirectorySource(try NodeFile(right), label: "right"),
       signatures: signatures)
   }
 

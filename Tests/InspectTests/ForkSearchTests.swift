@@ -42,7 +42,7 @@ struct ForkSearchTests {
   }
 
   /// Says what it is told to, and of everything else that it has nothing.
-  private struct Told: Witness {
+  private struct Told: ReplicaSource {
     var label: String
     var isStored = false
     var fork: ForkedLog?

@@ -56,7 +56,7 @@ struct InspectionCodecTests {
       Answer.level(HashedLevel(priceTicks: 1, orders: 2, sumLots: 3, hash: .zero)).bytes.hex
         == "130102" + "02" + String(repeating: "00", count: 8) + "03" + String(repeating: "00", count: 7 + 32))
     #expect(
-      Answer.past(EntryPast(end: 4, view: 2, batch: nil, again: Dot("7-1")!)).bytes.hex == "160104" + "0102" + "00"
+      Answer.past(VoidEntry(end: 4, view: 2, batch: nil, again: Dot("7-1")!)).bytes.hex == "160104" + "0102" + "00"
         + "010701")
     #expect(Answer.unavailable("no").bytes.hex == "00026e6f")
     let fill = StoredFill(

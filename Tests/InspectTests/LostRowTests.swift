@@ -46,7 +46,7 @@ struct LostRowTests {
       stamp: stamp(number + 1))
   }
 
-  private struct Holder: Witness {
+  private struct Holder: ReplicaSource {
     var label: String
     var isStored = false
     var lostBatch: UInt64 = 0

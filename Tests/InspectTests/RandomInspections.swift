@@ -110,7 +110,7 @@ struct RandomInspections {
     default:
       .past(
         optional {
-          EntryPast(
+          VoidEntry(
             end: $0.number(), view: $0.optional { $0.number() }, batch: $0.optional { $0.batch() },
             again: $0.optional { $0.dot() })
         })
@@ -190,12 +190,12 @@ struct RandomInspections {
       rollbacks: list { EntryTrace.Rollback(milliseconds: $0.number(), entries: $0.number()) })
   }
 
-  private mutating func fate() -> OrderFate {
-    OrderFate(
+  private mutating func fate() -> OrderOutcome {
+    OrderOutcome(
       status: pick(OrderStatus.allCases), reason: UInt8(random.below(256)), openLots: signed(), filledLots: signed(),
       changedBy: dot(), changedStamp: stamp(), triggeredStamp: stamp(),
       fills: list {
-        OrderFate.AttestedFill(
+        OrderOutcome.AttestedFill(
           fill: $0.fill(), attestation: $0.optional { $0.dot() }, attestedStamp: $0.stamp())
       }, fillsTotal: number())
   }

@@ -19,7 +19,7 @@ import Testing
   private func repair(_ directory: String, from batches: [Batch]) async throws -> [String] {
     var repair = try Repair(directory)
     defer { repair.close() }
-    try await repair.mendLog(try verify(directory)) { origin, first, last in
+    try await repair.repairLog(try verify(directory)) { origin, first, last in
       let found = batches.filter { $0.origin == origin && $0.lastSequence >= first && $0.firstSequence <= last }
       return found.isEmpty ? [] : [("a peer", found.map(\.sealed))]
     }
@@ -91,7 +91,7 @@ import Testing
     let middle = ((fault.first ?? 0) + (fault.last ?? 0)) / 2
     var repair = try Repair(directory)
     defer { repair.close() }
-    try await repair.mendLog(try verify(directory)) { origin, first, last in
+    try await repair.repairLog(try verify(directory)) { origin, first, last in
       let found = made.history.batches.filter {
         $0.origin == origin && $0.lastSequence >= first && $0.firstSequence <= last
       }
@@ -181,7 +181,7 @@ import Testing
     let directory = copy.path
     let store = try Store.open(directory: directory, identity: try Store.openReadOnly(directory: directory).identity)
     defer { store.close() }
-    #expect(throws: CannotTell.self) { _ = try Repair(directory) }
+    #expect(throws: Inconclusive.self) { _ = try Repair(directory) }
     // Looking is allowed.
     #expect(try verify(directory).isSound)
   }

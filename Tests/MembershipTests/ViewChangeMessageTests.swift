@@ -14,7 +14,7 @@ import Testing
       acks: [Head(sequence: 3, hash: hash), Head(sequence: 0, hash: .zero)], ceiling: Stamp(900),
       checkpoints: [CheckpointReport(number: 4, hash: hash)])
     let admission = Admission(publicKey: PlainSignatures(node: 9).publicKey, name: "new", token: StoreToken(6))
-    guard let value = zero.value.successor(MembershipWish(admissions: [admission]), promises: [facts, facts]) else {
+    guard let value = zero.value.successor(MembershipRequest(admissions: [admission]), promises: [facts, facts]) else {
       preconditionFailure("a successor")
     }
     let ballot = Ballot(round: 300, rank: 2)

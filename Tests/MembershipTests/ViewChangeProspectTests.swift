@@ -16,7 +16,7 @@ import Testing
     let world = ViewWorld(WorldSettings(members: 5, spares: 0))
     var machine = world.nodes[0].machine
     guard let me = machine.me else { return ViewWorld.fail("no member") }
-    let wish = MembershipWish(removals: [OriginIndex(me.value == 4 ? 3 : 4)])
+    let wish = MembershipRequest(removals: [OriginIndex(me.value == 4 ? 3 : 4)])
     var effects: [ViewEffect] = []
     machine.electorsHeard = 2
     machine.step(.propose(wish), nowMicroseconds: 10, &effects)
@@ -47,11 +47,11 @@ import Testing
     let zero = ViewWorld(WorldSettings(members: 3, spares: 0)).genesis.value
     let members = [0, 1, 2].map { OriginIndex($0) }
     let promises = [facts([9, 5, 5]), facts([4, 9, 5]), facts([3, 5, 9])]
-    let wish = MembershipWish(expulsions: [OriginIndex(0)])
+    let wish = MembershipRequest(expulsions: [OriginIndex(0)])
     let all = zero.successor(wish, promises: promises, of: members)
     #expect(all?.base.map(\.sequence) == [4, 5, 5] && all?.cut(of: OriginIndex(0)) == 4)
     // Of two, one may be the only one that has acked what is final.
-    let two = zero.successor(MembershipWish(), promises: Array(promises.prefix(2)), of: Array(members.prefix(2)))
+    let two = zero.successor(MembershipRequest(), promises: Array(promises.prefix(2)), of: Array(members.prefix(2)))
     #expect(two?.base.map(\.sequence) == [9, 9, 5])
   }
 
@@ -61,7 +61,7 @@ import Testing
     guard let me = machine.me else { return ViewWorld.fail("no member") }
     let others = machine.view.members.filter { $0 != me }
     var effects: [ViewEffect] = []
-    machine.step(.propose(MembershipWish(expulsions: [others[0]])), nowMicroseconds: 10, &effects)
+    machine.step(.propose(MembershipRequest(expulsions: [others[0]])), nowMicroseconds: 10, &effects)
     machine.step(.facts(facts([1, 1, 1])), nowMicroseconds: 10, &effects)
     machine.step(.durable(1), nowMicroseconds: 10, &effects)
     guard

@@ -120,14 +120,14 @@ import Testing
         checkpoints: [CheckpointReport(number: ceiling, hash: hash), CheckpointReport(number: 3, hash: hash)])
     }
     let zero = world.genesis.value
-    let removal = MembershipWish(removals: [OriginIndex(2)])
+    let removal = MembershipRequest(removals: [OriginIndex(2)])
     guard let one = zero.successor(removal, promises: [facts([5, 1, 9], 70), facts([4, 6, 8], 50)]) else {
       return ViewWorld.fail("no successor")
     }
     #expect(one.base.map(\.sequence) == [5, 6, 9] && one.floor == Stamp(50))
     #expect(one.checkpoint == CheckpointReport(number: 3, hash: hash))
     // The sealed log stays as it is; lower ceilings and shorter logs change nothing.
-    guard let two = one.successor(MembershipWish(), promises: [facts([1, 7, 99], 10), facts([1, 1, 1], 20)]) else {
+    guard let two = one.successor(MembershipRequest(), promises: [facts([1, 7, 99], 10), facts([1, 1, 1], 20)]) else {
       return ViewWorld.fail("no successor")
     }
     #expect(two.base.map(\.sequence) == [5, 7, 9] && two.floor == Stamp(50) && two.cut(of: OriginIndex(2)) == 9)
@@ -137,12 +137,13 @@ import Testing
       let admission = Admission(publicKey: two.origins[place].publicKey, name: "again", token: StoreToken(5))
       guard
         let three = two.successor(
-          MembershipWish(admissions: [admission]), promises: [facts([], 60), facts([], 60)])
+          MembershipRequest(admissions: [admission]), promises: [facts([], 60), facts([], 60)])
       else { return ViewWorld.fail("no successor") }
       #expect(three.contains(OriginIndex(3)) && !three.contains(OriginIndex(UInt32(place))))
       #expect(three.origins[3].origin.incarnation == 3 && three.floor == Stamp(60))
     }
-    #expect(zero.successor(MembershipWish(removals: zero.view.members), promises: [facts([], 1), facts([], 1)]) == nil)
+    #expect(
+      zero.successor(MembershipRequest(removals: zero.view.members), promises: [facts([], 1), facts([], 1)]) == nil)
   }
 
   @Test func certificateNeedsAMajorityOfTheElectors() {
@@ -150,7 +151,7 @@ import Testing
     let zero = world.genesis.value
     let ballot = Ballot(round: 1, rank: 0)
     let facts = ViewFacts(acks: [], ceiling: .zero)
-    guard let value = zero.successor(MembershipWish(), promises: [facts, facts, facts]) else {
+    guard let value = zero.successor(MembershipRequest(), promises: [facts, facts, facts]) else {
       return ViewWorld.fail("no successor")
     }
     func isValid(_ signers: [UInt32], electors: [OriginIndex], cluster: Hash256) -> Bool {
@@ -187,7 +188,7 @@ import Testing
           sent += 1
           if sent == step { world.crash(node) }
         }
-        world.give(world.nodes[0], .propose(MembershipWish(removals: [OriginIndex(UInt32(members - 1))])))
+        world.give(world.nodes[0], .propose(MembershipRequest(removals: [OriginIndex(UInt32(members - 1))])))
         let begin = world.now
         var isOver = false
         while world.now < begin + 3_000_000, !isOver {
@@ -254,12 +255,12 @@ import Testing
     let world = ViewWorld(WorldSettings(members: 3, spares: 0))
     for _ in 0..<5 { world.turn() }
     guard let leaver = world.nodes[1].machine.me else { return ViewWorld.fail("no member") }
-    world.give(world.nodes[1], .propose(MembershipWish(removals: [leaver])))
+    world.give(world.nodes[1], .propose(MembershipRequest(removals: [leaver])))
     while world.now < 500_000, world.nodes[1].machine.me != nil { world.turn() }
     #expect(world.nodes[1].machine.me == nil && world.decisions.last?.value.members.count == 2)
     let alone = ViewWorld(WorldSettings(members: 1, spares: 1))
     alone.nodes[1].joinAt = .max
-    alone.give(alone.nodes[0], .propose(MembershipWish(removals: [OriginIndex(0)])))
+    alone.give(alone.nodes[0], .propose(MembershipRequest(removals: [OriginIndex(0)])))
     for _ in 0..<100 { alone.turn() }
     #expect(alone.decisions.last?.value.members.count == 1 && !alone.nodes[0].machine.isWedged)
     #expect(world.violations.isEmpty && alone.violations.isEmpty)

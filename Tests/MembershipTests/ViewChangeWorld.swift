@@ -308,7 +308,7 @@ final class ViewWorld {
     guard let newest = decisions.last?.value else { return }
     let node = nodes[Int(generator.below(UInt64(nodes.count)))]
     guard node.isUp, node.machine.me != nil else { return }
-    var wish = MembershipWish()
+    var wish = MembershipRequest()
     if newest.members.count > 3, !settings.losesDisk {
       wish.removals = [newest.members[Int(generator.below(UInt64(newest.members.count)))].origin]
     } else {

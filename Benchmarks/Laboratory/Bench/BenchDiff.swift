@@ -175,8 +175,8 @@ struct DiffMeasurement {
     try FileManager.default.copyItem(atPath: history.directory, toPath: copy)
     let key = kind == .equivocate ? history.keys[Int(seed % UInt64(history.keys.count))] : nil
     let fault = try FileFaults.put(kind, in: copy, seed: seed, key: key)
-    let left = try DirectoryWitness(try NodeFile(history.directory), label: "left")
-    let right = try DirectoryWitness(try NodeFile(copy), label: "right")
+    let left = try DirectorySource(try NodeFile(history.directory), label: "left")
+    let right = try DirectorySource(try NodeFile(copy), label: "right")
     let start = ContinuousClock.now
     let found = try await DivergenceSearch.run(left, right, signatures: SignatureCheck.shared)
     let milliseconds = (ContinuousClock.now - start) / .milliseconds(1)

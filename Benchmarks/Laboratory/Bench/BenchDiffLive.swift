@@ -338,14 +338,14 @@ private struct LiveDiffKind {
   // MARK: What is told of it
 
   private func report(_ pair: [String], isDeep: Bool = false) async throws -> DiffReport {
-    var witnesses: [NodeWitness] = []
+    var sources: [NodeSource] = []
     for name in pair {
       guard let process = cluster.process(name), let address = Address(process.address) else { continue }
-      witnesses.append(
-        NodeWitness(client: try await cluster.connect(name, account: BenchCluster.account), address: address))
+      sources.append(
+        NodeSource(client: try await cluster.connect(name, account: BenchCluster.account), address: address))
     }
-    let report = try await Comparison(witnesses[0], witnesses[1], isDeep: isDeep).report()
-    for witness in witnesses { await witness.client.close() }
+    let report = try await Comparison(sources[0], sources[1], isDeep: isDeep).report()
+    for source in sources { await source.client.close() }
     return report
   }
 

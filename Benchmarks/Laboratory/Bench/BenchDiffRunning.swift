@@ -65,7 +65,7 @@ struct RunningDiff {
       (directory: $0, name: $1, cluster: LocalCluster(directory: $0))
     }
     let found = try await BenchCluster.cleaningUp {
-      var witnesses: [NodeWitness] = []
+      var sources: [NodeSource] = []
       for node in nodes {
         // It reads its newest snapshot and what comes after it.
         try await node.cluster.start(node.name)
@@ -73,11 +73,11 @@ struct RunningDiff {
           throw CommandError("\(node.name) does not listen")
         }
         let client = try await node.cluster.connect(node.name, account: BenchCluster.account)
-        witnesses.append(NodeWitness(client: client, address: address))
+        sources.append(NodeSource(client: client, address: address))
       }
       var reports: [DiffReport] = []
-      for _ in 0..<runs { reports.append(try await Comparison(witnesses[0], witnesses[1]).report()) }
-      for witness in witnesses { await witness.client.close() }
+      for _ in 0..<runs { reports.append(try await Comparison(sources[0], sources[1]).report()) }
+      for source in sources { await source.client.close() }
       return reports
     } finally: {
       for node in nodes { await node.cluster.end(removing: false) }

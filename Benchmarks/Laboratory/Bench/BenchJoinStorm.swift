@@ -38,10 +38,10 @@ struct JoinStorm {
       if victim != nil { if isKill { storm.kills += 1 } else { storm.stops += 1 } }
       if arrival == .deathWithLease || arrival == .deathAsMember { storm.deaths += 1 }
       // Nodes keep the newest events alone.
-      storm.see(try await witnesses(), since: start)
+      storm.see(try await sources(), since: start)
     }
     try await run.settle()
-    storm.see(try await witnesses(), since: start)
+    storm.see(try await sources(), since: start)
     let after = try await count()
     storm.grants = after.grants.map { $0 - (before.grants.max() ?? 0) }
     storm.leases = storm.leases + after.leases - before.leases
@@ -51,7 +51,7 @@ struct JoinStorm {
   }
 
   /// Those that the storm leaves alone: they see everybody come.
-  private func witnesses() async throws -> [NodeStatus] {
+  private func sources() async throws -> [NodeStatus] {
     try await run.watch.statuses(Array(cluster.names.prefix(JoinRun.tradingNodes))).map(\.status)
   }
 

@@ -33,7 +33,7 @@ struct FlowFileOptions: ParsableArguments {
       tick: try tick.map { try InstrumentCommand.increment($0, "--tick") },
       lot: try lot.map { try InstrumentCommand.increment($0, "--lot") })
     let bytes = try Files.readSaved(path)
-    let room = MemoryRoom.now()
+    let room = AvailableMemory.now()
     do throws(FlowFileError) {
       let content = try FlowFile.read(
         bytes, format: format, units: units == FlowUnits() ? nil : units, memoryBytesMax: room.bytes)
@@ -70,7 +70,8 @@ struct FlowFileOptions: ParsableArguments {
         content.operations, reusesIDs: reuseIds, account: account, run: run, file: path)
     }
     let count = content.operations.count
-    try MemoryRoom.require(count * Self.sendingBytes, "\(path == "-" ? "stdin" : path) has \(count.counted("row"))")
+    try AvailableMemory.require(
+      count * Self.sendingBytes, "\(path == "-" ? "stdin" : path) has \(count.counted("row"))")
     return content
   }
 }

@@ -40,7 +40,7 @@ enum Gzip {
           status = inflate(&stream, Z_NO_FLUSH)
           let (before, count) = (out.count, chunkBytes - Int(stream.avail_out))
           guard before + count <= bytesMax else { throw Files.tooLong(name, bytesMax: bytesMax) }
-          try MemoryRoom.reserve(before + count, in: &out, "\(name) unpacks to more than \(before.byteText)")
+          try AvailableMemory.reserve(before + count, in: &out, "\(name) unpacks to more than \(before.byteText)")
           out.append(contentsOf: chunk[..<count])
         } while status == Z_OK && stream.avail_out == 0
       }

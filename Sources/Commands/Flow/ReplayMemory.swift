@@ -17,7 +17,7 @@ struct ReplayMemory {
   static let levelBytes = 1_000
 
   private let name: String
-  private let room: MemoryRoom
+  private let room: AvailableMemory
   private var idBytes = 0
   /// Upper bounds, from the prices and icebergs of the whole file.
   private var levelsMax = 0
@@ -27,7 +27,7 @@ struct ReplayMemory {
   /// - Throws: if the ids of the orders alone do not fit.
   init(
     _ operations: ContiguousArray<FlowOperation>, file: String, reusesIDs: Bool, keepsCopy: Bool = false,
-    room: MemoryRoom = .now(isGrowing: true)
+    room: AvailableMemory = .now(isGrowing: true)
   ) throws {
     name = file == "-" ? "stdin" : file
     self.room = room

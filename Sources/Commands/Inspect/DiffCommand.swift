@@ -44,7 +44,7 @@ struct DiffCommand: AsyncParsableCommand {
 
   func run() async throws {
     var verdicts: [Divergence.Verdict] = []
-    let names = replicas.map { WitnessName($0) }
+    let names = replicas.map { SourceName($0) }
     let first = try await names[0].open(genesis: genesis)
     let (others, missing) = try await others(names, first)
     for other in others { verdicts.append(try await compare(first, other)) }
@@ -58,7 +58,7 @@ struct DiffCommand: AsyncParsableCommand {
 
   private typealias Missing = (name: String, reason: String)
 
-  private func tell(missing one: Missing, _ first: any Witness) {
+  private func tell(missing one: Missing, _ first: any ReplicaSource) {
     guard json else {
       return Output.errorLine(
         CommandError(
@@ -73,13 +73,13 @@ struct DiffCommand: AsyncParsableCommand {
   }
 
   private func others(
-    _ names: [WitnessName], _ first: any Witness
-  ) async throws -> (found: [any Witness], missing: [Missing]) {
+    _ names: [SourceName], _ first: any ReplicaSource
+  ) async throws -> (found: [any ReplicaSource], missing: [Missing]) {
     guard cluster else { return ([try await names[1].open(genesis: genesis)], []) }
-    guard let node = first as? NodeWitness else {
+    guard let node = first as? NodeSource else {
       throw CommandError("--cluster asks a running node for the others", advice: "name one by its address")
     }
-    var others: [any Witness] = []
+    var others: [any ReplicaSource] = []
     var missing: [Missing] = []
     for peer in try await node.client.peers() {
       guard let address = Address(peer.address), address.port > 0 else {
@@ -87,7 +87,7 @@ struct DiffCommand: AsyncParsableCommand {
         continue
       }
       do {
-        others.append(try await WitnessName.node(address).open())
+        others.append(try await SourceName.node(address).open())
       } catch {
         missing.append((peer.name, (error as? CommandError)?.message ?? "\(error)"))
       }
@@ -99,7 +99,7 @@ struct DiffCommand: AsyncParsableCommand {
     return (others, missing)
   }
 
-  private func compare(_ left: any Witness, _ right: any Witness) async throws -> Divergence.Verdict {
+  private func compare(_ left: any ReplicaSource, _ right: any ReplicaSource) async throws -> Divergence.Verdict {
     let report = try await Comparison(left, right, isDeep: deep).report()
     Output.result(asJSON: json, report.json, report.lines)
     return report.divergence.verdict
@@ -108,11 +108,11 @@ struct DiffCommand: AsyncParsableCommand {
 
 /// Compares two replicas, and asks those that run what they have found by themselves.
 package struct Comparison {
-  private let left: any Witness
-  private let right: any Witness
+  private let left: any ReplicaSource
+  private let right: any ReplicaSource
   private let isDeep: Bool
 
-  package init(_ left: any Witness, _ right: any Witness, isDeep: Bool = false) {
+  package init(_ left: any ReplicaSource, _ right: any ReplicaSource, isDeep: Bool = false) {
     self.left = left
     self.right = right
     self.isDeep = isDeep
@@ -127,7 +127,7 @@ package struct Comparison {
     options.suspects = before.filter { $0.finding.isOpen && $0.finding.isOfLog }.compactMap { Dot($0.finding.entry) }
     // A directory is behind a node that runs: what came since is applied to its book for the comparison.
     for (directory, node) in [(left, right), (right, left)] {
-      guard let directory = directory as? DirectoryWitness, let node = node as? NodeWitness else { continue }
+      guard let directory = directory as? DirectorySource, let node = node as? NodeSource else { continue }
       await directory.follow { held in try await node.log(after: held) }
     }
     let start = ContinuousClock.now
@@ -144,8 +144,8 @@ package struct Comparison {
     return report
   }
 
-  private func findings(_ witness: any Witness) async throws -> [(node: String, finding: NodeFinding)] {
-    guard let node = witness as? NodeWitness else { return [] }
+  private func findings(_ source: any ReplicaSource) async throws -> [(node: String, finding: NodeFinding)] {
+    guard let node = source as? NodeSource else { return [] }
     return try await node.findings().map { (node.label, $0) }
   }
 
@@ -154,12 +154,12 @@ package struct Comparison {
     _ found: [(node: String, finding: NodeFinding)], _ divergence: Divergence
   ) async throws -> [DiffReport.Damaged] {
     var damaged: [DiffReport.Damaged] = []
-    for witness in [left, right] {
-      let own = found.filter { $0.node == witness.label }.suffix(DiffReport.findingsMax)
+    for source in [left, right] {
+      let own = found.filter { $0.node == source.label }.suffix(DiffReport.findingsMax)
       for (node, finding) in own where finding.isOfLog && !finding.isOpen {
         guard let dot = Dot(finding.entry) else { continue }
-        let first = try await witness.ask(.damaged(dot.origin, sequence: dot.sequence))
-        let second = try await witness.ask(.batch(dot.origin, sequence: dot.sequence))
+        let first = try await source.ask(.damaged(dot.origin, sequence: dot.sequence))
+        let second = try await source.ask(.batch(dot.origin, sequence: dot.sequence))
         guard case .damaged(let was) = first, case .batch(let now) = second else { continue }
         func checked(_ batch: StoredBatch?) -> Divergence.CheckedBatch? {
           batch.map {

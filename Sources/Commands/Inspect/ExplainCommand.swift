@@ -35,7 +35,7 @@ struct ExplainCommand: AsyncParsableCommand {
     var dot: Dot
     var batch: Divergence.CheckedBatch
     var entry: Entry
-    var fate: OrderFate?
+    var fate: OrderOutcome?
     var traces: [EntryTrace] = []
     /// If its author has signed the log twice, at the order or before it.
     var fork: Divergence.Fork?
@@ -45,26 +45,26 @@ struct ExplainCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try await nodes.connectToAny()
-    let witness = NodeWitness(client: client, address: nodes.to.addresses[0])
+    let source = NodeSource(client: client, address: nodes.to.addresses[0])
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")
     }
     let (state, place) = (
-      try await witness.ask(.overview), try await witness.ask(.batch(dot.origin, sequence: dot.sequence))
+      try await source.ask(.overview), try await source.ask(.batch(dot.origin, sequence: dot.sequence))
     )
     if case .unavailable(let reason) = place { throw CommandError(reason) }
     guard case .overview(let overview) = state, case .batch(var stored) = place
     else { throw CommandError("\(client.welcome.nodeName) does not say where it has the order") }
-    let fork = try await fork(witness, dot, overview.cluster)
+    let fork = try await fork(source, dot, overview.cluster)
     var text = HistoryText([])
-    if case .instruments(let named) = try await witness.ask(.instruments) { text = HistoryText(named) }
+    if case .instruments(let named) = try await source.ask(.instruments) { text = HistoryText(named) }
     var past: Past?
     var now = dot
-    if stored == nil, fork == nil, let found = try await self.past(of: dot, witness, overview) {
+    if stored == nil, fork == nil, let found = try await self.past(of: dot, source, overview) {
       guard let again = found.again else { return tell(found, text) }
       past = found
       now = again
-      if case .batch(let batch) = try await witness.ask(.batch(again.origin, sequence: again.sequence)) {
+      if case .batch(let batch) = try await source.ask(.batch(again.origin, sequence: again.sequence)) {
         stored = batch
       }
     }
@@ -80,20 +80,20 @@ struct ExplainCommand: AsyncParsableCommand {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
     var life = Life(dot: now, batch: batch, entry: entry)
-    if case .fate(let fate) = try await witness.ask(.fate(now)) { life.fate = fate }
-    life.traces = try await traces(witness, now, entry.stamp)
+    if case .fate(let fate) = try await source.ask(.fate(now)) { life.fate = fate }
+    life.traces = try await traces(source, now, entry.stamp)
     life.fork = fork
     if past == nil, case .command(.order(let order)) = entry.payload, !order.firstDot.isNone {
-      past = try await self.past(of: order.firstDot, witness, overview)
+      past = try await self.past(of: order.firstDot, source, overview)
     }
     life.past = past
     Output.result(asJSON: json, Self.json(life, text), Self.lines(life, text))
   }
 
-  private func fork(_ witness: NodeWitness, _ dot: Dot, _ cluster: Hash256) async throws -> Divergence.Fork? {
-    guard case .fork(let log?) = try await witness.ask(.fork(from: dot.origin)), log.origin == dot.origin,
+  private func fork(_ source: NodeSource, _ dot: Dot, _ cluster: Hash256) async throws -> Divergence.Fork? {
+    guard case .fork(let log?) = try await source.ask(.fork(from: dot.origin)), log.origin == dot.origin,
       dot.sequence >= log.sequence,
-      case .batch(let kept) = try await witness.ask(.batch(log.origin, sequence: log.sequence))
+      case .batch(let kept) = try await source.ask(.batch(log.origin, sequence: log.sequence))
     else { return nil }
     let fork = Divergence.Fork(log, left: kept?.hash, right: nil, cluster: cluster, SignatureCheck.shared)
     return fork.isProven ? fork : nil
@@ -157,22 +157,22 @@ struct ExplainCommand: AsyncParsableCommand {
     }
   }
 
-  private func traces(_ witness: NodeWitness, _ dot: Dot, _ stamp: Stamp) async throws -> [EntryTrace] {
+  private func traces(_ source: NodeSource, _ dot: Dot, _ stamp: Stamp) async throws -> [EntryTrace] {
     var traces: [EntryTrace] = []
-    if case .trace(let own) = try await witness.ask(.trace(dot, stamp)) { traces.append(own) }
-    for answer in try await askPeers(of: witness, .trace(dot, stamp)) {
+    if case .trace(let own) = try await source.ask(.trace(dot, stamp)) { traces.append(own) }
+    for answer in try await askPeers(of: source, .trace(dot, stamp)) {
       if case .trace(let trace) = answer { traces.append(trace) }
     }
     return traces.sorted { ($0.arrivedMilliseconds ?? .max, $0.name) < ($1.arrivedMilliseconds ?? .max, $1.name) }
   }
 
-  func askPeers(of witness: NodeWitness, _ question: Question) async throws -> [Answer] {
+  func askPeers(of source: NodeSource, _ question: Question) async throws -> [Answer] {
     var answers: [Answer] = []
-    for peer in try await witness.client.peers() {
+    for peer in try await source.client.peers() {
       guard let address = Address(peer.address), address.port > 0 else { continue }
       do {
-        let client = try await nodes.connect(to: address, cluster: witness.client.clusterID)
-        let other = NodeWitness(client: client, address: address)
+        let client = try await nodes.connect(to: address, cluster: source.client.clusterID)
+        let other = NodeSource(client: client, address: address)
         answers.append(try await other.ask(question))
         await other.client.close()
       } catch {
@@ -249,7 +249,7 @@ struct ExplainCommand: AsyncParsableCommand {
     return lines
   }
 
-  private static func statusText(_ fate: OrderFate) -> String {
+  private static func statusText(_ fate: OrderOutcome) -> String {
     switch fate.status {
     case .pending: "pending"
     case .open: "open"
@@ -288,7 +288,7 @@ struct ExplainCommand: AsyncParsableCommand {
     ])
   }
 
-  private static func json(_ attested: OrderFate.AttestedFill) -> JSONLine {
+  private static func json(_ attested: OrderOutcome.AttestedFill) -> JSONLine {
     let fill = attested.fill
     return JSONLine([
       "number": fill.number, "maker": fill.maker.description, "taker": fill.taker.description,

@@ -43,15 +43,15 @@ extension ExplainCommand {
 
   /// Asks one node, and then the others for what it does not know: what was cut off, its author alone may have had.
   /// - Returns: nil if no log was ended before it.
-  func past(of dot: Dot, _ witness: NodeWitness, _ overview: Overview) async throws -> Past? {
-    guard case .past(let told?) = try await witness.ask(.past(dot)) else { return nil }
+  func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> Past? {
+    guard case .past(let told?) = try await source.ask(.past(dot)) else { return nil }
     var past = Past(dot: dot, end: told.end, now: overview.finalStamp)
     past.note(told, overview.cluster)
-    if case .fork(let log?) = try await witness.ask(.fork(from: dot.origin)), log.origin == dot.origin {
+    if case .fork(let log?) = try await source.ask(.fork(from: dot.origin)), log.origin == dot.origin {
       past.isForked = true
     }
     if past.entry != nil, past.again != nil { return past }
-    for answer in try await askPeers(of: witness, .past(dot)) {
+    for answer in try await askPeers(of: source, .past(dot)) {
       if case .past(let more?) = answer { past.note(more, overview.cluster) }
     }
     return past
@@ -91,7 +91,7 @@ extension ExplainCommand {
 }
 
 extension ExplainCommand.Past {
-  mutating func note(_ told: EntryPast, _ cluster: Hash256) {
+  mutating func note(_ told: VoidEntry, _ cluster: Hash256) {
     view = [view, told.view].compactMap { $0 }.min()
     again = again ?? told.again
     guard entry == nil, let stored = told.batch else { return }

@@ -25,7 +25,7 @@ struct HashCommand: AsyncParsableCommand {
   @OptionGroup var nodes: NodeOptions
 
   private struct Row {
-    var witness: NodeWitness
+    var source: NodeSource
     var overview: Overview
     var lagMilliseconds: UInt64
     var health: String
@@ -43,7 +43,7 @@ struct HashCommand: AsyncParsableCommand {
     var rows = answers.rows.sorted(byName: \.overview.name)
     let common = rows.map { $0.overview.checkpoint?.number ?? 0 }.min() ?? 0
     for place in rows.indices where common > 0 {
-      guard case .checkpoint(let found) = try await rows[place].witness.ask(.checkpoint(common)) else { continue }
+      guard case .checkpoint(let found) = try await rows[place].source.ask(.checkpoint(common)) else { continue }
       rows[place].checkpoint = found
     }
     let reference = Self.mostCommon(rows.compactMap { $0.checkpoint?.hash })
@@ -61,13 +61,13 @@ struct HashCommand: AsyncParsableCommand {
   }
 
   private func ask(_ client: RialtoClient, _ address: Address) async throws -> (Row, NodeStatus) {
-    let witness = NodeWitness(client: client, address: address)
-    guard case .overview(let overview) = try await witness.ask(.overview) else {
+    let source = NodeSource(client: client, address: address)
+    guard case .overview(let overview) = try await source.ask(.overview) else {
       throw CommandError("\(address) does not answer questions about its history", advice: "upgrade it")
     }
     let status = try await client.status()
     let lag = UInt64(max(0, status.lagMilliseconds))
-    return (Row(witness: witness, overview: overview, lagMilliseconds: lag, health: status.health), status)
+    return (Row(source: source, overview: overview, lagMilliseconds: lag, health: status.health), status)
   }
 
   /// The first of those that come most often.
@@ -120,7 +120,7 @@ struct HashCommand: AsyncParsableCommand {
   private static func json(_ row: Row) -> JSONLine {
     let (overview, checkpoint) = (row.overview, row.checkpoint)
     return JSONLine([
-      "name": overview.name, "address": row.witness.address.description, "view": overview.view,
+      "name": overview.name, "address": row.source.address.description, "view": overview.view,
       "final_stamp": overview.finalStamp.description, "final_entries": overview.finalEntries,
       "newest_checkpoint": overview.checkpoint?.number ?? 0, "checkpoint_hash": checkpoint?.hash.description,
       "log_hash": checkpoint?.logHash.description, "book_hash": checkpoint?.bookHash.description,

@@ -85,7 +85,7 @@ struct LogCommand: AsyncParsableCommand {
   private func printNode(_ address: Address) async throws {
     let client = try await Connecting.connect(to: address)
     let status = try await client.status()
-    let names = try await names(NodeWitness(client: client, address: address), status)
+    let names = try await names(NodeSource(client: client, address: address), status)
     var chosen: OriginIndex?
     if let origin {
       guard let place = UInt32(origin) ?? names.lastIndex(of: origin).map(UInt32.init), place < names.count else {
@@ -129,7 +129,7 @@ struct LogCommand: AsyncParsableCommand {
   private static let originAdvice = "give a member's name, or its place in the register, from 0 on"
 
   /// Who has written which log, by place in the register; empty if that is not known.
-  private func names(_ witness: NodeWitness, _ status: NodeStatus) async throws -> [String] {
+  private func names(_ source: NodeSource, _ status: NodeStatus) async throws -> [String] {
     var names = Array(repeating: "", count: status.vector.count)
     for (origin, name) in [(status.origin, status.name)] + status.peers.map({ (Optional($0.origin), $0.name) }) {
       guard let origin else { continue }
@@ -138,7 +138,7 @@ struct LogCommand: AsyncParsableCommand {
     }
     // The status names present members; of a former one its batches say who it was.
     for (place, last) in status.vector.enumerated() where names[place].isEmpty && last > 0 {
-      let newest = try await witness.ask(.batch(OriginIndex(UInt32(place)), sequence: last))
+      let newest = try await source.ask(.batch(OriginIndex(UInt32(place)), sequence: last))
       if case .batch(let batch?) = newest { names[place] = batch.name }
     }
     return names

@@ -87,13 +87,13 @@ struct VerifyCommand: AsyncParsableCommand {
     do {
       let file = try NodePlace.open(directory, genesis: genesis, warns: false)
       return (file, try verify(file, options))
-    } catch let error as CannotTell {
+    } catch let error as Inconclusive {
       guard let damaged = error.damagedPages else { throw error }
       return (nil, VerificationReport(damaged))
     }
   }
 
-  private func verify(_ file: NodeFile, _ options: Verification.Options) throws(CannotTell) -> VerificationReport {
+  private func verify(_ file: NodeFile, _ options: Verification.Options) throws(Inconclusive) -> VerificationReport {
     var shown = ContinuousClock.now
     defer { Output.progress("") }
     return try Verification.run(file, options) { progress in
@@ -118,7 +118,7 @@ struct VerifyCommand: AsyncParsableCommand {
     var repair = try Repair(directory, genesis: try NodePlace.genesis(genesis, near: directory))
     defer { repair.close() }
     var peers: [(address: Address, client: RialtoClient)] = []
-    try await repair.mendLog(report) { origin, first, last in
+    try await repair.repairLog(report) { origin, first, last in
       if peers.isEmpty { peers = try await connect(cluster) }
       var answers: [(String, [SealedBatch])] = []
       for (address, client) in peers {
@@ -138,11 +138,11 @@ struct VerifyCommand: AsyncParsableCommand {
   }
 
   /// Connects to running nodes of a cluster.
-  /// - Throws: `CannotTell` if there is none: only a node can say that nobody has a batch.
+  /// - Throws: `Inconclusive` if there is none: only a node can say that nobody has a batch.
   private func connect(_ cluster: Hash256) async throws -> [(address: Address, client: RialtoClient)] {
     let addresses = from?.addresses ?? neighbours()
     guard !addresses.isEmpty else {
-      throw CannotTell("batches have to be fetched: name running nodes with --from host:port")
+      throw Inconclusive("batches have to be fetched: name running nodes with --from host:port")
     }
     var peers: [(address: Address, client: RialtoClient)] = []
     for address in addresses {
@@ -159,7 +159,7 @@ struct VerifyCommand: AsyncParsableCommand {
       }
     }
     guard !peers.isEmpty else {
-      throw CannotTell(
+      throw Inconclusive(
         "batches have to be fetched, but no node of cluster \(cluster.prefix(16)) was reached: name others with "
           + "--from, or start them")
     }

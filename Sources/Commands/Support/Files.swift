@@ -30,7 +30,7 @@ package enum Files {
   package static func readText(_ path: String) throws -> String {
     let bytes = try readSaved(path, bytesMax: textBytesMax)
     let lines = bytes.count { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
-    try MemoryRoom.require(8 * bytes.count + lines * lineBytes, "\(path) has \(bytes.count.byteText)")
+    try AvailableMemory.require(8 * bytes.count + lines * lineBytes, "\(path) has \(bytes.count.byteText)")
     do throws(FlowFileError) {
       return try FlowText.lines(bytes).joined(separator: "\n")
     } catch {
@@ -48,7 +48,7 @@ package enum Files {
     var status = stat()
     if fstat(descriptor, &status) == 0, status.st_size > 0 {
       guard status.st_size <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
-      try MemoryRoom.reserve(Int(status.st_size), in: &bytes, "\(name) has \(Int(status.st_size).byteText)")
+      try AvailableMemory.reserve(Int(status.st_size), in: &bytes, "\(name) has \(Int(status.st_size).byteText)")
     }
     let chunk = UnsafeMutableRawBufferPointer.allocate(byteCount: chunkBytes, alignment: 16)
     defer { chunk.deallocate() }
@@ -61,7 +61,7 @@ package enum Files {
       }
       let before = bytes.count
       guard before + count <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
-      try MemoryRoom.reserve(before + count, in: &bytes, "\(name) has more than \(before.byteText)")
+      try AvailableMemory.reserve(before + count, in: &bytes, "\(name) has more than \(before.byteText)")
       bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: chunk[..<count]))
     }
   }

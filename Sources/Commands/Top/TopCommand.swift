@@ -34,7 +34,7 @@ struct TopCommand: AsyncParsableCommand {
   @Flag(help: "Print the nodes as one JSON object on one line, and end.") var json = false
 
   /// What the person at the terminal has asked for.
-  private final class Wishes: Sendable {
+  private final class HeartbeatRequests: Sendable {
     let steps = Atomic(0)
     let isOver = Atomic(false)
   }
@@ -96,7 +96,7 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   private func watch(_ survey: ClusterSurvey, _ symbol: Symbol?) async {
-    let wishes = Wishes()
+    let wishes = HeartbeatRequests()
     let signals = StopSignals { _ in wishes.isOver.store(true, ordering: .relaxed) }
     let terminal = Terminal { key in
       switch String(decoding: key, as: UTF8.self) {
@@ -114,7 +114,9 @@ struct TopCommand: AsyncParsableCommand {
     signals.cancel()
   }
 
-  private static func draw(_ survey: ClusterSurvey, _ symbol: Symbol?, _ wishes: Wishes, on terminal: Terminal) async {
+  private static func draw(
+    _ survey: ClusterSurvey, _ symbol: Symbol?, _ wishes: HeartbeatRequests, on terminal: Terminal
+  ) async {
     let market = TopMarket()
     var totals = TopTotals()
     while !Task.isCancelled {

@@ -184,7 +184,7 @@ public struct Gossip: Sendable {
     if let origin { relay.heard(origin, nowMicroseconds: now) }
     peers[peer.int].heardMicroseconds = now
     peers[peer.int].speaker = origin
-    peers[peer.int].wants = Wishes(
+    peers[peer.int].wants = HeartbeatRequests(
       unheard: heartbeat.unheard, wantsWord: heartbeat.wantsWord, awaited: heartbeat.awaited)
     let counts = heartbeat.view == view.number || configuration.defects.contains(.untaggedBeats)
     if let beat = heartbeat.beat, let origin, counts {

@@ -12,7 +12,7 @@ public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible
 }
 
 /// What a heartbeat asks of its receiver.
-struct Wishes: Hashable, Sendable {
+struct HeartbeatRequests: Hashable, Sendable {
   /// Members that the sender does not hear: it wants their signed heartbeats.
   var unheard: [OriginIndex] = []
   /// Somebody does not hear the receiver: it is to sign its heartbeats.
@@ -21,7 +21,7 @@ struct Wishes: Hashable, Sendable {
   var awaited = Stamp.zero
 
   /// That readers do not wait any longer is none.
-  func isNews(after told: Wishes) -> Bool {
+  func isNews(after told: HeartbeatRequests) -> Bool {
     unheard != told.unheard || wantsWord != told.wantsWord || awaited > told.awaited
   }
 }
@@ -54,8 +54,8 @@ struct PeerState: Sendable {
   /// The member as which it speaks.
   var speaker: OriginIndex?
   /// What it asked for last, and what it was asked for.
-  var wants = Wishes()
-  var toldWishes = Wishes()
+  var wants = HeartbeatRequests()
+  var toldWishes = HeartbeatRequests()
   /// Signed heartbeats that it was sent, each member's newest.
   var relayed: [RelayedHeartbeat] = []
   /// Payloads and announcements on their way to it.

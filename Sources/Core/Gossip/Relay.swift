@@ -227,8 +227,8 @@ extension Gossip {
     return wanted
   }
 
-  func wishes(for index: Int, wanted: [OriginIndex], awaited: Stamp) -> Wishes {
-    Wishes(
+  func wishes(for index: Int, wanted: [OriginIndex], awaited: Stamp) -> HeartbeatRequests {
+    HeartbeatRequests(
       unheard: relay.wanted(of: PeerIndex(UInt32(index))),
       wantsWord: peers[index].speaker.map { wanted.contains($0) } ?? false, awaited: awaited)
   }

@@ -40,7 +40,7 @@ extension ViewChange {
     if proposer.wish.admissions.contains(admission) { return }
     // One joiner at a time: the last holder of the mutex has lost it.
     proposer.wish.admissions.removeAll { $0.publicKey != key }
-    propose(MembershipWish(admissions: [admission]), fence: ballot)
+    propose(MembershipRequest(admissions: [admission]), fence: ballot)
   }
 
   /// A member is its own sponsor, and needs no lease: it competes with other members' ballots, not with joiners.
@@ -53,7 +53,7 @@ extension ViewChange {
     // A ballot that is under way may take the wish up at once.
     guard !isWedged || commits.isDurable(commits.last) else { return }
     propose(
-      MembershipWish(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
+      MembershipRequest(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
   }
 
   // MARK: Joiners

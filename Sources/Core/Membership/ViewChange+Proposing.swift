@@ -19,7 +19,7 @@ struct Proposer: Sendable {
   }
 
   var proposal: Proposal?
-  var wish = MembershipWish()
+  var wish = MembershipRequest()
   /// The lease under which the wish admits somebody.
   var fence: LeaseBallot?
   /// Highest round that anybody has used in this view.
@@ -37,7 +37,7 @@ struct Proposer: Sendable {
 /// What a member does to bring a view change about: ballots, values, certificates.
 extension ViewChange {
   /// - Source: `docs/views.md`, rule 8.
-  mutating func propose(_ change: MembershipWish, fence: LeaseBallot?) {
+  mutating func propose(_ change: MembershipRequest, fence: LeaseBallot?) {
     guard isProposing, target == nil, !change.isEmpty, hearsMajority else { return }
     proposer.wish.merge(change)
     if let fence { proposer.fence = max(fence, proposer.fence ?? fence) }
@@ -135,7 +135,7 @@ extension ViewChange {
     }
     guard heard.count == electors.count || now >= until else { return nil }
     // A wish that cannot be fulfilled must not keep the wedge from ending.
-    return value.successor(MembershipWish(), promises: promises, of: heard, forked: forked, defects)
+    return value.successor(MembershipRequest(), promises: promises, of: heard, forked: forked, defects)
   }
 
   mutating func refused(_ ballot: Ballot, promised: Ballot, fence: LeaseBallot?, by member: OriginIndex) {
@@ -203,6 +203,6 @@ extension ViewChange {
 
   mutating func removeSilentNewcomers() {
     guard !newcomers.isEmpty, hearsMajority else { return }
-    propose(MembershipWish(removals: newcomers.takeSilent(nowMicroseconds: now)), fence: nil)
+    propose(MembershipRequest(removals: newcomers.takeSilent(nowMicroseconds: now)), fence: nil)
   }
 }

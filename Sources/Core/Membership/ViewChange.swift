@@ -9,7 +9,7 @@ public enum ViewInput: Sendable {
   /// Every commit up to this one is on disk.
   case durable(PersistNumber)
   /// A member wants the next view to differ; what was wished is forgotten when the next view is entered.
-  case propose(MembershipWish)
+  case propose(MembershipRequest)
   /// A member that was to be removed is heard again: forget that wish.
   case heardAgain(OriginIndex)
   /// The answer to `.wedged`, read after beats and acks have stopped; may be given again while wedged.

@@ -145,7 +145,7 @@ public struct ViewFacts: Hashable, Sendable {
 }
 
 /// What the next view should differ in.
-public struct MembershipWish: Hashable, Sendable {
+public struct MembershipRequest: Hashable, Sendable {
   /// Silent members. One that is heard after all stays.
   public var removals: [OriginIndex]
   /// Members that have to go although they can be heard.
@@ -160,7 +160,7 @@ public struct MembershipWish: Hashable, Sendable {
   }
   public var isEmpty: Bool { removals.isEmpty && expulsions.isEmpty && admissions.isEmpty }
 
-  mutating func merge(_ other: MembershipWish) {
+  mutating func merge(_ other: MembershipRequest) {
     for origin in other.removals where !removals.contains(origin) { removals.append(origin) }
     for origin in other.expulsions where !expulsions.contains(origin) { expulsions.append(origin) }
     for admission in other.admissions {
@@ -276,7 +276,7 @@ public struct ViewValue: Hashable, Sendable {
   ///   one of two logs may be final.
   /// - Source: `docs/views.md`, rule 10.
   func successor(
-    _ wish: MembershipWish, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = [],
+    _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = [],
     _ defects: ViewDefects = []
   ) -> ViewValue? {
     precondition(promises.count >= view.majority || defects.contains(.tooFewSigners), "a majority has promised")

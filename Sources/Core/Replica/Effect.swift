@@ -47,8 +47,8 @@ public enum Input: Sendable {
   case logDamaged(LogHole)
   /// The scrubber has gone over the whole stored log.
   case logScrubbed
-  /// What `Effect.mendLog` asked for was done, or could not be.
-  case logMended(LogHole, Bool)
+  /// What `Effect.repairLog` asked for was done, or could not be.
+  case logRepaired(LogHole, Bool)
   /// What `Effect.beginLog` asked for was done, or could not be.
   case logBegun(after: LogHole, Bool)
   /// A fault on purpose, of a node that is for demonstrations, or of a simulated one.
@@ -145,8 +145,8 @@ public enum Effect: Sendable {
   /// be read; what comes while it is read need not be.
   case readLog(LogReading)
   /// In a transaction of its own put these batches where a part of the stored log is damaged, if they fill it; what is
-  /// there is kept aside. Then give `Input.logMended`.
-  case mendLog(LogHole, [Batch])
+  /// there is kept aside. Then give `Input.logRepaired`.
+  case repairLog(LogHole, [Batch])
   /// Let the stored log of the hole's origin begin after it, if a snapshot stands for what is below: drop older
   /// snapshots than that, too. Then give `Input.logBegun`.
   case beginLog(after: LogHole)

@@ -11,16 +11,16 @@ struct HealthRecord: ~Copyable {
   /// Number of the finding that is being repaired.
   var current: UInt64?
   var scrubbing = Scrubbing()
-  var doubts: Doubts
+  var disputes: Disputes
   var books = BookHashes()
   var bookRepair = BookRepair()
   var logRepairs = LogRepairs()
-  var damage = DamageOnPurpose()
+  var damage = InjectedDamage()
 
   /// - Parameter findings: from before a restart: a node that was accused then is not accused again.
   init(findings: FindingLog) {
     self.findings = findings
-    doubts = Doubts(findings)
+    disputes = Disputes(findings)
   }
 
   /// Nothing is applied: the book is known to be wrong.
@@ -51,7 +51,7 @@ struct Scrubbing: Sendable {
 }
 
 /// What others say that is not what was derived here, until it is known who is wrong.
-struct Doubts: Sendable {
+struct Disputes: Sendable {
   /// A member's attestation of another checkpoint.
   struct Contrary: Sendable {
     var number: UInt64
@@ -93,7 +93,7 @@ struct Doubts: Sendable {
   var warned: [OriginIndex?] = []
   var wantsCheck = false
   private(set) var nextCheckMicroseconds: UInt64 = 0
-  private var checkPauseMicroseconds = Doubts.checkPauseMicroseconds
+  private var checkPauseMicroseconds = Disputes.checkPauseMicroseconds
 
   init(_ findings: FindingLog) {
     for finding in findings.findings where finding.cause == .wrongAttestation && finding.state == .accused {
@@ -210,7 +210,7 @@ struct BookRepair: ~Copyable {
 }
 
 /// Faults that somebody has asked for, to see that they are found.
-struct DamageOnPurpose: Sendable {
+struct InjectedDamage: Sendable {
   static let pauseMillisecondsMax: UInt64 = 600_000
 
   var liesNext = false

@@ -249,7 +249,7 @@ extension Replica {
     let head = Head(sequence: last.lastSequence, hash: last.hash)
     let isSigned = isValid(last.signature, view: last.view, origin: last.origin, head: head)
     if let (hole, batches) = health.logRepairs.list[index].mend(isSigned: isSigned, sha) {
-      effects.append(.mendLog(hole, batches))
+      effects.append(.repairLog(hole, batches))
     }
     return true
   }
@@ -271,7 +271,7 @@ extension Replica {
   }
 
   /// The store has put it in place, or could not.
-  mutating func logMended(_ hole: LogHole, _ isDone: Bool) {
+  mutating func logRepaired(_ hole: LogHole, _ isDone: Bool) {
     let index = health.logRepairs.list.firstIndex {
       $0.isMending && $0.hole.origin == hole.origin && $0.hole.before == hole.before
     }

@@ -187,7 +187,7 @@ extension Replica {
     guard !removals.isEmpty || !expulsions.isEmpty else { return }
     membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
     for origin in disbelieved { notify(.unbelieved(origin)) }
-    change(.propose(MembershipWish(removals: removals, expulsions: expulsions)))
+    change(.propose(MembershipRequest(removals: removals, expulsions: expulsions)))
   }
 
   private mutating func isReadyToLeave(_ me: OriginIndex, _ micros: UInt64) -> Bool {

@@ -299,7 +299,7 @@ struct OrderedLog: ~Copyable {
   }
 
   /// Takes back what is tentative for a checkpoint; it is applied again later, in the same order.
-  mutating func layTailAside() {
+  mutating func rollBackForCheckpoint() {
     guard !tail.isEmpty else { return }
     let (before, depth) = (counters, tail.count)
     rollBack(toTailIndex: 0)

@@ -64,7 +64,7 @@ extension Replica {
       guard orderedLog.appliedReach(of: last) == last else { return false }
       // With more than one second to close, what was applied beyond is taken back once, and not for each of them.
       // Not from under clients who were told of it: it may take several steps to get there again.
-      if clients.orders.count == 0, stamp >= Checkpoint.lastStamp(number + 1) { orderedLog.layTailAside() }
+      if clients.orders.count == 0, stamp >= Checkpoint.lastStamp(number + 1) { orderedLog.rollBackForCheckpoint() }
       if audit.checkpoints.interval.number == number { closeCheckpoint() }
       closed += 1
       let spent = orderedLog.counters.applications - applied

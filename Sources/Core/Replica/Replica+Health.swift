@@ -48,7 +48,7 @@ extension Replica {
     switch health.state {
     case .sound, .suspect:
       scrub()
-      if health.state == .sound, health.doubts.wantsCheck, micros >= health.doubts.nextCheckMicroseconds, mayCheck {
+      if health.state == .sound, health.disputes.wantsCheck, micros >= health.disputes.nextCheckMicroseconds, mayCheck {
         begin(.check)
       }
     case .rebuilding:
@@ -67,7 +67,7 @@ extension Replica {
     guard configuration.scrubMicroseconds > 0, !has(.noScrub) else { return }
     let whole = orderedLog.engine.scrubUnits
     let units = health.scrubbing.units(
-      of: UInt64(whole), passMicroseconds: configuration.scrubMicroseconds, isUrgent: health.doubts.mismatch != nil,
+      of: UInt64(whole), passMicroseconds: configuration.scrubMicroseconds, isUrgent: health.disputes.mismatch != nil,
       nowMicroseconds: now.monotonicMicroseconds)
     guard whole > 0 else {
       // Nothing is there to be damaged.
@@ -92,17 +92,19 @@ extension Replica {
 
   private mutating func endPass() {
     health.scrubbing.passEndedMilliseconds = now.wallMilliseconds
-    guard let mismatch = health.doubts.mismatch, health.scrubbing.cursor.passes >= mismatch.afterPasses else { return }
+    guard let mismatch = health.disputes.mismatch, health.scrubbing.cursor.passes >= mismatch.afterPasses else {
+      return
+    }
     tellMismatch(passed: true)
-    health.doubts.wrongDigests.append(mismatch)
-    health.doubts.wantsCheck = true
+    health.disputes.wrongDigests.append(mismatch)
+    health.disputes.wantsCheck = true
   }
 
   /// Somebody has another book for the same entries: the whole book is looked at now, in slices.
   mutating func checkBook(against peer: PeerIndex, mine: Hash256, theirs: Hash256) {
-    guard health.doubts.mismatch == nil, health.doubts.wrongDigests.isEmpty else { return }
+    guard health.disputes.mismatch == nil, health.disputes.wrongDigests.isEmpty else { return }
     health.scrubbing.cursor.restart()
-    health.doubts.mismatch = Doubts.Mismatch(
+    health.disputes.mismatch = Disputes.Mismatch(
       peer: peer, origin: peers.origin(of: peer), mine: mine, theirs: theirs, stamp: clock.last,
       afterPasses: health.scrubbing.cursor.passes + 1)
   }
@@ -110,12 +112,12 @@ extension Replica {
   /// Whether a replay would show what somebody else's digest is about: a checkpoint was closed since, or nothing has
   /// happened since.
   private var mayCheck: Bool {
-    guard let newest = health.doubts.newestWrongDigest else { return true }
+    guard let newest = health.disputes.newestWrongDigest else { return true }
     return audit.checkpoints.closedThrough >= newest || orderedLog.tail.isEmpty && orderedLog.finalKey.stamp <= newest
   }
 
   private mutating func tellMismatch(passed: Bool) {
-    guard let mismatch = health.doubts.mismatch.take() else { return }
+    guard let mismatch = health.disputes.mismatch.take() else { return }
     notify(.bookMismatch(peer: mismatch.peer, mine: mismatch.mine, theirs: mismatch.theirs, selfCheckPassed: passed))
   }
 
@@ -130,16 +132,16 @@ extension Replica {
   }
 
   mutating func note(_ difference: CheckpointKeeper.Difference, entry: Dot = .none) {
-    if difference.origin != me, !isOwn(difference.origin) { health.doubts.note(difference, entry: entry) }
+    if difference.origin != me, !isOwn(difference.origin) { health.disputes.note(difference, entry: entry) }
   }
 
   /// What members attest otherwise: if more than half of them say the same, this replica is wrong; if more than half
   /// say what it says, the others are; else it has to look.
   private mutating func judge() {
-    guard !health.doubts.contraries.isEmpty, !health.isStopped else { return }
+    guard !health.disputes.contraries.isEmpty, !health.isStopped else { return }
     let micros = now.monotonicMicroseconds
-    if let contrary = health.doubts.majority(in: view) {
-      health.doubts.contraries.removeAll()
+    if let contrary = health.disputes.majority(in: view) {
+      health.disputes.contraries.removeAll()
       if health.state.serves {
         return becomeUnsound(.contradicted) {
           $0.tell(contrary.number, mine: contrary.mine, theirs: contrary.theirs, entry: contrary.entry)
@@ -148,8 +150,8 @@ extension Replica {
       return failAttempt { $0.tell(contrary.number, mine: contrary.mine, theirs: contrary.theirs) }
     }
     guard health.state.serves else { return }
-    var kept: [Doubts.Contrary] = []
-    for var contrary in health.doubts.contraries {
+    var kept: [Disputes.Contrary] = []
+    for var contrary in health.disputes.contraries {
       let since = contrary.sinceMicroseconds ?? micros
       contrary.sinceMicroseconds = since
       if has(.accusesAtOnce) || isAttestedByMajority(contrary.number) {
@@ -157,21 +159,21 @@ extension Replica {
         continue
       }
       // A member that was wrong before may be right now: its word counts towards a majority, but causes no replay.
-      if health.doubts.accused.contains(contrary.origin) {
-        if micros < since + Doubts.accusedMicroseconds { kept.append(contrary) }
+      if health.disputes.accused.contains(contrary.origin) {
+        if micros < since + Disputes.accusedMicroseconds { kept.append(contrary) }
         continue
       }
       // In a large cluster the others' word comes when it is their turn.
       let round = isPrompt ? 0 : Publisher.roundMillisecondsMax * 1_000
-      if micros >= since + Doubts.patienceMicroseconds + round { health.doubts.wantsCheck = true }
+      if micros >= since + Disputes.patienceMicroseconds + round { health.disputes.wantsCheck = true }
       kept.append(contrary)
     }
-    health.doubts.contraries = kept
+    health.disputes.contraries = kept
   }
 
-  private mutating func accuse(_ contrary: Doubts.Contrary) {
-    guard !health.doubts.accused.contains(contrary.origin) else { return }
-    health.doubts.accused.append(contrary.origin)
+  private mutating func accuse(_ contrary: Disputes.Contrary) {
+    guard !health.disputes.accused.contains(contrary.origin) else { return }
+    health.disputes.accused.append(contrary.origin)
     var finding = newFinding(.wrongAttestation, .accused)
     finding.origin = contrary.origin
     finding.tell(contrary.number, mine: contrary.mine, theirs: contrary.theirs, entry: contrary.entry)
@@ -179,11 +181,11 @@ extension Replica {
   }
 
   private mutating func accuseDigests() {
-    for mismatch in health.doubts.wrongDigests {
+    for mismatch in health.disputes.wrongDigests {
       // Damage may be gone again, with its order, before it is in any checkpoint: then nobody is wrong any more. Who
       // differs again is.
-      guard health.doubts.warned.contains(mismatch.origin) else {
-        health.doubts.warned.append(mismatch.origin)
+      guard health.disputes.warned.contains(mismatch.origin) else {
+        health.disputes.warned.append(mismatch.origin)
         continue
       }
       // Once is enough: only the newest findings are kept.
@@ -197,13 +199,13 @@ extension Replica {
       finding.tell(mine: mismatch.mine, theirs: mismatch.theirs)
       add(finding)
     }
-    health.doubts.wrongDigests.removeAll()
+    health.disputes.wrongDigests.removeAll()
   }
 
   /// This replica has replayed its log since, and is right: whoever disagreed is wrong.
   mutating func accuseAll() {
-    let contraries = health.doubts.contraries
-    health.doubts.contraries.removeAll()
+    let contraries = health.disputes.contraries
+    health.disputes.contraries.removeAll()
     for contrary in contraries { accuse(contrary) }
     accuseDigests()
   }
@@ -240,11 +242,11 @@ extension Replica {
   mutating func becomeUnsound(_ cause: Finding.Cause, _ describe: (inout Finding) -> Void) {
     guard health.state.serves else { return }
     let isComparable = cause != .bookDamage || areLinksSound
-    takeBackTail(undoing: isComparable)
+    rollBackTail(undoing: isComparable)
     health.state = .rebuilding
     health.bookRepair.begin(
       isComparable: isComparable, lastGood: newestAttestedByMajority, untakenEntries: orderedLog.finalRun.items.count)
-    health.doubts.wereRight()
+    health.disputes.wereRight()
     audit.publisher.restart([], attestedThrough: audit.publisher.attestedThrough)
     snapshots.making = nil
     // Of what is final and was not handed out, nothing is believed.
@@ -265,7 +267,7 @@ extension Replica {
     return damages.isEmpty
   }
 
-  mutating func takeBackTail(undoing: Bool) {
+  mutating func rollBackTail(undoing: Bool) {
     undoReports(fromTailIndex: 0)
     orderedLog.dropTail(undoing: undoing)
     health.books.forget()

@@ -11,7 +11,7 @@ extension Replica {
   mutating func begin(_ purpose: Rebuild.Purpose) {
     health.bookRepair.number += 1
     health.bookRepair.isReading = true
-    health.doubts.wantsCheck = false
+    health.disputes.wantsCheck = false
     health.bookRepair.made = nil
     if purpose == .check { health.state = .suspect }
     let good = purpose == .check ? newestAttestedByMajority : health.bookRepair.lastGood
@@ -61,17 +61,18 @@ extension Replica {
         return becomeUnsound(.replayDiffers) { $0.tell(theirs.number, mine: theirs.hash, theirs: mine.hash) }
       }
       // At rest, no checkpoint says what the book is.
-      if !health.doubts.wrongDigests.isEmpty, orderedLog.tail.isEmpty, orderedLog.finalKey == made.orderedLog.finalKey,
+      if !health.disputes.wrongDigests.isEmpty, orderedLog.tail.isEmpty,
+        orderedLog.finalKey == made.orderedLog.finalKey,
         made.orderedLog.engine.bookHash() != bookHash()
       {
         return becomeUnsound(.replayDiffers) { _ in }
       }
-      if let newest = health.doubts.newestWrongDigest, audit.checkpoints.closedThrough < newest,
+      if let newest = health.disputes.newestWrongDigest, audit.checkpoints.closedThrough < newest,
         orderedLog.finalKey != made.orderedLog.finalKey
       {
         // Something has happened meanwhile: once more, when it is in a checkpoint.
         endCheck(hasPassed: false)
-        health.doubts.wantsCheck = true
+        health.disputes.wantsCheck = true
         return
       }
       endCheck(hasPassed: true)
@@ -104,7 +105,7 @@ extension Replica {
   /// The replay of the own log is done, or could not be.
   private mutating func endCheck(hasPassed: Bool) {
     health.state = .sound
-    health.doubts.endCheck(nowMicroseconds: now.monotonicMicroseconds)
+    health.disputes.endCheck(nowMicroseconds: now.monotonicMicroseconds)
     if hasPassed { accuseAll() }
   }
 
@@ -150,7 +151,7 @@ extension Replica {
       $0.fill = missed ?? $0.fill
     }
     awaitProof()
-    health.doubts.contraries.removeAll()
+    health.disputes.contraries.removeAll()
     for difference in rebuilt.differences { note(difference) }
     if has(.believesRebuild) || has(.rebuildsNothing) { becomeSound() }
   }
@@ -237,7 +238,7 @@ extension Replica {
       health.bookRepair.isComparable = false
       health.bookRepair.untakenEntries = UInt64(orderedLog.finalRun.items.count)
       orderedLog.finalRun.removeAll()
-      takeBackTail(undoing: true)
+      rollBackTail(undoing: true)
     }
     if isOver { health.state = .unreconciled }
     changeCurrent {
@@ -273,7 +274,7 @@ extension Replica {
     case .lieInAttestation: health.damage.liesNext = true
     case .pause(let milliseconds):
       health.damage.pausedUntilMicroseconds =
-        now.monotonicMicroseconds + min(milliseconds, DamageOnPurpose.pauseMillisecondsMax) * 1_000
+        now.monotonicMicroseconds + min(milliseconds, InjectedDamage.pauseMillisecondsMax) * 1_000
     }
   }
 

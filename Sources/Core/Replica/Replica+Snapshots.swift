@@ -40,7 +40,7 @@ extension Replica {
 
   /// While it is open who is wrong, older snapshots must stay: a replay from a new one would repeat what is wrong here.
   private mutating func hashSome() {
-    guard !health.doubts.isUndecided else { return }
+    guard !health.disputes.isUndecided else { return }
     if let snapshot = snapshots.hashSome() { effects.append(.keepSnapshot(snapshot)) }
   }
 

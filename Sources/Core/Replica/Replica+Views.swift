@@ -157,7 +157,7 @@ extension Replica {
     }
     guard audit.isNews(checkpoint: report.number) else { return false }
     notify(.checkpointContradicted(number: report.number, mine: mine.hash, theirs: report.hash))
-    health.doubts.wantsCheck = true
+    health.disputes.wantsCheck = true
     return false
   }
 

@@ -139,7 +139,7 @@ public struct Replica: ~Copyable {
     case .inject(let damage): inject(damage)
     case .logDamaged(let hole): logDamaged(hole)
     case .logScrubbed: logScrubbed()
-    case .logMended(let hole, let isDone): logMended(hole, isDone)
+    case .logRepaired(let hole, let isDone): logRepaired(hole, isDone)
     case .logBegun(let hole, let isDone): logBegun(after: hole, isDone)
     }
   }

@@ -2,7 +2,7 @@ import RialtoClient
 
 /// An account's open orders and what it has traded, as final events make them.
 ///
-/// It holds as many orders as the account has in the books; `AccountRoom.openOrdersMax` bounds those that come through
+/// It holds as many orders as the account has in the books; `AccountSession.openOrdersMax` bounds those that come through
 /// here.
 struct AccountBook: Sendable {
   /// Trades that wait for the sums of all before them; with more, the sums are given up.

@@ -13,7 +13,7 @@ extension Gateway {
 
   /// Tells the followers of an account what an entry did to its orders.
   /// - Parameter cancel: what the entry is called, if it is a cancel.
-  func tell(_ entry: AccountEntry, cancel: String, in room: AccountRoom) {
+  func tell(_ entry: AccountEntry, cancel: String, in room: AccountSession) {
     if room.untold.isEmpty, knowsMarkets(of: entry) { return report(entry, cancel, in: room) }
     room.untold.append((entry, cancel))
     if room.untold.count == 1 { Task { await tellUntold(in: room) } }
@@ -24,7 +24,7 @@ extension Gateway {
   }
 
   /// An instrument was defined a moment ago. What comes until it is known waits, so that everything keeps its order.
-  private func tellUntold(in room: AccountRoom) async {
+  private func tellUntold(in room: AccountSession) async {
     try? await synchronizeMarket(withInstruments: true)
     let entries = room.untold
     room.untold = []
@@ -34,7 +34,7 @@ extension Gateway {
     }
   }
 
-  private func report(_ entry: AccountEntry, _ cancel: String, in room: AccountRoom) {
+  private func report(_ entry: AccountEntry, _ cancel: String, in room: AccountSession) {
     tellWatchers(of: room, entry)
     guard !room.followers.isEmpty else { return }
     var assets: [String] = []

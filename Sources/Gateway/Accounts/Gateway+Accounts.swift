@@ -40,13 +40,13 @@ extension Gateway {
   }
 
   /// - Parameter names: nil for all assets.
-  func balances(in room: AccountRoom, _ names: [String]?) -> [Balance] {
+  func balances(in room: AccountSession, _ names: [String]?) -> [Balance] {
     let assets = accounts.assets(of: market.markets)
     return room.book.balances(names ?? assets.names, assets, market.markets, credit: configuration.credit)
   }
 
   /// The room of an account, once the sums of its trades are known.
-  func countedRoom(_ account: AccountID) async throws(APIError) -> AccountRoom {
+  func countedRoom(_ account: AccountID) async throws(APIError) -> AccountSession {
     while true {
       let room = try await room(account)
       if room.book.isCounted { return room }

@@ -8,7 +8,7 @@ extension Gateway {
   /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
   /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
   /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
-  func hold(for order: Order, _ market: Market, in room: AccountRoom) -> Hold? {
+  func hold(for order: Order, _ market: Market, in room: AccountSession) -> Hold? {
     let symbol = market.instrument.symbol
     // Only one order with an id takes effect.
     let underWay = room.ordersUnderWay.filter { $0.clientOrderID != order.clientOrderID }

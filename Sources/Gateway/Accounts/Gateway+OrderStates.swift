@@ -47,7 +47,7 @@ extension Gateway {
 
   /// Tells those who watch an account what an entry has made of each order, without the steps in between: they may have
   /// seen the last one already, as tentative.
-  func tellWatchers(of room: AccountRoom, _ entry: AccountEntry) {
+  func tellWatchers(of room: AccountSession, _ entry: AccountEntry) {
     guard !room.watchers.isEmpty else { return }
     var seen: Set<Dot> = []
     let last = entry.events.reversed().map(\.order).filter { seen.insert($0.dot).inserted }
@@ -55,7 +55,7 @@ extension Gateway {
   }
 
   /// Tells them what an order is now.
-  func tellWatchers(of room: AccountRoom, _ order: AccountOrder, isCorrection: Bool = false) {
+  func tellWatchers(of room: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
     guard !room.watchers.isEmpty, let market = market.markets[order.detail.symbol] else { return }
     let event = ServerEvent(
       "order", at: self.market.milliseconds,

@@ -66,7 +66,7 @@ extension Gateway {
 
   /// An order that the account cannot pay for is never sent, but it may repeat one that has ended.
   private func answer(
-    unpaid request: OrderRequest, _ market: Market, _ room: AccountRoom
+    unpaid request: OrderRequest, _ market: Market, _ room: AccountSession
   ) async throws(APIError) -> Answer {
     guard let first = await first(named: request.order.clientOrderID, in: room) else { throw .funds }
     let asked = AccountOrder(tentative: request.order, Acceptance(dot: .none, stamp: .zero), market.instrument.symbol)
@@ -78,7 +78,7 @@ extension Gateway {
   }
 
   /// The order that has a client order id, as far as that is known before the book has said so.
-  private func first(named id: ClientOrderID, in room: AccountRoom) async -> AccountOrder? {
+  private func first(named id: ClientOrderID, in room: AccountSession) async -> AccountOrder? {
     if id.isNone { return nil }
     if let open = room.book[.client(id)] { return open }
     let ended = try? await ask(room.account) { (client) throws(ClientError) in

@@ -10,14 +10,14 @@ extension Gateway {
   private static let searchPauseMilliseconds: Int64 = 25
 
   /// The room of an account, connected.
-  func room(_ account: AccountID) async throws(APIError) -> AccountRoom {
+  func room(_ account: AccountID) async throws(APIError) -> AccountSession {
     let room = if let known = accounts.all[account] { known } else { try open(account) }
-    room.lastUsedMilliseconds = AccountRooms.now()
+    room.lastUsedMilliseconds = AccountSessions.now()
     if !room.isReady, let error = await withCheckedContinuation({ room.whenReady($0) }) { throw error }
     return room
   }
 
-  private func open(_ account: AccountID) throws(APIError) -> AccountRoom {
+  private func open(_ account: AccountID) throws(APIError) -> AccountSession {
     let room = try accounts.add(account, of: self)
     room.keeper = Task { await keepConnected(room) }
     return room
@@ -33,7 +33,7 @@ extension Gateway {
   }
 
   /// Connects to the chosen node, and again whenever the connection ends; gives up when no node answers.
-  private func keepConnected(_ room: AccountRoom) async {
+  private func keepConnected(_ room: AccountSession) async {
     var attempts = 0
     while !room.isClosed {
       var error = ClientError.closed
@@ -56,7 +56,7 @@ extension Gateway {
     accounts.close(room)
   }
 
-  private func connect(_ room: AccountRoom) async throws(ClientError) -> RialtoClient {
+  private func connect(_ room: AccountSession) async throws(ClientError) -> RialtoClient {
     let connection = room.connection
     let (client, _) = try await chooser.connect(account: room.account) { room.take($0, connection) }
     try await client.followRejections()
@@ -111,7 +111,7 @@ extension Gateway {
   func find(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
-    let end = AccountRooms.now() + Self.searchMilliseconds
+    let end = AccountSessions.now() + Self.searchMilliseconds
     while !references.isEmpty {
       let room = try await room(account)
       if let order = references.lazy.compactMap({ room[$0] }).first { return order }
@@ -123,7 +123,7 @@ extension Gateway {
         if let order = found.order { return order }
         lack = lack ?? found.lack
       }
-      guard AccountRooms.now() < end else {
+      guard AccountSessions.now() < end else {
         if let lack { throw .unknownOrder(because: lack) }
         break
       }
@@ -139,11 +139,12 @@ extension Gateway {
   func submit(
     _ command: Command, _ market: Market, name: String? = nil, holding hold: @autoclosure () -> Hold = (0, 0),
     within milliseconds: UInt64,
-    _ room: AccountRoom
+    _ room: AccountSession
   ) async -> Submission.Fate {
     await withCheckedContinuation { waiter in
       let submission = Submission(
-        command, market.instrument.symbol, name: name, deadlineMilliseconds: AccountRooms.now() + Int64(milliseconds),
+        command, market.instrument.symbol, name: name,
+        deadlineMilliseconds: AccountSessions.now() + Int64(milliseconds),
         waiter)
       submission.hold = hold()
       room.send(submission)

@@ -17,7 +17,7 @@ final class Submission: @unchecked Sendable {
   let symbol: Symbol
   /// What its client calls a cancel; nil if it has no name.
   let name: String?
-  /// By `AccountRooms.now()`.
+  /// By `AccountSessions.now()`.
   let deadlineMilliseconds: Int64
   /// What an order holds back until it is final, if funds are checked.
   var hold: Hold = (0, 0)

@@ -2,7 +2,7 @@ import NIOHTTP1
 import RialtoClient
 
 /// Streams of `/rialto/v1/events`, and what they were told last.
-struct EventRoom {
+struct EventSubscribers {
   var streams: [EventStream] = []
   /// Ask the node and the cluster, while there are streams that want it.
   var nodeReporter: Task<Void, Never>?
@@ -47,7 +47,7 @@ extension Gateway {
     do throws(APIError) {
       try limits.countRequest(of: connection.address)
       let key = try caller(request, names.contains("orders") ? .read : .anybody).key
-      let room = if let key { try await room(key.account) } else { nil as AccountRoom? }
+      let room = if let key { try await room(key.account) } else { nil as AccountSession? }
       response = HTTPResponse(type: "text/event-stream", [])
       response["Cache-Control"] = "no-store"
       // nginx would hold events back until its buffer is full.
@@ -70,7 +70,7 @@ extension Gateway {
     connection.finish(response)
   }
 
-  private func add(_ stream: EventStream, _ room: AccountRoom?) {
+  private func add(_ stream: EventStream, _ room: AccountSession?) {
     events.streams.append(stream)
     room?.watch(stream)
     if let status = events.status { stream.send(status) }

@@ -44,7 +44,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   let decoder: ByteToMessageHandler<RequestDecoder>
   private let requests = RequestDecoder()
   private let gateway: Gateway
-  private let door: Door
+  private let door: HTTPListener
   private var context: ChannelHandlerContext?
   private var state = State.resting {
     didSet { since = .now() }
@@ -60,7 +60,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private var isReadHeld = false
   private var hasHeardPart = false
 
-  init(_ gateway: Gateway, _ door: Door, _ address: ClientAddress) {
+  init(_ gateway: Gateway, _ door: HTTPListener, _ address: ClientAddress) {
     self.gateway = gateway
     self.door = door
     self.address = address
@@ -251,7 +251,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   }
 }
 
-extension HTTPConnection: DoorConnection {
+extension HTTPConnection: ListenerConnection {
   var waitingBytes: Int { 0 }
 
   func check(_ now: NIODeadline) {

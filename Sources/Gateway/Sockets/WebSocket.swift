@@ -213,7 +213,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
   }
 }
 
-extension WebSocket: DoorConnection {
+extension WebSocket: ListenerConnection {
   func check(_ now: NIODeadline) {
     if now - heardAt > .seconds(isClosing ? Self.closingSeconds : Self.silenceSeconds) {
       context?.close(promise: nil)

@@ -30,7 +30,7 @@ public enum Answer: Hashable, Sendable {
   case checkpointHashes([Hash256?])
   case trace(EntryTrace)
   /// Nil if the tables have no such order.
-  case fate(OrderFate?)
+  case fate(OrderOutcome?)
   case fork(ForkedLog?)
   /// As it was when it was found.
   case damaged(StoredBatch?)
@@ -39,7 +39,7 @@ public enum Answer: Hashable, Sendable {
   case rowStamps(RowStamps?)
   case derivedFills([StoredFill])
   /// Nil if its log was not ended before it, as far as this node knows.
-  case past(EntryPast?)
+  case past(VoidEntry?)
 
   public static let headsMax = 1_024
   public static let ordersMax = 256

@@ -16,7 +16,7 @@ extension DivergenceSearch {
     var point: BookPoint
     var left: BookSummary
     var right: BookSummary
-    var witnesses: (left: any Witness, right: any Witness)
+    var sources: (left: any ReplicaSource, right: any ReplicaSource)
     /// Whose book it is if they differ, if that can be told.
     var culprit: Divergence.Culprit?
     /// What differs then, where it is not plain from the two names.
@@ -68,8 +68,8 @@ extension DivergenceSearch {
     var plans: [Plan] = haveBoth ? common.map { .both(.snapshot($0)) } : [.both(.now)]
     let areTablesCommon = haveBoth && one.tables == other.tables
     if areTablesCommon { plans.append(.both(.tables)) }
-    for (side, witness, overview) in [(Divergence.Culprit.left, left, one), (.right, right, other)]
-    where witness.isStored {
+    for (side, source, overview) in [(Divergence.Culprit.left, left, one), (.right, right, other)]
+    where source.isStored {
       if !areTablesCommon { plans.append(.own(side, .tables, derived: .derivedTables)) }
       for number in overview.snapshots where !common.contains(number) {
         plans.append(.own(side, .snapshot(number), derived: .derivedSnapshot(number)))
@@ -99,7 +99,7 @@ extension DivergenceSearch {
         divergence.remarks.append("\(left.label) and \(right.label) have two states under one name")
         return nil
       }
-      return Pair(point: wanted, left: one, right: other, witnesses: (left, right))
+      return Pair(point: wanted, left: one, right: other, sources: (left, right))
     }
     divergence.remarks.append("books cannot be compared: \(Self.reasons(mine, theirs))")
     noteUnreadable(wanted, mine, theirs)
@@ -114,7 +114,7 @@ extension DivergenceSearch {
       let (mine, theirs) = try await ask(.book(point, hashing, levels: levels))
       if case .book(let one) = mine, case .book(let other) = theirs {
         if one.finalVector == other.finalVector {
-          return Pair(point: point, left: one, right: other, witnesses: (left, right))
+          return Pair(point: point, left: one, right: other, sources: (left, right))
         }
         point = .at(Stamp(milliseconds: max(one.stamp, other.stamp).milliseconds + lead))
       } else {
@@ -146,7 +146,7 @@ extension DivergenceSearch {
       guard running.finalVector == derived.finalVector else { continue }
       let isLeft = !left.isStored
       return Pair(
-        point: .now, left: isLeft ? running : derived, right: isLeft ? derived : running, witnesses: (left, right),
+        point: .now, left: isLeft ? running : derived, right: isLeft ? derived : running, sources: (left, right),
         culprit: isLeft ? .left : .right,
         remark: "the book of \(node.label) is not what the log leads to, which both have alike")
     }
@@ -175,7 +175,7 @@ extension DivergenceSearch {
     if case .snapshot(let number) = stored { what = "snapshot \(number)" }
     let isLeft = side == .left
     return Pair(
-      point: stored, left: isLeft ? mine : wanted, right: isLeft ? wanted : mine, witnesses: (directory, directory),
+      point: stored, left: isLeft ? mine : wanted, right: isLeft ? wanted : mine, sources: (directory, directory),
       culprit: side,
       remark: "\(what) of \(directory.label) \(stored == .tables ? "are" : "is") not what the log leads to, which both "
         + "have alike")

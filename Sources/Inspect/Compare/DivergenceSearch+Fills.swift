@@ -106,8 +106,8 @@ extension DivergenceSearch {
   private mutating func culprit(
     at number: UInt64, _ one: StoredFill?, _ other: StoredFill?
   ) async throws -> Divergence.Culprit? {
-    for witness in [left, right] where witness.isStored {
-      guard case .derivedFills(let fills) = try await ask(witness, .derivedFills(from: number, count: 1)) else {
+    for source in [left, right] where source.isStored {
+      guard case .derivedFills(let fills) = try await ask(source, .derivedFills(from: number, count: 1)) else {
         continue
       }
       let derived = fills.first?.content

@@ -66,12 +66,12 @@ extension DivergenceSearch {
   /// - Returns: whether the two hold different versions of a log.
   mutating func searchForks() async throws -> Bool {
     var known: [ForkedLog] = []
-    for witness in [left, right] {
+    for source in [left, right] {
       var next = OriginIndex(0)
       while known.count < Self.forksMax {
-        let answer = try await ask(witness, .fork(from: next))
+        let answer = try await ask(source, .fork(from: next))
         guard case .fork(let fork?) = answer else {
-          if case .unavailable(let reason) = answer { divergence.remarks.append("\(witness.label): \(reason)") }
+          if case .unavailable(let reason) = answer { divergence.remarks.append("\(source.label): \(reason)") }
           break
         }
         let place = known.firstIndex { $0.origin == fork.origin }

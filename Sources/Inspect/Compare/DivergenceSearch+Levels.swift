@@ -8,8 +8,8 @@ extension DivergenceSearch {
 
   /// Asks about the books of a pair.
   private mutating func ask(_ pair: Pair, _ question: (_ book: UInt64) -> Question) async throws -> (Answer, Answer) {
-    let first = try await ask(pair.witnesses.left, question(pair.left.id))
-    return (first, try await ask(pair.witnesses.right, question(pair.right.id)))
+    let first = try await ask(pair.sources.left, question(pair.left.id))
+    return (first, try await ask(pair.sources.right, question(pair.right.id)))
   }
 
   // MARK: Levels
@@ -85,8 +85,8 @@ extension DivergenceSearch {
       pair = again
     }
     for level in named {
-      let first = try await orders(of: level, at: pair.witnesses.left, pair.left.id)
-      let second = try await orders(of: level, at: pair.witnesses.right, pair.right.id)
+      let first = try await orders(of: level, at: pair.sources.left, pair.left.id)
+      let second = try await orders(of: level, at: pair.sources.right, pair.right.id)
       guard let mine = first, let theirs = second else { continue }
       let differing = Self.differences(mine, theirs)
       guard let order = differing.first else {
@@ -125,11 +125,11 @@ extension DivergenceSearch {
   }
 
   private mutating func orders(
-    of level: LevelName, at witness: any Witness, _ book: UInt64
+    of level: LevelName, at source: any ReplicaSource, _ book: UInt64
   ) async throws -> [ComparedOrder]? {
     var all: [ComparedOrder] = []
     while true {
-      let answer = try await ask(witness, .orders(book: book, level, skipping: all.count))
+      let answer = try await ask(source, .orders(book: book, level, skipping: all.count))
       guard case .orders(let page, let isMore) = answer else {
         divergence.remarks.append("orders cannot be compared: \(Self.reasons(answer))")
         return nil

@@ -16,8 +16,8 @@ import Primitives
 /// book          if these are alike, too: at one point of both histories, instrument, queue, level, order
 /// ```
 public struct DivergenceSearch: Sendable {
-  let left: any Witness
-  let right: any Witness
+  let left: any ReplicaSource
+  let right: any ReplicaSource
   let options: Options
   let signatures: any Signatures
   var divergence: Divergence
@@ -42,7 +42,7 @@ public struct DivergenceSearch: Sendable {
   /// - Parameter signatures: checks authors' signatures.
   /// - Throws: what a witness throws; `SearchError` if one answers what was not asked.
   public static func run(
-    _ left: any Witness, _ right: any Witness, signatures: any Signatures, options: Options = Options()
+    _ left: any ReplicaSource, _ right: any ReplicaSource, signatures: any Signatures, options: Options = Options()
   ) async throws -> Divergence {
     var cost = SearchCost()
     let (first, second) = try await ask(left, right, .overview, &cost)
@@ -162,7 +162,7 @@ public struct DivergenceSearch: Sendable {
   }
 
   /// Who is ahead keeps fewer of the old checkpoints, and all of these the other one has.
-  private var byReach: (ahead: any Witness, behind: any Witness) {
+  private var byReach: (ahead: any ReplicaSource, behind: any ReplicaSource) {
     let isLeftAhead = divergence.left.checkpoint?.number ?? 0 >= divergence.right.checkpoint?.number ?? 0
     return isLeftAhead ? (left, right) : (right, left)
   }
@@ -191,15 +191,15 @@ public struct DivergenceSearch: Sendable {
     return try await Self.ask(left, right, question, &cost)
   }
 
-  mutating func ask(_ witness: any Witness, _ question: Question) async throws -> Answer {
-    let answer = try await witness.ask(question)
+  mutating func ask(_ source: any ReplicaSource, _ question: Question) async throws -> Answer {
+    let answer = try await source.ask(question)
     divergence.cost.exchanges += 1
     divergence.cost.bytes += question.bytes.count + answer.bytes.count
     return answer
   }
 
   private static func ask(
-    _ left: any Witness, _ right: any Witness, _ question: Question, _ cost: inout SearchCost
+    _ left: any ReplicaSource, _ right: any ReplicaSource, _ question: Question, _ cost: inout SearchCost
   ) async throws -> (Answer, Answer) {
     async let first = left.ask(question)
     async let second = right.ask(question)

@@ -54,9 +54,9 @@ extension ForkedLog: Field {
   }
 }
 
-extension EntryPast: Field {
+extension VoidEntry: Field {
   func write(to writer: inout ByteWriter) { writer.write(fields: end, view, batch, again) }
-  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(EntryPast.init(end:view:batch:again:)) }
+  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(VoidEntry.init(end:view:batch:again:)) }
 }
 
 extension StoredFill: Field {
@@ -97,7 +97,7 @@ extension EntryTrace.Rollback: Field {
   }
 }
 
-extension OrderFate: Field {
+extension OrderOutcome: Field {
   func write(to writer: inout ByteWriter) {
     writer.write(
       fields: status, reason, openLots, filledLots, changedBy, changedStamp, triggeredStamp, fills, fillsTotal)
@@ -110,11 +110,11 @@ extension OrderFate: Field {
   }
 }
 
-extension OrderFate.AttestedFill: Field {
-  static var countMax: Int { OrderFate.fillsMax }
+extension OrderOutcome.AttestedFill: Field {
+  static var countMax: Int { OrderOutcome.fillsMax }
   func write(to writer: inout ByteWriter) { writer.write(fields: fill, attestation, attestedStamp) }
   init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(OrderFate.AttestedFill.init(fill:attestation:attestedStamp:))
+    self = try reader.read(OrderOutcome.AttestedFill.init(fill:attestation:attestedStamp:))
   }
 }
 

@@ -40,7 +40,7 @@ public struct EntryTrace: Hashable, Sendable {
 }
 
 /// What has become of an order, as the tables of one node have it.
-public struct OrderFate: Hashable, Sendable {
+public struct OrderOutcome: Hashable, Sendable {
   /// A fill, and the entry with which the taker's home node published it.
   public struct AttestedFill: Hashable, Sendable {
     public var fill: StoredFill
@@ -65,7 +65,7 @@ public struct OrderFate: Hashable, Sendable {
 }
 
 /// What became of an entry that was cut off with the end of its log: its author was sealed before it.
-public struct EntryPast: Hashable, Sendable {
+public struct VoidEntry: Hashable, Sendable {
   public var end: UInt64
   /// Nil if that was more than an hour ago, or before this node was started.
   public var view: UInt64?

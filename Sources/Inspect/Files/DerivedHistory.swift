@@ -58,13 +58,13 @@ struct DerivedHistory {
 
   /// Goes on with what another node has.
   /// - Parameter more: each origin's in order, the first after `held`.
-  /// - Throws: `CannotTell` if they do not follow.
+  /// - Throws: `Inconclusive` if they do not follow.
   mutating func append(_ more: [SealedBatch]) throws {
     var held = try held()
     for sealed in more {
       let batch = try Batch.decode(sealed, previous: .zero, sha)
       guard batch.firstSequence == held[batch.origin] + 1 else {
-        throw CannotTell("what came of origin \(batch.origin) does not follow its entry \(held[batch.origin])")
+        throw Inconclusive("what came of origin \(batch.origin) does not follow its entry \(held[batch.origin])")
       }
       held[batch.origin] = batch.lastSequence
       later.append(batch)
@@ -98,7 +98,7 @@ struct DerivedHistory {
       try replay.add(batch, &reach)
       return !replay.isDone
     }
-    if let damage = damages.first { throw CannotTell("the log is damaged: \(damage)") }
+    if let damage = damages.first { throw Inconclusive("the log is damaged: \(damage)") }
     for batch in rest { try replay.add(batch, &reach) }
     try replay.finish(&reach)
     return try body(&replay, reach)

@@ -5,7 +5,7 @@ import Replica
 import Storage
 
 /// Why a directory cannot be judged: nothing is said about what it holds.
-public struct CannotTell: Error, Equatable, Sendable, CustomStringConvertible {
+public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {
   public let description: String
   /// SQLite cannot read past damaged pages of the file.
   public private(set) var damagedPages: StoreError?
@@ -14,7 +14,7 @@ public struct CannotTell: Error, Equatable, Sendable, CustomStringConvertible {
 
   /// The same if it is one already.
   package init(_ error: any Error) {
-    if let error = error as? CannotTell {
+    if let error = error as? Inconclusive {
       self = error
       return
     }
@@ -36,18 +36,18 @@ public final class NodeFile {
   ///   - directory: of the node.
   ///   - genesis: the cluster's member list, if it is at hand: what a file of view 0 lacks.
   ///   - holdingStill: false sees what a running node writes from one reading to the next.
-  /// - Throws: `CannotTell`.
-  public init(_ directory: String, genesis: Genesis? = nil, holdingStill: Bool = true) throws(CannotTell) {
+  /// - Throws: `Inconclusive`.
+  public init(_ directory: String, genesis: Genesis? = nil, holdingStill: Bool = true) throws(Inconclusive) {
     let record: [UInt8]?
     do throws(StoreError) {
       store = try Store.openReadOnly(directory: directory, holdingStill: holdingStill)
       record = try store.record(ViewRecord.Key.view.rawValue)
     } catch {
-      throw CannotTell(error)
+      throw Inconclusive(error)
     }
     self.genesis = genesis
     if let genesis, genesis.clusterID != store.identity.cluster {
-      throw CannotTell(
+      throw Inconclusive(
         "\(directory) belongs to cluster \(store.identity.cluster.prefix(16)), the member list to "
           + "\(genesis.clusterID.prefix(16)); give the right one")
     }
@@ -56,7 +56,7 @@ public final class NodeFile {
       return
     }
     guard case .view(let found)? = try? ViewRecord(key: .view, stored: record) else {
-      throw CannotTell("\(directory): the record of the view cannot be read; was it written by a newer version?")
+      throw Inconclusive("\(directory): the record of the view cannot be read; was it written by a newer version?")
     }
     decision = found
   }
@@ -166,7 +166,7 @@ public final class NodeFile {
   }
 
   /// The oldest sound snapshot that stands for all that the log lacks; nil if it lacks nothing.
-  /// - Throws: `CannotTell` if there is none.
+  /// - Throws: `Inconclusive` if there is none.
   public func start() throws -> Snapshot? {
     let base = store.logBase
     if base.isEmpty { return nil }
@@ -174,7 +174,7 @@ public final class NodeFile {
       let snapshot = try store.snapshot(info)
       if snapshot.covers(base), SHA256().hash(snapshot.bytes) == info.hash { return snapshot }
     }
-    throw CannotTell("the log does not begin at its start, and no sound snapshot stands for what is below")
+    throw Inconclusive("the log does not begin at its start, and no sound snapshot stands for what is below")
   }
 }
 

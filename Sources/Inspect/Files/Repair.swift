@@ -22,22 +22,22 @@ public struct Repair {
   /// What was done, and what could not be.
   public private(set) var done: [String] = []
 
-  /// - Throws: `CannotTell` if the node runs.
-  public init(_ directory: String, genesis: Genesis? = nil) throws(CannotTell) {
+  /// - Throws: `Inconclusive` if the node runs.
+  public init(_ directory: String, genesis: Genesis? = nil) throws(Inconclusive) {
     self.directory = directory
     self.genesis = genesis
     file = try NodeFile(directory, genesis: genesis, holdingStill: false)
     do throws(StoreError) {
       store = try Store.open(directory: directory, identity: file.store.identity)
     } catch {
-      throw CannotTell("\(error)")
+      throw Inconclusive("\(error)")
     }
   }
 
   // MARK: The log
 
   /// Fetches everything again that is damaged or missing, from whoever has it, and puts it in place.
-  public mutating func mendLog(_ report: VerificationReport, _ fetch: Fetch) async throws {
+  public mutating func repairLog(_ report: VerificationReport, _ fetch: Fetch) async throws {
     for hole in try holes(report) {
       var filling = Filling(hole)
       var why = "nobody has it"
@@ -55,7 +55,7 @@ public struct Repair {
       if !filling.batches.isEmpty {
         let filled = hole.beginning(filledBy: filling.batches)
         guard try store.mend(filling.isWhole ? hole : filled, filling.batches) else {
-          throw CannotTell("\(name) has changed since it was checked; try again")
+          throw Inconclusive("\(name) has changed since it was checked; try again")
         }
         done.append(
           "\(name), \(hole.before.sequence + 1)–\(filled.through): \(filling.batches.count.counted("batch")) from "
@@ -130,7 +130,7 @@ public struct Repair {
   // MARK: What follows from it
 
   /// Drops snapshots that are not sound, and writes derived tables and checkpoints anew where they are wrong.
-  public mutating func mendRest(_ options: Verification.Options) throws(CannotTell) {
+  public mutating func mendRest(_ options: Verification.Options) throws(Inconclusive) {
     let now = try NodeFile(directory, genesis: genesis)
     let report = try Verification.run(now, options)
     do {
@@ -163,7 +163,7 @@ public struct Repair {
       }
       try mendCheckpoints(report, now, isLogSound: isLogSound)
     } catch {
-      throw CannotTell(error)
+      throw Inconclusive(error)
     }
     now.store.close()
   }

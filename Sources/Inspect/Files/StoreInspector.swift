@@ -71,16 +71,16 @@ public struct StoreInspector {
   /// Batches of a home's log that are looked at for the entry of a fill.
   private static let searchedBatchesMax = 4_096
 
-  private func fate(of dot: Dot) throws(StoreError) -> OrderFate? {
+  private func fate(of dot: Dot) throws(StoreError) -> OrderOutcome? {
     guard let order = try store.order(dot) else { return nil }
     let fills = try store.fills(of: dot)
-    var attested: [OrderFate.AttestedFill] = []
-    for fill in fills.prefix(OrderFate.fillsMax) {
+    var attested: [OrderOutcome.AttestedFill] = []
+    for fill in fills.prefix(OrderOutcome.fillsMax) {
       let found = try attestation(of: fill)
       attested.append(
-        OrderFate.AttestedFill(fill: fill, attestation: found?.dot, attestedStamp: found?.stamp ?? .zero))
+        OrderOutcome.AttestedFill(fill: fill, attestation: found?.dot, attestedStamp: found?.stamp ?? .zero))
     }
-    return OrderFate(
+    return OrderOutcome(
       status: order.status, reason: order.cancelReason?.rawValue ?? order.rejectReason?.rawValue ?? 0,
       openLots: order.openLots, filledLots: order.filledLots, changedBy: order.changedBy,
       changedStamp: order.changedStamp, triggeredStamp: order.triggeredStamp, fills: attested,

@@ -22,17 +22,17 @@ public struct Verification {
   private let progress: (VerificationProgress) -> Void
   private var report: VerificationReport
 
-  /// - Throws: `CannotTell`: nothing could be said, for example since the file is SQLite's own damage.
+  /// - Throws: `Inconclusive`: nothing could be said, for example since the file is SQLite's own damage.
   public static func run(
     _ file: NodeFile, _ options: Options = Options(), _ progress: @escaping (VerificationProgress) -> Void = { _ in }
-  ) throws(CannotTell) -> VerificationReport {
+  ) throws(Inconclusive) -> VerificationReport {
     var verification = Verification(
       file: file, options: options, progress: progress, report: VerificationReport(damagesMax: options.damagesMax))
     do {
       try verification.run()
       return verification.report
     } catch {
-      throw CannotTell(error)
+      throw Inconclusive(error)
     }
   }
 

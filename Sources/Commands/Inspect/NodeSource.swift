@@ -4,7 +4,7 @@ import Inspect
 import RialtoClient
 
 /// A running node, asked over the client protocol.
-package struct NodeWitness: Witness {
+package struct NodeSource: ReplicaSource {
   package let client: RialtoClient
   package let address: Address
 
@@ -71,7 +71,7 @@ package struct NodeWitness: Witness {
   }
 }
 
-enum WitnessName: Hashable {
+enum SourceName: Hashable {
   case node(Address)
   case directory(String)
 
@@ -85,17 +85,17 @@ enum WitnessName: Hashable {
   }
 
   /// - Parameter genesis: the member list for a directory of view 0; nil looks for it there and beside it.
-  func open(genesis: String? = nil) async throws -> any Witness {
+  func open(genesis: String? = nil) async throws -> any ReplicaSource {
     switch self {
     case .node(let address):
-      return NodeWitness(client: try await Connecting.connect(to: address), address: address)
+      return NodeSource(client: try await Connecting.connect(to: address), address: address)
     case .directory(let path):
       guard access(path, F_OK) == 0 || errno != ENOENT else {
         throw CommandError(
           "there is no directory \(path)",
           advice: "name a running node by its address (host:port), or a stopped one by its data directory")
       }
-      return try DirectoryWitness(try NodeFile(path, genesis: try NodePlace.genesis(genesis, near: path)), label: path)
+      return try DirectorySource(try NodeFile(path, genesis: try NodePlace.genesis(genesis, near: path)), label: path)
     }
   }
 }

@@ -4,7 +4,7 @@ import Primitives
 /// How much more memory this process may take, and which limit decides that.
 ///
 /// A failed allocation aborts a Swift program, and a cgroup kills it. So commands ask before they load a large file.
-struct MemoryRoom: Equatable {
+struct AvailableMemory: Equatable {
   var bytes: Int
   /// The subject of "… leaves 1 GB".
   var limit: String
@@ -18,18 +18,18 @@ struct MemoryRoom: Equatable {
 
   /// The tightest of `ulimit -v`, `ulimit -d`, the cgroups and the machine's free memory.
   /// - Parameter isGrowing: the memory is for tables that grow by doubling.
-  static func now(isGrowing: Bool = false) -> MemoryRoom {
+  static func now(isGrowing: Bool = false) -> AvailableMemory {
     let (status, machine) = (text("/proc/self/status"), text("/proc/meminfo"))
     var rooms = cgroups(text("/proc/self/cgroup"), read: text)
     for (resource, field, name) in [(RLIMIT_AS, "VmSize:", "ulimit -v"), (RLIMIT_DATA, "VmData:", "ulimit -d")] {
       var limit = rlimit()
       guard getrlimit(Int32(resource.rawValue), &limit) == 0, let bytes = Int(exactly: limit.rlim_cur) else { continue }
       let used = (number(after: field, in: status) ?? 0) << 10
-      rooms.append(MemoryRoom(bytes: bytes - used, limit: name, countsAddressSpace: true))
+      rooms.append(AvailableMemory(bytes: bytes - used, limit: name, countsAddressSpace: true))
     }
     if let free = number(after: "MemAvailable:", in: machine) {
       let swap = number(after: "SwapFree:", in: machine) ?? 0
-      rooms.append(MemoryRoom(bytes: (free + swap) << 10, limit: "this machine"))
+      rooms.append(AvailableMemory(bytes: (free + swap) << 10, limit: "this machine"))
     }
     let usable = rooms.map { room in
       var room = room
@@ -37,7 +37,7 @@ struct MemoryRoom: Equatable {
       room.bytes = max(smallBytes, room.bytes)
       return room
     }
-    return usable.min { $0.bytes < $1.bytes } ?? MemoryRoom(bytes: .max, limit: "this machine")
+    return usable.min { $0.bytes < $1.bytes } ?? AvailableMemory(bytes: .max, limit: "this machine")
   }
 
   /// - Parameter what: begins the error: "big.csv has 3 GB".
@@ -64,8 +64,8 @@ struct MemoryRoom: Equatable {
 
   /// What each memory limit leaves, from the process's own cgroup up to the root; cgroups of version 1 and 2.
   /// - Parameter membership: the text of `/proc/self/cgroup`.
-  static func cgroups(_ membership: String, read: (String) -> String) -> [MemoryRoom] {
-    var rooms: [MemoryRoom] = []
+  static func cgroups(_ membership: String, read: (String) -> String) -> [AvailableMemory] {
+    var rooms: [AvailableMemory] = []
     for line in membership.split(separator: "\n") {
       let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
       guard parts.count == 3, parts[1].isEmpty || parts[1].split(separator: ",").contains("memory") else { continue }
@@ -81,7 +81,7 @@ struct MemoryRoom: Equatable {
         let statistics = read(files + "stat")
         let cached = ["active_file ", "inactive_file "].compactMap { number(after: prefix + $0, in: statistics) }
         let used = max(0, (number(in: read(files + usageFile)) ?? 0) - cached.reduce(0, +))
-        rooms.append(MemoryRoom(bytes: limit - used, limit: "the cgroup's limit"))
+        rooms.append(AvailableMemory(bytes: limit - used, limit: "the cgroup's limit"))
       }
     }
     return rooms

@@ -2,7 +2,7 @@ import NIOCore
 import RialtoClient
 
 /// What a gateway knows of the market, and the connection that tells it.
-struct MarketRoom {
+struct MarketState {
   /// Nil while the gateway looks for a node that answers.
   var client: RialtoClient?
   /// Where that node is.

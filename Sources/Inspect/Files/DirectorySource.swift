@@ -6,7 +6,7 @@ import Replica
 import Storage
 
 /// A node's directory as one of two that are compared: what it says is worked out from what is stored.
-public actor DirectoryWitness: Witness {
+public actor DirectorySource: ReplicaSource {
   public nonisolated let label: String
   public nonisolated var isStored: Bool { true }
   private let file: NodeFile
@@ -24,18 +24,18 @@ public actor DirectoryWitness: Witness {
   public typealias Later = @Sendable (_ held: VersionVector) async throws -> [SealedBatch]
 
   /// - Parameter label: as people know it.
-  /// - Throws: `CannotTell`.
-  public init(_ file: sending NodeFile, label: String) throws(CannotTell) {
+  /// - Throws: `Inconclusive`.
+  public init(_ file: sending NodeFile, label: String) throws(Inconclusive) {
     self.label = label
     self.file = file
     guard let register = file.decision?.value.register else {
-      throw CannotTell("\(label): nothing says who its origins are; give the member list with --genesis")
+      throw Inconclusive("\(label): nothing says who its origins are; give the member list with --genesis")
     }
     inspector = StoreInspector(file.store, register: register, cluster: file.cluster)
     do throws(StoreError) {
       checkpoints = try file.store.checkpoints()
     } catch {
-      throw CannotTell("\(error)")
+      throw Inconclusive("\(error)")
     }
     let closed = checkpoints.last.map { $0.number > 0 ? Checkpoint.lastStamp($0.number) : .zero } ?? .zero
     finalStamp = max(closed, file.store.auditPosition.stamp)

@@ -8,7 +8,7 @@ import RialtoClient
 #endif
 
 /// A connection of whatever protocol, as the door sees it.
-protocol DoorConnection: AnyObject {
+protocol ListenerConnection: AnyObject {
   /// Once a second: ends what has been silent for too long.
   func check(_ now: NIODeadline)
   /// What it keeps for a slow client besides what its channel has.
@@ -18,9 +18,9 @@ protocol DoorConnection: AnyObject {
 }
 
 /// Takes connections and watches over them. Belongs to the gateway's event loop.
-final class Door: @unchecked Sendable {
+final class HTTPListener: @unchecked Sendable {
   /// Further ones are closed as they come. A node beside the gateway needs files, too.
-  private let connectionsMax = min(16_384, Door.filesMax / 2)
+  private let connectionsMax = min(16_384, HTTPListener.filesMax / 2)
   /// What may wait for clients that do not read, of all connections. Beyond it those with most of it are closed.
   static let waitingBytesMax = 512 * 1024 * 1024
   /// How long answers that are under way may take when the gateway stops.
@@ -28,7 +28,7 @@ final class Door: @unchecked Sendable {
 
   private let gateway: Gateway
   private var listener: (any Channel)?
-  private var connections: [ObjectIdentifier: (channel: any Channel, connection: any DoorConnection)] = [:]
+  private var connections: [ObjectIdentifier: (channel: any Channel, connection: any ListenerConnection)] = [:]
   private var clock: RepeatedTask?
   /// How many HTTP requests were answered, by status code.
   private(set) var answers: [Int: UInt64] = [:]
@@ -50,8 +50,8 @@ final class Door: @unchecked Sendable {
 
   /// - Returns: the door, and where it listens.
   /// - Throws: `GatewayError`.
-  static func open(_ address: Address, for gateway: Gateway) async throws -> (Door, Address) {
-    let door = Door(gateway)
+  static func open(_ address: Address, for gateway: Gateway) async throws -> (HTTPListener, Address) {
+    let door = HTTPListener(gateway)
     do {
       let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
       await gateway.settleKeys(listeningOn: place)
@@ -113,7 +113,7 @@ final class Door: @unchecked Sendable {
   }
 
   /// From now on it is this one that the channel belongs to.
-  func watch(_ channel: any Channel, _ connection: any DoorConnection) {
+  func watch(_ channel: any Channel, _ connection: any ListenerConnection) {
     connections[ObjectIdentifier(channel)] = (channel, connection)
   }
 

@@ -4,18 +4,18 @@ import RialtoClient
 /// One account at one node: its open orders, and what it has sent that is not final yet.
 ///
 /// Belongs to the gateway's event loop. Its connection lives there as well, and calls it directly.
-final class AccountRoom: @unchecked Sendable {
+final class AccountSession: @unchecked Sendable {
   /// Entries that are in the log and not final; beyond it new orders are refused.
   static let tentativeMax = 65_536
   /// Beyond it new orders are refused. Other clients may place more.
   static let openOrdersMax = 200_000
 
   let account: AccountID
-  private unowned let rooms: AccountRooms
+  private unowned let rooms: AccountSessions
   private(set) var book = AccountBook()
   /// Stamp of the last entry that is in `book`.
   private(set) var changed = Stamp.zero
-  var lastUsedMilliseconds = AccountRooms.now()
+  var lastUsedMilliseconds = AccountSessions.now()
 
   /// The node enforces the account's orders a second. This copy tells beforehand what it will say.
   var pace = OrderPace()
@@ -59,7 +59,7 @@ final class AccountRoom: @unchecked Sendable {
   private var entries: UInt64 = 0
   private var entriesAtTick: UInt64 = 0
 
-  init(_ account: AccountID, _ rooms: AccountRooms) {
+  init(_ account: AccountID, _ rooms: AccountSessions) {
     self.account = account
     self.rooms = rooms
   }
@@ -172,7 +172,7 @@ final class AccountRoom: @unchecked Sendable {
     submission.events = []
     tentative[acceptance.dot] = submission
     if let id = submission.clientOrderID, firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
-    if rooms.isFinalityStopped || submission.deadlineMilliseconds <= AccountRooms.now() {
+    if rooms.isFinalityStopped || submission.deadlineMilliseconds <= AccountSessions.now() {
       stopWaiting(for: acceptance.dot)
     } else {
       rooms.expire(acceptance.dot, of: self, atMilliseconds: submission.deadlineMilliseconds)
@@ -252,7 +252,7 @@ final class AccountRoom: @unchecked Sendable {
   func follow(_ sink: any EventSink) { followers.append(sink) }
 
   func unfollow(_ sink: any EventSink) {
-    lastUsedMilliseconds = AccountRooms.now()
+    lastUsedMilliseconds = AccountSessions.now()
     followers.removeAll { $0 === sink }
   }
 
@@ -265,7 +265,7 @@ final class AccountRoom: @unchecked Sendable {
   }
 
   func unwatch(_ stream: EventStream) {
-    lastUsedMilliseconds = AccountRooms.now()
+    lastUsedMilliseconds = AccountSessions.now()
     watchers.removeAll { $0 === stream }
     if watchers.isEmpty { client?.setUpdates(false) }
   }
@@ -327,7 +327,7 @@ final class AccountRoom: @unchecked Sendable {
 
   // MARK: Time
 
-  /// Called every `AccountRooms.tickMilliseconds`.
+  /// Called every `AccountSessions.tickMilliseconds`.
   /// - Returns: whether somebody waits, and nothing has become final since the last time.
   func tick(_ now: Int64) -> Bool {
     giveUpUnsent { $0.deadlineMilliseconds <= now }

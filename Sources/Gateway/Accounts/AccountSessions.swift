@@ -4,7 +4,7 @@ import RialtoClient
 /// The accounts that somebody trades for or follows, and what they share.
 ///
 /// Belongs to the gateway's event loop.
-final class AccountRooms: @unchecked Sendable {
+final class AccountSessions: @unchecked Sendable {
   /// Each has a connection. Beyond it the one that has rested longest is closed; if none rests, new ones are refused.
   static let roomsMax = 512
   /// After so long without a request a room is closed.
@@ -16,7 +16,7 @@ final class AccountRooms: @unchecked Sendable {
   private(set) weak var gateway: Gateway?
   /// How many nodes may be asked.
   let nodes: Int
-  private(set) var all: [AccountID: AccountRoom] = [:]
+  private(set) var all: [AccountID: AccountSession] = [:]
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
   /// A node is being asked whether that is so.
@@ -25,7 +25,7 @@ final class AccountRooms: @unchecked Sendable {
   private var assets = Assets(Markets())
   private let loop: any EventLoop
   private var ticks: RepeatedTask?
-  private var due: [Int64: [(room: AccountRoom, entry: Dot)]] = [:]
+  private var due: [Int64: [(room: AccountSession, entry: Dot)]] = [:]
   /// The last client order id that was made up. Its upper half tells gateways apart, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
@@ -57,14 +57,14 @@ final class AccountRooms: @unchecked Sendable {
   // MARK: Rooms
 
   /// - Throws: `unavailable` if there are too many.
-  func add(_ account: AccountID, of gateway: Gateway) throws(APIError) -> AccountRoom {
+  func add(_ account: AccountID, of gateway: Gateway) throws(APIError) -> AccountSession {
     self.gateway = gateway
     if all.count >= Self.roomsMax {
       let resting = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
       guard let resting else { throw .unavailable("Too many accounts are in use.") }
       close(resting)
     }
-    let room = AccountRoom(account, self)
+    let room = AccountSession(account, self)
     all[account] = room
     if ticks == nil {
       let delay = TimeAmount.milliseconds(Self.tickMilliseconds)
@@ -75,7 +75,7 @@ final class AccountRooms: @unchecked Sendable {
     return room
   }
 
-  func close(_ room: AccountRoom) {
+  func close(_ room: AccountSession) {
     room.close()
     guard all[room.account] === room else { return }
     all[room.account] = nil
@@ -88,7 +88,7 @@ final class AccountRooms: @unchecked Sendable {
   // MARK: Time
 
   /// Stops waiting for an entry to become final.
-  func expire(_ entry: Dot, of room: AccountRoom, atMilliseconds time: Int64) {
+  func expire(_ entry: Dot, of room: AccountSession, atMilliseconds time: Int64) {
     let timer = time / Self.timerMilliseconds + 1
     due[timer, default: []].append((room, entry))
     guard due[timer]?.count == 1 else { return }
@@ -98,9 +98,9 @@ final class AccountRooms: @unchecked Sendable {
   }
 
   /// - Returns: a room in which somebody waits although nothing becomes final.
-  func tick() -> AccountRoom? {
+  func tick() -> AccountSession? {
     let now = Self.now()
-    var stuck: AccountRoom?
+    var stuck: AccountSession?
     for room in Array(all.values) {
       if room.tick(now) { stuck = room }
       if room.isIdle, now - room.lastUsedMilliseconds > Self.restMillisecondsMax { close(room) }

@@ -1,5 +1,5 @@
 /// One of those that are compared: a running node, or the directory of one.
-public protocol Witness: Sendable {
+public protocol ReplicaSource: Sendable {
   /// As people know it.
   var label: String { get }
   /// Its bytes are not what a node keeps in memory: hashes that are stored beside them prove nothing.
