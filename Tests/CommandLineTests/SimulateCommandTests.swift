@@ -99,10 +99,10 @@ struct SimulateCommandTests {
 
   // MARK: The page
 
-  /// What `docs/simulation.md` shows is what is printed. `…` stands for what every change of a node changes.
+  /// What `docs/internals/simulation.md` shows is what is printed. `…` stands for what every change of a node changes.
   @Test func thePageShowsWhatIsPrinted() throws {
     let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
-      "../../docs/simulation.md")
+      "../../docs/internals/simulation.md")
     let prompt = "$ rialto simulate --seed "
     let blocks = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```\n")
     let shown = try #require(blocks.first { $0.hasPrefix(prompt) }).split(separator: "\n").map(String.init)

@@ -1,7 +1,7 @@
 /* decision.pml - votes on the next view of nodes that are no members of this one.
  *
  * A majority of the members decides on the next view. Of an even number of members, half may be away for long, or for
- * ever. Two rules of docs/views.md let the other half go on. Neither changes the number of votes needed:
+ * ever. Two rules of docs/internals/views.md let the other half go on. Neither changes the number of votes needed:
  *   27  The tie-breaker, a former member, has a vote besides the members.
  *   28  There are two members and no tie-breaker, and one of them has lost its disk. Its new self votes in its place,
  *       with a neutral word: no acks, no accepted value.

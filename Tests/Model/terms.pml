@@ -1,7 +1,7 @@
 /* terms.pml - a batch leaves its author before the author's sync, and a crash ends the author's origin: its term.
  *
- * Rules 29 to 31 of docs/views.md. Node 0 is the author, 1 and 2 are its peers. The author may crash or stop at any
- * point, any number of times. The last view change seals its origin, with or without a new one in its place.
+ * Rules 29 to 31 of docs/internals/views.md. Node 0 is the author, 1 and 2 are its peers. The author may crash or stop
+ * at any point, any number of times. The last view change seals its origin, with or without a new one in its place.
  *
  *   FINALITY      every later base holds what was final, and no batch appears below a final stamp
  *   ACKNOWLEDGED  what a majority of a view has acked is in every later base

@@ -12,7 +12,8 @@ public struct BatchHeader: Hashable, Sendable {
 
 /// Writes one batch, entry by entry, in format 1.
 ///
-/// `docs/formats.md` says every byte. A batch of another second, or a full one, must be started anew; `canTake` tells.
+/// `docs/internals/formats.md` says every byte. Start a new batch when `canTake` is false: for another second, or when
+/// full.
 public struct BatchBuilder: Sendable {
   public static let formatVersion: UInt8 = 1
   public let origin: OriginIndex

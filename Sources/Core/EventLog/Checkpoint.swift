@@ -20,7 +20,7 @@ import Primitives
 /// the entries below the boundary applied, without the good-till-date orders that are due at the boundary;
 /// `CheckpointInterval` has the log hash and the fills hash.
 ///
-/// - Source: `docs/checkpoints.md`.
+/// - Source: `docs/internals/checkpoints.md`.
 public struct Checkpoint: Hashable, Sendable {
   /// Boundary in seconds since 1970; from 1.
   public let number: UInt64

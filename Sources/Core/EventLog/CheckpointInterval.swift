@@ -3,8 +3,8 @@ import Primitives
 
 /// Hashes one interval's final entries and fills as they come, in key order.
 ///
-/// `docs/formats.md` says over which bytes. A fill has what a fill entry has, so whoever reads the log without matching
-/// can check it. Every node hashes every entry once for this: what is short here is fast.
+/// `docs/internals/formats.md` says over which bytes. A fill has what a fill entry has, so a reader of the log that
+/// does not match can check it. Every node hashes every entry once for this: what is short here is fast.
 public struct CheckpointInterval: ~Copyable {
   /// Bytes that are put together before they are hashed: one call for many entries.
   private static let bufferBytes = 8_192

@@ -8,7 +8,7 @@ import Primitives
 /// origin varint, sequence varint, hash of the chain before it 32, batch, batch
 /// ```
 /// The batches are sealed ones, that with the lower chain hash first.
-/// Source: `docs/integrity.md`.
+/// Source: `docs/internals/integrity.md`.
 public struct Equivocation: Hashable, Sendable {
   public let origin: OriginIndex
   /// The first one of which there are two.

@@ -2,7 +2,7 @@ import Primitives
 
 /// Hybrid logical clock: later than everything it has stamped or seen, close to the node's own time.
 ///
-/// Source: `docs/protocol.md`; Kulkarni et al., "Logical Physical Clocks", 2014.
+/// Source: `docs/internals/protocol.md`; Kulkarni et al., "Logical Physical Clocks", 2014.
 public struct HybridClock: Sendable {
   /// The newest stamp given, promised or merged.
   public private(set) var last: Stamp

@@ -9,7 +9,7 @@ import Primitives
 ///           and a majority of the view has acked that prefix
 /// ```
 /// Beats and acks count only in the view in which they were said: each view has a frontier of its own.
-/// Source: `docs/protocol.md`.
+/// Source: `docs/internals/protocol.md`.
 public struct Frontier: Sendable {
   private let view: View
   private let defects: Defects

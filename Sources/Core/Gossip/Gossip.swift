@@ -38,7 +38,7 @@ public enum GossipAction: Equatable, Sendable {
 /// What pushes miss, acks show and requests repair; a digest a round finds what both miss. Nothing is sent to a peer
 /// that is known to hold it.
 ///
-/// Source: `docs/protocol.md`, which names the papers.
+/// Source: `docs/internals/protocol.md`, which names the papers.
 public struct Gossip: Sendable {
   /// The member that this node is; nil if it only follows.
   public private(set) var me: OriginIndex?

@@ -5,7 +5,7 @@ import Primitives
 ///
 /// What it says is a fact whenever it is heard: beats and acks only grow, and count in their own view only. So a word
 /// that comes late, twice or again means nothing new.
-/// Source: `docs/protocol.md`.
+/// Source: `docs/internals/protocol.md`.
 public struct SignedHeartbeat: Hashable, Sendable {
   /// It names its speaker, and asks for nothing.
   public let heartbeat: Heartbeat

@@ -14,7 +14,7 @@ import Primitives
 /// ```
 /// Heartbeats repeat each step as long as it holds. When all is well, nobody signs. A relay that does not hear x either
 /// asks others in turn.
-/// Source: `docs/wire.md`.
+/// Source: `docs/internals/wire.md`.
 struct Relay: Sendable {
   /// A link is silent after this: members speak every 200 ms at least.
   static let silenceMicroseconds: UInt64 = 300_000

@@ -37,7 +37,7 @@ extension LeaseBallot: CanonicalField {
 /// The mutex keeps joiners from duelling; what is decided does not rest on it. So it lives in memory: a member that has
 /// restarted lends nothing for the length of a lease, as it may have lent before, unless it has never promised anything
 /// in its life. A lease is one view's.
-/// Source: `docs/views.md`.
+/// Source: `docs/internals/views.md`.
 public struct JoinMutex: Sendable {
   public enum Answer: Hashable, Sendable {
     case granted

@@ -44,7 +44,7 @@ extension ViewChange {
   }
 
   /// A member is its own sponsor, and needs no lease: it competes with other members' ballots, not with joiners.
-  /// - Source: `docs/views.md`, rule 31.
+  /// - Source: `docs/internals/views.md`, rule 31.
   mutating func renew(token fresh: StoreToken) {
     guard isProposing, let me, let name = register[me]?.name else { return }
     // On disk before the ballot, and never another one: whatever was once proposed may still be decided.
@@ -59,7 +59,7 @@ extension ViewChange {
   // MARK: Joiners
 
   /// Starts to ask for membership. Repeated calls change nothing.
-  /// - Source: `docs/views.md`, rules 15, 18 and 21.
+  /// - Source: `docs/internals/views.md`, rules 15, 18 and 21.
   mutating func join(name: String, token: StoreToken) {
     guard me == nil, entering == nil, token != .none, name.utf8.count <= Limits.nameBytesMax else { return }
     if joiner?.token == token {

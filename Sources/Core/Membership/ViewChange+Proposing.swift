@@ -36,7 +36,7 @@ struct Proposer: Sendable {
 
 /// What a member does to bring a view change about: ballots, values, certificates.
 extension ViewChange {
-  /// - Source: `docs/views.md`, rule 8.
+  /// - Source: `docs/internals/views.md`, rule 8.
   mutating func propose(_ change: MembershipRequest, fence: LeaseBallot?) {
     guard isProposing, target == nil, !change.isEmpty, hearsMajority else { return }
     proposer.wish.merge(change)
@@ -83,7 +83,7 @@ extension ViewChange {
     send(.prepare(view: view.number, ballot, fence: fence), to: .origin(elector), after: acceptor.promisePersist)
   }
 
-  /// - Source: `docs/views.md`, rule 10.
+  /// - Source: `docs/internals/views.md`, rule 10.
   mutating func countPromise(
     _ ballot: Ballot, _ facts: ViewFacts, _ accepted: ViewMessage.Accepted?, by member: OriginIndex
   ) {

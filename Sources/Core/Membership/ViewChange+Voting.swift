@@ -34,7 +34,7 @@ struct Acceptor: Sendable {
 extension ViewChange {
   // MARK: Promise
 
-  /// - Source: `docs/views.md`, rule 9.
+  /// - Source: `docs/internals/views.md`, rule 9.
   mutating func prepare(_ ballot: Ballot, fence: LeaseBallot?, from proposer: OriginIndex) {
     self.proposer.noteRound(ballot.round)
     if forked.contains(proposer), proposer != me { return }
@@ -94,7 +94,7 @@ extension ViewChange {
 
   // MARK: Accept
 
-  /// - Source: `docs/views.md`, rule 11.
+  /// - Source: `docs/internals/views.md`, rule 11.
   mutating func accept(_ ballot: Ballot, _ value: ViewValue, from proposer: OriginIndex) {
     self.proposer.noteRound(ballot.round)
     if let promised, ballot < promised { return refuse(ballot, promised: promised, to: proposer) }
@@ -152,7 +152,7 @@ extension ViewChange {
   // MARK: Decided
 
   /// - Precondition: the decision is proven, and newer than all that is known.
-  /// - Source: `docs/views.md`, rules 13 and 21.
+  /// - Source: `docs/internals/views.md`, rules 13 and 21.
   mutating func learn(_ decision: Decision) {
     target = decision
     effects.append(.decided(decision))

@@ -12,7 +12,7 @@ import Primitives
 ///   member that it was, and adds nothing: no acks, no accepted value, no ceiling. The other member has acked all that
 ///   was final, so it can decide alone. In any other view two halves could decide differently, and such a node is
 ///   silent.
-/// - Source: `docs/views.md`, rules 27 and 28.
+/// - Source: `docs/internals/views.md`, rules 27 and 28.
 enum VotingRight: Hashable, Sendable {
   case member(OriginIndex)
   case tieBreaker(OriginIndex)

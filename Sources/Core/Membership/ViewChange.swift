@@ -66,7 +66,8 @@ public enum ViewEffect: Hashable, Sendable {
 /// DECIDED            → base held; view durable; beats and acks start in v + 1
 /// ```
 /// A durable promise wedges, also after a restart. A member that stays wedged for 200 ms proposes by itself.
-/// Source: `docs/views.md`; Lamport, "Paxos Made Simple", 2001; the rules are those that `Tests/Model` checks.
+/// Source: `docs/internals/views.md`; Lamport, "Paxos Made Simple", 2001; the rules are those that `Tests/Model`
+/// checks.
 public struct ViewChange: Sendable {
   public struct Configuration: Sendable {
     public var cluster: Hash256

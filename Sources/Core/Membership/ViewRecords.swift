@@ -151,7 +151,7 @@ public struct AcceptedRecord: Hashable, Sendable {
 
 /// One durable record; the newest of a key counts. Those of a view that is over are not removed but ignored.
 ///
-/// Source: `docs/views.md`, "State".
+/// Source: `docs/internals/views.md`, "State".
 public enum ViewRecord: Hashable, Sendable {
   case store(StoreToken)
   /// The member that this node is, as long as its store has this token.
@@ -301,7 +301,7 @@ public struct ViewRecords: Hashable, Sendable {
 /// Tails in the order in which they are sent again. Of a node that is sealed again before it was done, the newest tail
 /// comes first: what is in it was sent again, or is left, before what the older one still has.
 ///
-/// Source: `docs/views.md`, "State" and rule 22.
+/// Source: `docs/internals/views.md`, "State" and rule 22.
 public struct ResubmissionRecord: Hashable, Sendable {
   /// Entries of one sealed log, all of them void.
   public struct Tail: Hashable, Sendable {

@@ -36,7 +36,7 @@ extension ViewValue {
   /// be final if those who hold it, those who have not promised, and the author make a majority; of the silent, those
   /// are left out who must have acked another one that is final. If that is so of two, or of one that nobody has told
   /// of, more promises are waited for: once all others have promised, it is known what they have made final.
-  /// - Source: `docs/views.md`, rule 26.
+  /// - Source: `docs/internals/views.md`, rule 26.
   func branch(of origin: OriginIndex, _ promises: [ViewFacts], of promisers: [OriginIndex]) -> BranchChoice {
     let others = members.count - 1
     var reports: [(report: ForkReport, head: Head)] = []

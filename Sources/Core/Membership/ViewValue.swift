@@ -54,7 +54,7 @@ public enum ViewLimits {
 
 /// Random 64 bits, written once when a store is made: tells a node's disk from one that it lost.
 ///
-/// Source: `docs/views.md`, rule 15.
+/// Source: `docs/internals/views.md`, rule 15.
 public struct StoreToken: Hashable, Sendable, CustomStringConvertible {
   public let value: UInt64
   public init(_ value: UInt64) { self.value = value }
@@ -180,7 +180,7 @@ public struct MembershipRequest: Hashable, Sendable {
 /// [base hash 32 if the sequence is not 0])…,
 /// floor varint, has-checkpoint u8, [number varint, hash 32]
 /// ```
-/// Source: `docs/views.md`.
+/// Source: `docs/internals/views.md`.
 public struct ViewValue: Hashable, Sendable {
   public let number: UInt64
   /// Ascending, at least one.
@@ -274,7 +274,7 @@ public struct ViewValue: Hashable, Sendable {
   /// - Parameter forked: members that are proven to have signed two batches for one place.
   /// - Returns: nil if the wish cannot be fulfilled: nobody would be left, there is no room, or it is not known which
   ///   one of two logs may be final.
-  /// - Source: `docs/views.md`, rule 10.
+  /// - Source: `docs/internals/views.md`, rule 10.
   func successor(
     _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = [],
     _ defects: ViewDefects = []

@@ -53,7 +53,7 @@ struct Wedge: Sendable {
 }
 
 /// New members that have not beaten yet, and when each of them is proposed for removal.
-/// - Source: `docs/views.md`.
+/// - Source: `docs/internals/views.md`.
 struct NewcomerWatch: Sendable {
   private var deadlines: [(member: OriginIndex, atMicroseconds: UInt64)] = []
 

@@ -2,8 +2,8 @@ import Primitives
 
 /// The book hash of format 1: a Merkle root over everything that a later result can depend on.
 ///
-/// Its shape is a function of what the book holds, never of how it came to hold it. `docs/formats.md` defines every
-/// field. Neither the applied sequences nor the clock are in it: the log's own hashes speak for them.
+/// Its shape is a function of what the book holds, never of how it came to hold it. `docs/internals/formats.md` defines
+/// every field. Neither the applied sequences nor the clock are in it: the log's own hashes speak for them.
 enum HashTag {
   static let block: UInt8 = 1
   static let level: UInt8 = 2

@@ -13,8 +13,8 @@ public enum PayloadKind: UInt8, Sendable, CaseIterable {
 
 /// What the last payload of a run looked like; the next one says only what differs.
 ///
-/// `docs/formats.md` says every byte of format 1. Canonical: there is one encoding of a run of commands, and the
-/// decoder refuses any other. Both move through the same states, so a context belongs to one run in one direction.
+/// `docs/internals/formats.md` says every byte of format 1. Canonical: there is one encoding of a run of commands, and
+/// the decoder refuses any other. Both move through the same states, so a context belongs to one run in one direction.
 /// "Same" must be used where it applies. What the format has no room for, `Command.canonical` clears.
 public struct CommandContext: Sendable {
   public var instrument = Dot.none

@@ -5,7 +5,7 @@ import Primitives
 /// Two engines that applied the same entries give the same bytes, whatever was undone on the way and whatever either
 /// was restored from. `MatchingEngine.init(from:…)` reads them, and refuses any others.
 ///
-/// `docs/formats.md` says every byte.
+/// `docs/internals/formats.md` says every byte.
 enum EngineFormat {
   static let version: UInt8 = 2
   /// Sequences that the index of dots can hold.

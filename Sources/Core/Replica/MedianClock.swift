@@ -20,7 +20,7 @@ import Primitives
 ///
 /// What says where time stands are clocks as they are. Were it stamps or promises, a clock that is ahead would hear
 /// itself in those of the others, which follow its stamps, and lead all of them away step by step.
-/// Source: `docs/protocol.md`.
+/// Source: `docs/internals/protocol.md`.
 struct MedianClock: Sendable {
   static let reachMilliseconds: Int64 = 250
   /// Clocks that went back together are as far apart as this at most.

@@ -11,7 +11,7 @@ import Primitives
 /// ```
 /// A crash may then lose a batch that others hold. The next start cannot know, and must not write another one in its
 /// place: so the term is over, and the node goes on as a new origin.
-/// - Source: `docs/views.md`, rules 29 to 31.
+/// - Source: `docs/internals/views.md`, rules 29 to 31.
 enum Term: Hashable, Sendable {
   /// Batches wait for their sync.
   case plain
