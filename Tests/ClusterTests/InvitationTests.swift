@@ -58,18 +58,18 @@ import Wire
   @Test func nobodyMakesOrChangesAnInvitation() async throws {
     try await withSecureCluster(1) { cluster in
       let good = try await cluster.invite("n2")
-      let warrant = good.introduction.warrant
+      let grant = good.introduction.grant
       var (renamed, prolonged, ownMade) = (good, good, good)
-      renamed.introduction.warrant.name = "n3"
-      prolonged.introduction.warrant.expiry += 1
-      ownMade.introduction.warrant = Warrant(
-        name: "n2", view: 0, expiry: warrant.expiry, ticket: warrant.ticket, cluster: cluster.genesis.clusterID,
+      renamed.introduction.grant.name = "n3"
+      prolonged.introduction.grant.expiry += 1
+      ownMade.introduction.grant = InvitationGrant(
+        name: "n2", view: 0, expiry: grant.expiry, ticket: grant.ticket, cluster: cluster.genesis.clusterID,
         by: cluster.key("stranger"))
       for invitation in [renamed, prolonged, ownMade] {
         #expect(try await cluster.knock(as: "n2", with: invitation) == Denial.falseInvitation.refusal)
       }
       // Whoever n2 has dialled has seen this.
-      let seen = ShownEvidence(bytes: good.accepted(by: cluster.key("n2").publicKey).pass.bytes)
+      let seen = ShownEvidence(bytes: good.accepted(by: cluster.key("n2").publicKey).proof.bytes)
       #expect(try await cluster.knock(cluster.memberHandshake("thief"), gate: seen) == Denial.falseInvitation.refusal)
     }
   }

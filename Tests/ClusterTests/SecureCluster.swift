@@ -80,7 +80,7 @@ extension TestCluster {
 
   /// As a node with the key of this name.
   func knock(as name: String, at target: String = "n1", with invitation: Invitation? = nil) async throws -> Refusal? {
-    let evidence = invitation?.accepted(by: key(name).publicKey).pass.bytes ?? []
+    let evidence = invitation?.accepted(by: key(name).publicKey).proof.bytes ?? []
     return try await knock(memberHandshake(name), at: target, gate: ShownEvidence(bytes: evidence))
   }
 }

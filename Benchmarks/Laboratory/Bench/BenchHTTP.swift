@@ -83,7 +83,7 @@ extension BenchCommand {
 
     func run() async throws {
       try await explaining {
-        ConnectionPlaces.raiseFilesMax()
+        ConnectionLimits.raiseFilesMax()
         let path = BenchFiles.place(dir)
         let nginx =
           skipped.contains(.nginx)

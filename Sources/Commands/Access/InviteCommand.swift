@@ -68,7 +68,7 @@ struct InviteCommand: AsyncParsableCommand {
     Output.result(
       asJSON: json,
       JSONLine([
-        "invitation": invitation.line, "name": name, "expires_ms": introduction.warrant.expiry,
+        "invitation": invitation.line, "name": name, "expires_ms": introduction.grant.expiry,
         "secure": introduction.isSecure,
       ]), [invitation.line])
   }

@@ -43,7 +43,7 @@ struct GatewayCommand: AsyncParsableCommand {
         "this gateway needs a key with the scope admin for its nodes",
         advice: "Make one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
-    ConnectionPlaces.raiseFilesMax()
+    ConnectionLimits.raiseFilesMax()
     let open = try await OpenGateway(configuration)
     let watches = [
       options.watchCertificate(for: open.gateway, logger: configuration.logger),

@@ -105,7 +105,7 @@ struct NodeCommand: AsyncParsableCommand {
     access.secure = configuration.isSecure
     var offer = try http.map { try gateway.configuration(listen: $0, access, logger: configuration.logger) }
     if demo, let clusterDir { offer?.demo = ClusterControls(path: clusterDir) }
-    ConnectionPlaces.raiseFilesMax()
+    ConnectionLimits.raiseFilesMax()
     let manager = ServiceNotifier()
     let starting = manager?.starting()
     defer { starting?.cancel() }
@@ -177,14 +177,14 @@ struct NodeCommand: AsyncParsableCommand {
     let files = NodeDirectory(path: data)
     let members = try invitation?.introduction.genesis ?? GenesisFile.load(genesis ?? files.genesisPath)
     let secret = try KeyFile.loadOrCreate(key ?? files.keyPath)
-    if let invited = invitation?.introduction.warrant.name, let name, name != invited {
+    if let invited = invitation?.introduction.grant.name, let name, name != invited {
       throw CommandError("the invitation is for \(invited), not for \(name)", advice: "Leave --name out.")
     }
     if let invitation { try Joining.keep(invitation, key: secret.publicKey, in: files) }
     let accepted = try AcceptedInvitation.load(from: data)
     let addresses = accepted?.introduction.addresses ?? []
     let isFar = addresses.contains { HostReach(host: $0.host) == .network }
-    let listed = members.members.first { $0.publicKey == secret.publicKey }?.name ?? accepted?.introduction.warrant.name
+    let listed = members.members.first { $0.publicKey == secret.publicKey }?.name ?? accepted?.introduction.grant.name
     let own = listed ?? name ?? URL(fileURLWithPath: data).lastPathComponent
     guard !own.isEmpty, own.utf8.count <= Limits.nameBytesMax else {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")

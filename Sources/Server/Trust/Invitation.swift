@@ -18,7 +18,7 @@ package struct Introduction: Hashable, Sendable {
 
   private static let addressBytesMax = 300
 
-  package var warrant: Warrant
+  package var grant: InvitationGrant
   /// Whether the inviter is. The new node is the same.
   package var isSecure: Bool
   package var genesis: Genesis
@@ -29,7 +29,7 @@ package struct Introduction: Hashable, Sendable {
 
   var bytes: [UInt8] {
     var writer = ByteWriter()
-    warrant.write(to: &writer)
+    grant.write(to: &writer)
     writer.write(isSecure ? 1 : 0)
     writer.writeList(genesis.members) { writer, founder in
       writer.write(founder.publicKey.bytes)
@@ -47,7 +47,7 @@ package struct Introduction: Hashable, Sendable {
 extension Introduction {
   package init(bytes: [UInt8]) throws(CodecError) {
     self = try bytes.decode { (reader) throws(CodecError) in
-      let (warrant, isSecure) = (try Warrant(&reader), try reader.readFlag("secure"))
+      let (grant, isSecure) = (try InvitationGrant(&reader), try reader.readFlag("secure"))
       let founders = try reader.readList("founders", max: Limits.membersMax) { (reader) throws(CodecError) in
         Genesis.Member(
           publicKey: try reader.readPublicKey(), name: try reader.readText("name", max: Limits.nameBytesMax),
@@ -57,7 +57,7 @@ extension Introduction {
       let members = try reader.readList("members", max: Limits.membersMax) { (reader) throws(CodecError) in
         Member(key: try reader.readPublicKey(), address: try reader.readText("address", max: Self.addressBytesMax))
       }
-      return Introduction(warrant: warrant, isSecure: isSecure, genesis: genesis, members: members)
+      return Introduction(grant: grant, isSecure: isSecure, genesis: genesis, members: members)
     }
   }
 }
@@ -106,19 +106,19 @@ package struct Invitation: Sendable {
   }
 
   package func accepted(by node: PublicKey) -> AcceptedInvitation {
-    let pass = Pass(introduction.warrant, ticket: ticket, for: node, cluster: introduction.genesis.clusterID)
-    return AcceptedInvitation(introduction: introduction, signature: pass.signature)
+    let proof = JoinProof(introduction.grant, ticket: ticket, for: node, cluster: introduction.genesis.clusterID)
+    return AcceptedInvitation(introduction: introduction, signature: proof.signature)
   }
 }
 
-/// What a node keeps of its invitation. As a file: the signature of its `Pass` and the `Introduction`, in hexadecimal.
+/// What a node keeps of its invitation. As a file: the signature of its `JoinProof` and the `Introduction`, in hexadecimal.
 package struct AcceptedInvitation: Hashable, Sendable {
   private static let fileName = "invitation"
 
   package var introduction: Introduction
   let signature: Signature
 
-  var pass: Pass { Pass(introduction.warrant, signature: signature) }
+  var proof: JoinProof { JoinProof(introduction.grant, signature: signature) }
 
   package func save(in directory: String) throws(StartError) {
     try SecretFile.replace(directory + "/" + Self.fileName, (signature.bytes + introduction.bytes).hex + "\n")
@@ -128,7 +128,7 @@ package struct AcceptedInvitation: Hashable, Sendable {
   package static func load(from directory: String) throws(StartError) -> AcceptedInvitation? {
     let path = directory + "/" + fileName
     guard FileManager.default.fileExists(atPath: path) else { return nil }
-    guard let data = FileManager.default.contents(atPath: path), let bytes = [UInt8](hex: SavedText.trimmed(data)),
+    guard let data = FileManager.default.contents(atPath: path), let bytes = [UInt8](hex: TextFile.trimmed(data)),
       let signature = Signature(bytes: Array(bytes.prefix(Signature.byteCount))),
       let introduction = try? Introduction(bytes: Array(bytes.dropFirst(Signature.byteCount)))
     else { throw StartError("\(path) is damaged or cannot be read; start with --join and a new invitation") }

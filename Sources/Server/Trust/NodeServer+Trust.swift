@@ -10,7 +10,7 @@ import Wire
 
 /// Who may do what at a node, and what it has refused.
 struct NodeTrust {
-  var doorkeeper: Doorkeeper
+  var policy: AccessPolicy
   /// Of accounts that have limits. Looked up only.
   var allowances: [AccountID: AccountAllowance] = [:]
   /// How many departures each peer without TLS was told of, by the number of its process. Looked up only.
@@ -19,12 +19,12 @@ struct NodeTrust {
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey]) {
     let isInTransition = configuration.isSecure && SecureFile(in: configuration.dataDirectory).isInTransition
-    doorkeeper = Doorkeeper(configuration, expelled: expelled, isInTransition: isInTransition)
+    policy = AccessPolicy(configuration, expelled: expelled, isInTransition: isInTransition)
     allowances = AccountLimits.of(configuration.keys ?? []).mapValues(AccountAllowance.init)
   }
 
   mutating func setKeys(_ keys: [AccountKey]) {
-    doorkeeper.setKeys(keys)
+    policy.setKeys(keys)
     var new = AccountLimits.of(keys).mapValues(AccountAllowance.init)
     for (account, old) in allowances where new[account]?.limits == old.limits { new[account] = old }
     allowances = new
@@ -32,29 +32,29 @@ struct NodeTrust {
 }
 
 /// One connection at the door: asks the doorkeeper during its handshake, and remembers the answer.
-final class Visit: HandshakeGate, @unchecked Sendable {
+final class Authenticator: HandshakeGate, @unchecked Sendable {
   private unowned let server: NodeServer
   private unowned let connection: Connection
-  fileprivate(set) var standing = Standing.stranger
+  fileprivate(set) var principal = Principal.anonymous
   fileprivate var isDenied = false
 
   init(_ connection: Connection, at server: NodeServer) { (self.connection, self.server) = (connection, server) }
 
   func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
-    peer.sender.role == .member ? server.trust.doorkeeper.evidence : []
+    peer.sender.role == .member ? server.trust.policy.evidence : []
   }
 
   func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
-    let (doorkeeper, view) = (server.trust.doorkeeper, server.replica.viewValue)
+    let (policy, view) = (server.trust.policy, server.replica.viewValue)
     var reply: [UInt8] = []
     do throws(Denial) {
       switch peer.sender {
       case .member(let key, _, _):
-        standing = try doorkeeper.admit(node: key, evidence, overTLS: binding != nil, view, now: server.timeOfDay)
+        principal = try policy.admit(node: key, evidence, overTLS: binding != nil, view, now: server.timeOfDay)
       case .client:
-        (standing, reply) = try doorkeeper.admit(
+        (principal, reply) = try policy.admit(
           client: evidence, binding: binding, isOnSameHost: connection.isOnSameHost, view)
-        if case .account(let key) = standing { try server.checkSockets(of: key.account) }
+        if case .account(let key) = principal { try server.checkSockets(of: key.account) }
       }
     } catch {
       isDenied = true
@@ -68,7 +68,7 @@ final class Visit: HandshakeGate, @unchecked Sendable {
 }
 
 extension Connection {
-  var visit: Visit? { gate as? Visit }
+  var authenticator: Authenticator? { gate as? Authenticator }
 }
 
 extension NodeServer {
@@ -98,17 +98,17 @@ extension NodeServer {
         guard let old = before[account]?.limits, limits.completed(by: old) != limits else { continue }
         logger.warning("account \(account) has lost a limit: none of its keys names it any more")
       }
-      reviewVisits()
+      reviewConnections()
     }
   }
 
   /// Ends the transition once every other member is connected and secure. From then on this node refuses open nodes.
   func endTransitionIfDone() {
-    guard trust.doorkeeper.isInTransition else { return }
-    let secure = network.links.map { $0?.visit?.standing }
+    guard trust.policy.isInTransition else { return }
+    let secure = network.links.map { $0?.authenticator?.principal }
     let others = members.map(\.node.publicKey).filter { $0 != configuration.key.publicKey }
     guard others.allSatisfy({ secure.contains(.node($0)) }) else { return }
-    trust.doorkeeper.isInTransition = false
+    trust.policy.isInTransition = false
     logger.notice("all members are secure; nodes without --secure are refused from now on")
     do { try SecureFile(in: configuration.dataDirectory).endTransition() } catch { logger.error("\(error)") }
   }
@@ -122,7 +122,9 @@ extension NodeServer {
   /// Counts what has ended a handshake before the doorkeeper was asked.
   func countFailure(of connection: Connection) {
     if let error = connection.tlsError, error != .notSpoken { count(.tls, from: connection) }
-    if connection.ownRefusal?.code == .badProof, connection.visit?.isDenied == false { count(.proof, from: connection) }
+    if connection.ownRefusal?.code == .badProof, connection.authenticator?.isDenied == false {
+      count(.proof, from: connection)
+    }
   }
 
   fileprivate func checkSockets(of account: AccountID) throws(Denial) {
@@ -134,14 +136,14 @@ extension NodeServer {
   }
 
   /// Ends the connections that have lost their right, and logs what was refused. Called once a second.
-  func reviewVisits() {
+  func reviewConnections() {
     endTransitionIfDone()
     let (view, now) = (replica.viewValue, timeOfDay)
     for connection in network.connections.values where connection.isOpen && connection.established != nil {
-      guard let visit = connection.visit else { continue }
+      guard let authenticator = connection.authenticator else { continue }
       do throws(Denial) {
-        if let key = connection.established?.publicKey, trust.doorkeeper.expelled.contains(key) { throw .expelled }
-        visit.standing = try trust.doorkeeper.review(visit.standing, view, now: now)
+        if let key = connection.established?.publicKey, trust.policy.expelled.contains(key) { throw .expelled }
+        authenticator.principal = try trust.policy.review(authenticator.principal, view, now: now)
       } catch {
         deny(connection, error)
       }

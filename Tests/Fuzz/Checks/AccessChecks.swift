@@ -10,7 +10,7 @@ enum AccessChecks {
     let bytes = Array(input.dropFirst())
     switch which % 5 {
     case 0: return try survives(bytes, { try? ClientEvidence(bytes: $0) }, \.bytes)
-    case 1: return try survives(bytes, { try? Pass(bytes: $0) }, \.bytes)
+    case 1: return try survives(bytes, { try? JoinProof(bytes: $0) }, \.bytes)
     case 2: return try survives(bytes, { try? Introduction(bytes: $0) }, \.bytes)
     case 3: return try survives(bytes, { try? MemberRequest(bytes: $0) }, \.bytes)
     default:

@@ -33,7 +33,7 @@ final class ClientSession {
     self.account = account
     self.name = name
     self.server = server
-    key = if case .account(let key)? = connection.visit?.standing { key } else { nil }
+    key = if case .account(let key)? = connection.authenticator?.principal { key } else { nil }
   }
 
   func say(_ message: NodeMessage) {

@@ -8,7 +8,7 @@ import RialtoClient
 import Storage
 
 /// Books that are held for those who compare this node with another one, and those that are waited for.
-struct HeldBooks {
+struct BookCaptures {
   /// Books held at once; the oldest makes room.
   static let booksMax = 8
   /// A book is held this long.

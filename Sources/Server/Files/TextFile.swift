@@ -1,7 +1,7 @@
 import Foundation
 
 /// The text of a small file that a person may have saved with an editor, also on Windows.
-enum SavedText {
+enum TextFile {
   private static let byteOrderMark = CharacterSet(charactersIn: "\u{feff}")
 
   private static let bytesMax = 1 << 20

@@ -108,7 +108,7 @@ extension NodeServer {
     }
     runtime.dropEverything()
     clients.market = MarketSubscriptions()
-    clients.followers = FinalFollowers()
+    clients.followers = FinalSubscriptions()
     phase.isStartingAnew = false
     do {
       try recover(try Self.replicaSettings(configuration, disk, network.listeners))
@@ -142,7 +142,7 @@ extension NodeServer {
 
   private func replaceStore(after error: StoreError) throws {
     runtime.dropEverything()
-    clients.inspectionReader.forgetFile()
+    clients.backgroundReader.forgetFile()
     try disk.replace { try Self.salvage(configuration, after: error) }
   }
 

@@ -67,7 +67,7 @@ public final class NodeServer: @unchecked Sendable {
     runtime = Runtime(settings, signatures: configuration.key)
     runtime.retainedEntries = configuration.retainedEntries
     network = NodeNetwork(listeners: listeners, advertised: configuration.advertised(port: listeners.port))
-    clients = NodeClients(inspectionReader: InspectionReader(directory: configuration.dataDirectory))
+    clients = NodeClients(backgroundReader: BackgroundReader(directory: configuration.dataDirectory))
     trust = NodeTrust(configuration, expelled: expelled)
     runtime.host = self
     disk.present = { [unowned self] in present.state }
@@ -129,14 +129,14 @@ public final class NodeServer: @unchecked Sendable {
     } catch {
       server.phase.hasStopped = true
       server.stopped.fail(error)
-      server.clients.inspectionReader.close()
+      server.clients.backgroundReader.close()
       disk.close()
       throw error
     }
     server.watch.isNew = disk.tables.heads.isEmpty && server.replica.member == nil
     server.checkListening()
     server.endTransitionIfDone()
-    if server.trust.doorkeeper.isInTransition {
+    if server.trust.policy.isInTransition {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
     server.startTicking()
@@ -175,7 +175,7 @@ public final class NodeServer: @unchecked Sendable {
       for connection in network.connections.values { connection.abort(reason: "stopping") }
       if !phase.hasStopped {
         phase.hasStopped = true
-        clients.inspectionReader.close()
+        clients.backgroundReader.close()
         disk.close()
         stopped.succeed(failure)
       }

@@ -31,7 +31,7 @@ public enum TokenFile {
 
   static func load(_ directory: String) throws(StartError) -> StoreToken? {
     guard let data = FileManager.default.contents(atPath: path(directory)) else { return nil }
-    guard let token = StoreToken(digits: SavedText.trimmed(data)) else {
+    guard let token = StoreToken(digits: TextFile.trimmed(data)) else {
       throw StartError(
         "\(path(directory)) is damaged: it must hold 16 hexadecimal digits. Remove it to join as a new member")
     }

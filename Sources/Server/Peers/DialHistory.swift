@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// What a node remembers of the places that it has dialled.
-struct DialledPlaces {
+struct DialHistory {
   /// An address that led back to this node may lead to another one by then.
   static let ownSeconds: Int64 = 60
 

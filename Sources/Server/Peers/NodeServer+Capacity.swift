@@ -43,7 +43,7 @@ extension NodeServer {
       return logger.debug("cannot accept a connection", metadata: ["error": "\(Sockets.reason(error))"])
     }
     closeIdleConnections()
-    complainOfCrowd(files: ConnectionPlaces.filesMax())
+    complainOfCrowd(files: ConnectionLimits.filesMax())
   }
 
   private func closeIdleConnections() {

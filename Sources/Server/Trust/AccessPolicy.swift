@@ -5,21 +5,21 @@ import RialtoClient
 import Wire
 
 /// As what somebody was let in.
-enum Standing: Hashable {
+enum Principal: Hashable {
   /// Has shown nothing, at a node that asks for nothing. May do everything.
-  case stranger
+  case anonymous
   /// A node that a view has admitted, or a client with the key of one. May do everything.
   case node(PublicKey)
   /// A node that a view has admitted and that is not secure yet. May stay until the transition ends.
   case openNode(PublicKey)
   /// A node that has not joined yet.
-  case guest(PublicKey, Warrant)
+  case invitee(PublicKey, InvitationGrant)
   case account(AccountKey)
 }
 
 /// Decides who may connect, and who may stay. It has neither clock nor socket.
-struct Doorkeeper {
-  /// The evidence of a node that is not secure. No `Pass` is this short.
+struct AccessPolicy {
+  /// The evidence of a node that is not secure. No `JoinProof` is this short.
   private static let openEvidence: [UInt8] = [0]
 
   private let cluster: Hash256
@@ -39,7 +39,7 @@ struct Doorkeeper {
     self.isInTransition = isInTransition
     (cluster, own, isSecure) = (configuration.genesis.clusterID, configuration.key, configuration.isSecure)
     introduction = configuration.invitation?.introduction
-    evidence = isSecure ? configuration.invitation?.pass.bytes ?? [] : Self.openEvidence
+    evidence = isSecure ? configuration.invitation?.proof.bytes ?? [] : Self.openEvidence
     self.expelled = expelled
     if let keys = configuration.keys { setKeys(keys) }
   }
@@ -64,7 +64,7 @@ struct Doorkeeper {
     if node == own.publicKey { return true }
     if expelled.contains(node) { return false }
     // A new node knows only the founders at first, and has not heard which of them were expelled.
-    if let introduction, view.number < introduction.warrant.view {
+    if let introduction, view.number < introduction.grant.view {
       return introduction.members.contains { $0.key == node }
     }
     return view.origins.contains { $0.publicKey == node }
@@ -75,48 +75,48 @@ struct Doorkeeper {
   ///   - now: milliseconds since 1970.
   func admit(
     node: PublicKey, _ evidence: [UInt8], overTLS: Bool, _ view: ViewValue, now: UInt64
-  ) throws(Denial) -> Standing {
+  ) throws(Denial) -> Principal {
     guard !expelled.contains(node) else { throw .expelled }
-    guard isSecure else { return .stranger }
+    guard isSecure else { return .anonymous }
     guard overTLS else { throw isInTransition ? .plainNodeInTransition : .plainNode }
     let isOpen = evidence == Self.openEvidence
     if knows(node, view) { return try review(isOpen ? .openNode(node) : .node(node), view, now: now) }
     guard !evidence.isEmpty, !isOpen else { throw .noInvitation }
-    guard let pass = try? Pass(bytes: evidence), pass.warrant.isSigned(cluster: cluster, own),
-      pass.isFor(node, cluster: cluster, own)
+    guard let proof = try? JoinProof(bytes: evidence), proof.grant.isSigned(cluster: cluster, own),
+      proof.isFor(node, cluster: cluster, own)
     else { throw .falseInvitation }
-    return try review(.guest(node, pass.warrant), view, now: now)
+    return try review(.invitee(node, proof.grant), view, now: now)
   }
 
   /// What it has become since it was let in.
-  func review(_ standing: Standing, _ view: ViewValue, now: UInt64) throws(Denial) -> Standing {
-    switch standing {
-    case .stranger: break
+  func review(_ principal: Principal, _ view: ViewValue, now: UInt64) throws(Denial) -> Principal {
+    switch principal {
+    case .anonymous: break
     case .node(let node): if expelled.contains(node) { throw .expelled }
     case .openNode(let node):
       guard !expelled.contains(node) else { throw .expelled }
       guard isInTransition else { throw .plainNode }
     case .account(let key): guard keys?[key.key]?.grantsSame(as: key) == true else { throw .wrongKey }
-    case .guest(let node, let warrant):
+    case .invitee(let node, let grant):
       guard !expelled.contains(node) else { throw .expelled }
       if knows(node, view) { return .node(node) }
-      guard !expelled.contains(warrant.ticket) else { throw .usedInvitation }
-      guard knows(warrant.inviter, view) else { throw .falseInvitation }
+      guard !expelled.contains(grant.ticket) else { throw .usedInvitation }
+      guard knows(grant.inviter, view) else { throw .falseInvitation }
       let isUsed = view.origins.contains {
-        $0.name == warrant.name && $0.origin.incarnation > warrant.view && $0.publicKey != node
+        $0.name == grant.name && $0.origin.incarnation > grant.view && $0.publicKey != node
       }
       guard !isUsed else { throw .usedInvitation }
-      guard now < warrant.expiry else { throw .expiredInvitation }
+      guard now < grant.expiry else { throw .expiredInvitation }
     }
-    return standing
+    return principal
   }
 
   /// A guest asks to join for nobody else, and under no other name.
-  func denial(of message: SignedViewMessage, from standing: Standing, _ view: ViewValue) -> Denial? {
-    guard case .guest(let node, let warrant) = standing, case .join(_, _, let name, _, _) = message.message,
+  func denial(of message: SignedViewMessage, from principal: Principal, _ view: ViewValue) -> Denial? {
+    guard case .invitee(let node, let grant) = principal, case .join(_, _, let name, _, _) = message.message,
       !knows(node, view)
     else { return nil }
-    return message.sender == .node(node) && name == warrant.name ? nil : .otherName
+    return message.sender == .node(node) && name == grant.name ? nil : .otherName
   }
 
   // MARK: Clients
@@ -124,10 +124,10 @@ struct Doorkeeper {
   /// - Returns: with the proof that this node knows the client's secret, if it has one.
   func admit(
     client evidence: [UInt8], binding: Hash256?, isOnSameHost: Bool, _ view: ViewValue
-  ) throws(Denial) -> (standing: Standing, reply: [UInt8]) {
-    let takesStrangers = !isSecure && (keys == nil || isOnSameHost)
+  ) throws(Denial) -> (principal: Principal, reply: [UInt8]) {
+    let allowsAnonymous = !isSecure && (keys == nil || isOnSameHost)
     guard let binding, !evidence.isEmpty else {
-      if takesStrangers { return (.stranger, []) }
+      if allowsAnonymous { return (.anonymous, []) }
       throw isSecure && binding == nil ? .plainClient : .noKey
     }
     switch try? ClientEvidence(bytes: evidence) {
@@ -142,8 +142,8 @@ struct Doorkeeper {
     case .node(let node, let signature):
       guard own.isValid(signature, of: ClientEvidence.message(of: .client, binding), by: node) else { throw .wrongKey }
       if knows(node, view) { return (.node(node), []) }
-      guard takesStrangers else { throw expelled.contains(node) ? .expelled : .wrongKey }
-      return (.stranger, [])
+      guard allowsAnonymous else { throw expelled.contains(node) ? .expelled : .wrongKey }
+      return (.anonymous, [])
     case nil: throw .wrongKey
     }
   }
@@ -157,7 +157,7 @@ enum ExpelledFile {
     let path = path(directory)
     guard FileManager.default.fileExists(atPath: path) else { return [] }
     let words = FileManager.default.contents(atPath: path).map {
-      SavedText.trimmed($0).split(whereSeparator: \.isWhitespace)
+      TextFile.trimmed($0).split(whereSeparator: \.isWhitespace)
     }
     guard let words, case let keys = words.compactMap({ PublicKey(hex: String($0)) }), keys.count == words.count else {
       throw StartError("\(path) is damaged or cannot be read; copy it from another member")

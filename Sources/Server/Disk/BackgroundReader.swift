@@ -5,7 +5,7 @@ import Storage
 /// Reads this node's file beside the node: a long answer keeps no order waiting.
 ///
 /// Has a connection of its own, which sees what was committed last, and one thread.
-final class InspectionReader: @unchecked Sendable {
+final class BackgroundReader: @unchecked Sendable {
   /// Questions that may wait.
   static let queueMax = 64
 

@@ -37,24 +37,24 @@ extension NodeServer {
 
   var members: [(index: OriginIndex, node: RegisteredOrigin)] {
     replica.viewValue.members.compactMap { member in replica.registered(member.origin).map { (member.origin, $0) } }
-      .filter { !trust.doorkeeper.expelled.contains($0.1.publicKey) }
+      .filter { !trust.policy.expelled.contains($0.1.publicKey) }
   }
 
   /// One for each key that may come back, oldest first.
   var formerMembers: [RegisteredOrigin] {
-    var seen = Set(members.map(\.node.publicKey) + trust.doorkeeper.expelled)
+    var seen = Set(members.map(\.node.publicKey) + trust.policy.expelled)
     return replica.viewValue.origins.reversed().filter { seen.insert($0.publicKey).inserted }.reversed()
   }
 
   /// All that were ever admitted under a name, and guests that are connected under it, with their invitations' tickets.
   /// A former member may also be named by its id.
   private func keys(named name: String) -> [PublicKey] {
-    let guests = network.links.flatMap { link -> [PublicKey] in
-      guard case .guest(let node, let warrant)? = link?.visit?.standing, warrant.name == name else { return [] }
-      return [node, warrant.ticket]
+    let invitees = network.links.flatMap { link -> [PublicKey] in
+      guard case .invitee(let node, let grant)? = link?.authenticator?.principal, grant.name == name else { return [] }
+      return [node, grant.ticket]
     }
     let admitted = replica.viewValue.origins.filter { $0.name == name } + formerMembers.filter { $0.shortID == name }
-    return admitted.map(\.publicKey) + guests
+    return admitted.map(\.publicKey) + invitees
   }
 
   private func invite(
@@ -65,17 +65,17 @@ extension NodeServer {
     }
     endTransitionIfDone()
     // The new node would refuse the members that are still open.
-    guard !trust.doorkeeper.isInTransition else {
+    guard !trust.policy.isInTransition else {
       throw RequestRefusal(.notReady, "not all members are secure yet: restart the others with --secure first")
     }
     let own = configuration.told(network.listeners) ?? address
     let isLocal = HostReach(host: own.host) == .sameHost
-    let warrant = Warrant(
+    let grant = InvitationGrant(
       name: name, view: replica.viewValue.number, expiry: timeOfDay + milliseconds, ticket: ticket, cluster: cluster,
       by: configuration.key)
     logger.notice("a node is invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
-      warrant: warrant, isSecure: configuration.isSecure, genesis: configuration.genesis,
+      grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,
       members: members.map { index, node in
         let address = index == replica.member ? own.description : replica.address(of: index, onSameHost: isLocal)
         return Introduction.Member(key: node.publicKey, address: address ?? "")
@@ -105,17 +105,17 @@ extension NodeServer {
   }
 
   func expel(_ nodes: [PublicKey]) throws(StartError) {
-    guard trust.doorkeeper.expel(nodes) else { return }
+    guard trust.policy.expel(nodes) else { return }
     logger.notice(
-      "a node has left or is expelled", metadata: ["in_all": "\(trust.doorkeeper.expelled.count)"])
-    reviewVisits()
+      "a node has left or is expelled", metadata: ["in_all": "\(trust.policy.expelled.count)"])
+    reviewConnections()
     for link in network.links { if let link { tellExpelled(to: link) } }
-    try ExpelledFile.save(trust.doorkeeper.expelled, in: configuration.dataDirectory)
+    try ExpelledFile.save(trust.policy.expelled, in: configuration.dataDirectory)
   }
 
   /// On every new link, too: so a member that was down learns it.
   func tellExpelled(to link: Connection) {
-    let keys = trust.doorkeeper.expelled.filter { link.isSecure || Departure.isMark($0) }
+    let keys = trust.policy.expelled.filter { link.isSecure || Departure.isMark($0) }
     guard !keys.isEmpty else { return }
     if !link.isSecure {
       // A node from before TLS ends the link at this frame. So each process is told once, not on every link.
@@ -134,7 +134,7 @@ extension NodeServer {
         try reader.readPublicKey()
       }
     }
-    let isKnown = link.established?.publicKey.map { trust.doorkeeper.knows($0, replica.viewValue) } ?? false
+    let isKnown = link.established?.publicKey.map { trust.policy.knows($0, replica.viewValue) } ?? false
     // A joiner may not know the sender yet. Marks bar nobody, and without `--secure` anybody could join and send them.
     let believed = nodes.filter { link.isSecure && isKnown || !configuration.isSecure && Departure.isMark($0) }
     do { try expel(believed) } catch { logger.error("\(error)") }

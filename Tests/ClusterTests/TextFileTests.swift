@@ -6,7 +6,7 @@ import Testing
 @testable import Server
 
 @Suite("Files of a node, as editors save them")
-struct SavedTextTests {
+struct TextFileTests {
   private let directory: TemporaryDirectory
   private var folder: String { directory.path }
 

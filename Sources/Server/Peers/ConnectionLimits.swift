@@ -2,7 +2,7 @@ import Foundation
 import Primitives
 
 /// How many connections a node has room for, and what it keeps free for members.
-public struct ConnectionPlaces {
+public struct ConnectionLimits {
   /// Files that the store, its readers and the system open later on.
   private static let otherFiles = 16
   private static let least = 8

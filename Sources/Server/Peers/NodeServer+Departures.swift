@@ -29,7 +29,7 @@ extension NodeServer {
   /// A node that has joined under the name of an earlier one replaces it.
   private var droppedOrigins: [(place: Int, node: RegisteredOrigin)] {
     let view = replica.viewValue
-    let gone = Set(trust.doorkeeper.expelled)
+    let gone = Set(trust.policy.expelled)
     var (keys, names) = (Set<PublicKey>(), Set<String>())
     return view.origins.enumerated().reversed().compactMap { place, node in
       let (isLast, isReplaced) = (keys.insert(node.publicKey).inserted, names.contains(node.name))

@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 
 /// Clients that follow what becomes final: the orders of an account, or all trades.
-struct FinalFollowers {
+struct FinalSubscriptions {
   /// Updates that may wait for a slow connection, besides its account's open orders.
   static let updatesWaitingMax = 4_096
 

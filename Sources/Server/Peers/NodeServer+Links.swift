@@ -38,7 +38,7 @@ extension NodeServer: ConnectionOwner {
   /// - Parameter mayUseTLS: one that was dialled does then; of one that was accepted, its first bytes decide.
   func add(_ connection: Connection, to channel: any Channel, mayUseTLS: Bool) {
     network.connections[ObjectIdentifier(connection)] = connection
-    connection.gate = Visit(connection, at: self)
+    connection.gate = Authenticator(connection, at: self)
     connection.awaitsTLS = mayUseTLS
     do {
       if mayUseTLS {
@@ -158,8 +158,8 @@ extension NodeServer: ConnectionOwner {
       do throws(CodecError) {
         if frame.type == Self.expelledFrameType { return try receiveExpelled(frame, from: connection) }
         let message = try frame.decodePeerMessage()
-        if case .view(let signed) = message, let standing = connection.visit?.standing,
-          let denial = trust.doorkeeper.denial(of: signed, from: standing, replica.viewValue)
+        if case .view(let signed) = message, let principal = connection.authenticator?.principal,
+          let denial = trust.policy.denial(of: signed, from: principal, replica.viewValue)
         {
           return deny(connection, denial)
         }
@@ -240,7 +240,7 @@ extension NodeServer: ConnectionOwner {
     }
     guard now - clients.lastSweep > .seconds(1) else { return }
     clients.lastSweep = now
-    reviewVisits()
+    reviewConnections()
     for session in clients.sessions.values
     where now - session.connection.lastRead > .milliseconds(Self.clientSilenceMilliseconds) {
       session.drop("nothing heard for \(Self.clientSilenceMilliseconds / 1000) s; send pings when idle")

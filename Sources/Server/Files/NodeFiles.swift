@@ -30,10 +30,10 @@ public enum KeyFile {
   }
 
   public static func load(_ path: String) throws(StartError) -> Ed25519 {
-    guard let data = try SavedText.read(path) else {
+    guard let data = try TextFile.read(path) else {
       throw StartError("the key file \(path) cannot be read")
     }
-    guard let seed = [UInt8](hex: SavedText.trimmed(data)), let key = Ed25519(seed: seed) else {
+    guard let seed = [UInt8](hex: TextFile.trimmed(data)), let key = Ed25519(seed: seed) else {
       throw StartError(
         "the key file \(path) is damaged: it must hold 64 hexadecimal digits. Restore it from a backup; a new key "
           + "makes another node")
@@ -74,7 +74,7 @@ public enum GenesisFile {
   }
 
   public static func load(_ path: String) throws(StartError) -> Genesis {
-    guard let data = try SavedText.read(path) else {
+    guard let data = try TextFile.read(path) else {
       throw StartError("the member list \(path) cannot be read; give one with --genesis")
     }
     let file: File
@@ -83,14 +83,14 @@ public enum GenesisFile {
     } catch {
       throw StartError(
         "the member list \(path) is not of the form {\"members\":[{\"name\":…,\"public_key\":…,\"token\":…}]}"
-          + "\(SavedText.flaw(error, in: data)); correct it, or write one with `rialto genesis`")
+          + "\(TextFile.flaw(error, in: data)); correct it, or write one with `rialto genesis`")
     }
     var members: [Genesis.Member] = []
     for member in file.members {
-      guard let key = PublicKey(hex: SavedText.trimmed(Data(member.publicKey.utf8))) else {
+      guard let key = PublicKey(hex: TextFile.trimmed(Data(member.publicKey.utf8))) else {
         throw StartError("the member list \(path): public_key of '\(member.name)' must be 64 hexadecimal digits")
       }
-      guard let token = StoreToken(digits: SavedText.trimmed(Data(member.token.utf8))) else {
+      guard let token = StoreToken(digits: TextFile.trimmed(Data(member.token.utf8))) else {
         throw StartError("the member list \(path): token of '\(member.name)' must be 16 hexadecimal digits")
       }
       members.append(Genesis.Member(publicKey: key, name: member.name, token: token))

@@ -29,7 +29,7 @@ package final class NodeDisk {
   private var isReading = false
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
-  private(set) var commits = CommitFigures()
+  private(set) var commits = CommitTimes()
   /// Told of every failed write but those of the thread.
   var onFailure: (_ what: String, any Error) -> Void = { _, _ in }
   /// The node's present, which is saved with each snapshot.

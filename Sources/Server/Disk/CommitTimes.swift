@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// How long commits took.
-struct CommitFigures {
+struct CommitTimes {
   private(set) var count: UInt64 = 0
   private(set) var lastMicroseconds: UInt64 = 0
   private(set) var all = DurationCounts()

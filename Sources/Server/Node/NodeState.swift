@@ -33,8 +33,8 @@ struct NodeNetwork {
   let listeners: Listeners
   /// What everybody is told to dial, if it was given.
   let advertised: Address?
-  var dials = DialledPlaces()
-  let places = ConnectionPlaces()
+  var dials = DialHistory()
+  let places = ConnectionLimits()
   /// By peer index.
   var links: [Connection?] = []
   var connections: [ObjectIdentifier: Connection] = [:]
@@ -62,12 +62,12 @@ struct NodeClients {
   var lastSweep = NIODeadline.now()
   var orders = WaitingOrders()
   var market = MarketSubscriptions()
-  var followers = FinalFollowers()
+  var followers = FinalSubscriptions()
   var reads = WaitingReads()
   /// Questions that other members are being asked.
   var questions = 0
-  var inspections = HeldBooks()
-  let inspectionReader: InspectionReader
+  var inspections = BookCaptures()
+  let backgroundReader: BackgroundReader
   var leaveRequest: LeaveRequest?
 }
 

@@ -9,7 +9,7 @@ import RialtoClient
 /// name · view · expiry · ticket's public key · inviter's public key · signature
 /// signed: "rialto.warrant.1" ‖ cluster id ‖ all before the signature
 /// ```
-package struct Warrant: Hashable, Sendable {
+package struct InvitationGrant: Hashable, Sendable {
   package var name: String
   /// In which it was given. If a later view has admitted that name, it is used.
   var view: UInt64
@@ -59,21 +59,21 @@ package struct Warrant: Hashable, Sendable {
   }
 }
 
-/// What an invited node shows in its handshakes: `Warrant · the ticket's signature`.
+/// What an invited node shows in its handshakes: `InvitationGrant · the ticket's signature`.
 ///
 /// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a pass is no secret: it is of no use to
 /// another node.
-struct Pass: Hashable, Sendable {
-  var warrant: Warrant
+struct JoinProof: Hashable, Sendable {
+  var grant: InvitationGrant
   let signature: Signature
 
-  init(_ warrant: Warrant, ticket: Ed25519, for node: PublicKey, cluster: Hash256) {
-    self.warrant = warrant
+  init(_ grant: InvitationGrant, ticket: Ed25519, for node: PublicKey, cluster: Hash256) {
+    self.grant = grant
     signature = ticket.sign(Self.message(node, cluster))
   }
 
   func isFor(_ node: PublicKey, cluster: Hash256, _ signatures: Ed25519) -> Bool {
-    signatures.isValid(signature, of: Self.message(node, cluster), by: warrant.ticket)
+    signatures.isValid(signature, of: Self.message(node, cluster), by: grant.ticket)
   }
 
   private static func message(_ node: PublicKey, _ cluster: Hash256) -> [UInt8] {
@@ -84,16 +84,16 @@ struct Pass: Hashable, Sendable {
 
   var bytes: [UInt8] {
     var writer = ByteWriter()
-    warrant.write(to: &writer)
+    grant.write(to: &writer)
     writer.write(signature.bytes)
     return writer.bytes
   }
 
-  init(_ warrant: Warrant, signature: Signature) { (self.warrant, self.signature) = (warrant, signature) }
+  init(_ grant: InvitationGrant, signature: Signature) { (self.grant, self.signature) = (grant, signature) }
 
   init(bytes: [UInt8]) throws(CodecError) {
     self = try bytes.decode { (reader) throws(CodecError) in
-      Pass(try Warrant(&reader), signature: try reader.readSignature())
+      JoinProof(try InvitationGrant(&reader), signature: try reader.readSignature())
     }
   }
 }

@@ -159,9 +159,9 @@ extension NodeServer {
     case .ready(let captured): answer(captured, number, session)
     case .pending:
       clients.inspections.wait(
-        HeldBooks.Waiting(
+        BookCaptures.Waiting(
           book: book, session: session.id, number: number,
-          deadline: .now() + .milliseconds(HeldBooks.waitMilliseconds)))
+          deadline: .now() + .milliseconds(BookCaptures.waitMilliseconds)))
     case .passed(let stamp): say(.unavailable("\(name) is at stamp \(stamp) already"), number, session)
     case .tooMany: say(.unavailable("\(name) is asked for too many books at once"), number, session)
     }
@@ -239,11 +239,11 @@ extension NodeServer {
     for session: ClientSession, _ number: UInt64, _ body: @escaping @Sendable (Store) throws -> Value,
     then: @escaping @Sendable (Value, ClientSession) -> Void
   ) {
-    guard clients.inspectionReader.waiting < InspectionReader.queueMax else {
-      return session.refuse(number, .busy, "\(InspectionReader.queueMax) questions about the file wait already")
+    guard clients.backgroundReader.waiting < BackgroundReader.queueMax else {
+      return session.refuse(number, .busy, "\(BackgroundReader.queueMax) questions about the file wait already")
     }
     let id = session.id
-    clients.inspectionReader.read(on: loop, body) { [weak self] result in
+    clients.backgroundReader.read(on: loop, body) { [weak self] result in
       guard let self else { return }
       if case .failure(let error as StoreError) = result { _ = reloads(after: error) }
       guard let session = clients.sessions[id] else { return }
