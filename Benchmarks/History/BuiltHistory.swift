@@ -104,7 +104,7 @@ public struct BuiltHistory: Sendable {
   ) throws -> Kept {
     let store = try Store.open(
       directory: directory, identity: StoreIdentity(cluster: genesis.clusterID, node: key.publicKey.nodeID))
-    defer { store.close(movingLog: true) }
+    defer { store.close(checkpointingWAL: true) }
     let records: [ViewRecord] = [.store(token(of: key, genesis)), .view(Decision(genesis: genesis))]
     try store.commit(batches: [], records: records.map { ($0.key.rawValue, $0.bytes) })
     for first in stride(from: 0, to: batches.count, by: 64) {

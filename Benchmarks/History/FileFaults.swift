@@ -24,7 +24,7 @@ public struct FileFaults {
     do {
       let file = try NodeFile(directory, genesis: genesis, holdingStill: false)
       let store = try Store.open(directory: directory, identity: file.store.identity)
-      defer { store.close(movingLog: true) }
+      defer { store.close(checkpointingWAL: true) }
       var faults = FileFaults(store: store, file: file, generator: SeededGenerator(seed: seed))
       return try faults.put(kind, key)
     } catch {

@@ -59,12 +59,12 @@ public final class Store {
   public var auditPosition: OrderKey { audit.position }
 
   let database: SQLiteConnection
-  let mover: LogMover?
+  let checkpointer: WALCheckpointer?
   private let lock: StoreLock?
   /// Set by a failed write: what is on disk is not known any more.
   var isStopped = false
   /// The journal that this store files.
-  var journal: Filing?
+  var journal: JournalFiler?
   /// Why commits may be missing that were in the journal when the store was opened.
   public internal(set) var journalFault: StoreError?
   /// Of a store that only reads: SQLite's count of changes when it last looked.
@@ -76,7 +76,7 @@ public final class Store {
   var audit = AuditState()
   /// What the tables began with.
   var auditSeed = AuditCounts()
-  var tape = TradesTape()
+  var tape = TradesHasher()
   /// False of a file that only earlier versions have written, and that is only read.
   private(set) var countsPrevented = true
   let sha = SHA256()
@@ -89,7 +89,7 @@ public final class Store {
     self.isReadOnly = isReadOnly
     self.identity = identity
     self.lock = lock
-    mover = isReadOnly ? nil : LogMover(database)
+    checkpointer = isReadOnly ? nil : WALCheckpointer(database)
   }
 
   deinit { close() }
@@ -184,10 +184,10 @@ public final class Store {
   /// Ends the use of the file. Every later call throws `closed`.
   ///
   /// Fast: the write-ahead log stays where it is and is read at the next opening.
-  /// - Parameter movingLog: first move it into the main file, which may take seconds; then that file is all there is.
-  public func close(movingLog: Bool = false) {
+  /// - Parameter checkpointingWAL: first moves the write-ahead log into the main file, which may take seconds.
+  public func close(checkpointingWAL: Bool = false) {
     guard database.isOpen else { return }
-    if movingLog, mover?.failure == nil { try? database.moveLog() }
+    if checkpointingWAL, checkpointer?.failure == nil { try? database.checkpointWAL() }
     database.close()
     scratch = nil
     lock?.release()
@@ -213,7 +213,7 @@ public final class Store {
   private func checkWritable() throws(StoreError) {
     guard database.isOpen else { throw .closed }
     guard !isStopped, !isReadOnly else { throw .stopped }
-    guard let failure = mover?.failure else { return }
+    guard let failure = checkpointer?.failure else { return }
     isStopped = true
     throw failure
   }

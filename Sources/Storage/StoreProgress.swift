@@ -27,8 +27,8 @@ extension Store {
     return StoreProgress(
       filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: heads, snapshots: snapshots,
       auditPosition: auditPosition, counts: counts(), tradesHash: trades, pageDamage: pageDamage,
-      chainStarts: chainStarts, walBytes: UInt64(mover?.pages ?? 0) * UInt64(Self.pageBytes),
-      walHeldBytes: UInt64(mover?.heldPages ?? 0) * UInt64(Self.pageBytes))
+      chainStarts: chainStarts, walBytes: UInt64(checkpointer?.pages ?? 0) * UInt64(Self.pageBytes),
+      walHeldBytes: UInt64(checkpointer?.heldPages ?? 0) * UInt64(Self.pageBytes))
   }
 
   /// Makes a store that only reads see the file as it is now, until `endReading`.

@@ -66,7 +66,7 @@ import Testing
   @Test func anEmptyWriteAheadLogIsLeftAlone() throws {
     let directory = try TemporaryDirectory()
     #expect(try WriteAheadLog.settle(directory.writeAheadLog) == 0)
-    try directory.open().close(movingLog: true)
+    try directory.open().close(checkpointingWAL: true)
     #expect(try WriteAheadLog.settle(directory.writeAheadLog) == 0)
     // Earlier versions have filled it with zeros.
     try write([UInt8](repeating: 0, count: 100_000), to: directory.writeAheadLog)
@@ -117,7 +117,7 @@ import Testing
     var batches = [log.batch(0), log.batch(1)]
     let first = try directory.open()
     try first.commit(batches: batches, records: [("count", [2])])
-    first.close(movingLog: true)
+    first.close(checkpointingWAL: true)
     let second = try directory.open()
     batches.append(log.batch(2))
     try second.commit(batches: [batches[2]], records: [("count", [3])])
@@ -134,7 +134,7 @@ import Testing
     var log = LogWriter(seed: 8)
     let store = try directory.open()
     for _ in 0..<20 { try store.commit(batches: [log.batch(0, entries: 1000)]) }
-    store.close(movingLog: true)
+    store.close(checkpointingWAL: true)
     let whole = try fileBytes(directory.database)
     for cut in [Store.pageBytes, whole.count / 2, whole.count - 1] {
       try write(whole[..<cut], to: directory.database)
@@ -147,7 +147,7 @@ import Testing
 
   @Test func headerOfZerosIsNoDatabase() throws {
     let directory = try TemporaryDirectory()
-    try directory.open().close(movingLog: true)
+    try directory.open().close(checkpointingWAL: true)
     var bytes = try fileBytes(directory.database)
     for index in 0..<100 { bytes[index] = 0xff }
     try write(bytes, to: directory.database)

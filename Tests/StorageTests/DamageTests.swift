@@ -13,7 +13,7 @@ import Testing
     let batches = (0..<15).map { log.batch(UInt32($0 % 3), entries: 20) }
     let store = try directory.open()
     try store.commit(batches: batches)
-    store.close(movingLog: true)
+    store.close(checkpointingWAL: true)
     return (directory, batches)
   }
 
@@ -60,7 +60,7 @@ import Testing
       #expect(damage.origin == OriginIndex(1) && damage.sequence == 41 && damage.batchesLost == 3)
       // Evidence stays, of others' logs, too.
       #expect(store.heads.values.map(\.sequence) == [100, 100, 100])
-      store.close(movingLog: true)
+      store.close(checkpointingWAL: true)
     }
   }
 
@@ -243,7 +243,7 @@ import Testing
     let batches = (0..<600).map { log.batch(UInt32($0 % 3), entries: 20) }
     var store = try directory.open()
     for batch in batches { try store.commit(batches: [batch], records: [("newest", batch.hash.bytes)]) }
-    store.close(movingLog: true)
+    store.close(checkpointingWAL: true)
     var bytes = try fileBytes(directory.database)
     let pages = bytes.count / Store.pageBytes
     // Not the first ones, which say what the file is.

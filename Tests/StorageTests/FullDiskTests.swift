@@ -27,10 +27,10 @@ import Testing
   @Test func onlyAFailedSyncEndsTheMovingOfTheLog() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    let mover = try #require(store.mover)
-    mover.note(SQLiteFailure(code: Self.writeFailed, message: "disk I/O error", systemError: EDQUOT))
-    #expect(mover.failure == nil)
-    mover.note(SQLiteFailure(code: SQLiteFailure.syncFailed, message: "disk I/O error", systemError: ENOSPC))
-    #expect(mover.failure == .full(path: directory.database))
+    let checkpointer = try #require(store.checkpointer)
+    checkpointer.note(SQLiteFailure(code: Self.writeFailed, message: "disk I/O error", systemError: EDQUOT))
+    #expect(checkpointer.failure == nil)
+    checkpointer.note(SQLiteFailure(code: SQLiteFailure.syncFailed, message: "disk I/O error", systemError: ENOSPC))
+    #expect(checkpointer.failure == .full(path: directory.database))
   }
 }

@@ -68,7 +68,7 @@ import Testing
     connection.wait(milliseconds: 1)
     #expect(storeError { try connection.run("CREATE TABLE notes (number INTEGER)") } == .closed)
     #expect(storeError { try connection.execute("SELECT 1") } == .closed)
-    #expect(storeError { try connection.moveLog() } == .closed)
+    #expect(storeError { try connection.checkpointWAL() } == .closed)
   }
 
   /// Values come back as they went in.

@@ -18,7 +18,7 @@ import Testing
     let store = try directory.open()
     try store.commit(batches: Self.batches, records: [("newest", [1]), ("long", [UInt8](repeating: 7, count: 20_000))])
     try store.writeAudit(History.runs(seed: 3, entries: 600).runs)
-    store.close(movingLog: true)
+    store.close(checkpointingWAL: true)
     return try fileBytes(directory.database)
   }
 

@@ -2,6 +2,7 @@ import EventLog
 import Inspect
 import OrderBook
 import Primitives
+import Replica
 import RialtoClient
 
 /// `rialto replay DIR`: a node's history again, up to some point.

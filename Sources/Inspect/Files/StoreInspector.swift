@@ -164,7 +164,7 @@ public struct StoreInspector {
 }
 
 extension LogPosition {
-  init(_ place: StoredPlace, of origin: OriginIndex) {
+  init(_ place: StoredRun, of origin: OriginIndex) {
     self.init(
       origin: origin, firstSequence: place.firstSequence, lastSequence: place.lastSequence, batches: place.batches,
       hash: place.hash)

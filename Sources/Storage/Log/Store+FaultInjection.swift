@@ -84,7 +84,7 @@ extension Store {
       return nil
     }
     // What is in the write-ahead log or in memory is not missed.
-    try database.moveLog()
+    try database.checkpointWAL()
     let row = "SELECT \(LogRow.columns) FROM log WHERE rowid = ?"
     guard let signature = try database.first(row, [victim.row], { Data($0.bytes(7)) }),
       let content = try? Data(contentsOf: URL(fileURLWithPath: path), options: .mappedIfSafe)

@@ -36,7 +36,7 @@ extension Store {
       try put(JournalMark.key, mark.bytes)
       try database.execute("PRAGMA user_version = \(Self.journalFormat)")
     }
-    journal = Filing(mark: mark, files: files)
+    journal = JournalFiler(mark: mark, files: files)
     return OpenJournal(id: mark.id, files: files, tables: progress())
   }
 
@@ -50,7 +50,7 @@ extension Store {
   }
 
   /// A journal that counts, as the store that files it knows it.
-  struct Filing {
+  struct JournalFiler {
     var mark: JournalMark
     let files: JournalFiles
     /// Of the newest commit that is filed.
@@ -106,7 +106,7 @@ extension Store {
     let (places, fault) = try files.scan(id: mark.id, after: mark.filed)
     if let fault, fault.needsSalvage, !acceptsLoss { throw fault }
     journalFault = fault
-    journal = Filing(mark: mark, files: files)
+    journal = JournalFiler(mark: mark, files: files)
     try file(places)
     try endJournal()
   }

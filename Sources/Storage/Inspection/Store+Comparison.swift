@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 
 /// What is stored of a log at one place.
-public struct StoredPlace: Hashable, Sendable {
+public struct StoredRun: Hashable, Sendable {
   public var firstSequence: UInt64
   public var lastSequence: UInt64
   /// Stored batches after the place from which they were counted, up to and with this one.
@@ -29,7 +29,7 @@ extension Store {
   /// - Complexity: O(batches of the origin) steps in the index; if derived, O(bytes of the run).
   public func run(
     of origin: OriginIndex, after: Stamp, through: Stamp, isDerived: Bool
-  ) throws(StoreError) -> StoredPlace? {
+  ) throws(StoreError) -> StoredRun? {
     let ends = try database.rows(
       """
       SELECT first_sequence FROM log INDEXED BY log_by_origin
@@ -50,7 +50,7 @@ extension Store {
         """, [origin, Int64(clamping: end), Int64(clamping: after.value)]
       ) { $0.bits(0) > 0 ? (batches: $0.bits(0), sequence: $0.bits(1)) : nil }
       guard let first else { return nil }
-      var place = StoredPlace(
+      var place = StoredRun(
         firstSequence: first.sequence, lastSequence: last.sequence, batches: first.batches, hash: hash)
       if isDerived {
         let derived = try derivedPlaces(of: origin, after: first.sequence - 1, hash: nil, at: [last.sequence])[0]
@@ -69,19 +69,19 @@ extension Store {
   /// - Complexity: O(batches between) steps in the index.
   public func places(
     of origin: OriginIndex, after: UInt64, at sequences: [UInt64]
-  ) throws(StoreError) -> [StoredPlace?] {
+  ) throws(StoreError) -> [StoredRun?] {
     var counted: UInt64 = 0
     var countedThrough = after
-    var places: [StoredPlace?] = []
+    var places: [StoredRun?] = []
     for sequence in sequences {
       var place = try database.first(
         """
         SELECT first_sequence, last_sequence, hash FROM log
         WHERE origin = ? AND first_sequence <= ? ORDER BY first_sequence DESC LIMIT 1
         """, [origin, Int64(clamping: sequence)]
-      ) { row -> StoredPlace? in
+      ) { row -> StoredRun? in
         guard row.bits(1) >= sequence, let hash = row.hash(2) else { return nil }
-        return StoredPlace(firstSequence: row.bits(0), lastSequence: row.bits(1), batches: 0, hash: hash)
+        return StoredRun(firstSequence: row.bits(0), lastSequence: row.bits(1), batches: 0, hash: hash)
       }
       if let first = place?.firstSequence {
         let between = try database.integer(
@@ -104,7 +104,7 @@ extension Store {
   /// - Complexity: O(bytes between).
   public func derivedPlaces(
     of origin: OriginIndex, after: UInt64, hash: Hash256?, at sequences: [UInt64]
-  ) throws(StoreError) -> [StoredPlace?] {
+  ) throws(StoreError) -> [StoredRun?] {
     guard let last = sequences.last else { return [] }
     let rows = try database.statement(
       "SELECT \(LogRow.columns) FROM log WHERE origin = ? AND first_sequence > ? AND first_sequence <= ? "
@@ -112,7 +112,7 @@ extension Store {
     defer { rows.reset() }
     var chain = hash ?? .zero
     if hash == nil, let stored = try hashBefore(origin, after + 1) { chain = stored }
-    var places = [StoredPlace?](repeating: nil, count: sequences.count)
+    var places = [StoredRun?](repeating: nil, count: sequences.count)
     var next = 0
     var batches: UInt64 = 0
     var writer = ByteWriter(reserving: 256)
@@ -124,7 +124,7 @@ extension Store {
       for column in [2, 3, 4, 5] as [CInt] { writer.writeFixed(rows.int(column)) }
       for column in [6, 7] as [CInt] { writer.writePrefixed(rows.bytes(column)) }
       chain = sha.hash(writer.bytes)
-      let place = StoredPlace(
+      let place = StoredRun(
         firstSequence: rows.bits(1), lastSequence: Self.lastSequence(bytes) ?? rows.bits(2), batches: batches,
         hash: chain)
       while next < sequences.count, sequences[next] < place.firstSequence { next += 1 }

@@ -36,7 +36,7 @@ extension Store {
       try writeState(next)
     }
     audit = next
-    if restored > 0 { tape = TradesTape() }
+    if restored > 0 { tape = TradesHasher() }
   }
 
   /// Empties the audit tables, so that they can be written again from the log.
@@ -55,7 +55,7 @@ extension Store {
   /// After a transaction that has not only added to the tables.
   func restartAudit(at state: AuditState) {
     audit = state
-    tape = TradesTape()
+    tape = TradesHasher()
   }
 
   /// What a snapshot says of the past: the instruments, and the orders that are open. Of these it does not know when

@@ -1,7 +1,6 @@
 import EventLog
 import OrderBook
 import Primitives
-import Replica
 
 /// Derives a history again from its log: every book, fill and checkpoint, without a network, a disk or a clock.
 ///

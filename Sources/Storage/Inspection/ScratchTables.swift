@@ -185,7 +185,7 @@ extension Store {
       try forgetFillIndex()
       try dropPresent()
     }
-    tape = TradesTape()
+    tape = TradesHasher()
     try loadAuditState()
     try database.run("DETACH DATABASE derived")
     return rows

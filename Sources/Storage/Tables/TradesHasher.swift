@@ -1,7 +1,7 @@
 import Primitives
 
 /// The hash of all trades so far, ready to go on.
-struct TradesTape {
+struct TradesHasher {
   /// Holds the state after fill `number`. Made at the first use.
   var state: SHA256?
   var number: UInt64 = 0
@@ -43,7 +43,7 @@ extension Store {
   private func startTape() -> SHA256 {
     let state = SHA256()
     state.begin()
-    tape = TradesTape(state: state, number: 0)
+    tape = TradesHasher(state: state, number: 0)
     return state
   }
 

@@ -141,7 +141,7 @@ final class SQLiteConnection {
   }
 
   /// Moves the write-ahead log into the main file, and empties it.
-  func moveLog() throws(StoreError) {
+  func checkpointWAL() throws(StoreError) {
     guard isOpen else { throw .closed }
     guard sqlite3_wal_checkpoint_v2(handle, "main", SQLITE_CHECKPOINT_TRUNCATE, nil, nil) == SQLITE_OK else {
       throw failure()

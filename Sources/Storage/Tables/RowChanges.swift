@@ -65,7 +65,7 @@ extension Store {
     var rows = 0
     try write { rows = try putBackChangedRows() }
     try loadAuditState()
-    tape = TradesTape()
+    tape = TradesHasher()
     return rows
   }
 

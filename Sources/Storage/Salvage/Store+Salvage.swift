@@ -76,7 +76,7 @@ extension Store {
     }
     try prepare(new, salvage)
     // Synced, and all of it in the main file.
-    new.close(movingLog: true)
+    new.close(checkpointingWAL: true)
     let log = try? FileManager.default.attributesOfItem(atPath: new.path + "-wal")[.size] as? Int
     guard log ?? 0 == 0 else {
       throw StoreError.io(path: new.path, code: EIO, message: "what was saved cannot be written")

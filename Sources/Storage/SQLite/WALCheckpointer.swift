@@ -2,7 +2,7 @@ import CSQLite
 
 /// Moves the write-ahead log into the main file when a commit has made it long, as SQLite would, and minds the errors,
 /// which SQLite does not.
-final class LogMover {
+final class WALCheckpointer {
   /// Pages that are moved at once: 2 MB. A sync of the journal that comes meanwhile waits for the disk to have them.
   static let pagesAtOnce: Int32 = 250
 
@@ -20,9 +20,9 @@ final class LogMover {
     path = database.path
     sqlite3_wal_hook(
       database.handle,
-      { mover, connection, _, pages in
-        guard let mover, let connection else { return SQLITE_OK }
-        Unmanaged<LogMover>.fromOpaque(mover).takeUnretainedValue().committed(pages, connection)
+      { checkpointer, connection, _, pages in
+        guard let checkpointer, let connection else { return SQLITE_OK }
+        Unmanaged<WALCheckpointer>.fromOpaque(checkpointer).takeUnretainedValue().committed(pages, connection)
         return SQLITE_OK
       }, Unmanaged.passUnretained(self).toOpaque())
   }

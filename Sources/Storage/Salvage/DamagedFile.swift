@@ -10,10 +10,10 @@ enum DamagedFile {
   /// - Returns: of the file or of a copy, what SQLite can open; nil if nothing can be read.
   /// - Throws: `otherProgram` for somebody else's database.
   static func open(_ path: String, identity: StoreIdentity, scratch: String) throws(StoreError) -> String? {
-    try moveLog(path)
+    try checkpointWAL(path)
     if isReadable(path) { return path }
     let fresh = try Store.open(directory: scratch + "/fresh", identity: identity)
-    fresh.close(movingLog: true)
+    fresh.close(checkpointingWAL: true)
     let copy = scratch + "/copy.sqlite"
     do {
       try FileManager.default.copyItem(atPath: path, toPath: copy)
@@ -26,7 +26,7 @@ enum DamagedFile {
   }
 
   /// Moves the write-ahead log into the file: pages are moved whatever they hold.
-  private static func moveLog(_ path: String) throws(StoreError) {
+  private static func checkpointWAL(_ path: String) throws(StoreError) {
     let database = try SQLiteConnection(path)
     // Without this, nothing at all is read of a file that has lost its end.
     try database.execute("PRAGMA writable_schema = ON")
@@ -35,7 +35,7 @@ enum DamagedFile {
     guard application == Int64(Store.applicationID) else {
       throw .otherProgram(path: path, applicationID: Int32(truncatingIfNeeded: application))
     }
-    try database.moveLog()
+    try database.checkpointWAL()
   }
 
   private static func isReadable(_ path: String) -> Bool {

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Puts the entries of several logs into key order: batches go in by their first keys, entries come out one by one.

@@ -7,9 +7,9 @@ import Testing
 @testable import Storage
 
 /// The write-ahead log is moved into the main file when it is long.
-@Suite struct LogMoverTests {
+@Suite struct WALCheckpointerTests {
   private let commitBytes = 100_000
-  private let roundBytes = Int(LogMover.pagesAtOnce) * Store.pageBytes
+  private let roundBytes = Int(WALCheckpointer.pagesAtOnce) * Store.pageBytes
 
   private func size(_ path: String) throws -> Int {
     try FileManager.default.attributesOfItem(atPath: path)[.size] as? Int ?? 0
@@ -63,7 +63,7 @@ import Testing
     }
     #expect(try size(directory.writeAheadLog) <= grown + 8 * commitBytes, "it went round")
     try check(try directory.copyLive().open(), batches)
-    store.close(movingLog: true)
+    store.close(checkpointingWAL: true)
     #expect(try size(directory.writeAheadLog) == 0)
     try check(try directory.open(), batches)
   }
@@ -72,19 +72,19 @@ import Testing
   @Test func aFailedSyncOfTheMainFileStopsAllWriting() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    let mover = try #require(store.mover)
+    let checkpointer = try #require(store.checkpointer)
     var log = LogWriter(seed: 23)
     var batches = [try commit(store, &log, 1)]
     // Somebody reads; the main file cannot grow.
-    for code in [SQLITE_BUSY, SQLITE_FULL] { mover.note(SQLiteFailure(code: code, message: "tried again")) }
+    for code in [SQLITE_BUSY, SQLITE_FULL] { checkpointer.note(SQLiteFailure(code: code, message: "tried again")) }
     batches.append(try commit(store, &log, 2))
     let syncFailed = SQLiteFailure.syncFailed
-    mover.note(SQLiteFailure(code: syncFailed, message: "disk I/O error"))
+    checkpointer.note(SQLiteFailure(code: syncFailed, message: "disk I/O error"))
     let before = try fileBytes(directory.writeAheadLog)
     let error = StoreError.io(path: directory.database, code: syncFailed, message: "disk I/O error")
     #expect(storeError { _ = try commit(store, &log, 3) } == error)
     #expect(storeError { try store.commit(batches: [], records: [("a", [1])]) } == .stopped)
-    store.close(movingLog: true)
+    store.close(checkpointingWAL: true)
     #expect(try fileBytes(directory.writeAheadLog) == before, "all of it is read at the next start")
     try check(try directory.open(), batches)
   }
