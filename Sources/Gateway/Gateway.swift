@@ -26,7 +26,7 @@ public actor Gateway {
   let survey: ClusterSurvey
   /// Actions of the demo cluster that are running.
   var demoActions = 0
-  private(set) var door: HTTPListener?
+  private(set) var listener: HTTPListener?
 
   public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -60,8 +60,8 @@ public actor Gateway {
   }
 
   private func open() async throws -> Address {
-    let (door, address) = try await HTTPListener.open(configuration.listen, for: self)
-    self.door = door
+    let (listener, address) = try await HTTPListener.open(configuration.listen, for: self)
+    self.listener = listener
     await startMarket()
     return address
   }
@@ -74,8 +74,8 @@ public actor Gateway {
   }
 
   private func close() async {
-    await door?.close()
-    door = nil
+    await listener?.close()
+    listener = nil
     await stopMarket()
     await stopEvents()
     await closeAccounts()

@@ -14,7 +14,7 @@ import Testing
         name: name, nodeID: "", clusterID: "", origin: 0, view: 0, entries: 1_234, orders: 0, fills: 0, applied: 0,
         tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "5d42df8f48", tradesHash: "", vector: [], peers: [],
         uptimeSeconds: 0, version: "")
-      return ClusterPicture.Node(name: name, state: .up, reading: .init(status: status))
+      return ClusterReport.Node(name: name, state: .up, reading: .init(status: status))
     }
     let levels = { (start: Int64, step: Int64) in
       (0..<50).map { MarketLevel(priceTicks: start + $0 * step, quantityLots: UInt128(1 + $0), orders: 1) }
@@ -22,7 +22,7 @@ import Testing
     let market = TopMarket.Picture(
       instrument: try Instruments.standard(parseSymbol("BTC-USD")), place: (1, 1),
       sides: MarketSides(bids: levels(9_900, -1), asks: levels(10_100, 1)), trades: [])
-    return TopScreen(cluster: ClusterPicture(nodes, home: nil, isDemo: false), market: market, keys: "q quit")
+    return TopScreen(cluster: ClusterReport(nodes, home: nil, isDemo: false), market: market, keys: "q quit")
   }
 
   @Test func itFillsEveryTerminalAndFitsIntoIt() throws {

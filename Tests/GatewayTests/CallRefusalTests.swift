@@ -37,7 +37,7 @@ struct CallRefusalTests {
   ])
   func requestsAreRefusedByName(path: String, headers: String, status: Int, text: String) async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("GET \(path)", headers)
         let answer = try await client.answer()
         #expect(answer.status == status && answer.body.contains(text), "\(answer)")
@@ -53,7 +53,7 @@ struct CallRefusalTests {
   ])
   func addressesOfSocketsAreRefusedByName(path: String, text: String) async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let answer = try await client.upgrade(path)
         #expect(answer.status >= 400 && answer.body.contains(text), "\(answer)")
       }
@@ -62,7 +62,7 @@ struct CallRefusalTests {
 
   @Test func methodsAreRefusedByName() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3")
         try await client.say(#"{"id":1,"method":"sor.order.place"}"#)
         #expect(try await client.frame().contains("Rialto has no smart order routing: sor.order.place"))

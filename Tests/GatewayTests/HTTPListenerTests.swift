@@ -4,10 +4,10 @@ import Testing
 @testable import Gateway
 
 /// HTTP as clients speak it, and as they should not.
-struct DoorTests {
+struct HTTPListenerTests {
   @Test func pipelinedRequestsAreAnsweredInTheirOrder() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let paths = ["/api/v3/ping", "/nothing", "/api/v3/time", "/dapi/v1/exchangeInfo", "/api/v3/ping?a=b"]
         for path in paths { try await client.request("GET \(path)") }
         var bodies: [String] = []
@@ -25,7 +25,7 @@ struct DoorTests {
 
   @Test func answersSayWhatClientsRead() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let minute = Self.minute
         // The count begins again with each minute.
         func counts(_ count: Int, _ answer: RawAnswer) -> Bool {
@@ -51,7 +51,7 @@ struct DoorTests {
   /// The first flaw counts: path, key, signature, time.
   @Test func signedRequestsAreCheckedInOrder() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let right =
           "symbol=BTCUSD&timestamp=1790000000000&recvWindow=5000"
           + "&signature=2d0d46b451fe61a153e539f7cb8e1f888b6f2f2302b2653e9e427cf1522c322c"
@@ -85,7 +85,7 @@ struct DoorTests {
     ]
     try await withLonelyGateway { _, address in
       for (text, status) in cases {
-        try await DoorClient.connect(to: address) { client in
+        try await HTTPTestClient.connect(to: address) { client in
           // What came before it is answered first.
           try await client.request("GET /api/v3/ping")
           try await client.send(Array(text.utf8))
@@ -104,7 +104,7 @@ struct DoorTests {
     try await withLonelyGateway {
       $0.requestsPerMinute = 2
     } _: { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         for _ in 0..<3 { try await client.request("GET /api/v3/ping") }
         // A minute may end between them.
         let statuses = [try await client.answer().status, try await client.answer().status]
@@ -122,7 +122,7 @@ struct DoorTests {
     try await withLonelyGateway {
       $0.origins = ["https://desk.example"]
     } _: { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         for (origin, status, code) in [
           ("http://127.0.0.1", 204, "-1102"), ("https://desk.example", 204, "-1102"),
           ("https://other.example", 405, "-2015"),
@@ -137,7 +137,7 @@ struct DoorTests {
         }
       }
       // A name that leads here may be anybody's.
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let text = "POST /api/v3/order HTTP/1.1\r\nHost: other.example\r\nOrigin: http://other.example\r\n\r\n"
         try await client.send(Array(text.utf8))
         #expect(try await client.answer().body.contains("-2015"))
@@ -147,7 +147,7 @@ struct DoorTests {
 
   @Test func demoKeysAreForLoopbackOnly() async throws {
     try await withLonelyGateway(on: "0.0.0.0") { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("POST /api/v3/userDataStream", "X-MBX-APIKEY: demo-7\r\n")
         #expect(try await client.answer().status == 401)
       }
@@ -156,7 +156,7 @@ struct DoorTests {
 
   @Test func listenKeysBelongToTheirOwner() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         func ask(_ method: String, _ query: String = "", by key: String = "demo-7") async throws -> String {
           try await client.request("\(method) /api/v3/userDataStream\(query)", "X-MBX-APIKEY: \(key)\r\n")
           return try await client.answer().body

@@ -61,25 +61,25 @@ struct MarketStreamTests {
   @Test func whoReadsSlowlyHearsEverythingAtOnce() throws {
     let feed = Feed(try #require(Stream("btcusd@depth@100ms", Self.markets)))
     let (quick, slow) = (Socket(), Socket())
-    #expect(feed.add(quick, told: 5) && feed.add(slow, told: 5) && !feed.add(slow, told: 0))
+    #expect(feed.add(quick, sent: 5) && feed.add(slow, sent: 5) && !feed.add(slow, sent: 0))
     var made = 0
-    func tell(_ now: UInt64, isForced: Bool = false) {
-      feed.tell(now, isForced: isForced) { told in
+    func publish(_ now: UInt64, isForced: Bool = false) {
+      feed.publish(now, isForced: isForced) { sent in
         made += 1
-        return [JSON.array { $0.element("\(told + 1)-\(now)") }]
+        return [JSON.array { $0.element("\(sent + 1)-\(now)") }]
       }
     }
-    tell(5)
-    tell(7)
+    publish(5)
+    publish(7)
     slow.isWritable = false
-    tell(8)
-    tell(9)
-    tell(9)
-    #expect(feed.toldMin == 7)
+    publish(8)
+    publish(9)
+    publish(9)
+    #expect(feed.sentMin == 7)
     slow.isWritable = true
-    tell(9)
+    publish(9)
     slow.isWritable = false
-    tell(10, isForced: true)
+    publish(10, isForced: true)
     #expect(quick.texts == [#"["6-7"]"#, #"["8-8"]"#, #"["9-9"]"#, #"["10-10"]"#])
     #expect(slow.texts == [#"["6-7"]"#, #"["8-9"]"#, #"["10-10"]"#])
     #expect(made == 5)
@@ -92,8 +92,8 @@ struct MarketStreamTests {
     var followers = MarketFollowers()
     let streams = try ["btcusd@trade", "btcusd@depth", "gold@trade"].map { try #require(Stream($0, Self.markets)) }
     let (one, other) = (Socket(), Socket())
-    for stream in streams { followers.add(one, stream, told: 0) }
-    followers.add(other, streams[0], told: 0)
+    for stream in streams { followers.add(one, stream, sent: 0) }
+    followers.add(other, streams[0], sent: 0)
     followers.remove(one, streams[2])
     #expect(Set(followers.feeds.keys) == [bitcoin.dot])
     followers.remove(one, nil)

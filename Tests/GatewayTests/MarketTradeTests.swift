@@ -70,23 +70,23 @@ struct MarketTradeTests {
     let trades = MarketHistory(&random, count: 3_000, gap: 0).trades
     var sequence = TradeSequence()
     var handed: [StoredFill] = []
-    var told = random.pick(0...100)
-    let start = told
+    var sent = random.pick(0...100)
+    let start = sent
     func update(_ range: Range<Int>) -> TapeUpdate {
       TapeUpdate(through: UInt64(range.upperBound), trades: Array(trades[range]))
     }
-    handed += sequence.take(update(told..<told))
-    while told < trades.count {
+    handed += sequence.take(update(sent..<sent))
+    while sent < trades.count {
       if random.chance(1, of: 10) {
         // Another connection, to a node that is ahead or behind.
         sequence.disconnect()
-        told = min(max(start, told + random.pick(-50...50)), trades.count)
-        handed += sequence.take(update(told..<told))
-        #expect(sequence.isAheadOfNode == (told < sequence.last ?? 0))
+        sent = min(max(start, sent + random.pick(-50...50)), trades.count)
+        handed += sequence.take(update(sent..<sent))
+        #expect(sequence.isAheadOfNode == (sent < sequence.last ?? 0))
       }
-      let next = min(told + random.pick(0...40), trades.count)
-      handed += sequence.take(update(told..<next))
-      told = next
+      let next = min(sent + random.pick(0...40), trades.count)
+      handed += sequence.take(update(sent..<next))
+      sent = next
       if let missing = sequence.missing, random.chance(1, of: 2) {
         handed += sequence.fill(trades.filter { missing.contains($0.number) })
       }

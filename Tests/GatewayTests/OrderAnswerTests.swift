@@ -24,14 +24,14 @@ struct OrderAnswerTests {
 
   /// 503 says that nothing has happened.
   @Test(arguments: [false, true]) func aRefusalIsUncertainIfAnotherNodeMayHaveTheCommand(wasSentBefore: Bool) async {
-    let fate = await withCheckedContinuation { waiter in
+    let completion = await withCheckedContinuation { waiter in
       let submission = Submission(
         .cancelAll(CancelAll(account: AccountID(7))), Market.bitcoin.instrument.symbol, name: nil,
         deadlineMilliseconds: 0, waiter)
       submission.wasSentBefore = wasSentBefore
       submission.refuse(.refused(RequestRefusal(.notReady, "this node only follows")))
     }
-    let status = if case .failed(let error) = fate { error.status } else { 0 }
+    let status = if case .failed(let error) = completion { error.status } else { 0 }
     #expect(status == (wasSentBefore ? 504 : 503))
   }
 
@@ -103,11 +103,11 @@ struct OrderAnswerTests {
         "cumulativeQuoteQty":"0.0000000000","status":"NEW","timeInForce":"GTC","type":"LIMIT","side":"SELL",\
         "workingTime":1790000000123,"selfTradePreventionMode":"NONE"}}
         """)
-    #expect(order.flaw(ofAmendTo: 1) == nil)
-    #expect(order.flaw(ofAmendTo: 50_000_000)?.message == "The requested action would change no state; rejecting")
-    #expect(order.flaw(ofAmendTo: 50_000_001)?.message == "Order amend (quantity increase) is not supported.")
-    #expect(Self.partlyFilled.flaw(ofAmendTo: 25_000_000)?.message == "Unsupported order combination")
-    #expect(order.cancelled().flaw(ofAmendTo: 1)?.message == "Unknown order sent.")
+    #expect(order.refusal(ofAmendTo: 1) == nil)
+    #expect(order.refusal(ofAmendTo: 50_000_000)?.message == "The requested action would change no state; rejecting")
+    #expect(order.refusal(ofAmendTo: 50_000_001)?.message == "Order amend (quantity increase) is not supported.")
+    #expect(Self.partlyFilled.refusal(ofAmendTo: 25_000_000)?.message == "Unsupported order combination")
+    #expect(order.cancelled().refusal(ofAmendTo: 1)?.message == "Unknown order sent.")
   }
 
   @Test(

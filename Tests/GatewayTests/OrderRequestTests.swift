@@ -16,7 +16,7 @@ struct OrderRequestTests {
     return try OrderRequest(Parameters(pairs), .bitcoin, account: AccountID(7), nowMilliseconds: now)
   }
 
-  private static func flaw(_ text: String) -> APIError? {
+  private static func refusal(_ text: String) -> APIError? {
     do throws(APIError) {
       _ = try request(text)
       return nil
@@ -62,8 +62,8 @@ struct OrderRequestTests {
   @Test func datesMayBeInMicroseconds() throws {
     let text = "side=SELL&quantity=1&type=LIMIT&price=1&timeInForce=GTD&goodTillDate="
     #expect(try Self.request(text + "1790000000001000").order.expiry == Stamp(milliseconds: 1_790_000_000_001))
-    #expect(Self.flaw(text + "1790000000000") == .invalid("goodTillDate"))
-    #expect(Self.flaw(text + "9223372036854775807") == .invalid("goodTillDate"))
+    #expect(Self.refusal(text + "1790000000000") == .invalid("goodTillDate"))
+    #expect(Self.refusal(text + "9223372036854775807") == .invalid("goodTillDate"))
   }
 
   @Test func aClientsClockMayBeAhead() throws {
@@ -111,11 +111,11 @@ struct OrderRequestTests {
     ("side=BUY&type=LIMIT&quantity=1&price=1&timeInForce=GTC&icebergQty=2", .icebergQuantity),
     ("side=BUY&type=LIMIT&quantity=1&price=1&timeInForce=GTC&icebergQty=0.00099999", .icebergParts),
   ])
-  func aFlawIsTold(_ text: String, _ error: APIError) { #expect(Self.flaw(text) == error) }
+  func aFlawIsTold(_ text: String, _ error: APIError) { #expect(Self.refusal(text) == error) }
 
   @Test func parametersComeBeforeTheGrid() {
     let offGrid = "side=BUY&type=LIMIT&quantity=0&price=0.001&timeInForce=GTC"
-    #expect(Self.flaw(offGrid) == .priceFilter)
-    #expect(Self.flaw(offGrid + "&finalWithin=x") == .illegal("finalWithin", range: Parameters.integerRange))
+    #expect(Self.refusal(offGrid) == .priceFilter)
+    #expect(Self.refusal(offGrid + "&finalWithin=x") == .illegal("finalWithin", range: Parameters.integerRange))
   }
 }

@@ -20,7 +20,7 @@ import Testing
 
   @Test func thePageIsOneFileThatMayRunItsOwnScriptOnly() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("GET /")
         let page = try await client.answer()
         #expect(page.headers["content-type"] == "text/html; charset=utf-8")
@@ -35,7 +35,7 @@ import Testing
 
   @Test func withoutANodeMetricsSaySoAndQuestionsAreRefused() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let cases = [
           ("GET /rialto/v1/status", 503), ("GET /rialto/v1/hash", 503), ("GET /rialto/v1/hash?checkpoint=x", 400),
           ("POST /rialto/v1/status", 405), ("POST /rialto/v1/events", 405), ("GET /rialto/v1/nothing", 404),
@@ -60,7 +60,7 @@ import Testing
     try await withLonelyGateway {
       $0.demo = demo
     } _: { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let cases = [
           ("POST /rialto/v1/demo/kill?node=n1", "https://other.example", 403),
           ("GET /rialto/v1/demo/kill?node=n2", "http://127.0.0.1", 405),
@@ -83,7 +83,7 @@ import Testing
     try await withLonelyGateway(on: "0.0.0.0") {
       $0.demo = demo
     } _: { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("POST /rialto/v1/demo/heal")
         #expect(try await client.answer().status == 404)
         #expect(demo.actions.withLock { $0.isEmpty })
@@ -93,14 +93,14 @@ import Testing
 
   @Test func aStreamEndsWithItsClientAndWithTheGateway() async throws {
     try await withLonelyGateway(stops: false) { gateway, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("GET /rialto/v1/events")
         let head = try await client.answer()
         #expect(head.headers["content-type"] == "text/event-stream" && head.headers["content-length"] == nil)
         #expect(await gateway.streamCount == 1)
       }
       while await gateway.streamCount > 0 { try await Task.sleep(for: .milliseconds(10)) }
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("GET /rialto/v1/events")
         #expect(try await client.answer().status == 200)
         await gateway.stop()

@@ -11,7 +11,7 @@ struct SocketAccountTests {
     async throws
   {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws/\(name)")
         #expect(try await client.frame().hasPrefix(#"{"e":"listenKeyExpired""#))
         #expect(try await client.frame().hasPrefix("close 1008 no such listen key"))
@@ -22,7 +22,7 @@ struct SocketAccountTests {
   @Test func otherStreamsOutlastAnUnknownListenKey() async throws {
     let name = String(repeating: "k", count: 64)
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/stream?streams=btcusd@trade/\(name)")
         #expect(try await client.frame().hasPrefix(#"{"stream":"\#(name)","data":{"e":"listenKeyExpired""#))
         try await client.say(#"{"method":"SUBSCRIBE","params":["\#(name)"],"id":1}"#)
@@ -35,7 +35,7 @@ struct SocketAccountTests {
     try await withLonelyGateway {
       $0.requestsPerMinute = 1
     } _: { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3")
         // A minute may end in between.
         var answer = ""
@@ -51,7 +51,7 @@ struct SocketAccountTests {
 
   @Test func anOrderIsToldItsAccountsLimitEvenIfItFails() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3")
         var answer: String
         // On a busy machine a request can be too old when it arrives.
@@ -70,7 +70,7 @@ struct SocketAccountTests {
 
   @Test func whatASessionCannotDoIsNamed() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3")
         for (request, word) in [
           (#""session.status","params":{"colour":1}"#, "'colour'"), (#""ping","params":[1]"#, "'params'"),

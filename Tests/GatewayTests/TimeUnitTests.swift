@@ -33,7 +33,7 @@ struct TimeUnitTests {
       text.firstRange(of: "\"\(name)\":").map { text[$0.upperBound...].prefix(while: \.isNumber).count }
     }
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.request("GET /api/v3/time", "X-MBX-TIME-UNIT: microsecond\r\n")
         #expect(digits(try await client.answer().body, after: "serverTime") == 16)
         try await client.request("GET /api/v3/time")

@@ -91,7 +91,7 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   /// The node whose market is shown: one that keeps up, if there is any.
-  private static func address(of picture: ClusterPicture) -> Address? {
+  private static func address(of picture: ClusterReport) -> Address? {
     (picture.nodes.first { $0.verdict == .agrees && $0.isMember } ?? picture.nodes.first { $0.state == .up })?.address
   }
 
@@ -142,7 +142,7 @@ struct TopCommand: AsyncParsableCommand {
 private struct TopTotals {
   private var seen: [(at: ContinuousClock.Instant, orders: UInt64, fills: UInt64)] = []
 
-  mutating func rates(_ cluster: ClusterPicture) -> (orders: Int, fills: Int)? {
+  mutating func rates(_ cluster: ClusterReport) -> (orders: Int, fills: Int)? {
     let statuses = cluster.nodes.compactMap(\.reading?.status)
     guard let orders = statuses.map(\.orders).max(), let fills = statuses.map(\.fills).max() else { return nil }
     let now = ContinuousClock.now

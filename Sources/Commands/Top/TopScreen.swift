@@ -8,7 +8,7 @@ struct TopScreen {
   /// Below this the trades are left out.
   private static let tradesColumnsMin = 76
 
-  let cluster: ClusterPicture
+  let cluster: ClusterReport
   let market: TopMarket.Picture?
   /// Of the whole cluster, in a second; nil until there are two pictures.
   var rates: (orders: Int, fills: Int)?
@@ -40,7 +40,7 @@ struct TopScreen {
   }
 
   private var verdict: StyledText {
-    func names(_ isMeant: (ClusterPicture.Node) -> Bool) -> String? {
+    func names(_ isMeant: (ClusterReport.Node) -> Bool) -> String? {
       let names = cluster.nodes.filter(isMeant).map(\.name)
       return names.isEmpty ? nil : names.joined(separator: ", ")
     }
@@ -84,7 +84,7 @@ struct TopScreen {
   }
 
   /// The worst that can be said of it.
-  private static func state(_ node: ClusterPicture.Node) -> StyledText {
+  private static func state(_ node: ClusterReport.Node) -> StyledText {
     guard let status = node.reading?.status else { return StyledText(node.state.rawValue, .red) }
     if node.verdict == .differs { return StyledText("DIFFERS", .alarm) }
     if status.health != "sound" { return StyledText(status.health, status.serves ? .yellow : .alarm) }

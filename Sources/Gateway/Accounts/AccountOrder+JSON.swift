@@ -52,7 +52,7 @@ extension AccountOrder {
 
   /// `clientOrderId`.
   var name: String {
-    detail.clientOrderID.isNone ? OrderWords.name(of: dot) : detail.clientOrderID.description
+    detail.clientOrderID.isNone ? APINames.name(of: dot) : detail.clientOrderID.description
   }
 
   var status: String { ending.status }
@@ -159,9 +159,9 @@ extension AccountOrder {
     json["origQuoteOrderQty"] = market.money(0)
     json["cummulativeQuoteQty"] = filledMoney(market)
     json["status"] = status
-    json["timeInForce"] = OrderWords.word(detail.timeInForce)
-    json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
-    json["side"] = OrderWords.word(detail.side)
+    json["timeInForce"] = APINames.word(detail.timeInForce)
+    json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
+    json["side"] = APINames.word(detail.side)
   }
 
   private func writeStop(_ market: Market, to json: inout JSON) {
@@ -170,7 +170,7 @@ extension AccountOrder {
   }
 
   private func writeRest(_ market: Market, to json: inout JSON) {
-    json["selfTradePreventionMode"] = OrderWords.word(detail.selfTradePrevention)
+    json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
     if detail.expiry != .zero { json[time: "goodTillDate"] = detail.expiry.milliseconds }
     if preventedLotsInAll != 0 { json["preventedQuantity"] = market.quantity(preventedLotsInAll) }
     if let reason = ending.expiryReason { json["expiryReason"] = reason }

@@ -11,7 +11,7 @@ final class AccountSession: @unchecked Sendable {
   static let openOrdersMax = 200_000
 
   let account: AccountID
-  private unowned let rooms: AccountSessions
+  private unowned let sessions: AccountSessions
   private(set) var book = AccountBook()
   /// Stamp of the last entry that is in `book`.
   private(set) var changed = Stamp.zero
@@ -24,7 +24,7 @@ final class AccountSession: @unchecked Sendable {
 
   // Connection
   /// Connects it, again and again.
-  var keeper: Task<Void, Never>?
+  var connectionTask: Task<Void, Never>?
   private(set) var client: RialtoClient?
   /// Number of the connection that counts; what earlier ones still say does not.
   private(set) var connection = 0
@@ -34,15 +34,15 @@ final class AccountSession: @unchecked Sendable {
   private(set) var wasReady = false
   private(set) var isClosed = false
   private var opening: [AccountOrder] = []
-  private var openers: [CheckedContinuation<APIError?, Never>] = []
-  private var loser: CheckedContinuation<ClientError, Never>?
+  private var readyWaiters: [CheckedContinuation<APIError?, Never>] = []
+  private var lossWaiter: CheckedContinuation<ClientError, Never>?
   private var loss = ClientError.closed
 
   private(set) var followers: [any EventSink] = []
   /// Are told tentative states of orders, too.
   private(set) var watchers: [EventStream] = []
   /// Entries that they are told once an instrument is known, and what these are called if they are cancels.
-  var untold: [(entry: AccountEntry, cancel: String)] = []
+  var unreported: [(entry: AccountEntry, cancel: String)] = []
 
   /// Everything up to here is final, and was told before the last tick.
   var finalStamp = Stamp.zero
@@ -59,23 +59,23 @@ final class AccountSession: @unchecked Sendable {
   private var entries: UInt64 = 0
   private var entriesAtTick: UInt64 = 0
 
-  init(_ account: AccountID, _ rooms: AccountSessions) {
+  init(_ account: AccountID, _ sessions: AccountSessions) {
     self.account = account
-    self.rooms = rooms
+    self.sessions = sessions
   }
 
   // MARK: Connection
 
-  /// Tells `opener` once the room is ready, or why it will not be.
-  func whenReady(_ opener: CheckedContinuation<APIError?, Never>) {
-    if isReady { return opener.resume(returning: nil) }
-    if isClosed { return opener.resume(returning: .closing) }
-    openers.append(opener)
+  /// Tells `waiter` once the room is ready, or why it will not be.
+  func whenReady(_ waiter: CheckedContinuation<APIError?, Never>) {
+    if isReady { return waiter.resume(returning: nil) }
+    if isClosed { return waiter.resume(returning: .closing) }
+    readyWaiters.append(waiter)
   }
 
-  /// Tells `loser` once the connection is lost.
-  func whenLost(_ loser: CheckedContinuation<ClientError, Never>) {
-    if client == nil { loser.resume(returning: loss) } else { self.loser = loser }
+  /// Tells `lossWaiter` once the connection is lost.
+  func whenLost(_ lossWaiter: CheckedContinuation<ClientError, Never>) {
+    if client == nil { lossWaiter.resume(returning: loss) } else { self.lossWaiter = lossWaiter }
   }
 
   func begin(_ client: RialtoClient) {
@@ -87,15 +87,15 @@ final class AccountSession: @unchecked Sendable {
     book = AccountBook(opening)
     opening = []
     (isReady, wasReady) = (true, true)
-    tellOpeners(nil)
+    resumeReadyWaiters(nil)
     let waiting = unsent
     unsent = []
     for submission in waiting { send(submission) }
   }
 
-  func tellOpeners(_ error: APIError?) {
-    for opener in openers { opener.resume(returning: error) }
-    openers = []
+  func resumeReadyWaiters(_ error: APIError?) {
+    for waiter in readyWaiters { waiter.resume(returning: error) }
+    readyWaiters = []
   }
 
   /// What was not final is sent again: an order's client order id lets it take effect once.
@@ -112,14 +112,14 @@ final class AccountSession: @unchecked Sendable {
     for submission in again { submission.wasSentBefore = true }
     unsent = again + unsent
     loss = error
-    loser?.resume(returning: error)
-    loser = nil
+    lossWaiter?.resume(returning: error)
+    lossWaiter = nil
   }
 
   func close() {
     guard !isClosed else { return }
     isClosed = true
-    tellOpeners(.closing)
+    resumeReadyWaiters(.closing)
     loseConnection(.closed)
     giveUpUnsent { _ in true }
   }
@@ -154,7 +154,7 @@ final class AccountSession: @unchecked Sendable {
     case .accepted(let acceptance) where isCurrent: take(acceptance, submission)
     case .refused(let refusal):
       submission.refusals += 1
-      guard refusal.mayBeTakenElsewhere, submission.refusals < rooms.nodes else {
+      guard refusal.mayBeTakenElsewhere, submission.refusals < sessions.nodes else {
         return submission.refuse(.refused(refusal))
       }
       unsent.append(submission)
@@ -172,10 +172,10 @@ final class AccountSession: @unchecked Sendable {
     submission.events = []
     tentative[acceptance.dot] = submission
     if let id = submission.clientOrderID, firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
-    if rooms.isFinalityStopped || submission.deadlineMilliseconds <= AccountSessions.now() {
+    if sessions.isFinalityStopped || submission.deadlineMilliseconds <= AccountSessions.now() {
       stopWaiting(for: acceptance.dot)
     } else {
-      rooms.expire(acceptance.dot, of: self, atMilliseconds: submission.deadlineMilliseconds)
+      sessions.expire(acceptance.dot, of: self, atMilliseconds: submission.deadlineMilliseconds)
     }
   }
 
@@ -213,17 +213,17 @@ final class AccountSession: @unchecked Sendable {
     }
   }
 
-  private func take(_ told: AccountEntry) {
-    var entry = told
+  private func take(_ received: AccountEntry) {
+    var entry = received
     func isOld(_ event: AccountEvent) -> Bool { event.kind == .expired && book.orders[event.order.dot] == nil }
     if entry.events.contains(where: isOld) { entry.events.removeAll(where: isOld) }
     entries += 1
-    rooms.isFinalityStopped = false
+    sessions.isFinalityStopped = false
     changed = entry.stamp
     for event in entry.events { book.take(event) }
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
-      tellFollowers(entry, cancel: submission?.name ?? OrderWords.name(of: entry.entry))
+      notifyFollowers(entry, cancel: submission?.name ?? APINames.name(of: entry.entry))
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }
@@ -241,7 +241,7 @@ final class AccountSession: @unchecked Sendable {
       if !watchers.isEmpty, isCutOff || isCorrection || !update.flags.contains(.final),
         let order = self[.dot(update.entry)]?.after(update)
       {
-        rooms.gateway?.assumeIsolated { $0.tellWatchers(of: self, order, isCorrection: isCorrection) }
+        sessions.gateway?.assumeIsolated { $0.notifyWatchers(of: self, order, isCorrection: isCorrection) }
       }
       if isCutOff { removeTentative(update.entry)?.refuse(RejectReason.sealed.apiError) }
     }
@@ -270,11 +270,11 @@ final class AccountSession: @unchecked Sendable {
     if watchers.isEmpty { client?.setUpdates(false) }
   }
 
-  private func tellFollowers(_ entry: AccountEntry, cancel: String) {
-    rooms.gateway?.assumeIsolated { $0.tell(entry, cancel: cancel, in: self) }
+  private func notifyFollowers(_ entry: AccountEntry, cancel: String) {
+    sessions.gateway?.assumeIsolated { $0.publish(entry, cancel: cancel, in: self) }
   }
 
-  func tell(_ json: JSON) {
+  func publish(_ json: JSON) {
     let event = SocketEvent(json)
     for follower in followers { follower.send(event) }
   }
@@ -283,7 +283,7 @@ final class AccountSession: @unchecked Sendable {
   func loseFollowers() {
     let lost = followers
     followers = []
-    untold = []
+    unreported = []
     for follower in lost { follower.lose() }
     for stream in watchers { stream.close() }
   }
@@ -305,7 +305,7 @@ final class AccountSession: @unchecked Sendable {
   }
 
   /// Orders from the moment that they are sent until they are final, each once.
-  var ordersUnderWay: [Submission] {
+  var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
     // Of several with one id, any may be the one that takes effect.
     return (Array(tentative.values) + unanswered.values + unsent).sorted { $0.hold > $1.hold }.filter { submission in
@@ -341,11 +341,11 @@ final class AccountSession: @unchecked Sendable {
   func expire(_ now: UInt64) -> Bool {
     guard isReady, book.isDue(atMilliseconds: now) else { return false }
     for event in book.expire(through: finalStamp) where isFollowed {
-      tellFollowers(AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event]), cancel: "")
+      notifyFollowers(AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event]), cancel: "")
     }
     return true
   }
 
   /// Nobody would miss it.
-  var isIdle: Bool { tentative.isEmpty && unsent.isEmpty && openers.isEmpty && !isFollowed }
+  var isIdle: Bool { tentative.isEmpty && unsent.isEmpty && readyWaiters.isEmpty && !isFollowed }
 }

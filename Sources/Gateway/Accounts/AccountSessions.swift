@@ -6,9 +6,9 @@ import RialtoClient
 /// Belongs to the gateway's event loop.
 final class AccountSessions: @unchecked Sendable {
   /// Each has a connection. Beyond it the one that has rested longest is closed; if none rests, new ones are refused.
-  static let roomsMax = 512
+  static let sessionsMax = 512
   /// After so long without a request a room is closed.
-  static let restMillisecondsMax: Int64 = 300_000
+  static let idleMillisecondsMax: Int64 = 300_000
   static let tickMilliseconds: Int64 = 250
   /// Waits that end within the same so many milliseconds share a timer.
   private static let timerMilliseconds: Int64 = 16
@@ -25,7 +25,7 @@ final class AccountSessions: @unchecked Sendable {
   private var assets = Assets(Markets())
   private let loop: any EventLoop
   private var ticks: RepeatedTask?
-  private var due: [Int64: [(room: AccountSession, entry: Dot)]] = [:]
+  private var due: [Int64: [(session: AccountSession, entry: Dot)]] = [:]
   /// The last client order id that was made up. Its upper half tells gateways apart, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
@@ -59,26 +59,26 @@ final class AccountSessions: @unchecked Sendable {
   /// - Throws: `unavailable` if there are too many.
   func add(_ account: AccountID, of gateway: Gateway) throws(APIError) -> AccountSession {
     self.gateway = gateway
-    if all.count >= Self.roomsMax {
-      let resting = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
-      guard let resting else { throw .unavailable("Too many accounts are in use.") }
-      close(resting)
+    if all.count >= Self.sessionsMax {
+      let idle = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
+      guard let idle else { throw .unavailable("Too many accounts are in use.") }
+      close(idle)
     }
-    let room = AccountSession(account, self)
-    all[account] = room
+    let session = AccountSession(account, self)
+    all[account] = session
     if ticks == nil {
       let delay = TimeAmount.milliseconds(Self.tickMilliseconds)
       ticks = loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { [self] _ in
         self.gateway?.assumeIsolated { $0.tickAccounts() }
       }
     }
-    return room
+    return session
   }
 
-  func close(_ room: AccountSession) {
-    room.close()
-    guard all[room.account] === room else { return }
-    all[room.account] = nil
+  func close(_ session: AccountSession) {
+    session.close()
+    guard all[session.account] === session else { return }
+    all[session.account] = nil
     if all.isEmpty {
       ticks?.cancel()
       ticks = nil
@@ -88,12 +88,12 @@ final class AccountSessions: @unchecked Sendable {
   // MARK: Time
 
   /// Stops waiting for an entry to become final.
-  func expire(_ entry: Dot, of room: AccountSession, atMilliseconds time: Int64) {
+  func expire(_ entry: Dot, of session: AccountSession, atMilliseconds time: Int64) {
     let timer = time / Self.timerMilliseconds + 1
-    due[timer, default: []].append((room, entry))
+    due[timer, default: []].append((session, entry))
     guard due[timer]?.count == 1 else { return }
     loop.scheduleTask(deadline: .uptimeNanoseconds(UInt64(timer * Self.timerMilliseconds) * 1_000_000)) { [self] in
-      for (room, entry) in due.removeValue(forKey: timer) ?? [] { room.stopWaiting(for: entry) }
+      for (session, entry) in due.removeValue(forKey: timer) ?? [] { session.stopWaiting(for: entry) }
     }
   }
 
@@ -101,9 +101,9 @@ final class AccountSessions: @unchecked Sendable {
   func tick() -> AccountSession? {
     let now = Self.now()
     var stuck: AccountSession?
-    for room in Array(all.values) {
-      if room.tick(now) { stuck = room }
-      if room.isIdle, now - room.lastUsedMilliseconds > Self.restMillisecondsMax { close(room) }
+    for session in Array(all.values) {
+      if session.tick(now) { stuck = session }
+      if session.isIdle, now - session.lastUsedMilliseconds > Self.idleMillisecondsMax { close(session) }
     }
     return stuck
   }

@@ -6,7 +6,7 @@ extension APIError {
 
 extension AccountOrder {
   /// Why its quantity cannot be lowered to so many lots; nil if it can.
-  func flaw(ofAmendTo lots: Int64) -> APIError? {
+  func refusal(ofAmendTo lots: Int64) -> APIError? {
     if detail.status.isTerminal { return .notAmended("Unknown order sent.") }
     // Without what self-trade prevention took: from an amend on, that does not count any more.
     if lots == detail.quantityLots { return .notAmended("The requested action would change no state; rejecting") }
@@ -33,11 +33,11 @@ extension AccountOrder {
         json["quoteOrderQty"] = market.money(0)
         json["cumulativeQuoteQty"] = filledMoney(market)
         json["status"] = status
-        json["timeInForce"] = OrderWords.word(detail.timeInForce)
-        json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
-        json["side"] = OrderWords.word(detail.side)
+        json["timeInForce"] = APINames.word(detail.timeInForce)
+        json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
+        json["side"] = APINames.word(detail.side)
         json[time: "workingTime"] = workingTime
-        json["selfTradePreventionMode"] = OrderWords.word(detail.selfTradePrevention)
+        json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
       }
     }
   }
@@ -53,10 +53,10 @@ extension Gateway {
     guard let order = try await find(naming.references, of: account, isOpen: true), naming.fits(order, market)
     else { throw .notAmended("Unknown order sent.") }
     if let name = parameters["newClientOrderId"], name != order.name { throw .invalid("newClientOrderId") }
-    if let flaw = order.flaw(ofAmendTo: lots) { throw flaw }
+    if let refusal = order.refusal(ofAmendTo: lots) { throw refusal }
     let amend = Amend(
       account: account, target: .dot(order.dot), targetStamp: order.detail.stamp, priceTicks: nil, quantityLots: lots)
-    switch await submit(.amend(amend), market, within: within, try await room(account)) {
+    switch await submit(.amend(amend), market, within: within, try await session(account)) {
     case .final(let entry, let wasSentBefore):
       if let change = entry.events.last(where: { $0.order.dot == order.dot }) {
         return change.order.amended(market, by: entry.entry)

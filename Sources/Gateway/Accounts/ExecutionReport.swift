@@ -35,9 +35,9 @@ struct ExecutionReport: Sendable {
       json[time: "E"] = sentMilliseconds
       json["s"] = market.name
       json["c"] = wasCancelled ? cancel : order.name
-      json["S"] = OrderWords.word(detail.side)
-      json["o"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
-      json["f"] = OrderWords.word(detail.timeInForce)
+      json["S"] = APINames.word(detail.side)
+      json["o"] = APINames.word(detail.type, postOnly: detail.postOnly)
+      json["f"] = APINames.word(detail.timeInForce)
       json["q"] = market.quantity(order.originalLots)
       json["p"] = market.price(detail.priceTicks)
       json["P"] = market.price(detail.stopPriceTicks)
@@ -64,7 +64,7 @@ struct ExecutionReport: Sendable {
       json["Z"] = order.filledMoney(market)
       json["Y"] = market.money(event.trade?.value ?? 0)
       json["Q"] = market.money(0)
-      json["V"] = OrderWords.word(detail.selfTradePrevention)
+      json["V"] = APINames.word(detail.selfTradePrevention)
       if order.workingTime >= 0 { json[time: "W"] = order.workingTime }
       if wasPrevented {
         json["A"] = market.quantity(order.preventedLotsInAll)

@@ -6,17 +6,17 @@ extension Gateway {
   /// whoever asked wraps them.
   func follow(_ account: AccountID, _ sink: any EventSink) async throws(APIError) {
     // Balances are told as well.
-    try await countedRoom(account).follow(sink)
+    try await sessionWithBalances(account).follow(sink)
   }
 
   func unfollow(_ account: AccountID, _ sink: any EventSink) { accounts.all[account]?.unfollow(sink) }
 
   /// Tells the followers of an account what an entry did to its orders.
   /// - Parameter cancel: what the entry is called, if it is a cancel.
-  func tell(_ entry: AccountEntry, cancel: String, in room: AccountSession) {
-    if room.untold.isEmpty, knowsMarkets(of: entry) { return report(entry, cancel, in: room) }
-    room.untold.append((entry, cancel))
-    if room.untold.count == 1 { Task { await tellUntold(in: room) } }
+  func publish(_ entry: AccountEntry, cancel: String, in session: AccountSession) {
+    if session.unreported.isEmpty, knowsMarkets(of: entry) { return report(entry, cancel, in: session) }
+    session.unreported.append((entry, cancel))
+    if session.unreported.count == 1 { Task { await reportBacklog(in: session) } }
   }
 
   private func knowsMarkets(of entry: AccountEntry) -> Bool {
@@ -24,31 +24,31 @@ extension Gateway {
   }
 
   /// An instrument was defined a moment ago. What comes until it is known waits, so that everything keeps its order.
-  private func tellUntold(in room: AccountSession) async {
+  private func reportBacklog(in session: AccountSession) async {
     try? await synchronizeMarket(withInstruments: true)
-    let entries = room.untold
-    room.untold = []
+    let entries = session.unreported
+    session.unreported = []
     for (entry, cancel) in entries {
-      guard knowsMarkets(of: entry) else { return room.loseFollowers() }
-      report(entry, cancel, in: room)
+      guard knowsMarkets(of: entry) else { return session.loseFollowers() }
+      report(entry, cancel, in: session)
     }
   }
 
-  private func report(_ entry: AccountEntry, _ cancel: String, in room: AccountSession) {
-    tellWatchers(of: room, entry)
-    guard !room.followers.isEmpty else { return }
+  private func report(_ entry: AccountEntry, _ cancel: String, in session: AccountSession) {
+    notifyWatchers(of: session, entry)
+    guard !session.followers.isEmpty else { return }
     var assets: [String] = []
     let now = market.milliseconds
     for event in entry.events where event.order.detail.rejectReason != .repeated {
       guard let market = market.markets[event.order.detail.symbol] else { continue }
       let report = ExecutionReport(
         event: event, stamp: entry.stamp, cancel: cancel, number: accounts.nextReport(), sentMilliseconds: now)
-      room.tell(report.json(market))
+      session.publish(report.json(market))
       if event.kind == .rejected { continue }
       for asset in [market.base, market.quote] where !assets.contains(asset) { assets.append(asset) }
     }
     if assets.isEmpty { return }
-    room.tell(.position(balances(in: room, assets), changed: entry.stamp, sentMilliseconds: now))
+    session.publish(.position(balances(in: session, assets), changed: entry.stamp, sentMilliseconds: now))
   }
 }
 

@@ -9,8 +9,8 @@ extension Gateway {
     let omitsZero = try call.parameters.flag("omitZeroBalances") ?? false
     // Assets of new instruments are listed as well.
     try await synchronizeMarket(withInstruments: true)
-    let room = try await countedRoom(account)
-    let balances = balances(in: room, nil).filter { !omitsZero || $0.total != .zero || $0.locked != .zero }
+    let session = try await sessionWithBalances(account)
+    let balances = balances(in: session, nil).filter { !omitsZero || $0.total != .zero || $0.locked != .zero }
     let canTrade = call.account?.scopes.contains(.trade) ?? false
     return JSON.object { json in
       for name: StaticString in ["makerCommission", "takerCommission", "buyerCommission", "sellerCommission"] {
@@ -23,7 +23,7 @@ extension Gateway {
       json["brokered"] = false
       json["requireSelfTradePrevention"] = false
       json["preventSor"] = true
-      json[time: "updateTime"] = room.changed.milliseconds
+      json[time: "updateTime"] = session.changed.milliseconds
       json["accountType"] = "SPOT"
       json.array("balances") { json in
         for balance in balances {
@@ -40,30 +40,30 @@ extension Gateway {
   }
 
   /// - Parameter names: nil for all assets.
-  func balances(in room: AccountSession, _ names: [String]?) -> [Balance] {
+  func balances(in session: AccountSession, _ names: [String]?) -> [Balance] {
     let assets = accounts.assets(of: market.markets)
-    return room.book.balances(names ?? assets.names, assets, market.markets, credit: configuration.credit)
+    return session.book.balances(names ?? assets.names, assets, market.markets, credit: configuration.credit)
   }
 
   /// The room of an account, once the sums of its trades are known.
-  func countedRoom(_ account: AccountID) async throws(APIError) -> AccountSession {
+  func sessionWithBalances(_ account: AccountID) async throws(APIError) -> AccountSession {
     while true {
-      let room = try await room(account)
-      if room.book.isCounted { return room }
-      let connection = room.connection
-      room.beginCounting()
+      let session = try await session(account)
+      if session.book.isCounted { return session }
+      let connection = session.connection
+      session.beginCounting()
       let (holdings, last, instruments) = try await ask(account) { (client) throws(ClientError) in
         let (holdings, last) = try await client.holdings()
         return (holdings, last, try await client.instruments())
       }
       // What a new connection has told was not counted.
-      guard room.connection == connection else { continue }
+      guard session.connection == connection else { continue }
       let symbols = Dictionary(instruments.map { ($0.dot, $0.instrument.symbol) }) { first, _ in first }
       let sums = holdings.compactMap { holding in
         symbols[holding.instrument].map { (symbol: $0, holding: holding) }
       }
-      guard room.count(sums, through: last) else { throw .timeout }
-      return room
+      guard session.count(sums, through: last) else { throw .timeout }
+      return session
     }
   }
 
@@ -74,7 +74,7 @@ extension Gateway {
     let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
     let window = try await byTime(asked, of: account)
     // First, so that one that becomes final meanwhile is not lost between the two.
-    let tentative = try await room(account).tentativeOrders.filter {
+    let tentative = try await session(account).tentativeOrders.filter {
       $0.detail.symbol == market.instrument.symbol && $0.dot.orderNumber >= window.first
         && $0.detail.stamp >= window.start ?? Stamp(milliseconds: window.since)
         && $0.detail.stamp.milliseconds <= window.until
@@ -105,19 +105,19 @@ extension Gateway {
   /// the last list decides, or else the earlier start counts, which skips nothing.
   private func byTime(_ window: HistoryWindow, of account: AccountID) async throws(APIError) -> HistoryWindow {
     guard window.first > 0 else { return window }
-    let room = try await room(account)
+    let session = try await session(account)
     var starts: [Stamp] = []
     for step: UInt64 in [0, 1] {
       guard let dot = Dot(orderNumber: window.first - step) else { continue }
-      var stamp = room[.dot(dot)]?.detail.stamp
+      var stamp = session[.dot(dot)]?.detail.stamp
       if stamp == nil {
         stamp = try await ask(account) { (client) throws(ClientError) in
           try await client.find(.dot(dot), isOpen: false).order?.detail.stamp
         }
       }
       guard let start = stamp.map({ Stamp($0.value + step) }) else { continue }
-      starts = dot == room.lastListed ? [start] : starts + [start]
-      if dot == room.lastListed { break }
+      starts = dot == session.lastListed ? [start] : starts + [start]
+      if dot == session.lastListed { break }
     }
     var byTime = window
     (byTime.start, byTime.since) = (starts.min() ?? .zero, 0)

@@ -8,24 +8,24 @@ extension Gateway {
   /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
   /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
   /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
-  func hold(for order: Order, _ market: Market, in room: AccountSession) -> Hold? {
+  func hold(for order: Order, _ market: Market, in session: AccountSession) -> Hold? {
     let symbol = market.instrument.symbol
     // Only one order with an id takes effect.
-    let underWay = room.ordersUnderWay.filter { $0.clientOrderID != order.clientOrderID }
+    let inFlight = session.ordersInFlight.filter { $0.clientOrderID != order.clientOrderID }
     var hold = AccountOrder(tentative: order, Acceptance(dot: .none, stamp: .zero), symbol).locked
     if order.type == .market, order.side == .buy {
-      let before = underWay.filter { $0.symbol == symbol }.reduce(0) { $0 + $1.lotsToBuy }
+      let before = inFlight.filter { $0.symbol == symbol }.reduce(0) { $0 + $1.lotsToBuy }
       let asks = self.market.book(of: market).asks
       // If the earlier orders have traded already, these lots are the best ones, and cost less.
       let all = asks.value(ofBest: before + UInt128(order.quantityLots))
       hold.value = all == BookSide.valueMax ? all : all - asks.value(ofBest: before)
     }
     var held = AccountBook()
-    for submission in underWay { held.hold(submission.hold, of: submission.symbol) }
+    for submission in inFlight { held.hold(submission.hold, of: submission.symbol) }
     held.hold(hold, of: symbol)
     let asset = order.side == .buy ? market.quote : market.base
     let costs = held.balances([asset], accounts.assets(of: self.market.markets), self.market.markets, credit: 0)
-    guard let balance = balances(in: room, [asset]).first, let cost = costs.first else { return hold }
+    guard let balance = balances(in: session, [asset]).first, let cost = costs.first else { return hold }
     let rest = balance.free - cost.locked
     // A market order into an empty book needs something to pay with, too.
     return rest.isNegative || hold == (0, 0) && rest == .zero ? nil : hold

@@ -47,23 +47,23 @@ extension Gateway {
 
   /// Tells those who watch an account what an entry has made of each order, without the steps in between: they may have
   /// seen the last one already, as tentative.
-  func tellWatchers(of room: AccountSession, _ entry: AccountEntry) {
-    guard !room.watchers.isEmpty else { return }
+  func notifyWatchers(of session: AccountSession, _ entry: AccountEntry) {
+    guard !session.watchers.isEmpty else { return }
     var seen: Set<Dot> = []
     let last = entry.events.reversed().map(\.order).filter { seen.insert($0.dot).inserted }
-    for order in last.reversed() where order.detail.rejectReason != .repeated { tellWatchers(of: room, order) }
+    for order in last.reversed() where order.detail.rejectReason != .repeated { notifyWatchers(of: session, order) }
   }
 
   /// Tells them what an order is now.
-  func tellWatchers(of room: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
-    guard !room.watchers.isEmpty, let market = market.markets[order.detail.symbol] else { return }
+  func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
+    guard !session.watchers.isEmpty, let market = market.markets[order.detail.symbol] else { return }
     let event = ServerEvent(
       "order", at: self.market.milliseconds,
       JSON.object { json in
         order.writeState(market, to: &json)
         json["correction"] = isCorrection
       })
-    for stream in room.watchers { stream.send(event) }
+    for stream in session.watchers { stream.send(event) }
   }
 }
 
@@ -85,8 +85,8 @@ extension AccountOrder {
     json["orderId"] = dot.orderNumber
     json["clientOrderId"] = name
     json["symbol"] = market.name
-    json["side"] = OrderWords.word(detail.side)
-    json["type"] = OrderWords.word(detail.type, postOnly: detail.postOnly)
+    json["side"] = APINames.word(detail.side)
+    json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)

@@ -30,34 +30,37 @@ extension Gateway {
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
     var order = request.order
     if configuration.checksFunds, order.type == .market { try await synchronizeMarket() }
-    let room = configuration.checksFunds ? try await countedRoom(order.account) : try await room(order.account)
-    if let refusal = room.refusal { throw refusal }
+    let session =
+      configuration.checksFunds ? try await sessionWithBalances(order.account) : try await session(order.account)
+    if let refusal = session.refusal { throw refusal }
     // An open order without an id goes by such a name.
-    if let dot = OrderWords.entry(named: order.clientOrderID.description),
-      room.book[.dot(dot)]?.detail.clientOrderID.isNone == true
+    if let dot = APINames.entry(named: order.clientOrderID.description),
+      session.book[.dot(dot)]?.detail.clientOrderID.isNone == true
     {
       throw .duplicate
     }
-    let hold = configuration.checksFunds ? hold(for: order, market, in: room) : (0, 0)
+    let hold = configuration.checksFunds ? hold(for: order, market, in: session) : (0, 0)
     // An open order that is sent again has been paid for, and the book rejects any other one with its id.
-    if hold == nil, room.book[.client(order.clientOrderID)] == nil {
-      return try await answer(unpaid: request, market, room)
+    if hold == nil, session.book[.client(order.clientOrderID)] == nil {
+      return try await answer(unpaid: request, market, session)
     }
     let count = if let counted { counted } else { try limits.countOrder(of: order.account) }
     if let limit = trust.limits[order.account]?.ordersPerSecond,
-      room.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
+      session.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
     {
-      room.pace.count(perSecond: limit, now: .now())
+      session.pace.count(perSecond: limit, now: .now())
     }
     // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
-    switch await submit(.order(order), market, holding: hold ?? (0, 0), within: request.finalWithinMilliseconds, room) {
+    switch await submit(
+      .order(order), market, holding: hold ?? (0, 0), within: request.finalWithinMilliseconds, session)
+    {
     case .final(let entry, _):
       let (placed, trades) = try await placed(by: entry, order.account)
       return Answer(placed.placed(market, request.responseType, trades), orderCount: count)
     case .taken(let acceptance):
       let taken = AccountOrder(tentative: order, acceptance, market.instrument.symbol)
-      let first = await first(named: request.order.clientOrderID, in: room) ?? taken
+      let first = await first(named: request.order.clientOrderID, in: session) ?? taken
       guard first.dot == taken.dot || first.hasTerms(of: taken) else { throw .duplicate }
       return Answer(first.placed(market, request.responseType, []), orderCount: count)
     case .failed(let error): throw error
@@ -66,22 +69,22 @@ extension Gateway {
 
   /// An order that the account cannot pay for is never sent, but it may repeat one that has ended.
   private func answer(
-    unpaid request: OrderRequest, _ market: Market, _ room: AccountSession
+    unpaid request: OrderRequest, _ market: Market, _ session: AccountSession
   ) async throws(APIError) -> Answer {
-    guard let first = await first(named: request.order.clientOrderID, in: room) else { throw .funds }
+    guard let first = await first(named: request.order.clientOrderID, in: session) else { throw .funds }
     let asked = AccountOrder(tentative: request.order, Acceptance(dot: .none, stamp: .zero), market.instrument.symbol)
     guard first.hasTerms(of: asked) else { throw .duplicate }
-    let final = try? await ask(room.account) { (client) throws(ClientError) in
+    let final = try? await ask(session.account) { (client) throws(ClientError) in
       try await client.finalOrder(.dot(first.dot))
     }
     return Answer((final?.order ?? first).placed(market, request.responseType, final?.trades ?? []))
   }
 
   /// The order that has a client order id, as far as that is known before the book has said so.
-  private func first(named id: ClientOrderID, in room: AccountSession) async -> AccountOrder? {
+  private func first(named id: ClientOrderID, in session: AccountSession) async -> AccountOrder? {
     if id.isNone { return nil }
-    if let open = room.book[.client(id)] { return open }
-    let ended = try? await ask(room.account) { (client) throws(ClientError) in
+    if let open = session.book[.client(id)] { return open }
+    let ended = try? await ask(session.account) { (client) throws(ClientError) in
       try await client.finalOrder(.client(id))?.order
     }
     if let ended, ended.detail.rejectReason == nil,
@@ -89,7 +92,7 @@ extension Gateway {
     {
       return ended
     }
-    return room[.client(id)]
+    return session[.client(id)]
   }
 
   /// What an order has become by its own entry, and its trades there; of one that repeats another one, that other one
@@ -124,7 +127,7 @@ extension Gateway {
 
   func openOrders(_ call: Call) async throws(APIError) -> JSON {
     let only = call.parameters["symbol"] == nil ? nil : try await market(call)
-    let orders = try await room(try call.signer()).openOrders
+    let orders = try await session(try call.signer()).openOrders
     var texts: [JSON] = []
     for order in orders where only == nil || order.detail.symbol == only?.instrument.symbol {
       texts.append(order.json(try await market(order.detail.symbol, call)))
@@ -153,11 +156,11 @@ extension Gateway {
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
     let cancel = Cancel(account: account, target: .dot(order.dot), targetStamp: order.detail.stamp)
-    let fate = await submit(
-      .cancel(cancel), market, name: request.name, within: request.finalWithinMilliseconds, try room(account))
-    switch fate {
+    let completion = await submit(
+      .cancel(cancel), market, name: request.name, within: request.finalWithinMilliseconds, try session(account))
+    switch completion {
     case .final(let entry, let wasSentBefore):
-      let name = request.name ?? OrderWords.name(of: entry.entry)
+      let name = request.name ?? APINames.name(of: entry.entry)
       if let end = entry.events.last(where: { $0.order.dot == order.dot && $0.kind == .cancelled }) {
         return end.order.cancelled(market, by: name)
       }
@@ -175,14 +178,14 @@ extension Gateway {
     let market = try await self.market(call)
     let within = try call.parameters.finalWithin()
     let account = try call.signer()
-    try refuseIfSentAgain(call.parameters)
+    try refuseReplay(call.parameters)
     let all = CancelAll(account: account, instrument: market.dot)
-    switch await submit(.cancelAll(all), market, within: within, try await room(account)) {
+    switch await submit(.cancelAll(all), market, within: within, try await session(account)) {
     case .final(let entry, let wasSentBefore):
       let ended = entry.events.filter { $0.kind == .cancelled }.map(\.order)
       // What the one that was lost has cancelled is not known here.
       if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
-      let name = OrderWords.name(of: entry.entry)
+      let name = APINames.name(of: entry.entry)
       return JSON.array { json in
         for order in ended.sorted(by: { $0.isOlder(than: $1) }) { json.element(order.cancelled(market, by: name)) }
       }

@@ -23,7 +23,7 @@ struct OrderNaming: Sendable {
   var references: [OrderReference] {
     if let dot { return dot.isNone ? [] : [.dot(dot)] }
     guard let name else { return [] }
-    return [ClientOrderID(name).map { .client($0) }, OrderWords.entry(named: name).map { .dot($0) }].compactMap(\.self)
+    return [ClientOrderID(name).map { .client($0) }, APINames.entry(named: name).map { .dot($0) }].compactMap(\.self)
   }
 
   /// Whether the order that was found is in the instrument, and has the name that was given besides its number.

@@ -16,8 +16,8 @@ struct OrderRequest: Sendable {
   init(
     _ parameters: Parameters, _ market: Market, account: AccountID, nowMilliseconds now: UInt64
   ) throws(APIError) {
-    guard let side = try parameters.word("side", OrderWords.sides, else: .side) else { throw .missing("side") }
-    guard let kind = try parameters.word("type", OrderWords.kinds, else: .orderType) else { throw .missing("type") }
+    guard let side = try parameters.word("side", APINames.sides, else: .side) else { throw .missing("side") }
+    guard let kind = try parameters.word("type", APINames.kinds, else: .orderType) else { throw .missing("type") }
     let hasPrice = kind.type == .limit || kind.type == .stopLimit
     let hasStopPrice = kind.type == .stop || kind.type == .stopLimit
     if parameters["quoteOrderQty"] != nil {
@@ -32,10 +32,10 @@ struct OrderRequest: Sendable {
     let display = try parameters.count("icebergQty", of: instrument.lot, isNeeded: isIceberg)
     let expiry = try parameters.expiry(timeInForce, nowMilliseconds: now)
     let prevention = try parameters.word(
-      "selfTradePreventionMode", OrderWords.selfTradePreventions, else: .selfTradeMode)
+      "selfTradePreventionMode", APINames.selfTradePreventions, else: .selfTradeMode)
     let clientOrderID = try parameters.clientOrderID("newClientOrderId")
     responseType =
-      try parameters.word("newOrderRespType", OrderWords.responseTypes, else: .invalid("newOrderRespType"))
+      try parameters.word("newOrderRespType", APINames.responseTypes, else: .invalid("newOrderRespType"))
       ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
     finalWithinMilliseconds = try parameters.finalWithin()
     // The request is fresh by the machine's clock, and the cluster's time may be far ahead of that.
@@ -60,11 +60,11 @@ struct OrderRequest: Sendable {
 
 extension Parameters {
   static let finalWithinMillisecondsMax: UInt64 = 10_000
-  private static let finalWithinMillisecondsUsual: UInt64 = 5_000
+  private static let finalWithinMillisecondsDefault: UInt64 = 5_000
 
   /// For how many milliseconds a request waits for its effect to be final.
   func finalWithin() throws(APIError) -> UInt64 {
-    let milliseconds = try integer("finalWithin") ?? Self.finalWithinMillisecondsUsual
+    let milliseconds = try integer("finalWithin") ?? Self.finalWithinMillisecondsDefault
     guard milliseconds <= Self.finalWithinMillisecondsMax else { throw .invalid("finalWithin") }
     return milliseconds
   }
@@ -89,8 +89,8 @@ extension Parameters {
     return count
   }
 
-  fileprivate func timeInForce(of kind: OrderWords.Kind) throws(APIError) -> TimeInForce {
-    let sent = try word("timeInForce", OrderWords.timesInForce, else: .timeInForce)
+  fileprivate func timeInForce(of kind: APINames.Kind) throws(APIError) -> TimeInForce {
+    let sent = try word("timeInForce", APINames.timesInForce, else: .timeInForce)
     switch kind.type {
     case .limit where kind.postOnly:
       let timeInForce = sent ?? .goodTillCancel

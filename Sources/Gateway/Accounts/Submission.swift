@@ -4,7 +4,7 @@ import RialtoClient
 ///
 /// Belongs to the gateway's event loop.
 final class Submission: @unchecked Sendable {
-  enum Fate: Sendable {
+  enum Completion: Sendable {
     /// What its entry did is final. If it was sent before, an earlier entry may have done it.
     case final(AccountEntry, wasSentBefore: Bool)
     /// It is in the log, and was not final in time.
@@ -21,7 +21,7 @@ final class Submission: @unchecked Sendable {
   let deadlineMilliseconds: Int64
   /// What an order holds back until it is final, if funds are checked.
   var hold: Hold = (0, 0)
-  private var waiter: CheckedContinuation<Fate, Never>?
+  private var waiter: CheckedContinuation<Completion, Never>?
   var acceptance: Acceptance?
   /// A connection was lost before it was final.
   var wasSentBefore = false
@@ -32,7 +32,7 @@ final class Submission: @unchecked Sendable {
 
   init(
     _ command: Command, _ symbol: Symbol, name: String?, deadlineMilliseconds: Int64,
-    _ waiter: CheckedContinuation<Fate, Never>
+    _ waiter: CheckedContinuation<Completion, Never>
   ) {
     self.command = command
     self.symbol = symbol
@@ -44,8 +44,8 @@ final class Submission: @unchecked Sendable {
   var isAwaited: Bool { waiter != nil }
 
   /// The first fate counts.
-  func end(_ fate: Fate) {
-    waiter?.resume(returning: fate)
+  func end(_ completion: Completion) {
+    waiter?.resume(returning: completion)
     waiter = nil
   }
 

@@ -5,20 +5,20 @@ import RialtoClient
 /// Each node answers at its own pace: a node that hangs delays neither the picture nor the questions to the others.
 package actor ClusterSurvey {
   /// A node that takes longer to connect or to answer is unreachable. No picture shows an older answer.
-  static let patienceMilliseconds: Int64 = 1_500
+  static let timeoutMilliseconds: Int64 = 1_500
   /// How long a look waits for a new answer when it has a recent one.
   private static let graceMilliseconds = 100
   /// Looks that follow each other more closely share their answers.
-  private static let restMilliseconds = 100
+  private static let reuseMilliseconds = 100
   /// Addresses beyond these are not asked.
-  private static let placesMax = 2 * Limits.membersMax
+  private static let targetsMax = 2 * Limits.membersMax
 
-  private struct Place {
+  private struct Target {
     let address: Address
     var name: String?
     var client: RialtoClient?
     /// Nil if the last question had no answer.
-    var reading: ClusterPicture.Reading?
+    var reading: ClusterReport.Reading?
     /// When the last question ended, with or without an answer.
     var asked: ContinuousClock.Instant?
     var isAsking = false
@@ -27,7 +27,7 @@ package actor ClusterSurvey {
   private let seeds: [Address]
   private let demo: (any DemoCluster)?
   private let credential: Credential?
-  private var places: [Place]
+  private var targets: [Target]
   /// Nodes of other clusters may listen where members once did.
   private var cluster: Hash256?
   private var isClosed = false
@@ -36,87 +36,88 @@ package actor ClusterSurvey {
     self.credential = credential
     self.seeds = seeds
     self.demo = demo
-    places = seeds.map { Place(address: $0) }
+    targets = seeds.map { Target(address: $0) }
   }
 
   /// - Parameter home: name of the node whose events are wanted.
-  package func look(home: String? = nil) async -> ClusterPicture {
+  package func look(home: String? = nil) async -> ClusterReport {
     let start = ContinuousClock.now
     var local = demo?.nodes() ?? []
     for node in local { if let address = node.address { learn(node.name, at: address) } }
     while !isClosed, !Task.isCancelled {
       let silent = local.filter { $0.isPaused || $0.address == nil }.map(\.name)
-      let awaited = places.indices.filter { !silent.contains(places[$0].name ?? "") }
-      for index in awaited where !places[index].isAsking && !isRecent(places[index], Self.restMilliseconds, at: start) {
-        places[index].isAsking = true
-        Task { [address = places[index].address] in await ask(address) }
+      let awaited = targets.indices.filter { !silent.contains(targets[$0].name ?? "") }
+      for index in awaited
+      where !targets[index].isAsking && !isRecent(targets[index], Self.reuseMilliseconds, at: start) {
+        targets[index].isAsking = true
+        Task { [address = targets[index].address] in await ask(address) }
       }
-      let open = awaited.map { places[$0] }.filter(\.isAsking)
+      let open = awaited.map { targets[$0] }.filter(\.isAsking)
       if open.isEmpty { break }
       // A node that was unreachable stays so until it answers.
       let areKnown = open.allSatisfy {
-        $0.asked != nil && $0.reading == nil || isRecent($0, Int(Self.patienceMilliseconds), at: start)
+        $0.asked != nil && $0.reading == nil || isRecent($0, Int(Self.timeoutMilliseconds), at: start)
       }
       if areKnown, start.duration(to: .now) > .milliseconds(Self.graceMilliseconds) { break }
       try? await Task.sleep(for: .milliseconds(5))
     }
     local = demo?.nodes() ?? []
     forget()
-    return ClusterPicture(nodes(local), home: home ?? places.first { $0.reading != nil }?.name, isDemo: demo != nil)
+    return ClusterReport(nodes(local), home: home ?? targets.first { $0.reading != nil }?.name, isDemo: demo != nil)
   }
 
   /// Shows this cluster from now on, whichever node answered first.
   func keep(to cluster: Hash256) {
-    if self.cluster != nil, self.cluster != cluster { places = seeds.map { Place(address: $0) } }
+    if self.cluster != nil, self.cluster != cluster { targets = seeds.map { Target(address: $0) } }
     self.cluster = cluster
   }
 
   package func close() async {
     isClosed = true
-    for client in places.compactMap(\.client) { await client.close() }
+    for client in targets.compactMap(\.client) { await client.close() }
   }
 
-  private func isRecent(_ place: Place, _ milliseconds: Int, at now: ContinuousClock.Instant) -> Bool {
-    place.asked.map { now - $0 < .milliseconds(milliseconds) } ?? false
+  private func isRecent(_ target: Target, _ milliseconds: Int, at now: ContinuousClock.Instant) -> Bool {
+    target.asked.map { now - $0 < .milliseconds(milliseconds) } ?? false
   }
 
   // MARK: Asking
 
   private func ask(_ address: Address) async {
-    var client = places.first { $0.address == address }?.client
+    var client = targets.first { $0.address == address }?.client
     if client?.isConnected != true {
       client = try? await RialtoClient.connect(
         to: address, account: AccountID(0), name: "survey", clusterID: cluster,
-        timeoutMilliseconds: Self.patienceMilliseconds, requestTimeoutMilliseconds: Self.patienceMilliseconds,
+        timeoutMilliseconds: Self.timeoutMilliseconds, requestTimeoutMilliseconds: Self.timeoutMilliseconds,
         credential: credential)
     }
-    var reading = if let client { await ClusterPicture.Reading(of: client) } else { nil as ClusterPicture.Reading? }
+    var reading = if let client { await ClusterReport.Reading(of: client) } else { nil as ClusterReport.Reading? }
     cluster = cluster ?? client?.clusterID
     // A node of another cluster may have answered first meanwhile.
     if client?.clusterID != cluster { reading = nil }
-    guard !isClosed, let index = places.firstIndex(where: { $0.address == address }) else { return }
-    places[index].isAsking = false
-    places[index].asked = .now
-    places[index].reading = reading
-    places[index].client = reading == nil ? nil : client
+    guard !isClosed, let index = targets.firstIndex(where: { $0.address == address }) else { return }
+    targets[index].isAsking = false
+    targets[index].asked = .now
+    targets[index].reading = reading
+    targets[index].client = reading == nil ? nil : client
     guard let status = reading?.status else { return }
-    places[index].name = status.name
+    targets[index].name = status.name
     for node in status.knownNodes { if let address = Address(node.address) { learn(node.name, at: address) } }
   }
 
   // MARK: Where nodes are
 
   private func learn(_ name: String, at address: Address) {
-    if let index = places.firstIndex(where: { $0.address == address }) {
-      places[index].name = places[index].name ?? name
-    } else if places.count < Self.placesMax, !places.contains(where: { $0.name == name && $0.reading != nil }) {
-      places.append(Place(address: address, name: name))
+    if let index = targets.firstIndex(where: { $0.address == address }) {
+      targets[index].name = targets[index].name ?? name
+    } else if targets.count < Self.targetsMax, !targets.contains(where: { $0.name == name && $0.reading != nil }) {
+      targets.append(Target(address: address, name: name))
     }
   }
 
   /// Whether a node is neither a member nor missed, according to the nodes that answer: it has left.
   private func hasLeft(_ name: String?) -> Bool {
-    let statuses = places.compactMap(\.reading?.status)
+    let statuses = targets.compactMap(\.reading?.status)
     let isKnown = statuses.contains { $0.name == name || $0.knownNodes.contains { $0.name == name } }
     // Earlier versions cannot tell a node that has left from one that has died.
     return name != nil && !isKnown && statuses.contains { $0.dropped != nil }
@@ -124,23 +125,24 @@ package actor ClusterSurvey {
 
   /// Drops the old addresses of nodes that have moved, and nodes that have left.
   private func forget() {
-    let answering = places.filter { $0.reading != nil }.map(\.name)
-    places = places.filter { place in
-      place.reading != nil || place.isAsking || seeds.contains(place.address)
-        || !answering.contains(place.name) && !hasLeft(place.name)
+    let answering = targets.filter { $0.reading != nil }.map(\.name)
+    targets = targets.filter { target in
+      target.reading != nil || target.isAsking || seeds.contains(target.address)
+        || !answering.contains(target.name) && !hasLeft(target.name)
     }
   }
 
   /// One for each name.
-  private func nodes(_ local: [DemoNode]) -> [ClusterPicture.Node] {
-    var nodes: [ClusterPicture.Node] = []
+  private func nodes(_ local: [DemoNode]) -> [ClusterReport.Node] {
+    var nodes: [ClusterReport.Node] = []
     // What answers counts first, then the newest address.
-    for place in places.filter({ $0.reading != nil }) + places.reversed() {
-      let name = place.name ?? place.address.description
-      guard !nodes.contains(where: { $0.name == name }), !hasLeft(place.name) else { continue }
+    for target in targets.filter({ $0.reading != nil }) + targets.reversed() {
+      let name = target.name ?? target.address.description
+      guard !nodes.contains(where: { $0.name == name }), !hasLeft(target.name) else { continue }
       nodes.append(
         .init(
-          name: name, address: place.address, state: place.reading == nil ? .unreachable : .up, reading: place.reading))
+          name: name, address: target.address, state: target.reading == nil ? .unreachable : .up,
+          reading: target.reading))
     }
     for node in local where node.address != nil || !hasLeft(node.name) {
       var shown = nodes.first { $0.name == node.name } ?? .init(name: node.name, state: .unreachable)
@@ -161,7 +163,7 @@ extension NodeStatus {
   }
 }
 
-extension ClusterPicture.Reading {
+extension ClusterReport.Reading {
   /// Asks a node; nil if it does not answer.
   init?(of client: RialtoClient) async {
     guard let status = try? await client.status() else { return nil }

@@ -18,7 +18,7 @@ final class EventStream: @unchecked Sendable {
   private let channel: any Channel
   let wantsCluster: Bool
   /// Number of the picture of the cluster that it was sent last.
-  var picture = 0
+  var lastReport = 0
 
   init(_ channel: any Channel, wantsCluster: Bool) {
     self.channel = channel

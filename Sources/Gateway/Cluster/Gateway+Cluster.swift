@@ -25,7 +25,7 @@ extension Gateway {
       return JSON(status)
     case ("cluster", 1):
       try expect(.GET)
-      return JSON(await picture().json)
+      return JSON(await clusterReport().json)
     case ("hash", 1):
       try expect(.GET)
       return try await hash(try caller(request, .anybody).parameters.integer("checkpoint"))
@@ -59,12 +59,12 @@ extension Gateway {
     try await askNode { (client) throws(ClientError) in try await client.status() }
   }
 
-  func picture() async -> ClusterPicture { await survey.look(home: market.client?.welcome.nodeName) }
+  func clusterReport() async -> ClusterReport { await survey.look(home: market.client?.welcome.nodeName) }
 
   /// - Throws: 503 and why, if an order could not become final through this gateway.
   func readiness() async throws(APIError) -> JSON {
     let obstacle = await chooser.obstacle()
-    guard door?.isClosing == false else { throw .notReady("This gateway is stopping.") }
+    guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
     if let reason = obstacle ?? certificateFault() { throw .notReady(reason) }
     guard let client = market.client else { throw .notReady(market.refusal) }
     // Without balances, funds cannot be checked, and every order is refused.

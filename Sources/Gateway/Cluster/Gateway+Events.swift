@@ -37,7 +37,7 @@ struct NodeChanges {
 }
 
 extension Gateway {
-  private static let pictureMilliseconds = 250
+  private static let clusterIntervalMilliseconds = 250
 
   /// Answers with a stream, or with why there is none.
   func openEvents(_ request: HTTPRequest, on connection: HTTPConnection) async {
@@ -47,7 +47,7 @@ extension Gateway {
     do throws(APIError) {
       try limits.countRequest(of: connection.address)
       let key = try caller(request, names.contains("orders") ? .read : .anybody).key
-      let room = if let key { try await room(key.account) } else { nil as AccountSession? }
+      let session = if let key { try await session(key.account) } else { nil as AccountSession? }
       response = HTTPResponse(type: "text/event-stream", [])
       response["Cache-Control"] = "no-store"
       // nginx would hold events back until its buffer is full.
@@ -61,7 +61,7 @@ extension Gateway {
       }
       guard let channel = connection.beginStream(response) else { return trust.detach(connection) }
       channel.closeFuture.whenComplete { [self] _ in assumeIsolated { $0.trust.detach(connection) } }
-      return add(EventStream(channel, wantsCluster: names.contains("cluster")), room)
+      return add(EventStream(channel, wantsCluster: names.contains("cluster")), session)
     } catch {
       note(error, from: connection.address)
       response = HTTPResponse(error)
@@ -70,14 +70,14 @@ extension Gateway {
     connection.finish(response)
   }
 
-  private func add(_ stream: EventStream, _ room: AccountSession?) {
+  private func add(_ stream: EventStream, _ session: AccountSession?) {
     events.streams.append(stream)
-    room?.watch(stream)
+    session?.watch(stream)
     if let status = events.status { stream.send(status) }
     if events.nodeReporter == nil { events.nodeReporter = Task { await reportNode() } }
     if stream.wantsCluster, events.clusterReporter == nil { events.clusterReporter = Task { await reportCluster() } }
     stream.whenClosed { [self] in
-      room?.unwatch(stream)
+      session?.unwatch(stream)
       assumeIsolated { $0.events.streams.removeAll { $0 === stream } }
     }
   }
@@ -95,7 +95,7 @@ extension Gateway {
     while !events.streams.isEmpty, !Task.isCancelled {
       let next = ContinuousClock.now + .seconds(1)
       events.status = nil
-      if let client = market.client, let reading = await ClusterPicture.Reading(of: client) {
+      if let client = market.client, let reading = await ClusterReport.Reading(of: client) {
         let now = market.milliseconds
         let status = ServerEvent("status", at: now, JSON(reading.status.json(at: market.node)))
         events.status = status
@@ -114,12 +114,12 @@ extension Gateway {
   private func reportCluster() async {
     var last = (json: JSON(), number: 0)
     while events.streams.contains(where: \.wantsCluster), !Task.isCancelled {
-      let next = ContinuousClock.now + .milliseconds(Self.pictureMilliseconds)
-      let json = JSON(await picture().json)
+      let next = ContinuousClock.now + .milliseconds(Self.clusterIntervalMilliseconds)
+      let json = JSON(await clusterReport().json)
       if json != last.json { last = (json, last.number + 1) }
       let event = ServerEvent("cluster", at: market.milliseconds, json)
-      for stream in events.streams where stream.wantsCluster && stream.isWritable && stream.picture != last.number {
-        stream.picture = last.number
+      for stream in events.streams where stream.wantsCluster && stream.isWritable && stream.lastReport != last.number {
+        stream.lastReport = last.number
         stream.send(event)
       }
       try? await Task.sleep(until: next)

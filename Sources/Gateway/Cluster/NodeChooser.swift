@@ -8,12 +8,12 @@ import RialtoClient
 /// that it has made, and their owners connect again. It never leaves the cluster of the first node that answered.
 actor NodeChooser {
   /// A node that takes longer to connect or to answer counts as down.
-  private static let patienceMilliseconds: Int64 = 2_000
+  private static let timeoutMilliseconds: Int64 = 2_000
   /// How long a request of the market or of an account may take.
   private static let requestMilliseconds: Int64 = 10_000
   private static let reviewMilliseconds = 500
 
-  private struct Lent {
+  private struct WeakClient {
     weak var client: RialtoClient?
   }
 
@@ -25,11 +25,11 @@ actor NodeChooser {
   private var chosen = 0
   private var cluster: Hash256?
   /// Connections to the chosen node.
-  private var lent: [Lent] = []
+  private var clients: [WeakClient] = []
   /// Connections on which nodes are asked how they are, by index.
   private var probes: [Int: RialtoClient] = [:]
   /// Nodes of another cluster that the log has named already.
-  private var strangers: Set<Int> = []
+  private var foreignNodes: Set<Int> = []
   private var running: Task<Bool, Never>?
   private var watcher: Task<Void, Never>?
   private var isClosed = false
@@ -69,8 +69,8 @@ actor NodeChooser {
       await client.close()
       return try await connect(account: account, onUpdates: onUpdates)
     }
-    lent.removeAll { $0.client?.isConnected != true }
-    lent.append(Lent(client: client))
+    clients.removeAll { $0.client?.isConnected != true }
+    clients.append(WeakClient(client: client))
     return (client, nodes[index])
   }
 
@@ -113,8 +113,8 @@ actor NodeChooser {
 
   private func move(to index: Int, reason: String) async {
     logger.warning("the gateway moves from \(nodes[chosen]) to \(nodes[index]): \(reason)")
-    let old = lent
-    (chosen, lent) = (index, [])
+    let old = clients
+    (chosen, clients) = (index, [])
     for client in old.compactMap(\.client) where !isClosed { await client.close() }
   }
 
@@ -128,11 +128,11 @@ actor NodeChooser {
       probes[index] = nil
       guard case .refused(let refusal) = error, refusal.code == .cluster else {
         // The other errors speak of orders whose fate is unknown, and a probe sends none.
-        let cause = error.isOfConnecting ? ": \(error)" : ""
+        let cause = error.isConnectFailure ? ": \(error)" : ""
         return (false, "the node at \(nodes[index]) does not answer\(cause)")
       }
       let text = "the node at \(nodes[index]) belongs to another cluster, and is not used; correct --to"
-      if strangers.insert(index).inserted { logger.error("\(text)") }
+      if foreignNodes.insert(index).inserted { logger.error("\(text)") }
       return (false, text)
     }
   }
@@ -144,8 +144,8 @@ actor NodeChooser {
   ) async throws(ClientError) -> RialtoClient {
     let client = try await RialtoClient.connect(
       to: nodes[index], account: account, name: "gateway", clusterID: cluster, group: group,
-      timeoutMilliseconds: Self.patienceMilliseconds,
-      requestTimeoutMilliseconds: group == nil ? Self.patienceMilliseconds : Self.requestMilliseconds,
+      timeoutMilliseconds: Self.timeoutMilliseconds,
+      requestTimeoutMilliseconds: group == nil ? Self.timeoutMilliseconds : Self.requestMilliseconds,
       credential: credential, onUpdates: onUpdates)
     cluster = cluster ?? client.clusterID
     // Another node may have answered first meanwhile.
@@ -155,7 +155,7 @@ actor NodeChooser {
 }
 
 extension ClientError {
-  fileprivate var isOfConnecting: Bool {
+  fileprivate var isConnectFailure: Bool {
     switch self {
     case .connectFailed, .connectTimedOut, .refused: true
     case .connectionLost, .goodbye, .closed, .timedOut, .requestRefused, .void, .protocolViolation, .tooManyWaiting,

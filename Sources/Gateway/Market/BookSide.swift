@@ -55,13 +55,13 @@ struct BookSide: Sendable {
   }
 
   /// - Parameter told: all levels there are, or the best `ClientLimits.levelsPerSideMax`.
-  mutating func replace(with told: [MarketLevel], update: UInt64) -> Bool {
-    let prices = Set(told.map(\.priceTicks))
+  mutating func replace(with received: [MarketLevel], update: UInt64) -> Bool {
+    let prices = Set(received.map(\.priceTicks))
     let gone = levels.filter { $0.quantityLots > 0 && !prices.contains($0.priceTicks) }
       .map { MarketLevel(priceTicks: $0.priceTicks, quantityLots: 0, orders: 0) }
     rankMin = .min
-    let isChanged = change(gone + told, update: update)
-    if told.count == ClientLimits.levelsPerSideMax, let last = told.last { rankMin = rank(last.priceTicks) }
+    let isChanged = change(gone + received, update: update)
+    if received.count == ClientLimits.levelsPerSideMax, let last = received.last { rankMin = rank(last.priceTicks) }
     return isChanged
   }
 

@@ -24,7 +24,7 @@ extension Gateway {
 
   /// When an instrument was first traded, in milliseconds; nil if it has not been, and 0 if the node lacks that trade.
   private func firstTrade(of asked: Market) async throws(APIError) -> UInt64? {
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyWaitedMilliseconds)
+    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
     let known = try await readCandles(of: asked, until: deadline) { $0.needsSeed ? nil : [$0.firstTrade] }[0]
     if let known { return known == .max ? nil : known }
     return try await trades(of: asked, HistoryWindow(first: 1, count: 1)).first?.stamp.milliseconds
@@ -33,7 +33,7 @@ extension Gateway {
   private func candles(
     of asked: Market, _ grid: CandleGrid, _ periods: ClosedRange<UInt64>, now: UInt64
   ) async throws(APIError) -> [Candle] {
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyWaitedMilliseconds)
+    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
     let (part, oldest) = (grid.part, CandleBook.oldestPeriod(of: grid.part, now: now))
     var isOld = part.period(of: grid.opening(of: periods.lowerBound)) < oldest
     // Shorter parts reach less far back, but often to the instrument's first trade.
@@ -62,7 +62,7 @@ extension Gateway {
 
   /// Asks the node up to when all trades are final, then tells followers of candles what is new. A candle that is over
   /// must not change any more.
-  func tellCandles() async {
+  func publishCandles() async {
     let isFollowed = market.followers.feeds.values.contains { $0.contains { $0.stream.content.grid != nil } }
     guard isFollowed, let client = market.client, let status = try? await client.status() else { return }
     // After this, the trades that were final then are known here.
@@ -72,28 +72,28 @@ extension Gateway {
     for (instrument, feeds) in market.followers.feeds {
       guard let asked = market.markets[instrument] else { continue }
       for feed in feeds {
-        if let grid = feed.stream.content.grid { tell(feed, asked, grid, settled, now) }
+        if let grid = feed.stream.content.grid { publish(feed, asked, grid, settled, now) }
       }
     }
   }
 
   /// Tells the candle of now, and those that have ended since one was told.
-  private func tell(_ feed: Feed, _ asked: Market, _ grid: CandleGrid, _ settled: UInt64, _ now: UInt64) {
+  private func publish(_ feed: Feed, _ asked: Market, _ grid: CandleGrid, _ settled: UInt64, _ now: UInt64) {
     let newest = grid.part.opening(of: market.candles[asked.dot]?.newest(grid.part) ?? 0)
     let current = grid.period(of: max(settled, newest))
     guard let candle = knownCandles(of: asked.dot, { $0.rows(grid, current...current, now: now) })?.first else {
       return
     }
     // More trades and later intervals both make it larger.
-    feed.tell(current << 32 | UInt64(min(candle.count, Int(Int32.max)))) { told in
-      let first = max((told + 1) >> 32, current - min(current, Self.candlesToldMax))
+    feed.publish(current << 32 | UInt64(min(candle.count, Int(Int32.max)))) { sent in
+      let first = max((sent + 1) >> 32, current - min(current, Self.candlesSentMax))
       let candles = knownCandles(of: asked.dot) { $0.rows(grid, first...current, now: now) } ?? [candle]
       return candles.map { asked.event($0, grid, isOver: $0.period < current, now) }
     }
   }
 
   /// To a client that reads slowly.
-  private static let candlesToldMax: UInt64 = 100
+  private static let candlesSentMax: UInt64 = 100
 }
 
 extension Market {

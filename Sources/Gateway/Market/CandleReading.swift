@@ -14,7 +14,7 @@ extension Gateway {
     while true {
       if let value = knownCandles(of: asked.dot, read) { return value }
       if let failure = market.candles[asked.dot]?.failure, failure.count > failures { throw failure.error }
-      guard .now < deadline, market.keeper?.isCancelled == false else { throw .timeout }
+      guard .now < deadline, market.connectionTask?.isCancelled == false else { throw .timeout }
       await withCheckedContinuation { market.candleReaders.append($0) }
     }
   }
@@ -39,7 +39,7 @@ extension Gateway {
 
   /// Reads one page for each instrument in turn, with one question at a time, which leaves the node time for others.
   private func fillCandles() async {
-    while let instrument = market.candlesToFill.first, market.keeper?.isCancelled == false {
+    while let instrument = market.candlesToFill.first, market.connectionTask?.isCancelled == false {
       var isMissing = false
       do throws(ClientError) {
         isMissing = try await fillCandles(of: instrument)

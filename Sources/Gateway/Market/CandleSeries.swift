@@ -48,9 +48,9 @@ struct CandleSeries: Sendable {
       rows[0] = last
       older.removeLast()
     }
-    let room = isCut ? 0 : max(Self.rowsMax - rows.count, 0)
-    if older.count > room { isCut = true }
-    rows.insert(contentsOf: older.suffix(room), at: 0)
+    let free = isCut ? 0 : max(Self.rowsMax - rows.count, 0)
+    if older.count > free { isCut = true }
+    rows.insert(contentsOf: older.suffix(free), at: 0)
   }
 
   /// Whether the candles from this interval on are complete, and the close before them is known.

@@ -3,8 +3,8 @@ final class Feed {
   private final class Follower {
     let sink: any EventSink
     /// Everything up to here has been told.
-    var told: UInt64
-    init(_ sink: any EventSink, _ told: UInt64) { (self.sink, self.told) = (sink, told) }
+    var sent: UInt64
+    init(_ sink: any EventSink, _ sent: UInt64) { (self.sink, self.sent) = (sink, sent) }
   }
 
   let stream: Stream
@@ -12,30 +12,30 @@ final class Feed {
   var tickers = TickerChanges()
   private var followers: [ObjectIdentifier: Follower] = [:]
   /// No follower is left to tell up to here.
-  private var told: UInt64 = 0
+  private var sent: UInt64 = 0
 
   init(_ stream: Stream) { self.stream = stream }
 
   var isEmpty: Bool { followers.isEmpty }
   /// All followers have been told of everything up to here.
-  var toldMin: UInt64 { followers.values.reduce(.max) { min($0, $1.told) } }
+  var sentMin: UInt64 { followers.values.reduce(.max) { min($0, $1.sent) } }
 
   /// Whether a follower may have to be told of `now`.
-  func isBehind(_ now: UInt64) -> Bool { told < now }
+  func isBehind(_ now: UInt64) -> Bool { sent < now }
 
   /// - Parameter told: what it knows already; 0 for nothing.
   /// - Returns: false if it follows already.
-  func add(_ sink: any EventSink, told: UInt64) -> Bool {
+  func add(_ sink: any EventSink, sent: UInt64) -> Bool {
     guard followers[ObjectIdentifier(sink)] == nil else { return false }
-    followers[ObjectIdentifier(sink)] = Follower(sink, told)
-    self.told = 0
+    followers[ObjectIdentifier(sink)] = Follower(sink, sent)
+    self.sent = 0
     return true
   }
 
   func remove(_ sink: any EventSink) { followers[ObjectIdentifier(sink)] = nil }
 
   /// Tells all followers at once.
-  func tell(_ json: JSON) {
+  func publish(_ json: JSON) {
     let event = SocketEvent(json, stream: stream.name)
     for follower in followers.values { follower.sink.send(event) }
   }
@@ -46,19 +46,19 @@ final class Feed {
   /// later.
   /// - Parameters:
   ///   - isForced: tells sockets that take no more, too.
-  ///   - events: what is new to a follower that has been told of everything up to `told`.
-  func tell(_ now: UInt64, isForced: Bool = false, _ events: (_ told: UInt64) -> [JSON]) {
+  ///   - events: what is new to a follower that has been told of everything up to `sent`.
+  func publish(_ now: UInt64, isForced: Bool = false, _ events: (_ sent: UInt64) -> [JSON]) {
     guard isBehind(now) else { return }
-    told = now
+    sent = now
     var made: [UInt64: [SocketEvent]] = [:]
-    for follower in followers.values where follower.told < now {
+    for follower in followers.values where follower.sent < now {
       guard isForced || follower.sink.isWritable else {
-        told = 0
+        sent = 0
         continue
       }
-      let new = made[follower.told] ?? events(follower.told).map { SocketEvent($0, stream: stream.name) }
-      made[follower.told] = new
-      follower.told = now
+      let new = made[follower.sent] ?? events(follower.sent).map { SocketEvent($0, stream: stream.name) }
+      made[follower.sent] = new
+      follower.sent = now
       for event in new { follower.sink.send(event) }
     }
   }

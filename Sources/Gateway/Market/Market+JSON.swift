@@ -93,15 +93,15 @@ extension Market {
 
 extension Market {
   /// All levels that have changed since an update, as they are now.
-  func changes(of book: LiveBook, after told: UInt64, _ now: UInt64) -> JSON {
+  func changes(of book: LiveBook, after sent: UInt64, _ now: UInt64) -> JSON {
     JSON.object { json in
       json["e"] = "depthUpdate"
       json[time: "E"] = now
       json["s"] = name
-      json["U"] = told + 1
+      json["U"] = sent + 1
       json["u"] = book.update
-      json.array("b") { write(book.bids.levels.lazy.filter { $0.update > told }, to: &$0) }
-      json.array("a") { write(book.asks.levels.lazy.filter { $0.update > told }, to: &$0) }
+      json.array("b") { write(book.bids.levels.lazy.filter { $0.update > sent }, to: &$0) }
+      json.array("a") { write(book.asks.levels.lazy.filter { $0.update > sent }, to: &$0) }
     }
   }
 

@@ -4,29 +4,29 @@ import RialtoClient
 /// The connection that tells the gateway of the market.
 extension Gateway {
   /// How long a request waits for a node before it is refused.
-  static let nodeWaitedMilliseconds: Int64 = 2_000
+  static let nodeTimeoutMilliseconds: Int64 = 2_000
   private static let reconnectMilliseconds: Int64 = 250
 
   /// Connects to the chosen node in the background, and again whenever the connection ends.
   func startMarket() async {
     await chooser.start()
-    market.keeper = Task { await keepMarketConnected() }
+    market.connectionTask = Task { await keepMarketConnected() }
     let round = TimeAmount.milliseconds(Self.roundMilliseconds)
     market.timer = loop.scheduleRepeatedTask(initialDelay: round, delay: round) { [weak self] _ in
-      self?.assumeIsolated { $0.tellFollowers() }
+      self?.assumeIsolated { $0.notifyFollowers() }
     }
   }
 
   /// Returns once nothing of it runs any more, since the event loop ends next.
   func stopMarket() async {
-    market.keeper?.cancel()
+    market.connectionTask?.cancel()
     market.timer?.cancel()
     let client = market.client.take()
     market.refusal = "This gateway is stopping."
     wakeCandleReaders()
     await chooser.close()
     await client?.close()
-    await market.keeper?.value
+    await market.connectionTask?.value
   }
 
   private func keepMarketConnected() async {
@@ -109,7 +109,7 @@ extension Gateway {
     guard let book = market.books[symbol] else { return }
     market.newestUpdate = max(market.newestUpdate, book.update)
     guard book.bestUpdate == book.update else { return }
-    for feed in market.followers.feed(asked.dot, .bookTicker) { tell(feed, asked, now) }
+    for feed in market.followers.feed(asked.dot, .bookTicker) { publish(feed, asked, now) }
   }
 
   private func take(_ update: TapeUpdate) {
@@ -124,7 +124,7 @@ extension Gateway {
       rest = rest.dropFirst(run.count)
       market.trades[first.instrument, default: RecentTrades()].add(run)
       market.candles[first.instrument]?.add(run)
-      tell(run, of: first.instrument, mayContinue: mayContinue && rest.isEmpty)
+      publish(run, of: first.instrument, mayContinue: mayContinue && rest.isEmpty)
     }
   }
 
@@ -178,9 +178,9 @@ extension Gateway {
 
   /// Waits for a node that is behind the previous one: it would show less than clients have seen.
   private func catchUp() async throws(ClientError) {
-    let deadline = ContinuousClock.now + .milliseconds(Self.nodeWaitedMilliseconds)
+    let deadline = ContinuousClock.now + .milliseconds(Self.nodeTimeoutMilliseconds)
     while market.tape.isAheadOfNode {
-      guard .now < deadline else { throw .timedOut(milliseconds: Self.nodeWaitedMilliseconds) }
+      guard .now < deadline else { throw .timedOut(milliseconds: Self.nodeTimeoutMilliseconds) }
       try? await Task.sleep(for: .milliseconds(10))
     }
   }
@@ -197,13 +197,13 @@ extension Gateway {
       if withInstruments { market.wantsInstruments = true }
       if !market.isSynchronizing {
         market.isSynchronizing = true
-        Task { await askForNow() }
+        Task { await synchronizeWaiters() }
       }
     }
     guard isReached else { throw .unavailable(market.refusal) }
   }
 
-  private func askForNow() async {
+  private func synchronizeWaiters() async {
     while !market.waiting.isEmpty {
       let waiting = market.waiting
       market.waiting = []
@@ -217,8 +217,8 @@ extension Gateway {
   }
 
   private func reachNode() async -> Bool {
-    let deadline = ContinuousClock.now + .milliseconds(Self.nodeWaitedMilliseconds)
-    while market.keeper?.isCancelled == false {
+    let deadline = ContinuousClock.now + .milliseconds(Self.nodeTimeoutMilliseconds)
+    while market.connectionTask?.isCancelled == false {
       if let client = market.client {
         do throws(ClientError) {
           if market.wantsInstruments {

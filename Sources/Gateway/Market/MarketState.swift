@@ -10,7 +10,7 @@ struct MarketState {
   /// Why there is none.
   var refusal = "No node has answered yet."
   var clock = NodeClock.machine
-  var keeper: Task<Void, Never>?
+  var connectionTask: Task<Void, Never>?
   var timer: RepeatedTask?
 
   private(set) var markets = Markets()

@@ -15,11 +15,11 @@ struct MarketFollowers {
     feeds[instrument]?.filter { $0.stream.content == content } ?? []
   }
 
-  mutating func add(_ sink: any EventSink, _ stream: Stream, told: UInt64) {
+  mutating func add(_ sink: any EventSink, _ stream: Stream, sent: UInt64) {
     let known = feeds[stream.instrument]?.first { $0.stream == stream }
     let feed = known ?? Feed(stream)
     if known == nil { feeds[stream.instrument, default: []].append(feed) }
-    if feed.add(sink, told: told) { bySink[ObjectIdentifier(sink), default: []].append(feed) }
+    if feed.add(sink, sent: sent) { bySink[ObjectIdentifier(sink), default: []].append(feed) }
   }
 
   /// - Parameter stream: nil for all.
@@ -48,15 +48,15 @@ extension Gateway {
   /// Events begin with the next one after this call: the answer to a subscription is written first.
   func follow(_ stream: Stream, _ sink: any EventSink) {
     // Changes continue from the book as it is. The other streams tell whole states, and begin with the present one.
-    var told: UInt64 = 0
+    var sent: UInt64 = 0
     if stream.content == .bookChanges, let asked = market.markets[stream.instrument] {
-      told = market.book(of: asked).update
+      sent = market.book(of: asked).update
     }
     // Just before the present candle, which may have ended by the next round.
     if let grid = stream.content.grid {
-      told = max(grid.period(of: market.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
+      sent = max(grid.period(of: market.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
     }
-    market.followers.add(sink, stream, told: told)
+    market.followers.add(sink, stream, sent: sent)
   }
 
   func unfollow(_ stream: Stream, _ sink: any EventSink) { market.followers.remove(sink, stream) }
@@ -70,7 +70,7 @@ extension Gateway {
   // MARK: Rounds
 
   /// Tells followers what is due at intervals.
-  func tellFollowers() {
+  func notifyFollowers() {
     let now = market.milliseconds
     let second = (now - Self.settlingMilliseconds) / 1_000
     let isSecond = second != market.followers.second
@@ -80,32 +80,32 @@ extension Gateway {
     wakeCandleReaders()
     for (instrument, feeds) in market.followers.feeds {
       guard let asked = market.markets[instrument] else { continue }
-      for feed in feeds where feed.stream.isFast || isSecond { tell(feed, asked, now) }
+      for feed in feeds where feed.stream.isFast || isSecond { publish(feed, asked, now) }
     }
     guard isSecond else { return }
     for feed in market.followers.feeds[.none] ?? [] {
-      if case .allTickers(let kind) = feed.stream.content { tellAllTickers(kind, to: feed, now) }
+      if case .allTickers(let kind) = feed.stream.content { publishAllTickers(kind, to: feed, now) }
     }
-    tidyBooks(now)
-    Task { await tellCandles() }
+    maintainBooks(now)
+    Task { await publishCandles() }
     if second % 10 == 0 || market.clock.hasDrifted { renewClock() }
   }
 
-  func tell(_ feed: Feed, _ asked: Market, _ now: UInt64, isForced: Bool = false) {
+  func publish(_ feed: Feed, _ asked: Market, _ now: UInt64, isForced: Bool = false) {
     let book = market.book(of: asked)
     switch feed.stream.content {
     case .bookChanges:
-      feed.tell(book.update, isForced: isForced) { told in [asked.changes(of: book, after: told, now)] }
-    case .bestLevels(let count): feed.tell(book.update) { _ in [asked.depth(of: book, limit: count)] }
-    case .bookTicker: feed.tell(book.bestUpdate) { _ in [asked.bookTicker(of: book)] }
-    case .ticker(let kind): tellTicker(kind, to: feed, asked, now)
-    case .averagePrice: tellAveragePrice(to: feed, asked, now)
-    // Trades are told as they come, candles by `tellCandles`, all tickers by `tellAllTickers`.
+      feed.publish(book.update, isForced: isForced) { sent in [asked.changes(of: book, after: sent, now)] }
+    case .bestLevels(let count): feed.publish(book.update) { _ in [asked.depth(of: book, limit: count)] }
+    case .bookTicker: feed.publish(book.bestUpdate) { _ in [asked.bookTicker(of: book)] }
+    case .ticker(let kind): publishTicker(kind, to: feed, asked, now)
+    case .averagePrice: publishAveragePrice(to: feed, asked, now)
+    // Trades are told as they come, candles by `publishCandles`, all tickers by `publishAllTickers`.
     case .trades, .aggregateTrades, .candles, .allTickers: break
     }
   }
 
-  private func tidyBooks(_ now: UInt64) {
+  private func maintainBooks(_ now: UInt64) {
     for symbol in Array(market.books.keys) {
       if market.books[symbol]?.needsMore == true { readDeeperLevels(of: symbol) }
       if market.books[symbol]?.goneCount != 0 { forgetGoneLevels(of: symbol, now) }
@@ -115,10 +115,10 @@ extension Gateway {
   private func forgetGoneLevels(of symbol: Symbol, _ now: UInt64) {
     let asked = market.markets[symbol]
     let feeds = asked.map { market.followers.feed($0.dot, .bookChanges) } ?? []
-    market.books[symbol]?.forgetGone(through: feeds.map(\.toldMin).min() ?? .max)
+    market.books[symbol]?.forgetGone(through: feeds.map(\.sentMin).min() ?? .max)
     guard let asked, let rest = market.books[symbol]?.goneCount, rest > LiveBook.goneMax else { return }
     // A client that does not read keeps them in memory. Its socket closes when too much waits there.
-    for feed in feeds { tell(feed, asked, now, isForced: true) }
+    for feed in feeds { publish(feed, asked, now, isForced: true) }
     market.books[symbol]?.forgetGone(through: .max)
   }
 
@@ -126,28 +126,28 @@ extension Gateway {
 
   /// Tells trades of one instrument as they come.
   /// - Parameter mayContinue: the last trades may be the start of a row.
-  func tell(_ trades: ArraySlice<StoredFill>, of instrument: Dot, mayContinue: Bool) {
+  func publish(_ trades: ArraySlice<StoredFill>, of instrument: Dot, mayContinue: Bool) {
     guard let feeds = market.followers.feeds[instrument], let asked = market.markets[instrument] else { return }
     let now = market.milliseconds
     for feed in feeds where feed.stream.content == .trades {
-      for trade in trades { feed.tell(asked.event(trade, now)) }
+      for trade in trades { feed.publish(asked.event(trade, now)) }
     }
     guard feeds.contains(where: { $0.stream.content == .aggregateTrades }) else { return }
     if market.followers.unfinished?.instrument != instrument { finishRow(now) }
     var rows: [AggregateTrade] = market.followers.unfinished.map { [$0.trades] } ?? []
     for trade in trades { rows.add(AggregateTrade(trade)) }
     market.followers.unfinished = mayContinue ? rows.popLast().map { (instrument, $0) } : nil
-    tell(rows, asked, now)
+    publish(rows, asked, now)
   }
 
   private func finishRow(_ now: UInt64) {
     guard let (instrument, row) = market.followers.unfinished.take() else { return }
-    if let asked = market.markets[instrument] { tell([row], asked, now) }
+    if let asked = market.markets[instrument] { publish([row], asked, now) }
   }
 
-  private func tell(_ rows: [AggregateTrade], _ asked: Market, _ now: UInt64) {
+  private func publish(_ rows: [AggregateTrade], _ asked: Market, _ now: UInt64) {
     for feed in market.followers.feed(asked.dot, .aggregateTrades) {
-      for row in rows { feed.tell(asked.event(row, now)) }
+      for row in rows { feed.publish(asked.event(row, now)) }
     }
   }
 }

@@ -15,7 +15,7 @@ extension Gateway {
     let (asked, isOne) = try await markets(call)
     try await synchronizeMarket()
     let now = market.milliseconds
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyWaitedMilliseconds)
+    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
     // Start reading for all of them before waiting for the first.
     for one in asked { _ = knownCandles(of: one.dot) { $0.summary(span, now: now) } }
     var tickers: [JSON] = []
@@ -47,7 +47,7 @@ extension Gateway {
     let asked = try await market(call)
     try await synchronizeMarket()
     let now = market.milliseconds
-    let total = try await readCandles(of: asked, until: .now + .milliseconds(Self.historyWaitedMilliseconds)) {
+    let total = try await readCandles(of: asked, until: .now + .milliseconds(Self.historyTimeoutMilliseconds)) {
       AveragePrice.total(in: &$0, now: now)
     }
     let last = try await trades(of: asked, HistoryWindow(count: 1)).last

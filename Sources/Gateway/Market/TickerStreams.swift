@@ -24,17 +24,17 @@ struct TickerChanges {
 
 /// Streams of tickers and average prices. Each is told once a second, as soon as its candles are in memory.
 extension Gateway {
-  func tellTicker(_ kind: Stream.TickerKind, to feed: Feed, _ asked: Market, _ now: UInt64) {
+  func publishTicker(_ kind: Stream.TickerKind, to feed: Feed, _ asked: Market, _ now: UInt64) {
     let second = market.followers.second
     guard feed.isBehind(second), let summary = knownCandles(of: asked.dot, { $0.summary(kind.span, now: now) }) else {
       return
     }
     let ticker = Ticker(asked, kind.span, summary, market.book(of: asked), now)
-    feed.tell(second) { _ in [ticker.event(kind)] }
+    feed.publish(second) { _ in [ticker.event(kind)] }
   }
 
   /// A new follower hears of every instrument that has a price, and from then on of those that have changed.
-  func tellAllTickers(_ kind: Stream.TickerKind, to feed: Feed, _ now: UInt64) {
+  func publishAllTickers(_ kind: Stream.TickerKind, to feed: Feed, _ now: UInt64) {
     let second = market.followers.second
     var tickers: [(ticker: Ticker, changed: UInt64)] = []
     for asked in market.markets.all {
@@ -45,19 +45,19 @@ extension Gateway {
       let changed = feed.tickers.note(state, of: asked.dot, second: second)
       tickers.append((Ticker(asked, kind.span, summary, book, now), changed))
     }
-    feed.tell(second) { told in
-      let new = tickers.filter { $0.changed > told }
+    feed.publish(second) { sent in
+      let new = tickers.filter { $0.changed > sent }
       return new.isEmpty ? [] : [JSON.array { json in for one in new { json.element(one.ticker.event(kind)) } }]
     }
   }
 
-  func tellAveragePrice(to feed: Feed, _ asked: Market, _ now: UInt64) {
+  func publishAveragePrice(to feed: Feed, _ asked: Market, _ now: UInt64) {
     let second = market.followers.second
     guard feed.isBehind(second), let total = knownCandles(of: asked.dot, { AveragePrice.total(in: &$0, now: now) })
     else { return }
     // An empty round keeps the feed from asking again within this second.
     let last = market.trades[asked.dot]?.answer(HistoryWindow(count: 1))
     if last == nil { Task { try await trades(of: asked, HistoryWindow(count: 1)) } }
-    feed.tell(second) { _ in last.map { [AveragePrice(asked, total, last: $0.last).event(now)] } ?? [] }
+    feed.publish(second) { _ in last.map { [AveragePrice(asked, total, last: $0.last).event(now)] } ?? [] }
   }
 }

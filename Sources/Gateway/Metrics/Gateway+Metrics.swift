@@ -11,11 +11,11 @@ extension Gateway {
     if let status { metrics.add(status) }
     metrics.family(
       "rialto_http_requests_total", "counter", "HTTP requests that were answered, by status code.",
-      (door?.answers ?? [:]).sorted { $0.key < $1.key }.map { (["code": "\($0.key)"], "\($0.value)") })
+      (listener?.answers ?? [:]).sorted { $0.key < $1.key }.map { (["code": "\($0.key)"], "\($0.value)") })
     metrics.refusals(
       "rialto_http_refusals_total", "Requests that were refused for want of a right or over a limit.",
       trust.refusals.totals)
-    metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", door?.connectionCount ?? 0)
+    metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", listener?.connectionCount ?? 0)
     metrics.gauge(
       "rialto_certificate_expiry_timestamp_seconds", "When the certificate for HTTPS expires; 0 without one.",
       trust.tls?.validity?.until ?? 0)

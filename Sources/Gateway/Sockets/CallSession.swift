@@ -5,7 +5,7 @@ import RialtoClient
 /// loop.
 final class CallSession: SocketSession, @unchecked Sendable {
   /// Requests that are not answered yet. While there are as many, no more are read.
-  static let underWayMax = 256
+  static let inFlightMax = 256
   static let subscriptionsMax = 100
   private static let commonParameters: Set = ["apiKey", "signature", "timestamp", "recvWindow", "returnRateLimits"]
 
@@ -15,9 +15,9 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var socket: WebSocket?
   private var connectedSince: UInt64 = 0
   private var logon: (key: AccountKey, since: UInt64)?
-  private var subscriptions: [Int: (sink: AccountSink, isOfLogon: Bool)] = [:]
+  private var subscriptions: [Int: (sink: AccountSink, belongsToLogon: Bool)] = [:]
   private var subscribed = 0
-  private var underWay = 0
+  private var inFlight = 0
 
   /// What a request leaves for its answer, whether it succeeds or not.
   private struct Outcome {
@@ -54,8 +54,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
     guard let request = JSONValue(text), case .object = request.content else {
       return answer(JSON.raw("null"), 400, APIError.noRequest.json, limits: nil)
     }
-    underWay += 1
-    if underWay == Self.underWayMax { socket?.isBusy = true }
+    inFlight += 1
+    if inFlight == Self.inFlightMax { socket?.isBusy = true }
     gateway.serve(request, of: self)
   }
 
@@ -92,8 +92,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
           }
         })
     }
-    underWay -= 1
-    if underWay == Self.underWayMax - 1 { socket?.isBusy = false }
+    inFlight -= 1
+    if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
   }
 
   private func answer(_ id: JSON, _ status: Int, _ result: JSON, limits: JSON?) {
@@ -116,18 +116,18 @@ final class CallSession: SocketSession, @unchecked Sendable {
     switch method {
     case "session.logon":
       let key = try key(signed, for: [], gateway)
-      try gateway.refuseIfSentAgain(signed.parameters)
+      try gateway.refuseReplay(signed.parameters)
       logon = (key, NodeClock.machineMilliseconds)
       return (200, status(gateway))
     case "session.status": return (200, status(gateway))
     case "session.logout":
       logon = nil
-      outcome.ended = end(gateway) { $0.isOfLogon }
+      outcome.ended = end(gateway) { $0.belongsToLogon }
       return (200, status(gateway))
     case "userDataStream.subscribe.signature":
-      return (200, try await subscribe(try key(signed, for: .read, gateway), isOfLogon: false, gateway))
+      return (200, try await subscribe(try key(signed, for: .read, gateway), belongsToLogon: false, gateway))
     case "userDataStream.subscribe":
-      return (200, try await subscribe(try gateway.keys.key(logon?.key.key, for: .read), isOfLogon: true, gateway))
+      return (200, try await subscribe(try gateway.keys.key(logon?.key.key, for: .read), belongsToLogon: true, gateway))
     case "userDataStream.unsubscribe":
       let id = try signed.parameters.integer("subscriptionId").map { Int($0) }
       if let id, subscriptions[id] == nil { throw .notSubscribed }
@@ -186,7 +186,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   // MARK: Accounts
 
   private func subscribe(
-    _ key: AccountKey, isOfLogon: Bool, _ gateway: isolated Gateway
+    _ key: AccountKey, belongsToLogon: Bool, _ gateway: isolated Gateway
   ) async throws(APIError) -> JSON {
     guard !subscriptions.values.contains(where: { $0.sink.account == key.account }) else { throw .subscribed }
     guard subscriptions.count < Self.subscriptionsMax, let socket else { throw .unavailable("Too many subscriptions.") }
@@ -201,7 +201,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
           $0.member("event", event)
         })
     }
-    subscriptions[id] = (sink, isOfLogon)
+    subscriptions[id] = (sink, belongsToLogon)
     do throws(APIError) {
       try await sink.begin(gateway)
     } catch {
@@ -213,7 +213,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   /// - Returns: the ids of the subscriptions that it has ended, ascending.
   private func end(
-    _ gateway: isolated Gateway, only id: Int? = nil, where isMeant: ((sink: AccountSink, isOfLogon: Bool)) -> Bool
+    _ gateway: isolated Gateway, only id: Int? = nil, where isMeant: ((sink: AccountSink, belongsToLogon: Bool)) -> Bool
   ) -> [Int] {
     let ended = subscriptions.filter { (id ?? $0.key) == $0.key && isMeant($0.value) }.keys.sorted()
     for id in ended { subscriptions.removeValue(forKey: id)?.sink.end(gateway) }

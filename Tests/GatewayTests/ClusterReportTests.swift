@@ -4,7 +4,7 @@ import Testing
 @testable import Gateway
 
 /// Who agrees with whom, and what streams and metrics say of it.
-struct ClusterPictureTests {
+struct ClusterReportTests {
   static func status(_ name: String, view: UInt64 = 0, members: [String] = ["n1", "n2", "n3"]) -> NodeStatus {
     var status = NodeStatus(
       name: name, nodeID: "", clusterID: "c", origin: 0, view: view, entries: 0, orders: 0, fills: 0, applied: 0,
@@ -20,29 +20,29 @@ struct ClusterPictureTests {
   }
 
   /// A node whose newest checkpoint is `newest`.
-  static func node(_ name: String, _ newest: UInt64?, history: UInt8 = 0) -> ClusterPicture.Node {
+  static func node(_ name: String, _ newest: UInt64?, history: UInt8 = 0) -> ClusterReport.Node {
     let checkpoints = newest.map { ($0 - 3...$0).map { checkpoint($0, history: history) } } ?? []
     return .init(name: name, state: .up, reading: .init(status: status(name), checkpoints: checkpoints))
   }
 
-  private func verdicts(_ nodes: ClusterPicture.Node...) -> [String] {
-    ClusterPicture(nodes, home: nil, isDemo: false).nodes.map(\.verdict.rawValue)
+  private func verdicts(_ nodes: ClusterReport.Node...) -> [String] {
+    ClusterReport(nodes, home: nil, isDemo: false).nodes.map(\.verdict.rawValue)
   }
 
   @Test func nodesAreComparedAtTheCheckpointThatAllHave() {
-    let picture = ClusterPicture(
+    let report = ClusterReport(
       [Self.node("n10", 21), Self.node("n2", 20), Self.node("n1", 21)], home: "n2", isDemo: false)
-    #expect(picture.checkpoint == 20 && picture.agrees && picture.home?.name == "n2")
-    #expect(picture.nodes.map(\.name) == ["n1", "n2", "n10"])
-    #expect(picture.nodes.map(\.isMember) == [true, true, false])
-    #expect(picture.nodes.allSatisfy { $0.bookHash == Self.checkpoint(20).bookHash.description })
+    #expect(report.checkpoint == 20 && report.agrees && report.home?.name == "n2")
+    #expect(report.nodes.map(\.name) == ["n1", "n2", "n10"])
+    #expect(report.nodes.map(\.isMember) == [true, true, false])
+    #expect(report.nodes.allSatisfy { $0.bookHash == Self.checkpoint(20).bookHash.description })
   }
 
   @Test func aNodeThatIsBehindDoesNotHoldTheOthersBack() {
-    let picture = ClusterPicture(
+    let report = ClusterReport(
       [Self.node("n1", 30), Self.node("n2", 30), Self.node("n3", 9)], home: nil, isDemo: false)
-    #expect(picture.checkpoint == 30 && picture.agrees)
-    #expect(picture.nodes.map(\.verdict) == [.agrees, .agrees, .behind])
+    #expect(report.checkpoint == 30 && report.agrees)
+    #expect(report.nodes.map(\.verdict) == [.agrees, .agrees, .behind])
     #expect(verdicts(Self.node("n1", 30), Self.node("n2", nil)) == ["agrees", "behind"])
     #expect(verdicts(Self.node("n1", nil), .init(name: "n2", state: .down)) == ["agrees", "unknown"])
   }
@@ -55,14 +55,14 @@ struct ClusterPictureTests {
     #expect(verdicts(Self.node("n1", 20, history: 1), Self.node("n2", 20)) == ["differs", "differs"])
     // Being behind hides no difference.
     #expect(verdicts(Self.node("n1", 23), Self.node("n2", 23), Self.node("n3", 20, history: 1)).last == "differs")
-    #expect(!ClusterPicture([Self.node("n1", 20, history: 1), Self.node("n2", 20)], home: nil, isDemo: false).agrees)
+    #expect(!ClusterReport([Self.node("n1", 20, history: 1), Self.node("n2", 20)], home: nil, isDemo: false).agrees)
   }
 
   @Test func aNodeThatRebuildsItsBookIsNoAgreement() {
     var ill = Self.node("n2", nil)
     ill.reading?.status.health = "rebuilding"
-    let picture = ClusterPicture([Self.node("n1", 20), ill], home: nil, isDemo: false)
-    #expect(!picture.agrees && picture.nodes[1].bookHash == nil)
+    let report = ClusterReport([Self.node("n1", 20), ill], home: nil, isDemo: false)
+    #expect(!report.agrees && report.nodes[1].bookHash == nil)
   }
 
   @Test func eachChangeIsToldOnce() {

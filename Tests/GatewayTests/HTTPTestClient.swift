@@ -16,13 +16,13 @@ struct RawAnswer {
 }
 
 /// A connection that sends exactly what a test wants, and reads answers and frames.
-struct DoorClient {
+struct HTTPTestClient {
   private let outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
   private var inbound: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator
   private var buffer: [UInt8] = []
 
   static func connect(
-    to address: Address, _ body: (inout DoorClient) async throws -> Void
+    to address: Address, _ body: (inout HTTPTestClient) async throws -> Void
   ) async throws {
     let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .connect(host: address.host, port: Int(address.port)) { channel in
@@ -32,7 +32,7 @@ struct DoorClient {
         }
       }
     try await channel.executeThenClose { inbound, outbound in
-      var client = DoorClient(outbound: outbound, inbound: inbound.makeAsyncIterator())
+      var client = HTTPTestClient(outbound: outbound, inbound: inbound.makeAsyncIterator())
       try await body(&client)
     }
   }

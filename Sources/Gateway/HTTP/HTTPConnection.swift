@@ -14,16 +14,16 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// Requests that wait for earlier ones. Reading stops while any does, so two chunks and a TLS record of the
   /// smallest requests are the most that comes: further ones end the connection.
   static let waitingMax = 2_048
-  static let restSeconds: Int64 = 300
+  static let idleSeconds: Int64 = 300
   static let receivingSeconds: Int64 = 30
   static let endingSeconds: Int64 = 2
 
   private enum State {
     /// Nothing is asked. Can transition to: `receiving`, `answering`, `draining`.
-    case resting
+    case idle
     /// A request has begun to come. Can transition to: `answering`, `draining`.
     case receiving
-    /// Can transition to: `resting`, `receiving`, `streaming`, `draining`.
+    /// Can transition to: `idle`, `receiving`, `streaming`, `draining`.
     case answering
     /// The last answer continues until one side closes.
     case streaming
@@ -44,9 +44,9 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   let decoder: ByteToMessageHandler<RequestDecoder>
   private let requests = RequestDecoder()
   private let gateway: Gateway
-  private let door: HTTPListener
+  private let listener: HTTPListener
   private var context: ChannelHandlerContext?
-  private var state = State.resting {
+  private var state = State.idle {
     didSet { since = .now() }
   }
   private var since = NIODeadline.now()
@@ -60,9 +60,9 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private var isReadHeld = false
   private var hasHeardPart = false
 
-  init(_ gateway: Gateway, _ door: HTTPListener, _ address: ClientAddress) {
+  init(_ gateway: Gateway, _ listener: HTTPListener, _ address: ClientAddress) {
     self.gateway = gateway
-    self.door = door
+    self.listener = listener
     self.address = address
     decoder = ByteToMessageHandler(requests)
   }
@@ -94,7 +94,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   private func begin(_ request: HTTPRequest) {
     incoming = request
-    if state == .resting { state = .receiving }
+    if state == .idle { state = .receiving }
     if let length = request["Content-Length"].flatMap({ Int($0) }), length > Self.bodyBytesMax {
       refuse(.bodyTooLong)
     } else if state == .receiving, request.head.version != .http1_0, request.lists("100-continue", in: "Expect") {
@@ -104,7 +104,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   func channelReadComplete(context: ChannelHandlerContext) {
     // Bytes that were no part of anything yet begin a request.
-    if !hasHeardPart, state == .resting { state = .receiving }
+    if !hasHeardPart, state == .idle { state = .receiving }
     hasHeardPart = false
     context.fireChannelReadComplete()
   }
@@ -138,7 +138,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     if event as? ChannelEvent == .inputClosed {
       (isLast, isInputClosed) = (true, true)
       switch state {
-      case .resting, .receiving: if waiting.isEmpty { end() }
+      case .idle, .receiving: if waiting.isEmpty { end() }
       case .answering, .draining: break
       case .streaming, .ending: context.close(promise: nil)
       }
@@ -150,7 +150,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   private func answerNext() {
     // Answers are larger than requests: a client that takes none gets no more of them.
-    guard state == .resting || state == .receiving, !waiting.isEmpty, context?.channel.isWritable == true else {
+    guard state == .idle || state == .receiving, !waiting.isEmpty, context?.channel.isWritable == true else {
       return
     }
     switch waiting.removeFirst() {
@@ -171,23 +171,23 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// Answers the request that was given to the gateway last.
   func finish(_ response: HTTPResponse) {
     let ends = isLast && waiting.isEmpty
-    door.count(response.status)
+    listener.count(response.status)
     guard let context else { return }
     var buffer = context.channel.allocator.buffer(capacity: 0)
-    response.write(to: &buffer, request: answered, date: door.date.now(), isLast: ends)
+    response.write(to: &buffer, request: answered, date: listener.date.now(), isLast: ends)
     write(buffer)
     if ends { return end() }
-    state = incoming == nil ? .resting : .receiving
-    goOn(context)
+    state = incoming == nil ? .idle : .receiving
+    resume(context)
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
     context.fireChannelWritabilityChanged()
     // Not at once: an answer may be being written.
-    context.eventLoop.execute { [self] in if let context = self.context { goOn(context) } }
+    context.eventLoop.execute { [self] in if let context = self.context { resume(context) } }
   }
 
-  private func goOn(_ context: ChannelHandlerContext) {
+  private func resume(_ context: ChannelHandlerContext) {
     answerNext()
     if isReadHeld, waiting.isEmpty {
       isReadHeld = false
@@ -198,14 +198,14 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// Answers the request that was given to the gateway last with a body that does not end.
   /// - Returns: where to write that body; nil if the client has gone, or the gateway stops.
   func beginStream(_ response: HTTPResponse) -> (any Channel)? {
-    door.count(response.status)
+    listener.count(response.status)
     guard let context else { return nil }
-    guard !door.isClosing else {
+    guard !listener.isClosing else {
       context.close(promise: nil)
       return nil
     }
     var buffer = context.channel.allocator.buffer(capacity: 0)
-    response.write(to: &buffer, request: answered, date: door.date.now(), isLast: true, isEndless: true)
+    response.write(to: &buffer, request: answered, date: listener.date.now(), isLast: true, isEndless: true)
     write(buffer)
     isLast = true
     waiting = []
@@ -230,7 +230,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     do {
       let frames = ByteToMessageHandler(WebSocketFrameDecoder(maxFrameSize: WebSocket.messageBytesMax))
       try pipeline.addHandlers([frames, socket], position: .after(self))
-      door.watch(channel, socket)
+      listener.watch(channel, socket)
       pipeline.removeHandler(self, promise: nil)
       pipeline.removeHandler(decoder, promise: nil)
     } catch {
@@ -257,7 +257,7 @@ extension HTTPConnection: ListenerConnection {
   func check(_ now: NIODeadline) {
     let seconds =
       switch state {
-      case .resting, .draining: Self.restSeconds
+      case .idle, .draining: Self.idleSeconds
       case .receiving: Self.receivingSeconds
       case .answering, .streaming: Int64.max / 1_000_000_000
       case .ending: Self.endingSeconds

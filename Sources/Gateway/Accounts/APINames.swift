@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// What this interface calls the properties of orders.
-enum OrderWords {
+enum APINames {
   struct Kind: Hashable, Sendable {
     var type: OrderType
     var postOnly = false

@@ -16,7 +16,7 @@ extension Gateway {
   private static let eventsPath = ownPrefix + "events"
 
   /// Demo keys trade for everybody, so only this machine may reach them.
-  func settleKeys(listeningOn address: SocketAddress) {
+  func restrictDemoKeys(listeningOn address: SocketAddress) {
     guard keys.takesDemoKeys else { return }
     if address.isLoopback {
       logger.info("the gateway takes demo keys: demo-N, its own secret, signs for account N")
@@ -68,7 +68,7 @@ extension Gateway {
   func respond(to request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
     if request.method == .OPTIONS { return preflight(request, from: address) }
     guard request.path.hasPrefix("/api/v3/") || Operation.paths.contains(request.path) else {
-      return await respondBeside(request, from: address)
+      return await respondOutsideAPI(request, from: address)
     }
     let operation = Operation.byPath["\(request.method.rawValue) \(request.path)"]
     var response: HTTPResponse
@@ -92,7 +92,7 @@ extension Gateway {
   }
 
   /// What is not of the API that clients know.
-  private func respondBeside(_ request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
+  private func respondOutsideAPI(_ request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
     var response: HTTPResponse
     var isSigned = false
     do throws(APIError) {

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// All nodes of a cluster at one moment, and whether they agree.
-package struct ClusterPicture: Sendable {
+package struct ClusterReport: Sendable {
   /// What one node has answered.
   package struct Reading: Sendable {
     package var status: NodeStatus
@@ -113,7 +113,7 @@ package struct ClusterPicture: Sendable {
   }
 }
 
-extension ClusterPicture.Node {
+extension ClusterReport.Node {
   /// - Parameter all: the checkpoints of all nodes, this one's included.
   fileprivate mutating func judge(at common: UInt64?, among all: [CheckpointHashes]) {
     guard let reading, reading.status.serves else { return }
@@ -130,7 +130,7 @@ extension ClusterPicture.Node {
   }
 }
 
-extension ClusterPicture {
+extension ClusterReport {
   package var json: JSONLine {
     JSONLine([
       "node": home?.name, "view": view, "demo": isDemo, "checkpoint": checkpoint, "agreement": agrees,
@@ -148,7 +148,7 @@ extension ClusterPicture {
   }
 }
 
-extension ClusterPicture.Node {
+extension ClusterReport.Node {
   fileprivate var json: JSONLine {
     let status = reading?.status
     return JSONLine([

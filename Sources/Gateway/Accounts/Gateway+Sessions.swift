@@ -10,77 +10,77 @@ extension Gateway {
   private static let searchPauseMilliseconds: Int64 = 25
 
   /// The room of an account, connected.
-  func room(_ account: AccountID) async throws(APIError) -> AccountSession {
-    let room = if let known = accounts.all[account] { known } else { try open(account) }
-    room.lastUsedMilliseconds = AccountSessions.now()
-    if !room.isReady, let error = await withCheckedContinuation({ room.whenReady($0) }) { throw error }
-    return room
+  func session(_ account: AccountID) async throws(APIError) -> AccountSession {
+    let session = if let known = accounts.all[account] { known } else { try open(account) }
+    session.lastUsedMilliseconds = AccountSessions.now()
+    if !session.isReady, let error = await withCheckedContinuation({ session.whenReady($0) }) { throw error }
+    return session
   }
 
   private func open(_ account: AccountID) throws(APIError) -> AccountSession {
-    let room = try accounts.add(account, of: self)
-    room.keeper = Task { await keepConnected(room) }
-    return room
+    let session = try accounts.add(account, of: self)
+    session.connectionTask = Task { await keepConnected(session) }
+    return session
   }
 
   func closeAccounts() async {
-    let rooms = Array(accounts.all.values)
-    for room in rooms {
-      accounts.close(room)
-      room.keeper?.cancel()
+    let sessions = Array(accounts.all.values)
+    for session in sessions {
+      accounts.close(session)
+      session.connectionTask?.cancel()
     }
-    for room in rooms { await room.keeper?.value }
+    for session in sessions { await session.connectionTask?.value }
   }
 
   /// Connects to the chosen node, and again whenever the connection ends; gives up when no node answers.
-  private func keepConnected(_ room: AccountSession) async {
+  private func keepConnected(_ session: AccountSession) async {
     var attempts = 0
-    while !room.isClosed {
+    while !session.isClosed {
       var error = ClientError.closed
       do throws(ClientError) {
-        let client = try await connect(room)
-        error = await withCheckedContinuation { room.whenLost($0) }
-        if room.wasReady { attempts = 0 }
+        let client = try await connect(session)
+        error = await withCheckedContinuation { session.whenLost($0) }
+        if session.wasReady { attempts = 0 }
         await client.close()
       } catch let failure {
         error = failure
-        room.loseConnection(failure)
+        session.loseConnection(failure)
       }
       attempts += 1
-      if room.isClosed { break }
+      if session.isClosed { break }
       if await chooser.review(), attempts % configuration.nodes.count != 0 { continue }
-      room.tellOpeners(.unavailable("\(error)"))
-      if room.unsent.isEmpty { break }
+      session.resumeReadyWaiters(.unavailable("\(error)"))
+      if session.unsent.isEmpty { break }
       try? await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
     }
-    accounts.close(room)
+    accounts.close(session)
   }
 
-  private func connect(_ room: AccountSession) async throws(ClientError) -> RialtoClient {
-    let connection = room.connection
-    let (client, _) = try await chooser.connect(account: room.account) { room.take($0, connection) }
+  private func connect(_ session: AccountSession) async throws(ClientError) -> RialtoClient {
+    let connection = session.connection
+    let (client, _) = try await chooser.connect(account: session.account) { session.take($0, connection) }
     try await client.followRejections()
-    room.begin(client)
-    _ = try await client.follow(.accountOrders) { room.take($0, connection) }
+    session.begin(client)
+    _ = try await client.follow(.accountOrders) { session.take($0, connection) }
     return client
   }
 
   func tickAccounts() {
-    for room in accounts.all.values where room.expire(market.milliseconds) {
-      guard let client = room.client else { continue }
-      let connection = room.connection
+    for session in accounts.all.values where session.expire(market.milliseconds) {
+      guard let client = session.client else { continue }
+      let connection = session.connection
       Task {
-        if let stamp = try? await client.finalStamp(), room.connection == connection { room.finalStamp = stamp }
+        if let stamp = try? await client.finalStamp(), session.connection == connection { session.finalStamp = stamp }
       }
     }
     guard
-      let room = accounts.tick() ?? (accounts.isFinalityStopped ? accounts.all.values.first(where: \.isReady) : nil),
-      let client = room.client
+      let session = accounts.tick() ?? (accounts.isFinalityStopped ? accounts.all.values.first(where: \.isReady) : nil),
+      let client = session.client
     else { return }
     Task {
       guard let status = try? await client.status() else { return }
       accounts.isFinalityStopped = status.isFinalityStopped
-      if status.isFinalityStopped { for room in accounts.all.values { room.stopWaiting() } }
+      if status.isFinalityStopped { for session in accounts.all.values { session.stopWaiting() } }
     }
   }
 
@@ -92,7 +92,7 @@ extension Gateway {
   ) async throws(APIError) -> Value {
     var attempts = 0
     while true {
-      guard let client = try await room(account).client else { continue }
+      guard let client = try await session(account).client else { continue }
       do throws(ClientError) {
         return try await question(client)
       } catch {
@@ -113,8 +113,8 @@ extension Gateway {
   ) async throws(APIError) -> AccountOrder? {
     let end = AccountSessions.now() + Self.searchMilliseconds
     while !references.isEmpty {
-      let room = try await room(account)
-      if let order = references.lazy.compactMap({ room[$0] }).first { return order }
+      let session = try await session(account)
+      if let order = references.lazy.compactMap({ session[$0] }).first { return order }
       var lack: String?
       for reference in references {
         let found = try await ask(account) { (client) throws(ClientError) in
@@ -139,15 +139,15 @@ extension Gateway {
   func submit(
     _ command: Command, _ market: Market, name: String? = nil, holding hold: @autoclosure () -> Hold = (0, 0),
     within milliseconds: UInt64,
-    _ room: AccountSession
-  ) async -> Submission.Fate {
+    _ session: AccountSession
+  ) async -> Submission.Completion {
     await withCheckedContinuation { waiter in
       let submission = Submission(
         command, market.instrument.symbol, name: name,
         deadlineMilliseconds: AccountSessions.now() + Int64(milliseconds),
         waiter)
       submission.hold = hold()
-      room.send(submission)
+      session.send(submission)
     }
   }
 }

@@ -4,11 +4,11 @@ import Testing
 @testable import Gateway
 
 /// WebSockets as clients speak them, and as they should not.
-struct DoorSocketTests {
+struct WebSocketTests {
   /// Libraries open their sockets on connections that have carried HTTP.
   @Test func anyRequestMayBeTheUpgrade() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         for _ in 0..<2 {
           try await client.request("GET /api/v3/ping")
           #expect(try await client.answer().status == 200)
@@ -28,7 +28,7 @@ struct DoorSocketTests {
         ("/nothing", "", 404), ("/ws-api/v4", "", 404), ("/ws-api/v3", "Origin: https://other.example\r\n", 403),
         ("/stream/" + String(repeating: "a/", count: 1_025), "", 400),
       ] {
-        try await DoorClient.connect(to: address) { client in
+        try await HTTPTestClient.connect(to: address) { client in
           let answer = try await client.upgrade(path, headers)
           #expect(answer.status == status)
           #expect(try await client.ends())
@@ -58,7 +58,7 @@ struct DoorSocketTests {
   ])
   func controlMessagesAreAnswered(message: String, answer: String) async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/stream?streams=0")
         try await client.say(message)
         #expect(try await client.frame() == answer)
@@ -73,7 +73,7 @@ struct DoorSocketTests {
         ([], 5, "1002 "),
         ([3, 232], 8, "1000 "), ([255], 1, "1007 "), ([3], 8, "1002 "), ([3, 231], 8, "1002 "), ([3, 237], 8, "1002 "),
       ] as [([UInt8], UInt8, String)] {
-        try await DoorClient.connect(to: address) { client in
+        try await HTTPTestClient.connect(to: address) { client in
           _ = try await client.upgrade("/ws")
           try await client.frame([104, 105], opcode: 9)
           #expect(try await client.frame() == "pong hi")
@@ -87,7 +87,7 @@ struct DoorSocketTests {
 
   @Test func callsAreAnsweredOverOneSocket() async throws {
     try await withLonelyGateway { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3?returnRateLimits=false")
         // In fragments, with a ping between them.
         try await client.frame(Array(#"{"id":"x1","met"#.utf8), isLast: false)
@@ -114,7 +114,7 @@ struct DoorSocketTests {
   ])
   func aStopIsToldBeforeItCloses(path: String, notice: String) async throws {
     try await withLonelyGateway(stops: false) { gateway, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade(path)
         async let stopped: Void = gateway.stop()
         #expect(try await client.frame().hasPrefix(notice))

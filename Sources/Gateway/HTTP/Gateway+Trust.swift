@@ -112,7 +112,7 @@ extension Gateway {
 
   /// For requests that would do harm a second time, and name no order.
   /// - Throws: -1022 if this gateway has seen the request before.
-  func refuseIfSentAgain(_ parameters: Parameters) throws(APIError) {
+  func refuseReplay(_ parameters: Parameters) throws(APIError) {
     if let signature = signature(parameters) { try trust.spend(signature) }
   }
 

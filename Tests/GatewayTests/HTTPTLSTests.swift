@@ -6,13 +6,13 @@ import Testing
 @testable import Wire
 
 /// HTTPS, with the certificate that a node makes for itself.
-struct DoorTLSTests {
+struct HTTPTLSTests {
   @Test func aClientThatHasEndedItsDirectionIsAnswered() async throws {
     let tls = try TLSContext.listening()
     try await withLonelyGateway {
       $0.tls = tls
     } _: { _, address in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let session = try TLSSession(.dialling())
         _ = try session.receive(ByteBuffer())
         while session.binding == nil {

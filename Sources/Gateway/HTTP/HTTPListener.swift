@@ -27,7 +27,7 @@ final class HTTPListener: @unchecked Sendable {
   static let stoppingSeconds: Int64 = 3
 
   private let gateway: Gateway
-  private var listener: (any Channel)?
+  private var serverChannel: (any Channel)?
   private var connections: [ObjectIdentifier: (channel: any Channel, connection: any ListenerConnection)] = [:]
   private var clock: RepeatedTask?
   /// How many HTTP requests were answered, by status code.
@@ -51,12 +51,12 @@ final class HTTPListener: @unchecked Sendable {
   /// - Returns: the door, and where it listens.
   /// - Throws: `GatewayError`.
   static func open(_ address: Address, for gateway: Gateway) async throws -> (HTTPListener, Address) {
-    let door = HTTPListener(gateway)
+    let listener = HTTPListener(gateway)
     do {
       let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
-      await gateway.settleKeys(listeningOn: place)
+      await gateway.restrictDemoKeys(listeningOn: place)
       await gateway.checkCertificate()
-      let listener = try await ServerBootstrap(group: gateway.loop)
+      let serverChannel = try await ServerBootstrap(group: gateway.loop)
         .serverChannelOption(.backlog, value: 1_024)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
         .serverChannelInitializer { channel in
@@ -70,17 +70,19 @@ final class HTTPListener: @unchecked Sendable {
         .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 4_096))
         .childChannelOption(.maxMessagesPerRead, value: 1)
         .childChannelOption(.writeBufferWaterMark, value: .init(low: 8 * 1024, high: 32 * 1024))
-        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try door.take(channel) } }
+        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try listener.take(channel) } }
         .bind(to: place).get()
-      try await gateway.loop.submit { door.start(listener) }.get()
-      return (door, Address(host: address.host, port: UInt16(listener.localAddress?.port ?? Int(address.port))))
+      try await gateway.loop.submit { listener.start(serverChannel) }.get()
+      return (
+        listener, Address(host: address.host, port: UInt16(serverChannel.localAddress?.port ?? Int(address.port)))
+      )
     } catch {
       throw GatewayError("cannot listen on \(address): \(ErrorText.words(error)). Try another --http, or port 0")
     }
   }
 
-  private func start(_ listener: any Channel) {
-    self.listener = listener
+  private func start(_ serverChannel: any Channel) {
+    self.serverChannel = serverChannel
     clock = gateway.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in self.check() }
   }
 
@@ -119,7 +121,7 @@ final class HTTPListener: @unchecked Sendable {
 
   /// Takes no more connections, and ends all there are.
   func close() async {
-    try? await listener?.close()
+    try? await serverChannel?.close()
     try? await gateway.loop.flatSubmit {
       self.isClosing = true
       for (_, connection) in self.connections.values { connection.stop() }

@@ -4,10 +4,10 @@ import Testing
 @testable import Gateway
 
 /// What the standards of HTTP, WebSocket and browsers ask of the gateway, and what it does behind a proxy.
-struct DoorStandardTests {
+struct HTTPStandardTests {
   private func answer(to text: String, at address: Address) async throws -> RawAnswer {
     var answer: RawAnswer?
-    try await DoorClient.connect(to: address) { client in
+    try await HTTPTestClient.connect(to: address) { client in
       try await client.send(Array((text.replacing("\n", with: "\r\n") + "\r\n\r\n").utf8))
       answer = try await client.answer()
     }
@@ -41,7 +41,7 @@ struct DoorStandardTests {
 
   @Test func anOfferOfAnotherProtocolIsDeclinedAndTheConnectionStays() async throws {
     try await withLonelyGateway { _, address throws in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         let offer = "HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n"
         let requests = "GET /api/v3/ping \(offer)\r\nPOST /api/v3/order \(offer)Content-Length: 3\r\n\r\na=b"
         try await client.send(Array((requests + requests).utf8))
@@ -54,7 +54,7 @@ struct DoorStandardTests {
   /// The answers are more than the system's buffers hold.
   @Test func aClientThatHasSentAllGetsAllAnswers() async throws {
     try await withLonelyGateway { _, address throws in
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         try await client.send(Array(String(repeating: "GET / HTTP/1.1\r\nHost: a\r\n\r\n", count: 100).utf8))
         client.finishSending()
         for _ in 0..<100 { #expect(try await client.answer().status == 200) }
@@ -90,7 +90,7 @@ struct DoorStandardTests {
       ] {
         #expect(try await answer(to: request + header, at: address).status == status, "\(header)")
       }
-      try await DoorClient.connect(to: address) { client in
+      try await HTTPTestClient.connect(to: address) { client in
         _ = try await client.upgrade("/ws-api/v3", "X-Real-IP: 198.51.100.4\r\n")
         try await client.say(#"{"method":"session.logon","params":{"apiKey":"demo-7"}}"#)
         #expect(try await client.frame().contains("--keys"))
@@ -122,7 +122,7 @@ struct DoorStandardTests {
   @Test func aReservedCloseCodeIsAProtocolError() async throws {
     try await withLonelyGateway { _, address throws in
       for (code, answer) in [(1_004, 1_002), (1_014, 1_014), (1_100, 1_002), (2_999, 1_002), (3_000, 3_000)] {
-        try await DoorClient.connect(to: address) { client in
+        try await HTTPTestClient.connect(to: address) { client in
           _ = try await client.upgrade("/ws")
           try await client.frame([UInt8(code >> 8), UInt8(code & 255)], opcode: 8)
           #expect(try await client.frame() == "close \(answer) ")
