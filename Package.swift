@@ -113,12 +113,14 @@ let package = Package(
         .embedInCode("Page/" + $0)
       },
       swiftSettings: strict),
+    // Sends order flows to nodes, or replays them: the loops that commands run for every operation.
+    .target(
+      name: "Workloads", dependencies: ["Flow", "OrderBook", "Primitives", "RialtoClient"], swiftSettings: strict),
     .target(
       name: "Commands",
       dependencies: [
-        "Gateway", "Server", "RialtoClient", "Flow", "Storage", "Inspect", "Gossip", "CZlib", argumentParser, log,
-        nioCore,
-        nioPosix,
+        "Gateway", "Server", "RialtoClient", "Flow", "Workloads", "Storage", "Inspect", "Gossip", "CZlib",
+        argumentParser, log, nioCore, nioPosix,
       ],
       swiftSettings: strict),
     .executableTarget(name: "rialto", dependencies: ["Commands"], swiftSettings: strict),

@@ -7,6 +7,7 @@ import Testing
 @testable import Commands
 @testable import Laboratory
 @testable import Plots
+@testable import Workloads
 
 @Suite("rialto bench all, stages")
 struct BenchAllTests {

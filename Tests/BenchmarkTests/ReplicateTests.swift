@@ -6,6 +6,7 @@ import Testing
 
 @testable import Commands
 @testable import Laboratory
+@testable import Workloads
 
 @Suite("rialto bench replicate")
 struct ReplicateTests {

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Workloads
 
 /// A flow against nodes that do not take everything.
 @Suite("Flow driver", .endsIfItHangs)
@@ -35,7 +36,7 @@ struct FlowDriverTests {
     let node = try await ScriptedNode.trading { $0 < refusals ? .refuse(Self.full) : .accept }
     let driver = try await Self.driver([("a", node)])
     let report = await driver.verdicts(on: await driver.run(FlowSource(Self.operations)))
-    #expect(report.isGood && report.failures == 0 && report.hasVerdicts && report.troubles.isEmpty)
+    #expect(report.isGood && report.failures == 0 && report.hasVerdicts && report.outages.isEmpty)
     #expect(report.total.accepted == Self.operations.count)
     // All that was under way came back once; then one was tried, again and again, until it was taken.
     let tried = node.frameSizes.dropFirst().prefix(refusals)
@@ -51,7 +52,7 @@ struct FlowDriverTests {
     #expect(!report.isGood && report.total.accepted == 0 && report.total.unknown == 0)
     #expect(report.total.refused + report.unsent == Self.operations.count && report.total.refused > 0)
     #expect(report.total.firstRefusal == Self.full)
-    #expect(report.troubles.map { $0.name } == ["a"] && report.troubles.map { $0.reason } == [Self.full.text])
+    #expect(report.outages.map { $0.name } == ["a"] && report.outages.map { $0.reason } == [Self.full.text])
     await node.stop()
   }
 
@@ -75,7 +76,7 @@ struct FlowDriverTests {
     let report = await driver.verdicts(on: await driver.run(FlowSource(Self.operations)))
     #expect(report.isGood && report.total.accepted == Self.operations.count)
     #expect(report.nodes.first { $0.name == "gone" }?.counts.accepted == 0)
-    #expect(report.troubles.map { $0.name } == ["gone"])
+    #expect(report.outages.map { $0.name } == ["gone"])
     await node.stop()
   }
 
@@ -136,9 +137,9 @@ struct FlowDriverTests {
   }
 
   @Test func pausesGrowAndHaveABound() {
-    var trouble = FlowTrouble("", since: .now)
+    var backoff = Backoff("", since: .now)
     for most in [20, 40, 80, 160, 320, 640, 1_280, 2_000, 2_000, 2_000] {
-      let pause = trouble.nextPause()
+      let pause = backoff.nextPause()
       #expect(pause >= .milliseconds(most / 2) && pause <= .milliseconds(most))
     }
   }

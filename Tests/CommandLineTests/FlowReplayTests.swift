@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Commands
+@testable import Workloads
 
 /// What a book makes of operations that it does not know itself.
 @Suite("Replay: partial cancels and ids that are used again")

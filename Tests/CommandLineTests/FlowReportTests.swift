@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Commands
+@testable import Workloads
 
 @Suite("Flow report")
 struct FlowReportTests {

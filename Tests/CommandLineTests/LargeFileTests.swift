@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Workloads
 
 @Suite("Files that do not fit into memory")
 struct LargeFileTests {
@@ -36,7 +37,7 @@ struct LargeFileTests {
         (1...12_000).map { FlowOperation(kind, id: UInt64($0), priceTicks: Int64($0), quantityLots: 1, line: $0 + 1) })
       let room = AvailableMemory(bytes: bytes, limit: "the test")
       var replay = Replay()
-      try replay.run(operations, within: ReplayMemory(operations, file: "f", reusesIDs: false, room: room))
+      try replay.run(operations, checkMemory: ReplayMemory(operations, file: "f", reusesIDs: false, room: room).check)
     }
     try replay(.immediateOrCancel, bytes: 10_000_000)
     let book = #expect(throws: CommandError.self) { try replay(.limit, bytes: 10_000_000) }

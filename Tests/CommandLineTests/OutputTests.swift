@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Commands
+@testable import Workloads
 
 @Suite("Output")
 struct OutputTests {

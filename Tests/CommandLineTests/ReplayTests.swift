@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Commands
+@testable import Workloads
 
 /// Small files of each order type, whose events were worked out by hand.
 @Suite("Replay")

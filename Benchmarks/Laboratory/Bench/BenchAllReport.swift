@@ -3,6 +3,7 @@ import EngineBenchmark
 import Foundation
 import Plots
 import RialtoClient
+import Workloads
 
 /// Everything that `bench all` found out, and the pages that tell it.
 struct AllReport {

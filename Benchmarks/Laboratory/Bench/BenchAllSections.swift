@@ -1,5 +1,6 @@
 import Commands
 import Plots
+import Workloads
 
 /// What `bench all` says about each part.
 extension AllReport {

@@ -6,6 +6,7 @@ import Primitives
 import RialtoClient
 import Synchronization
 import Wire
+import Workloads
 
 /// What measurements of whole clusters have in common.
 enum BenchCluster {

@@ -5,6 +5,7 @@ import EngineBenchmark
 import Glibc
 import Gossip
 import Primitives
+import Workloads
 
 extension BenchCommand {
   struct Converge: AsyncParsableCommand {

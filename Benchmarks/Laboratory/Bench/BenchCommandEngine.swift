@@ -1,5 +1,6 @@
 import Commands
 import EngineBenchmark
+import Workloads
 
 /// What is measured, and how much of it.
 struct EngineBenchPlan {

@@ -6,6 +6,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Synchronization
+import Workloads
 
 /// Runs one plan on nodes that are processes of this machine.
 ///

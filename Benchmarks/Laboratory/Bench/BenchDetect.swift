@@ -3,6 +3,7 @@ import Commands
 import Foundation
 import Primitives
 import RialtoClient
+import Workloads
 
 extension BenchCommand {
   enum Fault: String, CaseIterable, ExpressibleByArgument, Sendable {

@@ -2,6 +2,7 @@ import Commands
 import OrderBook
 import Primitives
 import RialtoClient
+import Workloads
 
 /// What `bench diff --live` has seen.
 struct LiveDiffReport {

@@ -4,6 +4,7 @@ import EngineBenchmark
 import Plots
 import RialtoClient
 import Storage
+import Workloads
 
 /// Files that a benchmark writes beside what it prints: the same two options for each.
 struct BenchFiles: ParsableArguments {

@@ -5,6 +5,7 @@ import PeerSystems
 import RialtoClient
 import Server
 import Synchronization
+import Workloads
 
 extension BenchCommand {
   enum HTTPPart: String, CaseIterable, ExpressibleByArgument, Sendable {

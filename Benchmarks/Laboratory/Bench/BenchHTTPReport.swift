@@ -1,5 +1,6 @@
 import Commands
 import RialtoClient
+import Workloads
 
 struct HTTPReport: Sendable {
   static let ordersPerSecondMin = 15_000

@@ -6,6 +6,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 import Server
+import Workloads
 
 extension BenchCommand {
   enum JoinPart: String, CaseIterable, ExpressibleByArgument, Sendable {

@@ -1,5 +1,6 @@
 import Commands
 import RialtoClient
+import Workloads
 
 /// What `bench join` found out. Times in microseconds.
 struct JoinReport: Sendable {

@@ -1,5 +1,6 @@
 import Commands
 import RialtoClient
+import Workloads
 
 /// What `bench latency` found out. Times in nanoseconds.
 struct OrderLatencyReport: Sendable {

@@ -6,6 +6,7 @@ import PeerSystems
 import Primitives
 import RialtoClient
 import Wire
+import Workloads
 
 extension BenchCommand {
   enum ReplicatePeer: String, CaseIterable, ExpressibleByArgument, Sendable {

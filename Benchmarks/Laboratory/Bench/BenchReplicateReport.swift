@@ -1,6 +1,7 @@
 import Commands
 import Primitives
 import RialtoClient
+import Workloads
 
 /// What `bench replicate` has measured.
 struct ReplicateReport: Sendable {

@@ -4,6 +4,7 @@ import Primitives
 import RialtoClient
 import Synchronization
 import Wire
+import Workloads
 
 /// A steady flow of orders, each followed until it is final.
 final class SteadyLoad: Sendable {

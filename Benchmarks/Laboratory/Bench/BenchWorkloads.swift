@@ -1,6 +1,7 @@
 import Commands
 import Flow
 import Pipeline
+import Workloads
 
 /// The workloads of the benchmarks.
 extension Workload {

@@ -3,6 +3,7 @@ import Foundation
 import Pipeline
 import RialtoClient
 import Synchronization
+import Workloads
 
 /// Signed orders, as a trading program sends them. With a demo key and no client order id, each is new when it comes
 /// again.

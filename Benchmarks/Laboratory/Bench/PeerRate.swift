@@ -3,6 +3,7 @@ import Foundation
 import PeerSystems
 import RialtoClient
 import Synchronization
+import Workloads
 
 /// How many values a second another system takes, and what each costs its processes.
 struct PeerRate: Sendable {

@@ -3,6 +3,7 @@ import DequeModule
 import OrderBook
 import Primitives
 import RialtoClient
+import Workloads
 
 /// When things are due that are to be done so many times a second: evenly, the first of them at once.
 struct ReplicateSchedule {

@@ -7,6 +7,7 @@ import Pipeline
 import Primitives
 import RialtoClient
 import Wire
+import Workloads
 
 /// What a load is, and for how long.
 struct ReplicateLoadPlan: Hashable, Sendable {

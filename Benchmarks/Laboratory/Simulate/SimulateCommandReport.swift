@@ -3,6 +3,7 @@ import Commands
 import Primitives
 import RialtoClient
 import Simulator
+import Workloads
 
 /// What all seeds together gave.
 struct SimulateSummary: Sendable {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import RialtoClient
+import Workloads
 
 extension ClusterCommand {
   struct Add: AsyncParsableCommand {

@@ -5,6 +5,7 @@ import Foundation
 import Inspect
 import RialtoClient
 import Storage
+import Workloads
 
 struct ClusterRun {
   /// Of operations that name none, and of whoever looks on. An account is known at every node, so that any of them may
@@ -78,6 +79,7 @@ struct ClusterRun {
     var settings = FlowDriver.Settings(instrument: record.dot, account: Self.account)
     settings.ratePerSecond = options.rate
     settings.isCausal = options.causal
+    settings.onNotice = { Output.note($0) }
     if options.chaos != nil { settings.onAccepted = { acknowledged.add($0, $1) } }
     let driver = FlowDriver(nodes: nodes, settings: settings)
     interruption.onInterrupt { driver.stop() }

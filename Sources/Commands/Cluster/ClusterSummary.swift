@@ -1,5 +1,6 @@
 import EventLog
 import RialtoClient
+import Workloads
 
 struct ClusterSummary {
   var statuses: [NodeStatus]

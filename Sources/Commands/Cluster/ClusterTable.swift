@@ -1,4 +1,5 @@
 import RialtoClient
+import Workloads
 
 /// Once a second, what every node of a local cluster holds.
 struct ClusterTable: Sendable {

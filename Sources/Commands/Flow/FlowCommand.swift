@@ -1,6 +1,7 @@
 import ArgumentParser
 import Flow
 import RialtoClient
+import Workloads
 
 extension RandomFlow.Mix: ExpressibleByArgument {}
 
@@ -169,6 +170,7 @@ struct FlowCommand: AsyncParsableCommand {
     var settings = FlowDriver.Settings(instrument: record.dot, account: account)
     settings.ratePerSecond = rate
     settings.isCausal = causal
+    settings.onNotice = { Output.note($0) }
     let driver = FlowDriver(nodes: nodes, settings: settings)
     let signals = StopSignals { _ in driver.stop() }
     let watcher = Task { await watch(driver) }

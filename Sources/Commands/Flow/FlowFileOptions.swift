@@ -2,6 +2,7 @@ import ArgumentParser
 import Flow
 import OrderBook
 import Primitives
+import Workloads
 
 extension FlowFormat: ExpressibleByArgument {}
 
@@ -66,8 +67,9 @@ struct FlowFileOptions: ParsableArguments {
   func readToSend(_ path: String, account: AccountID, run: UInt64? = nil) throws -> FlowContent {
     var content = try read(path)
     if reuseIds || content.operations.contains(where: { $0.kind == .partialCancel }) {
+      let memory = try ReplayMemory(content.operations, file: path, reusesIDs: reuseIds, keepsCopy: true)
       content.operations = try Replay.resolved(
-        content.operations, reusesIDs: reuseIds, account: account, run: run, file: path)
+        content.operations, reusesIDs: reuseIds, account: account, run: run, checkMemory: memory.check)
     }
     let count = content.operations.count
     try AvailableMemory.require(

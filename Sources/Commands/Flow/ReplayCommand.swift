@@ -2,6 +2,7 @@ import ArgumentParser
 import OrderBook
 import Primitives
 import RialtoClient
+import Workloads
 
 struct ReplayCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -101,7 +102,7 @@ struct ReplayCommand: ParsableCommand {
     var replay = Replay(reusesIDs: flowFile.reuseIds)
     let start = ContinuousClock.now
     try replay.run(
-      operations, within: memory, trades: files.trades.map { file in { try file.write($0) } },
+      operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },
       events: files.events.map { file in { try file.write($0) } })
     let duration = ContinuousClock.now - start
     let bookHash = replay.bookHash()

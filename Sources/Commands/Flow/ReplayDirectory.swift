@@ -4,6 +4,7 @@ import OrderBook
 import Primitives
 import Replica
 import RialtoClient
+import Workloads
 
 /// `rialto replay DIR`: a node's history again, up to some point.
 struct ReplayDirectory {

@@ -6,6 +6,7 @@ import Membership
 import RialtoClient
 import Server
 import Storage
+import Workloads
 
 struct VerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

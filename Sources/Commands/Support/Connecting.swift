@@ -1,6 +1,7 @@
 import ArgumentParser
 import RialtoClient
 import Synchronization
+import Workloads
 
 /// `host:port`, or several with commas between them.
 package struct AddressList: ExpressibleByArgument {

@@ -19,12 +19,3 @@ extension Instruments {
     return instruments
   }
 }
-
-extension OrderUpdate {
-  /// What is open now. Of an order that has ended, `openLots` says what was open until then.
-  package var openNow: Int64 { state.isTerminal ? 0 : openLots }
-}
-
-extension OrderDetail {
-  package var openNow: Int64 { status.isTerminal ? 0 : openLots }
-}

@@ -3,6 +3,7 @@ import Foundation
 import Gateway
 import RialtoClient
 import Synchronization
+import Workloads
 
 struct TopCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 import Gateway
 import RialtoClient
+import Workloads
 
 /// One picture of `rialto top`.
 struct TopScreen {

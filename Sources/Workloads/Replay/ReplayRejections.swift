@@ -3,18 +3,20 @@ import OrderBook
 import Primitives
 
 /// Why operations of a flow had no effect: the first one for each reason that its row explains.
-struct ReplayRejections {
+package struct ReplayRejections {
   /// By raw value of the reason.
   private var first: [FlowOperation?]
 
-  init() { first = [FlowOperation?](repeating: nil, count: 1 + Int(RejectReason.allCases.map(\.rawValue).max() ?? 0)) }
+  package init() {
+    first = [FlowOperation?](repeating: nil, count: 1 + Int(RejectReason.allCases.map(\.rawValue).max() ?? 0))
+  }
 
-  mutating func add(_ reason: RejectReason, _ operation: FlowOperation) {
+  package mutating func add(_ reason: RejectReason, _ operation: FlowOperation) {
     if first[Int(reason.rawValue)] == nil { first[Int(reason.rawValue)] = operation }
   }
 
   /// A sentence for each reason, with the line of the file.
-  func notes(reusesIDs: Bool) -> [String] {
+  package func notes(reusesIDs: Bool) -> [String] {
     RejectReason.allCases.compactMap { reason in
       first[Int(reason.rawValue)].flatMap { operation in
         Self.text(reason, operation, reusesIDs).map { "\(operation.line): \($0)" }
@@ -22,7 +24,7 @@ struct ReplayRejections {
     }
   }
 
-  static let rule =
+  package static let rule =
     "an id stands for one order, for \(Limits.clientOrderIDWindowMilliseconds / 60_000) minutes; "
     + "--reuse-ids lets it be used again once its order has ended"
 

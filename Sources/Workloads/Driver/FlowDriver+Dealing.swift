@@ -2,7 +2,7 @@ import RialtoClient
 
 extension FlowDriver {
   private struct Deal {
-    var rooms: [Int]
+    var capacities: [Int]
     var batches: [[FlowPending]]
     var total = 0
     var fresh = 0
@@ -23,7 +23,7 @@ extension FlowDriver {
   private static let batchMax = 1_024
   /// After `stop`, so long for what has no answer yet; and so long if no node takes anything.
   private static let stopMax = Duration.seconds(10)
-  private static let stopInTroubleMax = Duration.seconds(1)
+  private static let stopWhileFailingMax = Duration.seconds(1)
   /// Nothing can be sent: how often that is looked at where no answer is waited for.
   static let pollMilliseconds = 20
 
@@ -42,7 +42,7 @@ extension FlowDriver {
         undealt.alone = nil
         let since = stopped ?? Self.clock.now
         stopped = since
-        let patience = lanes.contains { $0.trouble == nil } ? Self.stopMax : Self.stopInTroubleMax
+        let patience = lanes.contains { $0.backoff == nil } ? Self.stopMax : Self.stopWhileFailingMax
         if Self.clock.now > since + patience { return 0 }
       }
       let deal = deal(from: &undealt, allowance(since: start, issued: issued), start, issued)
@@ -52,11 +52,11 @@ extension FlowDriver {
       if undealt.isExhausted, undealt.held == nil, undealt.alone == nil, isIdle { return 0 }
       if isStuck { break }
       if let alone = undealt.alone, isIdle {
-        var course = Course(groups: undealt.groups, last: Stamp(milliseconds: nowMilliseconds))
-        undealt.alone = await sendAlone(alone, &course)
+        var state = CausalState(groups: undealt.groups, last: Stamp(milliseconds: nowMilliseconds))
+        undealt.alone = await sendAlone(alone, &state)
         continue
       }
-      if mustStop || !undealt.isExhausted && settings.ratePerSecond != nil && hasRoom {
+      if mustStop || !undealt.isExhausted && settings.ratePerSecond != nil && hasCapacity {
         try? await Task.sleep(for: .milliseconds(1))
       } else {
         await signal.wait()
@@ -70,7 +70,7 @@ extension FlowDriver {
     return unsent + (undealt.source.remaining ?? 0)
   }
 
-  private var hasRoom: Bool { lanes.contains { $0.room(of: outstandingPerLaneMax) > 0 } }
+  private var hasCapacity: Bool { lanes.contains { $0.capacity(of: outstandingPerLaneMax) > 0 } }
 
   /// Nothing is under way or waits to be sent again.
   private var isIdle: Bool {
@@ -91,9 +91,9 @@ extension FlowDriver {
     from undealt: inout Undealt, _ allowed: Int, _ start: ContinuousClock.Instant, _ issued: Int
   ) -> Deal {
     var deal = Deal(
-      rooms: lanes.map { min($0.room(of: outstandingPerLaneMax), Self.batchMax) },
+      capacities: lanes.map { min($0.capacity(of: outstandingPerLaneMax), Self.batchMax) },
       batches: [[FlowPending]](repeating: [], count: lanes.count))
-    guard deal.rooms.contains(where: { $0 > 0 }) else { return deal }
+    guard deal.capacities.contains(where: { $0 > 0 }) else { return deal }
     let again = retries.withLock { list in
       defer { list = [] }
       return list
@@ -109,7 +109,7 @@ extension FlowDriver {
     let milliseconds = nowMilliseconds
     // Over one connection nothing overtakes: an order that a cancel does not find is none.
     let isInOrder = lanes.count == groups.count && !hasRetried.load(ordering: .relaxed)
-    while deal.fresh < allowed, !undealt.isExhausted, deal.rooms.contains(where: { $0 > 0 }) {
+    while deal.fresh < allowed, !undealt.isExhausted, deal.capacities.contains(where: { $0 > 0 }) {
       guard let operation = undealt.source.next() else {
         undealt.isExhausted = true
         break
@@ -137,8 +137,8 @@ extension FlowDriver {
     for _ in groups[place].lanes {
       let lane = groups[place].lanes[groups[place].turn]
       groups[place].turn = (groups[place].turn + 1) % groups[place].lanes.count
-      guard deal.rooms[lane] > 0 else { continue }
-      deal.rooms[lane] -= 1
+      guard deal.capacities[lane] > 0 else { continue }
+      deal.capacities[lane] -= 1
       deal.batches[lane].append(pending)
       deal.total += 1
       return true

@@ -2,7 +2,7 @@ import Flow
 import RialtoClient
 
 extension FlowDriver {
-  struct Course {
+  struct CausalState {
     var groups: [Group]
     /// The next operation gets a later stamp. What it names and does not find was not there before either.
     var last: Stamp
@@ -18,14 +18,14 @@ extension FlowDriver {
   /// - Returns: operations that were never sent, since no node took any more.
   func runCausally(_ source: FlowSource, _ start: ContinuousClock.Instant) async -> Int {
     var source = source
-    var course = Course(
+    var state = CausalState(
       groups: groups, last: Stamp(milliseconds: nowMilliseconds), orders: source.isRandom ? nil : FlowOrders())
     var number = 0
     while !mustStop, let operation = source.next() {
       if let due = dueTime(of: number, start), due > Self.clock.now { try? await Task.sleep(until: due) }
       number += 1
       let pending = FlowPending(operation: operation, due: Self.clock.now, clientTimeMilliseconds: nowMilliseconds)
-      let unsent = await sendAlone(pending, &course)
+      let unsent = await sendAlone(pending, &state)
       if !mustStop, unsent != nil || isStuck { return (source.remaining ?? 0) + (unsent == nil ? 0 : 1) }
     }
     return 0
@@ -33,24 +33,24 @@ extension FlowDriver {
 
   /// Sends an operation until a node has answered for good, or none takes any more.
   /// - Returns: the operation if it was never sent. One that was sent in vain is with the `retries` then.
-  func sendAlone(_ operation: FlowPending, _ course: inout Course) async -> FlowPending? {
+  func sendAlone(_ operation: FlowPending, _ state: inout CausalState) async -> FlowPending? {
     var pending: FlowPending? = operation
-    let place = group(of: operation.operation, in: course.groups)
-    let lanes = course.groups[place].lanes.map { self.lanes[$0] }
+    let place = group(of: operation.operation, in: state.groups)
+    let lanes = state.groups[place].lanes.map { self.lanes[$0] }
     while var sent = pending, !mustStop, !isStuck {
-      let lane = lanes[course.groups[place].turn]
-      course.groups[place].turn = (course.groups[place].turn + 1) % lanes.count
-      guard lane.room(of: 1) > 0 else {
-        if !lanes.contains(where: { $0.room(of: 1) > 0 }) {
+      let lane = lanes[state.groups[place].turn]
+      state.groups[place].turn = (state.groups[place].turn + 1) % lanes.count
+      guard lane.capacity(of: 1) > 0 else {
+        if !lanes.contains(where: { $0.capacity(of: 1) > 0 }) {
           try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
         }
         continue
       }
       let client = lane.begin(1)
-      let outcome = await submit(&sent, course, to: client)
+      let outcome = await submit(&sent, state, to: client)
       if case .accepted(let acceptance) = outcome {
-        course.last = max(course.last, acceptance.stamp)
-        course.orders?.add(sent.operation, acceptance.dot, settings.account)
+        state.last = max(state.last, acceptance.stamp)
+        state.orders?.add(sent.operation, acceptance.dot, settings.account)
         settings.onAccepted?(sent.operation, acceptance)
       }
       pending = nil
@@ -63,7 +63,7 @@ extension FlowDriver {
   }
 
   /// - Parameter pending: becomes what was sent. Sent again, it has to be the same.
-  private func submit(_ pending: inout FlowPending, _ course: Course, to client: RialtoClient) async -> Outcome {
+  private func submit(_ pending: inout FlowPending, _ state: CausalState, to client: RialtoClient) async -> Outcome {
     do throws(ClientError) {
       pending.operation = try await lookedUp(pending.operation, at: client)
     } catch {
@@ -72,9 +72,9 @@ extension FlowDriver {
       return .unknown(error)
     }
     do throws(ClientError) {
-      let asked = command(pending, targetStamp: course.last)
-      let command = course.orders?.naming(asked, pending.operation, settings.account) ?? asked
-      let outcomes = try await client.submit([command], after: course.last)
+      let asked = command(pending, targetStamp: state.last)
+      let command = state.orders?.naming(asked, pending.operation, settings.account) ?? asked
+      let outcomes = try await client.submit([command], after: state.last)
       return outcomes.first ?? .unknown(.protocolViolation("a submission was not answered"))
     } catch {
       return .unknown(error)

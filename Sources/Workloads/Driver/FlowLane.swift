@@ -4,11 +4,11 @@ import Synchronization
 
 /// A node that a flow is sent to, in the name of one account: a connection acts for no other.
 package struct FlowNode: Sendable {
-  var name: String
-  var account: AccountID
-  var client: RialtoClient
+  package var name: String
+  package var account: AccountID
+  package var client: RialtoClient
   /// Makes a new connection after this one was lost; nil if the node is not to be used again then.
-  var reconnect: (@Sendable () async throws -> RialtoClient)?
+  package var reconnect: (@Sendable () async throws -> RialtoClient)?
 
   package init(
     name: String, account: AccountID, client: RialtoClient,
@@ -57,7 +57,7 @@ final class FlowLane: Sendable {
     var isUp = true
     var isPaused = false
     /// Since it took something last. Until it does again, it gets one operation at a time.
-    var trouble: FlowTrouble?
+    var backoff: Backoff?
     var counts = FlowCounts()
     /// The newest entry that was accepted over this connection.
     var newest = Stamp.zero
@@ -81,19 +81,19 @@ final class FlowLane: Sendable {
   var counts: FlowCounts { state.withLock { $0.counts } }
   var outstanding: Int { state.withLock { $0.counts.outstanding } }
   var newest: Stamp { state.withLock { $0.newest } }
-  var trouble: FlowTrouble? { state.withLock { $0.trouble } }
+  var backoff: Backoff? { state.withLock { $0.backoff } }
 
   /// Down for good, or in trouble for so long that nobody waits for it alone.
-  func isGivenUp(inTroubleSince limit: ContinuousClock.Instant) -> Bool {
+  func isGivenUp(failingSince limit: ContinuousClock.Instant) -> Bool {
     state.withLock { state in
-      reconnect == nil && !state.isUp || state.trouble.map { $0.since <= limit } ?? false
+      reconnect == nil && !state.isUp || state.backoff.map { $0.since <= limit } ?? false
     }
   }
 
-  func room(of outstandingMax: Int) -> Int {
+  func capacity(of outstandingMax: Int) -> Int {
     state.withLock { state in
       guard state.isUp, !state.isPaused else { return 0 }
-      return max(0, (state.trouble == nil ? outstandingMax : 1) - state.counts.outstanding)
+      return max(0, (state.backoff == nil ? outstandingMax : 1) - state.counts.outstanding)
     }
   }
 
@@ -139,7 +139,7 @@ final class FlowLane: Sendable {
         if pending.operation.kind.isAmend { state.counts.amends += 1 }
         if pending.isUncertain { state.counts.perhapsTwice += 1 }
         if state.client === client {
-          state.trouble = nil
+          state.backoff = nil
           state.newest = max(state.newest, acceptance.stamp)
         }
       case .refused(let refusal) where refusal.code.isPassing:
@@ -155,8 +155,8 @@ final class FlowLane: Sendable {
         if error.endsConnection {
           state.isUp = false
           state.isCutOff = state.isCutOff || state.newest != .zero
-          state.trouble = state.trouble ?? FlowTrouble(error.cause, since: now)
-          state.trouble?.reason = error.cause
+          state.backoff = state.backoff ?? Backoff(error.cause, since: now)
+          state.backoff?.reason = error.cause
           verdict.reaction = .reconnect
         } else {
           verdict.reaction = state.pause(for: error.cause, now)
@@ -211,9 +211,9 @@ extension FlowLane.State {
   }
 
   fileprivate mutating func nextPause(_ reason: String, _ now: ContinuousClock.Instant) -> Duration {
-    var next = trouble ?? FlowTrouble(reason, since: now)
+    var next = backoff ?? Backoff(reason, since: now)
     next.reason = reason
-    defer { trouble = next }
+    defer { backoff = next }
     return next.nextPause()
   }
 }

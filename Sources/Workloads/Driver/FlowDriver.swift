@@ -26,6 +26,8 @@ package final class FlowDriver: Sendable {
     package var patience = Duration.seconds(10)
     /// Told of each acceptance, on the event loop; must not block.
     package var onAccepted: (@Sendable (FlowOperation, Acceptance) -> Void)?
+    /// Gets a line for the user when a node stops taking orders, and when it resumes.
+    package var onNotice: (@Sendable (String) -> Void)?
 
     package init(instrument: Dot, account: AccountID) {
       self.instrument = instrument
@@ -40,7 +42,7 @@ package final class FlowDriver: Sendable {
   }
 
   /// Accounts that a flow may have: each costs a connection to each node.
-  static let accountsMax = 64
+  package static let accountsMax = 64
   static let clock = ContinuousClock()
   private static let watchMilliseconds = 100
   /// Clocks drift: the nodes' is asked for again after this long.
@@ -83,7 +85,7 @@ package final class FlowDriver: Sendable {
     signal.notify()
   }
 
-  func counts() -> [(name: String, counts: FlowCounts)] {
+  package func counts() -> [(name: String, counts: FlowCounts)] {
     var found: [(name: String, counts: FlowCounts)] = []
     for lane in lanes {
       if let place = found.firstIndex(where: { $0.name == lane.name }) {
@@ -114,7 +116,7 @@ package final class FlowDriver: Sendable {
   }
 
   /// The most entries that the tables of a node lack now; nil if no node answers in time.
-  func tablesBehind() async -> UInt64? {
+  package func tablesBehind() async -> UInt64? {
     let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.status().auditLag } }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(Self.finalMillisecondsMax))
@@ -127,7 +129,7 @@ package final class FlowDriver: Sendable {
   }
 
   /// Waits until the book's word on everything that was taken is final, adds it, and closes the connections.
-  func verdicts(on report: FlowReport) async -> FlowReport {
+  package func verdicts(on report: FlowReport) async -> FlowReport {
     let isComplete = await withTaskGroup(of: Bool.self) { group in
       for lane in lanes { group.addTask { await lane.finish(waitMilliseconds: Self.finalMillisecondsMax) } }
       return await group.reduce(true) { $0 && $1 }
@@ -151,8 +153,8 @@ package final class FlowDriver: Sendable {
       if let refusal = pending.refusal, !pending.isUncertain { total.refuse(refusal) } else { total.unknown += 1 }
     }
     var report = FlowReport(total: total, nodes: nodes, duration: start.duration(to: total.lastAccepted ?? start))
-    for lane in lanes where !report.troubles.contains(where: { $0.name == lane.name }) {
-      if let trouble = lane.trouble { report.troubles.append((lane.name, trouble.reason)) }
+    for lane in lanes where !report.outages.contains(where: { $0.name == lane.name }) {
+      if let backoff = lane.backoff { report.outages.append((lane.name, backoff.reason)) }
     }
     return report
   }
@@ -163,7 +165,7 @@ package final class FlowDriver: Sendable {
 
   var isStuck: Bool {
     let limit = Self.clock.now - settings.patience
-    return groups.contains { $0.lanes.allSatisfy { lanes[$0].isGivenUp(inTroubleSince: limit) } }
+    return groups.contains { $0.lanes.allSatisfy { lanes[$0].isGivenUp(failingSince: limit) } }
   }
 
   func command(_ pending: FlowPending, targetStamp: Stamp) -> Command {
@@ -202,7 +204,7 @@ package final class FlowDriver: Sendable {
   }
 
   private func askForTime() async {
-    for lane in lanes where lane.trouble == nil {
+    for lane in lanes where lane.backoff == nil {
       guard let clock = try? await lane.client.clock() else { continue }
       return nodeClock.withLock { $0 = clock }
     }
@@ -243,13 +245,13 @@ package final class FlowDriver: Sendable {
     while (try? await Task.sleep(for: .milliseconds(Self.watchMilliseconds))) != nil {
       let now = Self.clock.now
       for lane in lanes {
-        if let trouble = lane.trouble {
-          guard trouble.since + FlowTrouble.toldAfter <= now, told[lane.name] == nil else { continue }
-          told[lane.name] = trouble.reason
-          Output.note("\(lane.name) takes no orders: \(trouble.reason)")
-        } else if told[lane.name] != nil, lanes.allSatisfy({ $0.name != lane.name || $0.trouble == nil }) {
+        if let backoff = lane.backoff {
+          guard backoff.since + Backoff.toldAfter <= now, told[lane.name] == nil else { continue }
+          told[lane.name] = backoff.reason
+          settings.onNotice?("\(lane.name) takes no orders: \(backoff.reason)")
+        } else if told[lane.name] != nil, lanes.allSatisfy({ $0.name != lane.name || $0.backoff == nil }) {
           told[lane.name] = nil
-          Output.note("\(lane.name) takes orders again")
+          settings.onNotice?("\(lane.name) takes orders again")
         }
       }
       signal.notify()

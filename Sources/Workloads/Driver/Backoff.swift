@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Why a node takes nothing of a flow at present, and how patient the flow is with it.
-struct FlowTrouble: Sendable {
+struct Backoff: Sendable {
   /// After this long its user is told.
   static let toldAfter = Duration.seconds(1)
   private static let pauseMillisecondsMin = 20
@@ -27,7 +27,7 @@ struct FlowTrouble: Sendable {
 
 extension RequestRefusalCode {
   /// Whether the same request may well be accepted a little later, or elsewhere.
-  var isPassing: Bool {
+  package var isPassing: Bool {
     switch self {
     case .notReady, .tailFull, .stampAhead, .busy, .shuttingDown, .storage, .timedOut, .rebuilding: true
     case .malformed, .unknownSymbol, .notFound, .tooMany, .unsupported, .wrongAccount, .notADemo: false

@@ -4,15 +4,16 @@ import Primitives
 import RialtoClient
 
 /// How often something happened, by its reason.
-struct ReasonCounts<Reason: RawRepresentable & CaseIterable & Equatable>: Equatable where Reason.RawValue == UInt8 {
+package struct ReasonCounts<Reason: RawRepresentable & CaseIterable & Equatable>: Equatable
+where Reason.RawValue == UInt8 {
   private var counts: [Int]
 
-  init() { counts = [Int](repeating: 0, count: 1 + Int(Reason.allCases.map(\.rawValue).max() ?? 0)) }
+  package init() { counts = [Int](repeating: 0, count: 1 + Int(Reason.allCases.map(\.rawValue).max() ?? 0)) }
 
-  subscript(_ reason: Reason) -> Int { counts[Int(reason.rawValue)] }
-  mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
-  mutating func merge(_ other: Self) { for place in counts.indices { counts[place] += other.counts[place] } }
-  var total: Int { counts.reduce(0, +) }
+  package subscript(_ reason: Reason) -> Int { counts[Int(reason.rawValue)] }
+  package mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
+  package mutating func merge(_ other: Self) { for place in counts.indices { counts[place] += other.counts[place] } }
+  package var total: Int { counts.reduce(0, +) }
 
   /// The reasons that there were, the most frequent first.
   private var found: [(reason: Reason, count: Int)] {
@@ -20,32 +21,32 @@ struct ReasonCounts<Reason: RawRepresentable & CaseIterable & Equatable>: Equata
   }
 
   /// `12: requested 9, market 3`; `0` if there are none.
-  var text: String {
+  package var text: String {
     let list = found.map { "\($0.reason) \($0.count.grouped)" }.joined(separator: ", ")
     return list.isEmpty ? "0" : "\(total.grouped): \(list)"
   }
 
-  var json: JSONLine {
+  package var json: JSONLine {
     var line = JSONLine()
     for (reason, count) in found { line.add("\(reason)", count) }
     return line
   }
 }
 
-struct ReplayCounts: Equatable {
-  var trades = 0
-  var tradedLots: UInt128 = 0
+package struct ReplayCounts: Equatable {
+  package var trades = 0
+  package var tradedLots: UInt128 = 0
   /// Orders that were taken, whatever became of them then.
-  var accepted = 0
-  var cancelled = ReasonCounts<CancelReason>()
-  var expired = 0
-  var triggered = 0
-  var refreshed = 0
+  package var accepted = 0
+  package var cancelled = ReasonCounts<CancelReason>()
+  package var expired = 0
+  package var triggered = 0
+  package var refreshed = 0
   /// Lots that self-trade prevention took off orders without a trade.
-  var reducedLots: UInt128 = 0
-  var rejected = ReasonCounts<RejectReason>()
+  package var reducedLots: UInt128 = 0
+  package var rejected = ReasonCounts<RejectReason>()
 
-  mutating func add(_ event: OrderEvent) {
+  package mutating func add(_ event: OrderEvent) {
     switch event {
     case .accepted: accepted += 1
     case .filled(let fill):
@@ -63,9 +64,12 @@ struct ReplayCounts: Equatable {
 }
 
 /// A flow, applied to one engine in the file's order.
-struct Replay: ~Copyable {
-  private(set) var counts = ReplayCounts()
-  private(set) var rejections = ReplayRejections()
+package struct Replay: ~Copyable {
+  /// Throws if a book of so many orders may not fit into memory at this line of the file.
+  package typealias MemoryCheck = (_ openOrders: Int, _ line: Int) throws -> Void
+
+  package private(set) var counts = ReplayCounts()
+  package private(set) var rejections = ReplayRejections()
 
   private var engine = MatchingEngine()
   private let hasher = SHA256()
@@ -102,39 +106,38 @@ struct Replay: ~Copyable {
   /// Operations between two looks at the tape, and two settlings of the undo log.
   private static let operationsPerRound = 4_096
 
-  init(reusesIDs: Bool = false, account: AccountID = AccountID(1), run: UInt64? = nil) {
+  package init(reusesIDs: Bool = false, account: AccountID = AccountID(1), run: UInt64? = nil) {
     self.reusesIDs = reusesIDs
     self.run = run
     self.account = account
     hasher.begin()
   }
 
-  var restingOrders: Int { engine.restingOrders }
-  var waitingStops: Int { engine.waitingStops }
-  func tradesHash() -> Hash256 { hasher.valueSoFar() }
-  mutating func bookHash() -> Hash256 { engine.bookHash() }
+  package var restingOrders: Int { engine.restingOrders }
+  package var waitingStops: Int { engine.waitingStops }
+  package func tradesHash() -> Hash256 { hasher.valueSoFar() }
+  package mutating func bookHash() -> Hash256 { engine.bookHash() }
 
   /// A flow without partial cancels and ids that are used again, which a cluster does not know.
   ///
   /// It has what an engine was asked for that applied the flow in the file's order.
   /// - Parameter run: for a cluster that may have orders already, a number that no other run has. With `reusesIDs`,
   ///   each order of the flow then gets an id that nobody has; else a cancel could find somebody else's order.
-  static func resolved(
+  package static func resolved(
     _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, account: AccountID, run: UInt64? = nil,
-    file: String = "-"
+    checkMemory: MemoryCheck? = nil
   ) throws -> ContiguousArray<FlowOperation> {
-    let memory = try ReplayMemory(operations, file: file, reusesIDs: reusesIDs, keepsCopy: true)
     var replay = Replay(reusesIDs: reusesIDs, account: account, run: run)
     replay.resolved = []
     replay.resolved?.reserveCapacity(operations.count)
-    try replay.run(operations, within: memory)
+    try replay.run(operations, checkMemory: checkMemory)
     return replay.resolved ?? []
   }
 
   /// Applies all operations; `trades` and `events` get CSV, piece by piece.
-  /// - Throws: what those two throw; if the book outgrows `memory`.
-  mutating func run(
-    _ operations: ContiguousArray<FlowOperation>, within memory: ReplayMemory? = nil,
+  /// - Throws: what the closures throw.
+  package mutating func run(
+    _ operations: ContiguousArray<FlowOperation>, checkMemory: MemoryCheck? = nil,
     trades: (([UInt8]) throws -> Void)? = nil,
     events: (([UInt8]) throws -> Void)? = nil
   ) throws {
@@ -148,7 +151,7 @@ struct Replay: ~Copyable {
     while next < operations.count {
       let first = next
       let end = min(next + Self.operationsPerRound, operations.count)
-      try memory?.check(openOrders: restingOrders + waitingStops + end - first, line: operations[first].line)
+      try checkMemory?(restingOrders + waitingStops + end - first, operations[first].line)
       while next < end {
         apply(operations[next], number: next)
         if events != nil { eventEnds.append(tape.end) }
@@ -253,10 +256,10 @@ struct Replay: ~Copyable {
   }
 
   /// `side,price,orders,qty`: bids best first, then asks best first.
-  func bookCSV() -> [UInt8] { Array(("side,price,orders,qty\n" + engine.levelsCSV(of: Self.instrument)).utf8) }
+  package func bookCSV() -> [UInt8] { Array(("side,price,orders,qty\n" + engine.levelsCSV(of: Self.instrument)).utf8) }
 
   /// `side,stop,price,qty,id`: the stops that wait.
-  func stopsCSV(_ operations: ContiguousArray<FlowOperation>) -> [UInt8] {
+  package func stopsCSV(_ operations: ContiguousArray<FlowOperation>) -> [UInt8] {
     let stops = engine.stopsCSV(of: Self.instrument) { "\(operations[Int($0.sequence - Self.firstSequence)].id)" }
     return Array(("side,stop,price,qty,id\n" + stops).utf8)
   }
@@ -264,7 +267,7 @@ struct Replay: ~Copyable {
 
 extension MatchingEngine {
   /// The levels of an instrument in ticks and lots, a line each: bids best first, then asks best first.
-  func levelsCSV(of instrument: Dot, prefix: String = "") -> String {
+  package func levelsCSV(of instrument: Dot, prefix: String = "") -> String {
     var text = ""
     for (side, letter) in [(Side.buy, "B"), (Side.sell, "S")] {
       for level in levels(of: instrument, side, limit: .max) {
@@ -276,7 +279,7 @@ extension MatchingEngine {
 
   /// The stops that wait, a line each: buys, then sells, the first to trigger first; no price for a stop that will be a
   /// market order.
-  func stopsCSV(of instrument: Dot, prefix: String = "", id: (Dot) -> String) -> String {
+  package func stopsCSV(of instrument: Dot, prefix: String = "", id: (Dot) -> String) -> String {
     var text = ""
     for (side, letter) in [(Side.buy, "B"), (Side.sell, "S")] {
       for order in stops(of: instrument, side) {

@@ -1,13 +1,14 @@
 import OrderBook
 import RialtoClient
+import Workloads
 
 extension FlowReport {
   /// A table, and what went wrong, on stderr; the sum on stdout.
   func tell(json: Bool) {
     table.note()
-    for trouble in troubles {
+    for backoff in outages {
       // Where others have taken everything, nothing is lost.
-      let text = "\(trouble.name) takes no orders: \(trouble.reason)"
+      let text = "\(backoff.name) takes no orders: \(backoff.reason)"
       if isGood { Output.note(text) } else { Output.errorLine(text) }
     }
     if let refusal = total.firstRefusal { Output.note("refused: \(total.refused.grouped); the first: \(refusal)") }
@@ -57,7 +58,7 @@ extension FlowReport {
       "latency_us_max": total.latency.maxMicroseconds, "taken": total.accepted,
       "rejected": total.rejections.reasons.total, "rejected_by_reason": total.rejections.reasons.json,
       "repeated": total.rejections.repeated, "unsent": unsent, "final": hasVerdicts,
-      "troubles": troubles.map { "\($0.name): \($0.reason)" }, "workload": workload.json,
+      "troubles": outages.map { "\($0.name): \($0.reason)" }, "workload": workload.json,
     ])
   }
 }

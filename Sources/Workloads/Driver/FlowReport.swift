@@ -1,0 +1,137 @@
+import RialtoClient
+
+/// What the book has rejected for good of what nodes took.
+package struct FlowRejections: Sendable {
+  package var reasons = ReasonCounts<RejectReason>()
+  /// The same order was there before, and nothing else has happened.
+  package var repeated = 0
+  package var total: Int { reasons.total + repeated }
+
+  /// `12 rejected: notOpen 9, unknownOrder 3; 5 repeated`
+  package var text: String {
+    var parts: [String] = []
+    if reasons.total > 0 {
+      let counted = reasons.text.split(separator: ":", maxSplits: 1)
+      parts.append("\(counted[0]) rejected:\(counted[1])")
+    }
+    if repeated > 0 { parts.append("\(repeated.grouped) repeated") }
+    return parts.joined(separator: "; ")
+  }
+
+  package mutating func add(_ reason: RejectReason) {
+    if reason == .repeated { repeated += 1 } else { reasons.add(reason) }
+  }
+
+  package mutating func merge(_ other: FlowRejections) {
+    reasons.merge(other.reasons)
+    repeated += other.repeated
+  }
+}
+
+/// What became of the operations that a driver sent to one node, or to all.
+package struct FlowCounts: Sendable {
+  /// Durable on the node's disk, whatever the book makes of it.
+  package var accepted = 0
+  /// Among those accepted.
+  package var cancels = 0
+  package var amends = 0
+  package var rejections = FlowRejections()
+  /// Of those accepted, how many had been sent before without an answer: the book may have them twice.
+  package var perhapsTwice = 0
+  /// Of no effect, and not sent again.
+  package var refused = 0
+  /// Sent again: the connection was lost, or the node could not take it then.
+  package var retried = 0
+  /// Not answered at the end: whether they have taken effect is not known.
+  package var unknown = 0
+  package var outstanding = 0
+  package var firstRefusal: RequestRefusal?
+  package var latency = LatencyHistogram()
+  /// The newest acknowledged entry of each origin: whoever holds it holds every acknowledged entry before it.
+  package var acknowledged: [Dot] = []
+  package var lastAccepted: ContinuousClock.Instant?
+
+  package mutating func refuse(_ refusal: RequestRefusal) {
+    refused += 1
+    if firstRefusal == nil { firstRefusal = refusal }
+  }
+
+  package mutating func accept(_ dot: Dot, microseconds: UInt64, at now: ContinuousClock.Instant) {
+    accepted += 1
+    lastAccepted = now
+    latency.record(microseconds: microseconds)
+    acknowledge(dot)
+  }
+
+  private mutating func acknowledge(_ dot: Dot) {
+    if let place = acknowledged.firstIndex(where: { $0.origin == dot.origin }) {
+      acknowledged[place] = max(acknowledged[place], dot)
+    } else {
+      acknowledged.append(dot)
+    }
+  }
+
+  package mutating func merge(_ other: FlowCounts) {
+    accepted += other.accepted
+    cancels += other.cancels
+    amends += other.amends
+    rejections.merge(other.rejections)
+    perhapsTwice += other.perhapsTwice
+    refused += other.refused
+    retried += other.retried
+    unknown += other.unknown
+    outstanding += other.outstanding
+    if firstRefusal == nil { firstRefusal = other.firstRefusal }
+    latency.merge(other.latency)
+    other.acknowledged.forEach { acknowledge($0) }
+    if let instant = other.lastAccepted { lastAccepted = max(lastAccepted ?? instant, instant) }
+  }
+}
+
+package struct FlowReport: Sendable {
+  package var total: FlowCounts
+  /// In the order of the driver's nodes.
+  package var nodes: [(name: String, counts: FlowCounts)]
+  /// From the first operation to the last accepted one.
+  package var duration: Duration
+  package var unsent = 0
+  package var outages: [(name: String, reason: String)] = []
+  /// What the book has rejected is all known.
+  package var hasVerdicts = false
+  package var isRandom = false
+  package var accounts = 1
+  /// Nodes with a gateway; nil if that is not known.
+  package var gateways: Int?
+  /// Entries that the tables lacked when the flow ended, at the node where it was most; nil if no node said.
+  package var tablesBehind: UInt64?
+
+  package var workload: Workload {
+    var workload = Workload(
+      isRandom ? "random flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
+      tables: tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: acceptedPerSecond) })
+    workload.count(cancels: total.cancels, amends: total.amends, of: total.accepted)
+    return workload
+  }
+
+  package var acceptedPerSecond: Int { duration.perSecond(total.accepted) }
+
+  package var isGood: Bool { total.refused == 0 && total.unknown == 0 && unsent == 0 }
+
+  /// What orders meet on any market that has several doors: a change overtakes its order or comes after the trade, a
+  /// short life is over on the way, a price has moved.
+  private static let usualReasons: [RejectReason] = [.notOpen, .unknownOrder, .invalidExpiry, .wouldTrade]
+
+  /// Operations that the book was to do and has not done.
+  ///
+  /// An operation that was sent twice is done once: that it was repeated, or came too late the second time, is no
+  /// failure. Nor is it one of a random flow if it meets what is usual: nobody has asked for just these orders.
+  package var failures: Int {
+    let rejections = total.rejections
+    let repeats = min(rejections.repeated, total.perhapsTwice)
+    let excused =
+      isRandom
+      ? Self.usualReasons.reduce(0) { $0 + rejections.reasons[$1] }
+      : min(rejections.reasons[.notOpen], total.perhapsTwice - repeats)
+    return rejections.total - repeats - excused
+  }
+}

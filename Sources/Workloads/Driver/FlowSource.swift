@@ -1,0 +1,97 @@
+import Flow
+import RialtoClient
+
+/// Where a driver's operations come from.
+package struct FlowSource: Sendable, IteratorProtocol {
+  private enum Kind: Sendable {
+    case random(RandomFlow)
+    case list(ContiguousArray<FlowOperation>, next: Int)
+  }
+  private var kind: Kind
+  private var left: Int
+  /// Rows of a file that cancel an order which no row before them places.
+  private var strangers: Set<Int> = []
+  /// Whether the operation that `next` gave last cancels such an order: one from before the flow, or none at all.
+  package private(set) var namesStranger = false
+
+  /// An endless flow, or its first `count` operations.
+  package init(_ flow: RandomFlow, count: Int? = nil) {
+    kind = .random(flow)
+    left = count ?? .max
+  }
+
+  /// A file's operations, or the first `count` of them.
+  package init(_ operations: ContiguousArray<FlowOperation>, count: Int? = nil) {
+    kind = .list(operations, next: 0)
+    left = min(operations.count, count ?? .max)
+  }
+
+  /// The accounts that operations name or, where one names none, `account`; each once.
+  package func accounts(besides account: AccountID) -> [AccountID] {
+    switch kind {
+    case .random(let flow):
+      let named = flow.configuration.accounts
+      return named.isEmpty ? [account] : named
+    case .list(let operations, _):
+      var found: [AccountID] = []
+      var known: Set<AccountID> = []
+      for operation in operations where known.insert(operation.account ?? account).inserted {
+        found.append(operation.account ?? account)
+      }
+      return found.isEmpty ? [account] : found
+    }
+  }
+
+  /// The columns that a file of the first `count` operations needs.
+  package func columns(ofFirst count: Int) -> FlowColumns {
+    if case .random(let flow) = kind, flow.configuration.mix == .basic { return [] }
+    var probe = self
+    var columns = FlowColumns()
+    var seen = 0
+    while seen < count, columns != .all, let operation = probe.next() {
+      columns.formUnion(operation.columns)
+      seen += 1
+    }
+    return columns
+  }
+
+  package var isRandom: Bool { if case .random = kind { true } else { false } }
+
+  /// How many operations `next` will still give; nil if there is no end.
+  package var remaining: Int? {
+    if case .list(let operations, let next) = kind { return min(left, operations.count - next) }
+    return left == .max ? nil : left
+  }
+
+  /// Looks through a file for `namesStranger`. A random flow cancels only what it has placed.
+  package mutating func findStrangers(besides account: AccountID) {
+    guard case .list(let operations, let first) = kind, operations.contains(where: { $0.kind == .cancel }) else {
+      return
+    }
+    var placed: [AccountID: Set<UInt64>] = [:]
+    for place in first..<min(operations.count, first + min(left, operations.count)) {
+      let operation = operations[place]
+      if operation.kind.isOrder {
+        placed[operation.account ?? account, default: []].insert(operation.id)
+      } else if operation.kind == .cancel, placed[operation.account ?? account]?.contains(operation.id) != true {
+        strangers.insert(place)
+      }
+    }
+  }
+
+  package mutating func next() -> FlowOperation? {
+    guard left > 0 else { return nil }
+    left -= 1
+    switch kind {
+    case .random(var flow):
+      // Moved out and back: a copy would copy its book.
+      kind = .list([], next: 0)
+      defer { kind = .random(flow) }
+      return flow.nextOperation()
+    case .list(let operations, let next):
+      kind = .list(operations, next: next + 1)
+      namesStranger = !strangers.isEmpty && strangers.contains(next)
+      return operations[next]
+    }
+  }
+}
