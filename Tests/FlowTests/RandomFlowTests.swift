@@ -64,6 +64,21 @@ struct RandomFlowTests {
     #expect(hash.description == "e05acc11bbaae142c5d8865e1522bee64a721e9f87747151ebb18eac804e8858")
   }
 
+  /// The hashes of what `rialto flow random --mix MIX --seed SEED --count 100000 --out -` prints in version 0.1.0.
+  private static let releasedFlows: [(RandomFlow.Mix, UInt64, String)] = [
+    (.basic, 1, "e8e9df5df4df3cddb5ab0900cceae2b653b4689617e482c82b0d82339093b504"),
+    (.basic, 2, "9c9458143291094cf85951d476419edaa921c85d899747f04f9907fcc672a6be"),
+    (.basic, 3, "34fa3a3c453667f3c87547f8101fc823ac3c6abab05538e23e18020b646051f3"),
+    (.all, 1, "56e9976416fc08c8ae512b5dca03cda02c5cbb40ed45096f5e70cd85b4134c31"),
+    (.all, 2, "bfa5340a26815d7d67b3ebf76aeba0ec403c7fd643bb89c5cb6884b956a988ee"),
+    (.all, 3, "c56db8a1c55b079224942070da81aa3e75ef2b6424d7a39c44b2201b45f27cec"),
+  ]
+
+  @Test(arguments: releasedFlows) func seedsKeepTheirFlows(mix: RandomFlow.Mix, seed: UInt64, hash: String) {
+    let flow = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: mix))
+    #expect(SHA256().hash(FlowFile.write(Array(flow.prefix(100_000)))).description == hash)
+  }
+
   @Test("every type of order is there, of every account", arguments: [1, 2, 3] as [UInt64])
   func everyType(seed: UInt64) {
     let configuration = RandomFlow.Configuration(mix: .all, firstAccount: 70)
