@@ -11,11 +11,11 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
   /// Commands of this flow, one after the other.
   struct Commands {
     private var paired: PairedFlow?
-    private var random: RandomFlow
+    private var random: RandomFlowIterator
 
     init(_ flow: PipelineFlow, seed: UInt64) {
       paired = flow == .paired ? PairedFlow(seed: seed) : nil
-      random = RandomFlow(seed: seed)
+      random = RandomFlow(seed: seed).makeIterator()
     }
 
     mutating func next(nowMilliseconds: UInt64) -> Command {

@@ -56,7 +56,7 @@ struct RandomFlowEngineTests {
 
   @Test("the engine rejects nothing and holds exactly what the flow believes", arguments: [1, 2, 3] as [UInt64])
   func agree(seed: UInt64) {
-    var flow = RandomFlow(seed: seed)
+    var flow = RandomFlow(seed: seed).makeIterator()
     var market = Market()
     for number in 1..<60_000 {
       let operation = flow.nextOperation()
@@ -74,7 +74,7 @@ struct RandomFlowEngineTests {
   }
 
   /// What a flow believes is open, as `Market.openOrders` says it.
-  private func openOrders(_ flow: RandomFlow) -> [String] {
+  private func openOrders(_ flow: RandomFlowIterator) -> [String] {
     func isBefore(_ left: ShadowMarket.Order, _ right: ShadowMarket.Order) -> Bool {
       let (first, second) =
         left.isWaiting ? (left.stopPriceTicks, right.stopPriceTicks) : (left.priceTicks, right.priceTicks)
@@ -97,7 +97,7 @@ struct RandomFlowEngineTests {
   func agreeOnAllTypes(seed: UInt64, restingOrdersMax: Int) {
     let configuration = RandomFlow.Configuration(
       cancelPermille: restingOrdersMax < 1_000 ? 300 : 450, restingOrdersMax: restingOrdersMax, mix: .all)
-    var flow = RandomFlow(seed: seed, configuration: configuration)
+    var flow = RandomFlow(seed: seed, configuration: configuration).makeIterator()
     var market = Market()
     var wouldTrade = 0
     for number in 1..<40_000 {

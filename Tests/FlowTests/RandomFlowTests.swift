@@ -15,7 +15,7 @@ struct RandomFlowTests {
     let total: Int
 
     init(_ flow: RandomFlow, _ total: Int) {
-      var flow = flow
+      var flow = flow.makeIterator()
       self.total = total
       for _ in 0..<total {
         let operation = flow.nextOperation()
@@ -112,7 +112,8 @@ struct RandomFlowTests {
   func boundedOfAllTypes(cancelPermille: UInt64) {
     var flow = RandomFlow(
       seed: 3,
-      configuration: RandomFlow.Configuration(cancelPermille: cancelPermille, restingOrdersMax: 300, mix: .all))
+      configuration: RandomFlow.Configuration(cancelPermille: cancelPermille, restingOrdersMax: 300, mix: .all)
+    ).makeIterator()
     var most = 0
     for _ in 0..<50_000 {
       _ = flow.nextOperation()

@@ -17,8 +17,7 @@ extension Workload {
 
   static func stages(_ flow: PipelineFlow, seed: UInt64, operations: Int) -> Workload {
     guard flow == .random else { return paired(route: .none) }
-    var random = RandomFlow(seed: seed)
-    let kinds = (0..<min(operations, 100_000)).map { _ in random.nextOperation().kind }
+    let kinds = RandomFlow(seed: seed).prefix(min(operations, 100_000)).map(\.kind)
     var workload = Workload("random flow", hasClientOrderIDs: true, route: .none)
     workload.count(cancels: kinds.count(where: \.isCancel), amends: kinds.count(where: \.isAmend), of: kinds.count)
     return workload

@@ -24,7 +24,7 @@ struct SelfTrader {
     var configuration = RandomFlow.Configuration(firstID: try await client.clock().nowMilliseconds << 20)
     configuration.restingOrdersMax = 64
     let text = EntryText(names: [], instruments: [(record.dot, record.instrument)])
-    var flow = RandomFlow(seed: seed, configuration: configuration)
+    var flow = RandomFlow(seed: seed, configuration: configuration).makeIterator()
     while !Task.isCancelled {
       let operation = flow.nextOperation()
       let command = operation.command(

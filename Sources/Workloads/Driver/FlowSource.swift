@@ -2,12 +2,15 @@ import Flow
 import RialtoClient
 
 /// Where a driver's operations come from.
-package struct FlowSource: Sendable, IteratorProtocol {
+///
+/// A copy made before the first `next` is independent. After it, only one owner may advance a random source.
+package struct FlowSource: @unchecked Sendable, IteratorProtocol {
   private enum Kind: Sendable {
     case random(RandomFlow)
     case list(ContiguousArray<FlowOperation>, next: Int)
   }
   private var kind: Kind
+  private var random: RandomFlowIterator?
   private var left: Int
   /// Rows of a file that cancel an order which no row before them places.
   private var strangers: Set<Int> = []
@@ -83,11 +86,9 @@ package struct FlowSource: Sendable, IteratorProtocol {
     guard left > 0 else { return nil }
     left -= 1
     switch kind {
-    case .random(var flow):
-      // Moved out and back: a copy would copy its book.
-      kind = .list([], next: 0)
-      defer { kind = .random(flow) }
-      return flow.nextOperation()
+    case .random(let flow):
+      if random == nil { random = flow.makeIterator() }
+      return random?.next()
     case .list(let operations, let next):
       kind = .list(operations, next: next + 1)
       namesStranger = !strangers.isEmpty && strangers.contains(next)

@@ -1,11 +1,11 @@
 import OrderBook
 
 /// `Mix.all`: every type of order, several accounts.
-extension RandomFlow {
-  /// Of a thousand orders that are neither cancelled nor replaced; a limit order may be several of these at once.
+extension RandomFlowIterator {
+  /// Shares per thousand new orders; a limit order may be several of these at once.
   private static let stopPermille: UInt64 = 80
   private static let postOnlyPermille: UInt64 = 100
-  /// One post-only order of so many does not look whether it would trade.
+  /// One post-only order in this many is priced without checking whether it would trade.
   private static let carelessOneIn: UInt64 = 8
   private static let icebergPermille: UInt64 = 150
   private static let goodTillDatePermille: UInt64 = 120
@@ -13,9 +13,9 @@ extension RandomFlow {
   /// A lifetime has 16 to 31 of these, doubled six times at most: an eighth of a second to 16 seconds.
   private static let lifetimeUnitMilliseconds: Int64 = 8
   private static let lifetimeDoublingsMax = 6
-  /// Of so many operations one takes back all that an account has.
+  /// One operation in this many cancels all orders of an account.
   private static let cancelAllOneIn: UInt64 = 4_000
-  /// Of so many changes one says what is to be different, and not what is to be.
+  /// One change in this many is an amend; the others are replacements.
   private static let amendOneIn: UInt64 = 3
 
   mutating func nextOfAll() -> FlowOperation {
@@ -57,7 +57,7 @@ extension RandomFlow {
       quantityLots: size(), account: target.account)
   }
 
-  /// Mostly less of it, which keeps its place; else more, or another price.
+  /// Mostly a lower quantity, which keeps the queue position; otherwise a higher one, or another price.
   private mutating func amendment(of target: ShadowMarket.Order) -> FlowOperation {
     let hasPrice = !(target.isWaiting && target.type == .stop)
     let quarters = Int64(generator.below(6))
@@ -90,7 +90,7 @@ extension RandomFlow {
       selfTradePrevention: drawSelfTradePrevention(), postOnly: postOnly)
   }
 
-  /// Behind the mid as a limit order is before it, so that it waits for the market to move that way.
+  /// The stop price lies on the far side of the mid, so the order waits for the market to move that way.
   private mutating func stop() -> FlowOperation {
     let side = drawSide()
     let price = limitPrice(side.opposite)
@@ -98,7 +98,7 @@ extension RandomFlow {
     let timeInForce = drawTimeInForce()
     let canShowLess = timeInForce == .goodTillCancel || timeInForce == .goodTillDate
     let isMarket = generator.chance(1, of: 2)
-    // A little worse than the price at which it enters, so that it finds somebody.
+    // The limit is a little worse than the stop price, so that the order finds a counterparty.
     let slack = heavyTailed(permille: 400, doublingsMax: 4)
     return FlowOperation(
       isMarket ? .market : .limit, id: takeID(), side: side,
@@ -117,7 +117,7 @@ extension RandomFlow {
   }
 
   private mutating func drawAccount() -> AccountID {
-    AccountID(configuration.firstAccount + generator.below(Configuration.accountCount))
+    AccountID(configuration.firstAccount + generator.below(RandomFlow.Configuration.accountCount))
   }
 
   private mutating func drawSelfTradePrevention() -> SelfTradePrevention {
@@ -141,7 +141,7 @@ extension RandomFlow {
     }
   }
 
-  /// Counts only for an order that is good till date.
+  /// Applies only to an order that is good till date.
   private mutating func lifetime() -> Int64 {
     heavyTailed(permille: 500, doublingsMax: Self.lifetimeDoublingsMax) * Self.lifetimeUnitMilliseconds
   }
