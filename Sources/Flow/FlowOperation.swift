@@ -18,7 +18,7 @@ public struct FlowOperation: Hashable, Sendable {
     case fillOrKill = 70
     /// `C`: cancel order `id`. Ignores everything but the account.
     case cancel = 67
-    /// `R`: cancel order `id` and enter it anew with this price and open quantity; it may trade. Everything else stays
+    /// `R`: cancel order `id` and enter it again with this price and open quantity; it may trade. Everything else stays
     /// as it was placed, and only the account is looked at besides.
     case replace = 82
     /// `A`: amend order `id`: another price, another total quantity (with what has traded), or both; 0 leaves either as
@@ -54,7 +54,7 @@ public struct FlowOperation: Hashable, Sendable {
     var stopPriceTicks: Int64
   }
 
-  /// Whose order it is; nil leaves that to whoever applies the flow. Ids of different accounts are different ids.
+  /// The order's account; nil leaves the choice to the caller. Ids of different accounts are different ids.
   public var account: AccountID? { rare.first?.account }
   /// With `goodTillDate`: how long after the client's time the order leaves; else 0.
   ///
@@ -153,37 +153,41 @@ extension FlowOperation.Kind {
 }
 
 extension FlowOperation {
-  /// What the book is asked for; the operation's id becomes the client order id.
+  /// The command for the book; the operation's id becomes the client order id.
   /// - Parameters:
   ///   - instrument: dot of the entry that defined the instrument.
   ///   - account: for an operation that names none.
-  ///   - targetStamp: of what names an order, a stamp at or after that one's: then an unknown order is rejected.
+  ///   - targetStamp: for a cancel or amend, a stamp at or after the order's: then an unknown order is rejected.
   ///     Zero: an unknown target leaves a tombstone.
   ///   - clientTimeMilliseconds: when the client made the order, milliseconds since 1970.
   ///   - expiry: when an order with `goodTillDate` leaves; nil counts its lifetime from the client's time.
+  ///   - dot: names the order in place of the client order id.
   public func command(
-    instrument: Dot, account: AccountID, targetStamp: Stamp, clientTimeMilliseconds: UInt64, expiry: Stamp? = nil
+    instrument: Dot, account: AccountID, targetStamp: Stamp, clientTimeMilliseconds: UInt64, expiry: Stamp? = nil,
+    namedBy dot: Dot? = nil
   ) -> Command {
     let account = self.account ?? account
-    let name = ClientOrderID(id)
+    let name = dot == nil ? ClientOrderID(id) : .none
+    var target = OrderReference.client(name)
+    if let dot { target = .dot(dot) }
     switch kind {
     case .cancel:
-      return .cancel(Cancel(account: account, target: .client(name), targetStamp: targetStamp))
+      return .cancel(Cancel(account: account, target: target, targetStamp: targetStamp))
     case .replace:
       return .amend(
         Amend(
-          account: account, target: .client(name), targetStamp: targetStamp, priceTicks: priceTicks,
+          account: account, target: target, targetStamp: targetStamp, priceTicks: priceTicks,
           quantityLots: quantityLots, quantityMeaning: .open, forfeitsPriority: true))
     case .amend:
       return .amend(
         Amend(
-          account: account, target: .client(name), targetStamp: targetStamp,
+          account: account, target: target, targetStamp: targetStamp,
           priceTicks: priceTicks == 0 ? nil : priceTicks, quantityLots: quantityLots == 0 ? nil : quantityLots))
     case .partialCancel:
       // Without the order's total there is nothing to ask for: the book rejects this, whatever it holds.
       return .amend(
         Amend(
-          account: account, target: .client(name), targetStamp: targetStamp, priceTicks: nil,
+          account: account, target: target, targetStamp: targetStamp, priceTicks: nil,
           quantityLots: Self.noQuantityLots))
     case .cancelAll: return .cancelAll(CancelAll(account: account, instrument: instrument))
     case .limit, .market, .immediateOrCancel, .fillOrKill:

@@ -19,21 +19,20 @@ extension RandomFlowIterator {
   private static let amendOneIn: UInt64 = 3
 
   mutating func nextOfAll() -> FlowOperation {
-    operationNumber += 1
-    market.expire(operationNumber)
+    market.expire()
     let operation = drawOfAll()
-    market.apply(operation, account: AccountID(configuration.firstAccount), number: operationNumber)
+    market.apply(operation)
     return operation
   }
 
   private mutating func drawOfAll() -> FlowOperation {
     if generator.chance(1, of: Self.cancelAllOneIn) { return FlowOperation(.cancelAll, id: 0, account: drawAccount()) }
-    if generator.below(1_000) < cancelPermilleNow, let target = market.pick(age: recentAge()) {
-      return FlowOperation(.cancel, id: target.id, account: target.account)
+    if generator.below(1_000) < cancelPermilleNow, let target = market.pick(age: recentAge(), forget: false) {
+      return FlowOperation(.cancel, id: market.id(of: target), account: target.account)
     }
     let draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
     var bound = configuration.replacePermille
-    if draw < bound, let target = market.pick(age: recentAge()) {
+    if draw < bound, let target = market.pick(age: recentAge(), forget: false) {
       return generator.chance(1, of: Self.amendOneIn) ? amendment(of: target) : replacement(of: target)
     }
     for (kind, permille) in [
@@ -47,24 +46,25 @@ extension RandomFlowIterator {
   }
 
   /// A market stop has no price to change: it is cancelled instead.
-  private mutating func replacement(of target: ShadowMarket.Order) -> FlowOperation {
+  private mutating func replacement(of target: RestingOrder) -> FlowOperation {
     if target.isWaiting && target.type == .stop {
-      return FlowOperation(.cancel, id: target.id, account: target.account)
+      return FlowOperation(.cancel, id: market.id(of: target), account: target.account)
     }
     let price = limitPrice(target.side)
     return FlowOperation(
-      .replace, id: target.id, priceTicks: target.postOnly ? passive(target.side, price) : price,
+      .replace, id: market.id(of: target), priceTicks: target.postOnly ? passive(target.side, price) : price,
       quantityLots: size(), account: target.account)
   }
 
   /// Mostly a lower quantity, which keeps the queue position; otherwise a higher one, or another price.
-  private mutating func amendment(of target: ShadowMarket.Order) -> FlowOperation {
+  private mutating func amendment(of target: RestingOrder) -> FlowOperation {
     let hasPrice = !(target.isWaiting && target.type == .stop)
     let quarters = Int64(generator.below(6))
     let open = Swift.max(1, target.openLots / 4 * quarters)
     let price = hasPrice && generator.chance(1, of: 4) ? limitPrice(target.side) : 0
     return FlowOperation(
-      .amend, id: target.id, priceTicks: price != 0 && target.postOnly ? passive(target.side, price) : price,
+      .amend, id: market.id(of: target),
+      priceTicks: price != 0 && target.postOnly ? passive(target.side, price) : price,
       quantityLots: target.filledLots + open, account: target.account)
   }
 
@@ -112,7 +112,7 @@ extension RandomFlowIterator {
 
   /// The nearest price at which an order of this side does not trade.
   private func passive(_ side: Side, _ ticks: Int64) -> Int64 {
-    guard market.crosses(side, ticks), let best = market.best(side.opposite) else { return ticks }
+    guard let best = market.best(side.opposite), side == .buy ? ticks >= best : ticks <= best else { return ticks }
     return side == .buy ? Swift.max(1, best - 1) : best + 1
   }
 

@@ -7,10 +7,8 @@ public struct RandomFlowIterator: IteratorProtocol {
   var generator: SeededGenerator
   /// Of `Mix.basic`, and of `Mix.all`.
   private var book = ShadowBook()
-  var market = ShadowMarket()
+  let market: FlowBook
   private var nextID: UInt64
-  /// Counts from 1 with `Mix.all`: the clock by which good-till-date orders expire.
-  var operationNumber: UInt64 = 0
   private(set) var midPriceTicks: Int64
   /// Operations left in the current burst, and the side that drives it.
   private var burstLeft: UInt64 = 0
@@ -26,15 +24,16 @@ public struct RandomFlowIterator: IteratorProtocol {
   init(_ flow: RandomFlow) {
     configuration = flow.configuration
     generator = SeededGenerator(seed: flow.seed)
+    market = FlowBook(firstID: configuration.firstID)
     nextID = configuration.firstID
     midPriceTicks = configuration.midPriceTicks
   }
 
   /// Own orders that rest, if nobody else trades.
-  public var restingOrders: Int { configuration.mix == .basic ? book.count : market.restingOrders }
+  public var restingOrders: Int { configuration.mix == .basic ? book.count : market.engine.restingOrders }
 
   /// Own stops that wait, if nobody else trades.
-  public var waitingStops: Int { market.waitingStops }
+  public var waitingStops: Int { market.engine.waitingStops }
 
   /// Never nil.
   public mutating func next() -> FlowOperation? { nextOperation() }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Flow
 
-/// A random flow follows its own orders without an engine; the engine must see the same market.
+/// A random flow follows its orders by their dots; an engine that gets them by client order id must see the same market.
 @Suite("Random flow and engine")
 struct RandomFlowEngineTests {
   /// An engine to which a flow is applied, operation n as entry n + 1.
@@ -73,21 +73,11 @@ struct RandomFlowEngineTests {
     #expect(market.fills > 1_000)
   }
 
-  /// What a flow believes is open, as `Market.openOrders` says it.
+  /// The orders that a flow believes are open, as `Market.openOrders` lists them.
   private func openOrders(_ flow: RandomFlowIterator) -> [String] {
-    func isBefore(_ left: ShadowMarket.Order, _ right: ShadowMarket.Order) -> Bool {
-      let (first, second) =
-        left.isWaiting ? (left.stopPriceTicks, right.stopPriceTicks) : (left.priceTicks, right.priceTicks)
-      if first == second { return left.arrival < right.arrival }
-      return (first > second) == ((left.side == .buy) != left.isWaiting)
-    }
-    let orders = flow.market.openOrders
-    return [Side.buy, .sell].flatMap { side -> [String] in
-      let own = orders.filter { $0.side == side }
-      return (own.filter { !$0.isWaiting }.sorted(by: isBefore) + own.filter(\.isWaiting).sorted(by: isBefore)).map {
-        "\($0.id) of \($0.account) \(side) \($0.type) at \($0.type == .stop ? 0 : $0.priceTicks) "
-          + "stop \($0.isWaiting ? $0.stopPriceTicks : 0) open \($0.openLots) visible \($0.visibleLots)"
-      }
+    flow.market.engine.openOrders.map {
+      "\(flow.market.id(of: $0)) of \($0.account) \($0.side) \($0.type) at \($0.priceTicks) "
+        + "stop \($0.stopPriceTicks) open \($0.openLots) visible \($0.visibleLots)"
     }
   }
 
@@ -100,15 +90,17 @@ struct RandomFlowEngineTests {
     var flow = RandomFlow(seed: seed, configuration: configuration).makeIterator()
     var market = Market()
     var wouldTrade = 0
+    var fills: UInt64 = 0
     for number in 1..<40_000 {
       let operation = flow.nextOperation()
+      for case .filled in flow.market.tape.events { fills += 1 }
       let reason = market.apply(operation)
       // An order that would trade although it is not to is not meant as a mistake.
       if reason == .wouldTrade { wouldTrade += 1 }
       let isRejected = reason != nil && reason != .wouldTrade
       let isSame =
         market.engine.restingOrders == flow.restingOrders && market.engine.waitingStops == flow.waitingStops
-        && market.fills == flow.market.trades
+        && market.fills == fills && flow.market.count == flow.restingOrders + flow.waitingStops
       if isRejected || !isSame || number % 500 == 0 && market.openOrders() != openOrders(flow) {
         let (there, here) = (market.openOrders(), openOrders(flow))
         let first = zip(there, here).first { $0 != $1 }
@@ -116,7 +108,7 @@ struct RandomFlowEngineTests {
           """
           seed \(seed), at most \(restingOrdersMax), operation \(number), \(operation), \(String(describing: reason))
           engine  \(market.fills) fills, \(there.count) open, \(first?.0 ?? "")
-          flow    \(flow.market.trades) fills, \(here.count) open, \(first?.1 ?? "")
+          flow    \(fills) fills, \(here.count) open, \(first?.1 ?? "")
           """)
         return
       }

@@ -1,0 +1,123 @@
+import OrderBook
+import Primitives
+
+/// The open orders of a random flow: a private matching engine, and the order in which they joined their queues.
+///
+/// It is exact while the flow is alone in its market, and approximate beside other traders. Orders are named by dots
+/// instead of client order ids, which keeps the engine on its fast path and leaves it nothing to remember.
+final class FlowBook {
+  /// An open order's place in a queue. The order gets a new one whenever it loses its time priority.
+  private struct Place {
+    var arrival: UInt64
+    /// Nil unless the order is a waiting stop.
+    var stop: (side: Side, priceTicks: Int64)?
+  }
+
+  /// Orders come from one origin, so that their sequences run parallel to their ids; other entries from a second one.
+  private static let orderOrigin = OriginIndex(0)
+  private static let otherOrigin = OriginIndex(1)
+  static let instrument = Dot(origin: otherOrigin, sequence: 1)
+  private static let settleEveryOperations: UInt64 = 256
+
+  private(set) var engine = MatchingEngine(origins: 2)
+  /// The events of the last entry.
+  private(set) var tape = EventTape()
+  private let firstID: UInt64
+  private var otherEntries: UInt64 = 1
+  /// Counts from 1. Operation n has the stamp 2n + 1, and orders that are due before it expire at 2n.
+  private var operationNumber: UInt64 = 1
+  /// By the sequence of the order's dot.
+  private var placeBySequence: [UInt64: Place] = [:]
+  /// Places in the order in which they were taken, including some that have been given up since.
+  private var arrivals: [(arrival: UInt64, sequence: UInt64)] = []
+  private var arrivalCount: UInt64 = 0
+
+  init(firstID: UInt64) {
+    self.firstID = firstID
+    guard let symbol = Symbol("FLOW") else { preconditionFailure("the symbol is valid") }
+    engine.apply(.instrument(Instrument(symbol: symbol)), at: Self.instrument, stamp: Stamp(1), into: &tape)
+  }
+
+  /// Resting orders and waiting stops.
+  var count: Int { placeBySequence.count }
+
+  func best(_ side: Side) -> Int64? { engine.levels(of: Self.instrument, side, limit: 1).first?.priceTicks }
+
+  func id(of order: RestingOrder) -> UInt64 { firstID + order.dot.sequence - 1 }
+
+  /// The open order that took its place about `age` places ago (0: the newest).
+  /// - Parameter forget: drop the place at once. Ages count places that were given up, so this shapes the flow.
+  func pick(age: Int, forget: Bool) -> RestingOrder? {
+    while !arrivals.isEmpty {
+      let index = max(0, arrivals.count - 1 - age)
+      let (arrival, sequence) = arrivals[index]
+      let isOpen = placeBySequence[sequence]?.arrival == arrival
+      if forget || !isOpen { arrivals.remove(at: index) }
+      if isOpen { return engine.order(Dot(origin: Self.orderOrigin, sequence: sequence)) }
+    }
+    return nil
+  }
+
+  /// Removes the orders that expire before the next operation. One operation counts as one millisecond.
+  func expire() { apply(nil, at: nextOtherDot(), stamp: Stamp(2 * operationNumber)) }
+
+  /// - Precondition: the ids of new orders count up from `firstID` without a gap.
+  func apply(_ operation: FlowOperation) {
+    let order = Dot(origin: Self.orderOrigin, sequence: operation.id &- firstID &+ 1)
+    let now = Stamp(2 * operationNumber)
+    let command = operation.command(
+      instrument: Self.instrument, account: AccountID(1), targetStamp: now, clientTimeMilliseconds: 0,
+      expiry: operation.expiry(after: now, unit: 2), namedBy: order)
+    apply(command, at: operation.kind.isOrder ? order : nextOtherDot(), stamp: Stamp(now.value + 1))
+    if operationNumber % Self.settleEveryOperations == 0 { engine.settle(through: engine.undoMark) }
+    operationNumber += 1
+  }
+
+  private func nextOtherDot() -> Dot {
+    otherEntries += 1
+    return Dot(origin: Self.otherOrigin, sequence: otherEntries)
+  }
+
+  private func apply(_ command: Command?, at dot: Dot, stamp: Stamp) {
+    tape.removeAll()
+    engine.apply(command, at: dot, stamp: stamp, into: &tape)
+    var events = tape.run(from: tape.start, to: tape.end)
+    var tradedTicks: Int64?
+    while let event = events.next() {
+      // An iceberg shows its next slice before the trade that used up the last one triggers any stop.
+      if case .refreshed(let order, _) = event { enqueue(order) }
+      if let ticks = tradedTicks.take() { removeStops(triggeredAt: ticks, in: events) }
+      switch event {
+      case .rested(let order, _): enqueue(order)
+      case .waiting(let order, _): enqueue(order, stop: engine.order(order))
+      case .cancelled(let order, _, _), .expired(let order, _): placeBySequence[order.sequence] = nil
+      case .filled(let fill):
+        if fill.makerOpenLots == 0 { placeBySequence[fill.maker.sequence] = nil }
+        tradedTicks = fill.priceTicks
+      case .amended(let order, _, _, _, _):
+        // If the order has lost its place, further events say what became of it.
+        var rest = events
+        if rest.next() != nil { placeBySequence[order.sequence] = nil }
+      case .triggered(let order): placeBySequence[order.sequence] = nil
+      case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined: break
+      }
+    }
+  }
+
+  /// A stop gives up its place at the trade that triggers it, but the tape reports it later, when it enters the book.
+  private func removeStops(triggeredAt ticks: Int64, in laterEvents: EventRun) {
+    for case .triggered(let order) in laterEvents {
+      guard let stop = placeBySequence[order.sequence]?.stop else { continue }
+      let isReached = stop.side == .buy ? ticks >= stop.priceTicks : ticks <= stop.priceTicks
+      if isReached { placeBySequence[order.sequence] = nil }
+    }
+  }
+
+  private func enqueue(_ order: Dot, stop: RestingOrder? = nil) {
+    arrivalCount += 1
+    placeBySequence[order.sequence] = Place(arrival: arrivalCount, stop: stop.map { ($0.side, $0.stopPriceTicks) })
+    arrivals.append((arrivalCount, order.sequence))
+    // Drop the places that were given up once they are the majority, so that memory and searches stay bounded.
+    if arrivals.count > 2 * count + 64 { arrivals.removeAll { placeBySequence[$0.sequence]?.arrival != $0.arrival } }
+  }
+}
