@@ -5,8 +5,6 @@ import Primitives
 public struct RandomFlowIterator: IteratorProtocol {
   let configuration: RandomFlow.Configuration
   var generator: SeededGenerator
-  /// Of `Mix.basic`, and of `Mix.all`.
-  private var book = ShadowBook()
   let market: FlowBook
   private var nextID: UInt64
   private(set) var midPriceTicks: Int64
@@ -30,7 +28,7 @@ public struct RandomFlowIterator: IteratorProtocol {
   }
 
   /// Own orders that rest, if nobody else trades.
-  public var restingOrders: Int { configuration.mix == .basic ? book.count : market.engine.restingOrders }
+  public var restingOrders: Int { market.engine.restingOrders }
 
   /// Own stops that wait, if nobody else trades.
   public var waitingStops: Int { market.engine.waitingStops }
@@ -41,11 +39,22 @@ public struct RandomFlowIterator: IteratorProtocol {
   public mutating func nextOperation() -> FlowOperation {
     walk()
     if configuration.mix == .all { return nextOfAll() }
+    let operation = drawBasic()
+    market.apply(operation)
+    return operation
+  }
+
+  private mutating func drawBasic() -> FlowOperation {
     var draw = generator.below(1_000)
-    if draw < cancelPermilleNow, let operation = cancel() { return operation }
+    if draw < cancelPermilleNow, let target = market.pick(age: recentAge(), forget: true) {
+      return FlowOperation(.cancel, id: market.id(of: target))
+    }
     draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
     var bound = configuration.replacePermille
-    if draw < bound, let operation = replace() { return operation }
+    if draw < bound, let target = market.pick(age: recentAge(), forget: true) {
+      return FlowOperation(
+        .replace, id: market.id(of: target), priceTicks: limitPrice(target.side), quantityLots: size())
+    }
     bound += configuration.marketPermille
     if draw < bound { return take(.market) }
     bound += configuration.immediateOrCancelPermille
@@ -59,39 +68,22 @@ public struct RandomFlowIterator: IteratorProtocol {
 
   /// A fifth fewer while the book is thin, so that it fills; nothing but cancels once it is full.
   var cancelPermilleNow: UInt64 {
-    let resting = UInt64(openOrders)
+    let resting = UInt64(market.count)
     let enough = UInt64(configuration.restingOrdersMax / 4)
     if resting >= UInt64(configuration.restingOrdersMax) { return 1_000 }
     return configuration.cancelPermille * (4 * enough + Swift.min(resting, enough)) / (5 * enough)
   }
 
-  private var openOrders: Int { configuration.mix == .basic ? book.count : market.count }
-
-  private mutating func cancel() -> FlowOperation? {
-    guard let (_, order) = book.remove(age: recentAge()) else { return nil }
-    return FlowOperation(.cancel, id: order.id)
-  }
-
-  private mutating func replace() -> FlowOperation? {
-    guard let (side, order) = book.remove(age: recentAge()) else { return nil }
-    let operation = FlowOperation(
-      .replace, id: order.id, priceTicks: limitPrice(side), quantityLots: size())
-    enter(side, operation)
-    return operation
-  }
-
   private mutating func limit() -> FlowOperation {
     let side = drawSide()
     let price = mustCross() ? crossingPrice(side) : limitPrice(side)
-    let operation = FlowOperation(.limit, id: takeID(), side: side, priceTicks: price, quantityLots: size())
-    enter(side, operation)
-    return operation
+    return FlowOperation(.limit, id: takeID(), side: side, priceTicks: price, quantityLots: size())
   }
 
   /// Once the book is half full, more and more orders cross the spread: an order that is not cancelled has to trade.
   mutating func mustCross() -> Bool {
     let half = UInt64(configuration.restingOrdersMax / 2)
-    let crowd = UInt64(openOrders) > half ? UInt64(openOrders) - half : 0
+    let crowd = UInt64(market.count) > half ? UInt64(market.count) - half : 0
     return generator.chance(crowd, of: half)
   }
 
@@ -100,24 +92,7 @@ public struct RandomFlowIterator: IteratorProtocol {
     let price = crossingPrice(side)
     // Takers stay small; otherwise one of them would empty the book.
     let quantity = size(doublingsMax: Self.takerSizeDoublingsMax)
-    let operation = FlowOperation(kind, id: takeID(), side: side, priceTicks: price, quantityLots: quantity)
-    switch kind {
-    case .market:
-      _ = book.take(side, priceTicks: nil, quantityLots: operation.quantityLots)
-    case .immediateOrCancel:
-      _ = book.take(side, priceTicks: price, quantityLots: operation.quantityLots)
-    case .fillOrKill:
-      if book.canFill(side, priceTicks: price, quantityLots: operation.quantityLots) {
-        _ = book.take(side, priceTicks: price, quantityLots: operation.quantityLots)
-      }
-    case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll: break
-    }
-    return operation
-  }
-
-  private mutating func enter(_ side: Side, _ operation: FlowOperation) {
-    let left = book.take(side, priceTicks: operation.priceTicks, quantityLots: operation.quantityLots)
-    if left > 0 { book.rest(side, id: operation.id, priceTicks: operation.priceTicks, openLots: left) }
+    return FlowOperation(kind, id: takeID(), side: side, priceTicks: price, quantityLots: quantity)
   }
 
   mutating func takeID() -> UInt64 {
@@ -165,8 +140,7 @@ public struct RandomFlowIterator: IteratorProtocol {
   /// At the other side's best price or a little through it.
   mutating func crossingPrice(_ side: Side) -> Int64 {
     let depth = heavyTailed(permille: 400, doublingsMax: 6) / 16
-    let best =
-      (configuration.mix == .basic ? book.best(side.opposite) : market.best(side.opposite)) ?? midPriceTicks
+    let best = market.best(side.opposite) ?? midPriceTicks
     return side == .buy ? best + depth : Swift.max(1, best - depth)
   }
 
