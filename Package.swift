@@ -1,19 +1,23 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The project's own checks, Scripts/test and .ci/run, set RIALTO_TESTS. Only then are warnings errors, and only then
-// may tests look into the modules of the release build: simulated clusters take a tenth of the time there, and what is
-// tested is what ships. Nobody else's build breaks over a new warning, and other packages can depend on this one, which
-// unsafe flags would forbid.
-let isChecked = Context.environment["RIALTO_TESTS"] != nil
-let warnings: [SwiftSetting] = isChecked ? [.treatAllWarnings(as: .error)] : []
-let strict: [SwiftSetting] =
-  warnings + (isChecked ? [.unsafeFlags(["-enable-testing"], .when(configuration: .release))] : [])
-// Tests themselves are compiled fast rather than fast.
-let tests: [SwiftSetting] =
-  warnings + (isChecked ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : [])
-let strictC: [CSetting] = isChecked ? [.treatAllWarnings(as: .error)] : []
-let strictCXX: [CXXSetting] = isChecked ? [.treatAllWarnings(as: .error)] : []
+// Two variables shape the build of a checkout. Without them this is a plain package, as those who depend on it need:
+// unsafe flags would forbid that.
+// - RIALTO_TESTS, which Scripts/build sets: tests may look into the modules of the release build, so one build serves
+//   both. Modules that only parse options and print are not optimised. `quick` leaves out the laboratory's tests.
+// - RIALTO_CI: warnings are errors, and every module is optimised as in a package, so what is tested is what ships.
+let isTestable = Context.environment["RIALTO_TESTS"] != nil
+let isQuick = Context.environment["RIALTO_TESTS"] == "quick"
+let isCI = Context.environment["RIALTO_CI"] != nil
+
+let warnings: [SwiftSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
+let testable: [SwiftSetting] = isTestable ? [.unsafeFlags(["-enable-testing"], .when(configuration: .release))] : []
+let unoptimised: [SwiftSetting] = isTestable ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : []
+let strict = warnings + testable
+let cold = strict + (isCI ? [] : unoptimised)
+let tests = warnings + unoptimised
+let strictC: [CSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
+let strictCXX: [CXXSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
 
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
@@ -122,7 +126,7 @@ let package = Package(
         "Gateway", "Server", "RialtoClient", "Flow", "Workloads", "Storage", "Inspect", "Gossip", "CZlib",
         argumentParser, log, nioCore, nioPosix,
       ],
-      swiftSettings: strict),
+      swiftSettings: cold),
     .executableTarget(name: "rialto", dependencies: ["Commands"], swiftSettings: strict),
     // The laboratory. Nothing of it is compiled for `rialto`.
     .executableTarget(
@@ -134,7 +138,7 @@ let package = Package(
         "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", argumentParser, deque, nioCore,
         nioPosix,
       ],
-      path: "Benchmarks/Laboratory", swiftSettings: strict),
+      path: "Benchmarks/Laboratory", swiftSettings: cold),
     .target(
       name: "Simulator",
       dependencies: [
@@ -164,7 +168,7 @@ let package = Package(
     // Other replicated systems, to be measured in the same run.
     .target(name: "PeerSystems", path: "Benchmarks/Peers", swiftSettings: strict),
     // Pictures of figures, as SVG.
-    .target(name: "Plots", path: "Benchmarks/Plots", swiftSettings: strict),
+    .target(name: "Plots", path: "Benchmarks/Plots", swiftSettings: cold),
     // The dissemination core by itself: simulated, and behind the Maelstrom protocol.
     .target(
       name: "Convergence",
@@ -186,8 +190,9 @@ let package = Package(
       name: "Oracle", dependencies: ["OrderBook", "Primitives"], path: "Tests/Oracle", swiftSettings: strict),
     // What tests of several targets need: processes, patience, ports, directories, a scripted node.
     .target(
-      name: "TestSupport", dependencies: ["RialtoClient", "Wire", nioCore, nioPosix], path: "Tests/Support",
-      swiftSettings: strict),
+      name: "TestSupport", dependencies: ["RialtoClient", "Wire", argumentParser, nioCore, nioPosix],
+      path: "Tests/Support",
+      swiftSettings: cold),
     .testTarget(
       name: "OrderBookTests", dependencies: ["OrderBook", "Oracle", "Primitives"], swiftSettings: tests),
     .testTarget(name: "FlowTests", dependencies: ["Flow"], swiftSettings: tests),
@@ -212,23 +217,23 @@ let package = Package(
     .testTarget(
       name: "CommandLineTests",
       dependencies: [
-        "Commands", "Gateway", "Laboratory", "Server", "RialtoClient", "Flow", "OrderBook", "Primitives", "EventLog",
+        "Commands", "Workloads", "Gateway", "Server", "RialtoClient", "Flow", "OrderBook", "Primitives", "EventLog",
         "Membership",
-        "Gossip", "Wire", "Simulator", "Inspect", "Present", "TestSupport", nioCore,
+        "Gossip", "Wire", "Inspect", "Present", "TestSupport", nioCore,
       ], swiftSettings: tests),
     .testTarget(
       name: "ClusterTests",
       dependencies: [
         "Server", "RialtoClient", "Gossip", "EventLog", "Membership", "OrderBook", "Primitives", "Replica", "Runtime",
         "Gateway", "Present", "Storage", "Wire", "Transport", "CSQLite", "Inspect", "Histories", "Commands",
-        "Laboratory", "TestSupport",
-        nioCore, log,
+        "TestSupport", nioCore, log,
       ], swiftSettings: tests),
     .testTarget(
       name: "BenchmarkTests",
       dependencies: [
         "Pipeline", "Plots", "EngineBenchmark", "EngineABI", "CEngineABI", "Oracle", "PeerSystems", "ReferenceBook",
-        "Convergence", "Gossip", "OrderBook", "Primitives", "Commands", "Laboratory", "TestSupport",
+        "Convergence", "Gossip", "OrderBook", "Primitives", "Commands", "Laboratory", "Simulator", "Histories",
+        "TestSupport",
       ],
       swiftSettings: tests),
     .testTarget(
@@ -238,3 +243,5 @@ let package = Package(
   ],
   swiftLanguageModes: [.v6]
 )
+
+if isQuick { package.targets.removeAll { $0.name == "BenchmarkTests" } }

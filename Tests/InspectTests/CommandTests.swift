@@ -143,19 +143,4 @@ import Testing
     #expect(try await rialto("replay", flow).code == 0)
     #expect(try await rialto("replay", flow, "--until", "final").code == 2)
   }
-
-  /// The measurements, small: directories, and nodes that run on long histories.
-  @Test(arguments: [false, true]) func benchDiffRunsSmall(_ isRunning: Bool) async throws {
-    let arguments = ["bench", "diff", "--entries", "6000", "--runs", "2", "--scale", "3000", "--json"]
-    let said = try await rialto(arguments + (isRunning ? ["--running"] : []))
-    let line = try said.json()
-    // How long it takes on a busy machine is nobody's fault.
-    #expect(said.code == 0 || isRunning && said.code == 1, "\(said.errors)")
-    #expect((line["wrong"] as? [Any])?.isEmpty == true, "\(said.output)")
-    let kinds = try #require(line["kinds"] as? [[String: Any]])
-    #expect(kinds.count == (isRunning ? 2 * BuiltHistory.Twist.allCases.count : FileFault.Kind.allCases.count))
-    #expect(kinds.allSatisfy { $0["right"] as? Int == 2 }, "\(said.output)")
-    let goals = try #require(line["goals"] as? [[String: Any]]).filter { $0["name"] as? String != "milliseconds" }
-    #expect(goals.count == 2 && goals.allSatisfy { $0["met"] as? Bool == true }, "\(said.output)")
-  }
 }

@@ -28,7 +28,7 @@ package enum Program: String {
     guard let path = Self.onPath(rawValue) else {
       throw CommandError(
         "there is no program \(rawValue), neither beside \(own) nor on the PATH",
-        advice: "In a checkout of Rialto build it: swift build -c release --product \(rawValue)")
+        advice: "In a checkout of Rialto, build it with: Scripts/build \(rawValue)")
     }
     return path
   }
