@@ -140,8 +140,8 @@ struct ClusterDirectoryFilesTests {
 
   @Test func aProcessEndsOnce() async throws {
     let child = try RialtoProcess([], shell: "exec sleep 600")
-    let mark = try #require(ProcessMark(child.pid))
-    #expect(mark.isAlive && mark != ProcessMark(getpid()))
+    let mark = try #require(ProcessIdentity(child.pid))
+    #expect(mark.isAlive && mark != ProcessIdentity(getpid()))
     // Children ignore the signals that this process ignores, so no gentler one would do.
     child.signal(SIGKILL)
     #expect(try await child.exitCode() == -SIGKILL)

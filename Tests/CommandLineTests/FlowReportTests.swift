@@ -79,7 +79,7 @@ struct FlowReportTests {
 
   @Test func tooManyAccountsAreRefused() throws {
     let many = (1...UInt64(FlowDriver.accountsMax)).map { AccountID($0) }
-    #expect(try Connecting.checked(many) == many)
-    #expect(throws: CommandError.self) { try Connecting.checked(many + [AccountID(1_000)]) }
+    #expect(try NodeConnector.checked(many) == many)
+    #expect(throws: CommandError.self) { try NodeConnector.checked(many + [AccountID(1_000)]) }
   }
 }

@@ -10,7 +10,7 @@ struct HistoryTextTests {
   @Test func timesAreThoseOfTheirStamps() {
     #expect(HistoryText.time(Stamp(milliseconds: 1_797_706_233_074)) == "2026-12-19T18:50:33.074Z")
     for milliseconds in 1_797_706_233_000...1_797_706_233_999 as ClosedRange<UInt64> {
-      guard case .keys(let keys)? = EntryPlace(HistoryText.time(Stamp(milliseconds: milliseconds))) else {
+      guard case .keys(let keys)? = HistoryPosition(HistoryText.time(Stamp(milliseconds: milliseconds))) else {
         Issue.record("\(milliseconds) has no time that can be given")
         continue
       }
@@ -24,8 +24,8 @@ struct HistoryTextTests {
     let stamp = Stamp(milliseconds: 1_797_706_231_190)
     let first = OrderKey(stamp: stamp, origin: OriginIndex(0))
     let last = OrderKey(stamp: stamp, origin: OriginIndex(.max))
-    #expect(EntryPlace("1797706231190.0") == .keys(first...last))
+    #expect(HistoryPosition("1797706231190.0") == .keys(first...last))
     let one = OrderKey(stamp: stamp, origin: OriginIndex(2))
-    #expect(EntryPlace("1797706231190.0@2") == .keys(one...one))
+    #expect(HistoryPosition("1797706231190.0@2") == .keys(one...one))
   }
 }

@@ -55,7 +55,7 @@ struct NodeSocket {
     guard let signatures = Ed25519(seed: nonce) else { throw CommandError("no key could be made") }
     var handshake = Handshake.client(
       clusterID: nil, account: account.value, name: name, nonce: nonce, signatures: signatures)
-    if let key = try OwnKey.given() {
+    if let key = try ClientKey.given() {
       handshake.gate = key.credential
       handshake.binding = try beginTLS()
     }

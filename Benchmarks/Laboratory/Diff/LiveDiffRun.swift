@@ -366,11 +366,11 @@ private struct LiveDiffKind {
 
 /// What `bench diff --live` does to a node: each kind of `rialto cluster corrupt`, and runs of neighbours.
 struct LiveDamage: Hashable, Sendable, CaseIterable {
-  let kind: DamageName
+  let kind: CorruptionKind
   var run: Int?
 
   static let allCases =
-    DamageName.allCases.map { LiveDamage(kind: $0) } + [
+    CorruptionKind.allCases.map { LiveDamage(kind: $0) } + [
       LiveDamage(kind: .one(.bitflipLog), run: 8), LiveDamage(kind: .one(.dropEntry), run: 8),
     ]
 

@@ -245,7 +245,7 @@ struct JoinRun: Sendable {
 
   func leave(_ name: String) async throws {
     // A node that cannot be let go is a member still; the wait below says that it is not gone.
-    _ = try await Leaving.leave(try await cluster.connect(name, account: AccountID(1)))
+    _ = try await LeaveRequest.leave(try await cluster.connect(name, account: AccountID(1)))
     try await BenchCluster.wait(for: "\(name) gone", everyMilliseconds: Self.pollMilliseconds) {
       cluster.process(name)?.isRunning != true
     }

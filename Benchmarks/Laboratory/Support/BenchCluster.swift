@@ -63,7 +63,7 @@ enum BenchCluster {
   /// From now on this process and its children connect with the key of the cluster's first node.
   /// - Returns: more arguments for each node.
   static func secure(at path: String) -> [String] {
-    setenv(OwnKey.variable, ClusterDirectory(path: path).node("n1").keyPath, 1)
+    setenv(ClientKey.variable, ClusterDirectory(path: path).node("n1").keyPath, 1)
     return ["--secure"]
   }
 

@@ -17,7 +17,7 @@ struct MemberOptions: ParsableArguments {
 
   func connect() async throws -> RialtoClient {
     guard let data else {
-      return try await Connecting.connect(toAny: to?.addresses ?? [], account: Connecting.ownAccount)
+      return try await NodeConnector.connect(toAny: to?.addresses ?? [], account: NodeConnector.ownAccount)
     }
     let files = NodeDirectory(path: data)
     guard let address = files.running.flatMap({ Address($0.address) }) else {

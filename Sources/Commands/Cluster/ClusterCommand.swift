@@ -183,7 +183,7 @@ extension ClusterCommand {
   static func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
 
   static func waitForEnd(_ pid: Int32, seconds: Int) async throws {
-    guard let process = ProcessMark(pid) else { return }
+    guard let process = ProcessIdentity(pid) else { return }
     if try await poll(seconds: seconds, { process.isAlive ? nil : true }) != nil { return }
     throw CommandError("process \(pid) does not end", advice: "End it with kill -9 \(pid).")
   }
@@ -194,6 +194,6 @@ extension RunningNode {
 
   func connect() async throws -> RialtoClient {
     guard let address = Address(address) else { throw CommandError("'\(address)' is no address") }
-    return try await Connecting.connect(to: address)
+    return try await NodeConnector.connect(to: address)
   }
 }

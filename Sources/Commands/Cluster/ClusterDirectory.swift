@@ -55,7 +55,7 @@ package struct ClusterDirectory {
 
   /// What this process has claimed, by path.
   private static let claims = Mutex<[String: FileLock]>([:])
-  private static let patienceSeconds = 120
+  private static let waitSeconds = 120
 
   /// Keeps other commands from changing the cluster until `release`, or until this process ends, however it ends.
   /// - Parameter making: makes the directory if there is none.
@@ -78,7 +78,7 @@ package struct ClusterDirectory {
   }
 
   private func lock(making: Bool) throws -> FileLock {
-    try FileLock(lockPath, secondsMax: Self.patienceSeconds) {
+    try FileLock(lockPath, secondsMax: Self.waitSeconds) {
       if making {
         try make(path)
       } else if !exists(settingsPath), !exists(lockPath) {
@@ -166,7 +166,7 @@ package struct ClusterDirectory {
   }
 
   private var nothingThere: CommandError {
-    if exists(path), !NodePlace.isDirectory(path) {
+    if exists(path), !DataDirectory.isDirectory(path) {
       return CommandError("\(path) is a file, not the directory of a cluster", advice: "Name another --dir.")
     }
     if exists(settingsPath) || exists(lockPath) {

@@ -66,7 +66,7 @@ struct ClusterRun {
     _ source: FlowSource, _ instrument: Instrument, _ cluster: LocalCluster, _ interruption: Interruption, seed: UInt64
   ) async throws -> ClusterSummary {
     var nodes: [FlowNode] = []
-    for account in try Connecting.checked(source.accounts(besides: Self.account)) {
+    for account in try NodeConnector.checked(source.accounts(besides: Self.account)) {
       let clients = try await cluster.connectAll(account: account)
       nodes += zip(clients, cluster.names).map { client, name in
         var node = FlowNode(name: name, account: account, client: client)

@@ -60,7 +60,7 @@ package final class LocalCluster: Sendable {
     guard let address = place.flatMap(Address.init) else {
       throw CommandError("there is no node \(name)")
     }
-    return try await Connecting.connect(to: address, account: account)
+    return try await NodeConnector.connect(to: address, account: account)
   }
 
   /// Connects to every node; waits for those that have just been started.

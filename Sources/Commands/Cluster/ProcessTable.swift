@@ -1,7 +1,7 @@
 import Foundation
 
 /// One process. Its number alone may be another's later; with the time of its start it never is.
-struct ProcessMark: Hashable {
+struct ProcessIdentity: Hashable {
   let pid: Int32
   /// In clock ticks since the machine started.
   private let started: Substring
@@ -14,7 +14,7 @@ struct ProcessMark: Hashable {
     started = fields[ProcessTable.startField]
   }
 
-  var isAlive: Bool { ProcessMark(pid) == self }
+  var isAlive: Bool { ProcessIdentity(pid) == self }
 
   /// Sends it a signal, and nobody else; nothing if it has ended.
   func signal(_ number: Int32) throws {

@@ -154,13 +154,14 @@ struct FlowCommand: AsyncParsableCommand {
     let source =
       content.map { FlowSource($0.operations, count: count) }
       ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20)
-    let accounts = try Connecting.checked(source.accounts(besides: account))
+    let accounts = try NodeConnector.checked(source.accounts(besides: account))
     var nodes: [FlowNode] = []
     for account in accounts {
-      let clients = try await Connecting.connect(toAll: addresses.addresses, account: account)
+      let clients = try await NodeConnector.connect(toAll: addresses.addresses, account: account)
       nodes += zip(clients, addresses.addresses).map { client, address in
         FlowNode(name: client.welcome.nodeName, account: account, client: client) {
-          [cluster = client.clusterID] in try await Connecting.connect(to: address, account: account, cluster: cluster)
+          [cluster = client.clusterID] in
+          try await NodeConnector.connect(to: address, account: account, cluster: cluster)
         }
       }
     }

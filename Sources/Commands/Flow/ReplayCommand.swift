@@ -84,7 +84,7 @@ struct ReplayCommand: ParsableCommand {
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   func run() throws {
-    if NodePlace.isDirectory(file) {
+    if DataDirectory.isDirectory(file) {
       guard outputs.events == nil else {
         throw CommandError("--events is for files of operations", advice: "see `rialto log \(file)` for entries")
       }

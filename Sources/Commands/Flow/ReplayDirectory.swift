@@ -39,11 +39,11 @@ struct ReplayDirectory {
   }
 
   func run() throws {
-    guard let place = EntryPlace(until) else {
-      throw CommandError("--until \(until) is no place in a history", advice: EntryPlace.advice)
+    guard let place = HistoryPosition(until) else {
+      throw CommandError("--until \(until) is no place in a history", advice: HistoryPosition.advice)
     }
-    try outputs.check(inputs: genesis.map { [$0] } ?? NodePlace.memberLists(near: directory))
-    let file = try NodePlace.open(directory, genesis: genesis)
+    try outputs.check(inputs: genesis.map { [$0] } ?? DataDirectory.memberLists(near: directory))
+    let file = try DataDirectory.open(directory, genesis: genesis)
     let files = try outputs.opened()
     let key = try place.key(in: file)
     let final = try file.finalStamp()

@@ -13,10 +13,11 @@ struct SelfTrader {
   var seed: UInt64
 
   func run() async throws {
-    let probe = try await Connecting.connect(to: address, account: AccountID(Self.accountBase), credential: credential)
+    let probe = try await NodeConnector.connect(
+      to: address, account: AccountID(Self.accountBase), credential: credential)
     let account = AccountID(Self.accountBase + UInt64((probe.welcome.origin?.value ?? 0)))
     await probe.close()
-    let client = try await Connecting.connect(to: address, account: account, credential: credential)
+    let client = try await NodeConnector.connect(to: address, account: account, credential: credential)
     let instrument = try Instruments.standard(parseSymbol(symbol))
     let record = try await retrying { try await Instruments.findOrDefine(instrument, at: [client]) }
     let reader = Task { for await update in client.updates { Self.print(update, record.instrument) } }

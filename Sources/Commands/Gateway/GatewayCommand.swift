@@ -34,7 +34,7 @@ struct GatewayCommand: AsyncParsableCommand {
     Output.stopWaitingForReaders()
     var configuration = try options.configuration(
       listen: http, access, nodes: to.addresses, logger: .standardError(logLevel))
-    let key = try OwnKey.given()
+    let key = try ClientKey.given()
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }
@@ -44,7 +44,7 @@ struct GatewayCommand: AsyncParsableCommand {
         advice: "Make one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
     ConnectionLimits.raiseFilesMax()
-    let open = try await OpenGateway(configuration)
+    let open = try await RunningGateway(configuration)
     let watches = [
       options.watchCertificate(for: open.gateway, logger: configuration.logger),
       access.watchKeys(logger: configuration.logger) { await open.gateway.setKeys($0) },

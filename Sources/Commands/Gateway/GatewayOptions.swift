@@ -109,7 +109,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
 }
 
 /// A gateway that listens.
-struct OpenGateway {
+struct RunningGateway {
   let gateway: Gateway
   /// As it was asked for, with the port that it has.
   let listening: Address

@@ -31,7 +31,7 @@ struct ExplainCommand: AsyncParsableCommand {
     }
   }
 
-  struct Life {
+  struct Lifecycle {
     var dot: Dot
     var batch: Divergence.CheckedBatch
     var entry: Entry
@@ -40,7 +40,7 @@ struct ExplainCommand: AsyncParsableCommand {
     /// If its author has signed the log twice, at the order or before it.
     var fork: Divergence.Fork?
     /// If it stood in a log before that was ended before it.
-    var past: Past?
+    var past: VoidHistory?
   }
 
   func run() async throws {
@@ -58,7 +58,7 @@ struct ExplainCommand: AsyncParsableCommand {
     let fork = try await fork(source, dot, overview.cluster)
     var text = HistoryText([])
     if case .instruments(let named) = try await source.ask(.instruments) { text = HistoryText(named) }
-    var past: Past?
+    var past: VoidHistory?
     var now = dot
     if stored == nil, fork == nil, let found = try await self.past(of: dot, source, overview) {
       guard let again = found.again else { return tell(found, text) }
@@ -79,15 +79,15 @@ struct ExplainCommand: AsyncParsableCommand {
     guard let entry = batch.entry(at: now.sequence) else {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
-    var life = Life(dot: now, batch: batch, entry: entry)
-    if case .fate(let fate) = try await source.ask(.fate(now)) { life.fate = fate }
-    life.traces = try await traces(source, now, entry.stamp)
-    life.fork = fork
+    var lifecycle = Lifecycle(dot: now, batch: batch, entry: entry)
+    if case .fate(let fate) = try await source.ask(.fate(now)) { lifecycle.fate = fate }
+    lifecycle.traces = try await traces(source, now, entry.stamp)
+    lifecycle.fork = fork
     if past == nil, case .command(.order(let order)) = entry.payload, !order.firstDot.isNone {
       past = try await self.past(of: order.firstDot, source, overview)
     }
-    life.past = past
-    Output.result(asJSON: json, Self.json(life, text), Self.lines(life, text))
+    lifecycle.past = past
+    Output.result(asJSON: json, Self.json(lifecycle, text), Self.lines(lifecycle, text))
   }
 
   private func fork(_ source: NodeSource, _ dot: Dot, _ cluster: Hash256) async throws -> Divergence.Fork? {
@@ -102,7 +102,7 @@ struct ExplainCommand: AsyncParsableCommand {
   /// The order is only in a version of its log that does not count.
   private func tellVoid(_ dot: Dot, _ fork: Divergence.Fork, _ text: HistoryText) {
     var lines = ["order \(dot)   is in no log any more: void"] + Self.lines(fork, dot, text)
-    if let end = fork.log.end, dot.sequence > end { lines.append("then           \(Past.notAgain)") }
+    if let end = fork.log.end, dot.sequence > end { lines.append("then           \(VoidHistory.notAgain)") }
     Output.result(
       asJSON: json,
       JSONLine(["order": dot.description, "status": "void", "signed_twice": Self.json(fork, dot, text)]), lines)
@@ -194,21 +194,21 @@ struct ExplainCommand: AsyncParsableCommand {
     return trace.name == author ? "a client" : "a node that follows"
   }
 
-  private static func lines(_ life: Life, _ text: HistoryText) -> [String] {
-    let stored = life.batch.batch
-    var lines = life.past.map { Self.lines($0, text) + [""] } ?? []
-    lines.append("order \(life.dot)   \(text.text(life.entry))")
+  private static func lines(_ lifecycle: Lifecycle, _ text: HistoryText) -> [String] {
+    let stored = lifecycle.batch.batch
+    var lines = lifecycle.past.map { Self.lines($0, text) + [""] } ?? []
+    lines.append("order \(lifecycle.dot)   \(text.text(lifecycle.entry))")
     lines.append(
-      "entered        at \(stored.name), stamped \(HistoryText.time(life.entry.stamp)) (\(life.entry.stamp))")
-    let state = life.batch.isSigned ? "signed by \(stored.name), checked" : "NOT what \(stored.name) has signed"
+      "entered        at \(stored.name), stamped \(HistoryText.time(lifecycle.entry.stamp)) (\(lifecycle.entry.stamp))")
+    let state = lifecycle.batch.isSigned ? "signed by \(stored.name), checked" : "NOT what \(stored.name) has signed"
     let hash = stored.hash.description.prefix(16)
     lines.append("batch          \(stored.firstSequence)…\(stored.lastSequence), hash \(hash), \(state)")
-    if let fork = life.fork { lines += Self.lines(fork, life.dot, text) }
+    if let fork = lifecycle.fork { lines += Self.lines(fork, lifecycle.dot, text) }
     lines.append("")
     var table = TextTable([
       ("node", .left), ("got it", .left), ("from", .left), ("final", .left), ("rolled back", .right),
     ])
-    for trace in life.traces {
+    for trace in lifecycle.traces {
       let taken = trace.rollbacks.isEmpty ? "-" : "\(trace.rollbacks.count)×"
       table.add([
         trace.name, trace.arrivedMilliseconds.map(time) ?? (trace.isHeld ? "not known any more" : "not yet"),
@@ -217,10 +217,10 @@ struct ExplainCommand: AsyncParsableCommand {
       ])
     }
     lines += table.lines
-    if life.traces.contains(where: { $0.isHeld && $0.arrivedMilliseconds == nil }) {
+    if lifecycle.traces.contains(where: { $0.isHeld && $0.arrivedMilliseconds == nil }) {
       lines.append("               (nodes remember that for an hour, and not over a restart)")
     }
-    for trace in life.traces {
+    for trace in lifecycle.traces {
       for rollback in trace.rollbacks {
         lines.append(
           "               \(trace.name): rolled back and applied again among \(rollback.entries.counted("entry")), "
@@ -228,8 +228,8 @@ struct ExplainCommand: AsyncParsableCommand {
       }
     }
     lines.append("")
-    guard let fate = life.fate else {
-      let isOrder = if case .command(.order) = life.entry.payload { true } else { false }
+    guard let fate = lifecycle.fate else {
+      let isOrder = if case .command(.order) = lifecycle.entry.payload { true } else { false }
       lines.append(isOrder ? "not final yet: nothing is in the tables" : "not an order: the tables have no fate of it")
       return lines
     }
@@ -261,19 +261,19 @@ struct ExplainCommand: AsyncParsableCommand {
     }
   }
 
-  private static func json(_ life: Life, _ text: HistoryText) -> JSONLine {
-    let stored = life.batch.batch
+  private static func json(_ lifecycle: Lifecycle, _ text: HistoryText) -> JSONLine {
+    let stored = lifecycle.batch.batch
     let batch = JSONLine([
       "first": stored.firstSequence, "last": stored.lastSequence, "hash": stored.hash.description,
-      "signed": life.batch.isSigned,
+      "signed": lifecycle.batch.isSigned,
     ])
     var line = JSONLine([
-      "order": life.dot.description, "entry": text.text(life.entry), "entered_at": stored.name,
-      "stamp": life.entry.stamp.description, "batch": batch, "before": life.past.map { json($0, text) },
-      "signed_twice": life.fork.map { json($0, life.dot, text) }, "nodes": life.traces.map(json),
-      "status": life.fate.map(statusText),
+      "order": lifecycle.dot.description, "entry": text.text(lifecycle.entry), "entered_at": stored.name,
+      "stamp": lifecycle.entry.stamp.description, "batch": batch, "before": lifecycle.past.map { json($0, text) },
+      "signed_twice": lifecycle.fork.map { json($0, lifecycle.dot, text) }, "nodes": lifecycle.traces.map(json),
+      "status": lifecycle.fate.map(statusText),
     ])
-    guard let fate = life.fate else { return line }
+    guard let fate = lifecycle.fate else { return line }
     line.add(present: [
       "open_lots": fate.openLots, "filled_lots": fate.filledLots, "fills_total": fate.fillsTotal,
       "fills": fate.fills.map(json),

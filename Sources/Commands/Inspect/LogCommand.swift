@@ -34,14 +34,14 @@ struct LogCommand: AsyncParsableCommand {
   func validate() throws {
     guard limit ?? 1 >= 1 else { throw ValidationError("--limit must be at least 1.") }
     for (name, text) in [("--from", from), ("--to", to)] {
-      guard let text, EntryPlace(text) == nil else { continue }
-      throw ValidationError("\(name) \(text) is no place in a log: \(EntryPlace.advice).")
+      guard let text, HistoryPosition(text) == nil else { continue }
+      throw ValidationError("\(name) \(text) is no place in a log: \(HistoryPosition.advice).")
     }
   }
 
   func run() async throws {
     do {
-      if NodePlace.isDirectory(place) {
+      if DataDirectory.isDirectory(place) {
         try printFile()
       } else if let address = Address(place), address.port > 0 {
         try await printNode(address)
@@ -55,7 +55,7 @@ struct LogCommand: AsyncParsableCommand {
   }
 
   private func printFile() throws {
-    let file = try NodePlace.open(place, genesis: genesis)
+    let file = try DataDirectory.open(place, genesis: genesis)
     var chosen: OriginIndex?
     if let origin {
       guard let found = file.origin(origin), found.int < file.origins.count || file.store.heads[found] != nil else {
@@ -66,8 +66,8 @@ struct LogCommand: AsyncParsableCommand {
     var printer = LogPrinter(
       text: EntryText(names: file.origins.map(\.name)), origin: chosen, left: limit ?? .max, isJSON: json)
     printer.instrument = { try? file.store.order($0)?.order.instrument }
-    if let from { printer.from = try EntryPlace(from)?.key(in: file, isFirst: true) }
-    if let to { printer.to = try EntryPlace(to)?.key(in: file) }
+    if let from { printer.from = try HistoryPosition(from)?.key(in: file, isFirst: true) }
+    if let to { printer.to = try HistoryPosition(to)?.key(in: file) }
     try checkRange(printer)
     for instrument in try file.store.instruments() { printer.text.learn(instrument.dot, instrument.entry) }
     var isStopped = false
@@ -83,7 +83,7 @@ struct LogCommand: AsyncParsableCommand {
   }
 
   private func printNode(_ address: Address) async throws {
-    let client = try await Connecting.connect(to: address)
+    let client = try await NodeConnector.connect(to: address)
     let status = try await client.status()
     let names = try await names(NodeSource(client: client, address: address), status)
     var chosen: OriginIndex?
@@ -145,7 +145,7 @@ struct LogCommand: AsyncParsableCommand {
   }
 
   private func key(_ text: String, _ client: RialtoClient, isFirst: Bool) async throws -> OrderKey? {
-    switch EntryPlace(text) {
+    switch HistoryPosition(text) {
     case nil: return nil
     case .final?:
       return OrderKey(stamp: try await client.finalStamp(level: .final), origin: OriginIndex(isFirst ? 0 : .max))

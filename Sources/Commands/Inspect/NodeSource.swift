@@ -88,14 +88,15 @@ enum SourceName: Hashable {
   func open(genesis: String? = nil) async throws -> any ReplicaSource {
     switch self {
     case .node(let address):
-      return NodeSource(client: try await Connecting.connect(to: address), address: address)
+      return NodeSource(client: try await NodeConnector.connect(to: address), address: address)
     case .directory(let path):
       guard access(path, F_OK) == 0 || errno != ENOENT else {
         throw CommandError(
           "there is no directory \(path)",
           advice: "name a running node by its address (host:port), or a stopped one by its data directory")
       }
-      return try DirectorySource(try NodeFile(path, genesis: try NodePlace.genesis(genesis, near: path)), label: path)
+      return try DirectorySource(
+        try NodeFile(path, genesis: try DataDirectory.genesis(genesis, near: path)), label: path)
     }
   }
 }

@@ -58,7 +58,7 @@ struct VerifyCommand: AsyncParsableCommand {
       file?.store.close()
       if !json { lines(report, file, .now - start).forEach { Output.result($0) } }
       if let damaged = report.damagedPages {
-        let genesis = try NodePlace.genesis(genesis, near: directory)
+        let genesis = try DataDirectory.genesis(genesis, near: directory)
         _ = try FileSalvage.run(directory, identity: owner(genesis), genesis: genesis, after: damaged, isAsked: true)
         done.append("file: rewritten from what can be read; the old one is \(Store.damagedFileName) beside it")
         (file, report) = try look(options)
@@ -86,7 +86,7 @@ struct VerifyCommand: AsyncParsableCommand {
   /// - Returns: no file if its pages are damaged.
   private func look(_ options: Verification.Options) throws -> (NodeFile?, VerificationReport) {
     do {
-      let file = try NodePlace.open(directory, genesis: genesis, warns: false)
+      let file = try DataDirectory.open(directory, genesis: genesis, warns: false)
       return (file, try verify(file, options))
     } catch let error as Inconclusive {
       guard let damaged = error.damagedPages else { throw error }
@@ -116,7 +116,7 @@ struct VerifyCommand: AsyncParsableCommand {
   private func mend(
     _ report: VerificationReport, of cluster: Hash256, _ options: Verification.Options
   ) async throws -> [String] {
-    var repair = try Repair(directory, genesis: try NodePlace.genesis(genesis, near: directory))
+    var repair = try Repair(directory, genesis: try DataDirectory.genesis(genesis, near: directory))
     defer { repair.close() }
     var peers: [(address: Address, client: RialtoClient)] = []
     try await repair.repairLog(report) { origin, first, last in
@@ -148,7 +148,7 @@ struct VerifyCommand: AsyncParsableCommand {
     var peers: [(address: Address, client: RialtoClient)] = []
     for address in addresses {
       do {
-        let client = try await Connecting.connect(to: address)
+        let client = try await NodeConnector.connect(to: address)
         if client.clusterID == cluster {
           peers.append((address, client))
         } else {

@@ -32,10 +32,11 @@ struct LeaveCommand: AsyncParsableCommand {
     guard let address = Address(to), address.port > 0 else {
       throw CommandError("--to \(to) is not of the form host:port")
     }
-    let client = try await Connecting.connect(to: address)
+    let client = try await NodeConnector.connect(to: address)
     let asked = try await client.status().name
     let name = name ?? asked
-    let refusal = name == asked ? try await Leaving.leave(client) : try await Leaving.leave(for: name, at: client)
+    let refusal =
+      name == asked ? try await LeaveRequest.leave(client) : try await LeaveRequest.leave(for: name, at: client)
     if json {
       var line = JSONLine(["node": name, "left": refusal == nil])
       if let refusal { line.add("reason", refusal.text) }
@@ -50,7 +51,7 @@ struct LeaveCommand: AsyncParsableCommand {
 }
 
 /// Leaving, as a command and a measurement ask for it.
-package enum Leaving {
+package enum LeaveRequest {
   /// Tells a member that a node which is down has left.
   /// - Returns: why the member does not record it; nil if it has.
   static func leave(for name: String, at client: RialtoClient) async throws -> RequestRefusal? {

@@ -149,12 +149,13 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   /// - Throws: if it cannot listen; then the node has been stopped.
-  private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> OpenGateway? {
+  private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> RunningGateway?
+  {
     guard var offer else { return nil }
     offer.nodes = [server.address]
     offer.credential = server.credential
     do {
-      return try await OpenGateway(offer)
+      return try await RunningGateway(offer)
     } catch {
       server.stop()
       _ = try await server.waitUntilStopped()
@@ -163,7 +164,7 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   private func makeConfiguration() throws -> NodeConfiguration {
-    let invitation = try join.map(Joining.read)
+    let invitation = try join.map(InvitationSetup.read)
     let listen = try listen.map { try Address.listening($0, option: "--listen") }
     let keys = try access.keys.map(AccountKeyFile.load)
     let peers = try peers.map { try Self.dialable($0, of: "--peer") }
@@ -180,7 +181,7 @@ struct NodeCommand: AsyncParsableCommand {
     if let invited = invitation?.introduction.grant.name, let name, name != invited {
       throw CommandError("the invitation is for \(invited), not for \(name)", advice: "Leave --name out.")
     }
-    if let invitation { try Joining.keep(invitation, key: secret.publicKey, in: files) }
+    if let invitation { try InvitationSetup.keep(invitation, key: secret.publicKey, in: files) }
     let accepted = try AcceptedInvitation.load(from: data)
     let addresses = accepted?.introduction.addresses ?? []
     let isFar = addresses.contains { HostReach(host: $0.host) == .network }
@@ -236,7 +237,7 @@ struct NodeCommand: AsyncParsableCommand {
     return address
   }
 
-  private func announce(_ server: NodeServer, _ open: OpenGateway?) {
+  private func announce(_ server: NodeServer, _ open: RunningGateway?) {
     if json {
       Output.result(json: [
         "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,

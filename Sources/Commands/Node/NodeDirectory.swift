@@ -45,8 +45,8 @@ package struct NodeDirectory {
   }
 
   /// The process that runs now, to be told from any later one.
-  var process: ProcessMark? {
-    guard let running, let process = ProcessMark(running.pid), self.running?.pid == process.pid else { return nil }
+  var process: ProcessIdentity? {
+    guard let running, let process = ProcessIdentity(running.pid), self.running?.pid == process.pid else { return nil }
     return process
   }
 

@@ -3,7 +3,7 @@ import Foundation
 /// Tells the service manager that started this process how it is doing, as `sd_notify(3)` does.
 struct ServiceNotifier: Sendable {
   /// While a long log is read, the manager is asked for more time this often.
-  private static let pleaSeconds = 10
+  private static let extensionSeconds = 10
 
   /// As the environment names it: a path, or `@` and an abstract name.
   private let name: String
@@ -20,10 +20,10 @@ struct ServiceNotifier: Sendable {
 
   /// Asks for time until the task is cancelled.
   func starting() -> Task<Void, Never> {
-    let plea = "STATUS=reading the log\nEXTEND_TIMEOUT_USEC=\(3 * Self.pleaSeconds * 1_000_000)"
-    send(plea)
+    let request = "STATUS=reading the log\nEXTEND_TIMEOUT_USEC=\(3 * Self.extensionSeconds * 1_000_000)"
+    send(request)
     return Task {
-      while (try? await Task.sleep(for: .seconds(Self.pleaSeconds))) != nil { send(plea) }
+      while (try? await Task.sleep(for: .seconds(Self.extensionSeconds))) != nil { send(request) }
     }
   }
 

@@ -90,11 +90,11 @@ struct StatusCommand: AsyncParsableCommand {
 
 /// The nodes that were asked, and what they said.
 private struct Survey {
-  let answers: Answers<Void>
+  let answers: NodeAnswers<Void>
   let found: [(address: Address, status: NodeStatus)]
   let missing: [MissingNode]
 
-  init(_ answers: Answers<Void>, ended: [String]) {
+  init(_ answers: NodeAnswers<Void>, ended: [String]) {
     self.answers = answers
     found = answers.nodes.sorted(byName: \.status.name)
     let named = answers.missing
@@ -141,10 +141,10 @@ private struct Survey {
         let open = node.status.findingsOpen
         return open == 0 ? nil : "\(node.status.name) has \(open.counted("open finding")): see `rialto findings`"
       }
-      + lateTables + exposure + formerMembers + troubles
+      + lateTables + exposure + formerMembers + problems
   }
 
-  private var troubles: [String] {
+  private var problems: [String] {
     let warnings = found.flatMap { node in node.status.warnings.map { "\(node.status.name): \($0)" } }
     return warnings + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + answers.missingLines
   }

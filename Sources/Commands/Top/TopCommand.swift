@@ -35,7 +35,7 @@ struct TopCommand: AsyncParsableCommand {
   @Flag(help: "Print the nodes as one JSON object on one line, and end.") var json = false
 
   /// What the person at the terminal has asked for.
-  private final class HeartbeatRequests: Sendable {
+  private final class UserInput: Sendable {
     let steps = Atomic(0)
     let isOver = Atomic(false)
   }
@@ -46,7 +46,7 @@ struct TopCommand: AsyncParsableCommand {
     // Refuses a list that names two clusters. Nodes that do not answer are shown below.
     if let to, to.addresses.count > 1 {
       do {
-        _ = try await Connecting.connect(toAny: to.addresses, account: Connecting.ownAccount)
+        _ = try await NodeConnector.connect(toAny: to.addresses, account: NodeConnector.ownAccount)
       } catch {
         if error is CommandError { throw error }
       }
@@ -59,7 +59,7 @@ struct TopCommand: AsyncParsableCommand {
         advice: "Give the address that a node listens on for commands, not that of its page.")
     }
     if let symbol = self.symbol {
-      _ = try await Instruments.find(symbol, at: try await Connecting.connect(to: address))
+      _ = try await Instruments.find(symbol, at: try await NodeConnector.connect(to: address))
     }
     guard once || json || !Terminal.isThere else { return await watch(survey, symbol) }
     if json {
@@ -78,7 +78,7 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   private func survey() throws -> ClusterSurvey {
-    if let to { return ClusterSurvey(seeds: to.addresses, credential: try OwnKey.given()?.credential) }
+    if let to { return ClusterSurvey(seeds: to.addresses, credential: try ClientKey.given()?.credential) }
     guard place.directory.exists(place.directory.settingsPath) else {
       throw CommandError(
         "there is no cluster in \(place.dir)",
@@ -97,32 +97,32 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   private func watch(_ survey: ClusterSurvey, _ symbol: Symbol?) async {
-    let wishes = HeartbeatRequests()
-    let signals = StopSignals { _ in wishes.isOver.store(true, ordering: .relaxed) }
+    let input = UserInput()
+    let signals = StopSignals { _ in input.isOver.store(true, ordering: .relaxed) }
     let terminal = Terminal { key in
       switch String(decoding: key, as: UTF8.self) {
-      case "", "q", "Q", "\u{1b}", "\u{4}": wishes.isOver.store(true, ordering: .relaxed)
-      case "\t", "\u{1b}[C", "\u{1b}[B": wishes.steps.add(1, ordering: .relaxed)
-      case "\u{1b}[Z", "\u{1b}[D", "\u{1b}[A": wishes.steps.subtract(1, ordering: .relaxed)
+      case "", "q", "Q", "\u{1b}", "\u{4}": input.isOver.store(true, ordering: .relaxed)
+      case "\t", "\u{1b}[C", "\u{1b}[B": input.steps.add(1, ordering: .relaxed)
+      case "\u{1b}[Z", "\u{1b}[D", "\u{1b}[A": input.steps.subtract(1, ordering: .relaxed)
       default: break
       }
     }
     // By itself, so that q does not wait for a node that hangs.
-    let drawing = Task { await Self.draw(survey, symbol, wishes, on: terminal) }
-    while !wishes.isOver.load(ordering: .relaxed) { try? await Task.sleep(for: .milliseconds(20)) }
+    let drawing = Task { await Self.draw(survey, symbol, input, on: terminal) }
+    while !input.isOver.load(ordering: .relaxed) { try? await Task.sleep(for: .milliseconds(20)) }
     drawing.cancel()
     terminal.giveBack()
     signals.cancel()
   }
 
   private static func draw(
-    _ survey: ClusterSurvey, _ symbol: Symbol?, _ wishes: HeartbeatRequests, on terminal: Terminal
+    _ survey: ClusterSurvey, _ symbol: Symbol?, _ input: UserInput, on terminal: Terminal
   ) async {
     let market = TopMarket()
     var totals = TopTotals()
     while !Task.isCancelled {
       let next = ContinuousClock.now + .milliseconds(frameMilliseconds)
-      let steps = wishes.steps.load(ordering: .relaxed)
+      let steps = input.steps.load(ordering: .relaxed)
       let cluster = await survey.look()
       let shown: TopMarket.Picture? =
         if let address = address(of: cluster) { await market.look(at: address, symbol: symbol, steps: steps) } else {
@@ -132,7 +132,7 @@ struct TopCommand: AsyncParsableCommand {
         cluster: cluster, market: shown, rates: totals.rates(cluster), keys: "q quit   Tab next instrument")
       let size = Terminal.size ?? (80, 24)
       terminal.show(screen.lines(columns: size.columns, rows: size.rows).map { $0.text(hasColours: hasColours) })
-      while .now < next, steps == wishes.steps.load(ordering: .relaxed), !Task.isCancelled {
+      while .now < next, steps == input.steps.load(ordering: .relaxed), !Task.isCancelled {
         try? await Task.sleep(for: .milliseconds(20))
       }
     }

@@ -49,7 +49,7 @@ final class TopMarket: Sendable {
     if let client = state.withLock({ $0.address == address ? $0.client : nil }), client.isConnected { return client }
     let client = try? await RialtoClient.connect(
       to: address, account: AccountID(0), name: "top", timeoutMilliseconds: 1_500, requestTimeoutMilliseconds: 1_500,
-      credential: try OwnKey.given()?.credential)
+      credential: try ClientKey.given()?.credential)
     state.withLock { $0 = State(client: client, address: address) }
     // A node of an earlier version would end the connection.
     if (try? await client?.status().tellsAccounts) == true {

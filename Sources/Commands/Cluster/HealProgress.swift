@@ -2,7 +2,7 @@ import RialtoClient
 
 /// Nodes that hear each other again after a partition. They need a moment to connect, to agree on their members, and to
 /// send again what a node had taken that was given up.
-struct Reunion {
+struct HealProgress {
   typealias Node = (name: String, client: RialtoClient)
 
   static let secondsMax = 10

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// What the nodes of one cluster have answered.
-struct Answers<Row> {
+struct NodeAnswers<Row> {
   var rows: [Row] = []
   /// The node that gave each row, in the order of the rows.
   var nodes: [(address: Address, status: NodeStatus)] = []
@@ -42,11 +42,11 @@ extension NodeOptions {
   /// - Throws: if the given nodes belong to two clusters.
   func ask<Row>(
     isWhole: Bool, _ body: (RialtoClient, Address) async throws -> (Row, NodeStatus)
-  ) async throws -> Answers<Row> {
-    var answers = Answers<Row>()
+  ) async throws -> NodeAnswers<Row> {
+    var answers = NodeAnswers<Row>()
     var waiting = to.addresses
     var asked: Set<Address> = []
-    var first: Connecting.Reached?
+    var first: NodeConnector.Reached?
     while !waiting.isEmpty {
       let address = waiting.removeFirst()
       guard asked.insert(address).inserted else { continue }
@@ -57,7 +57,11 @@ extension NodeOptions {
         answers.failures.append((address, error))
         continue
       }
-      if let first { try Connecting.expectOneCluster([first, (address, client)]) } else { first = (address, client) }
+      if let first {
+        try NodeConnector.expectOneCluster([first, (address, client)])
+      } else {
+        first = (address, client)
+      }
       do {
         let (row, status) = try await body(client, address)
         if isWhole { waiting += status.peers.compactMap { Address($0.address) } }

@@ -60,14 +60,14 @@ extension ClusterCommand {
       try directory.mayRemove(name)
       if let running = directory.node(name).running {
         let client = try await ClusterCommand.answering(running)
-        if let refusal = try await Leaving.leave(client) {
+        if let refusal = try await LeaveRequest.leave(client) {
           throw ExitCode.notGood(
             "nobody has let \(name) go: \(refusal.text)",
             advice: "`rialto cluster status --dir \(directory.path)` shows who runs.")
         }
         try await ClusterCommand.waitForEnd(running.pid, seconds: 10)
       }
-      let departure = ClusterDeparture(name: name, directory: directory)
+      let departure = RemovalCheck(name: name, directory: directory)
       if let obstacle = try await departure.obstacle() {
         throw ExitCode.notGood(obstacle.message, advice: obstacle.advice)
       }
@@ -129,7 +129,7 @@ extension ClusterCommand {
 
   private static func waitForMembership(_ address: String) async throws -> NodeStatus {
     guard let address = Address(address) else { throw CommandError("'\(address)' is no address") }
-    let client = try await Connecting.connect(to: address)
+    let client = try await NodeConnector.connect(to: address)
     let member = try await poll(seconds: 15) { () -> NodeStatus? in
       let status = try await client.status()
       return status.origin != nil && status.ready ? status : nil

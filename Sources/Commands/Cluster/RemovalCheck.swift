@@ -10,9 +10,9 @@ import Storage
 ///
 /// A node that asks to leave is not always let go: it may be cut off, or there may be no majority. Then what it
 /// accepted last is on its disk and nowhere else.
-struct ClusterDeparture {
+struct RemovalCheck {
   /// For the others to be without it. Whom they have not let go, they seal in two to three seconds.
-  private static let patienceSeconds = 5
+  private static let waitSeconds = 5
   private static let answerMilliseconds: Int64 = 1_000
 
   let name: String
@@ -45,7 +45,7 @@ struct ClusterDeparture {
         return nil
       }
       guard status.dropped?.contains(where: { $0.name == name }) == true else { return true }
-      return try await Leaving.leave(for: name, at: node.connect()) == nil ? true : nil
+      return try await LeaveRequest.leave(for: name, at: node.connect()) == nil ? true : nil
     }
   }
 
@@ -61,7 +61,7 @@ struct ClusterDeparture {
 
   /// What the first of the other nodes says that has an answer; nil if none has one in time.
   private func others<Value>(_ ask: (RunningNode) async throws -> Value?) async throws -> Value? {
-    try await poll(seconds: Self.patienceSeconds, everyMilliseconds: 50) {
+    try await poll(seconds: Self.waitSeconds, everyMilliseconds: 50) {
       for node in try directory.running() where node.name != name {
         if let value = try await ask(node) { return value }
       }

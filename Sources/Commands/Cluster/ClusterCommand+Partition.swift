@@ -47,7 +47,7 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "heal", abstract: "End the partition of a background cluster.",
       discussion: """
-        Waits until the nodes that run are connected and new entries become final, \(Reunion.secondsMax) seconds at \
+        Waits until the nodes that run are connected and new entries become final, \(HealProgress.secondsMax) seconds at \
         most. A node that the others had given up joins again meanwhile, and sends again what it had taken. A paused \
         node is told when `rialto cluster resume` resumes it.
 
@@ -59,9 +59,9 @@ extension ClusterCommand {
       let (nodes, paused) = try await ClusterCommand.apply(PartitionPlan(groups: [], isOneWay: false), place)
       // Other commands may change the cluster while this one waits.
       place.directory.release()
-      if let obstacle = try await Reunion(nodes: nodes).obstacle() {
+      if let obstacle = try await HealProgress(nodes: nodes).obstacle() {
         Output.result(
-          "the partition is over, but after \(Reunion.secondsMax) s \(obstacle); "
+          "the partition is over, but after \(HealProgress.secondsMax) s \(obstacle); "
             + "see `rialto cluster status\(place.directory.option)`")
       } else {
         Output.result("every node hears every other, and new entries become final")
@@ -75,12 +75,12 @@ extension ClusterCommand {
   /// - Returns: the former, connected, and the names of the latter.
   private static func apply(
     _ plan: PartitionPlan, _ place: DirectoryOption
-  ) async throws -> (told: [Reunion.Node], paused: [String]) {
+  ) async throws -> (told: [HealProgress.Node], paused: [String]) {
     let directory = try place.claimed()
     let running = try directory.running()
     guard !running.isEmpty else { throw directory.nothingRuns }
     let paused = running.filter { ProcessTable.isStopped($0.pid) }
-    var nodes: [Reunion.Node] = []
+    var nodes: [HealProgress.Node] = []
     for node in running where !paused.contains(node) {
       do {
         nodes.append((node.name, try await node.connect()))

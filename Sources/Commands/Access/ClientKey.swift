@@ -3,7 +3,7 @@ import RialtoClient
 import Server
 
 /// The key with which commands connect. It comes from a file, so that no list of processes shows it.
-package struct OwnKey: Sendable {
+package struct ClientKey: Sendable {
   package static let variable = "RIALTO_KEY_FILE"
 
   package let credential: Credential
@@ -12,9 +12,9 @@ package struct OwnKey: Sendable {
   private(set) var isAdmin = true
 
   /// - Returns: nil if the environment names no file.
-  package static func given() throws -> OwnKey? {
+  package static func given() throws -> ClientKey? {
     guard let path = getenv(variable).map({ String(cString: $0) }), !path.isEmpty else { return nil }
-    do { return try OwnKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
+    do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
   }
 
   private init(path: String) throws {

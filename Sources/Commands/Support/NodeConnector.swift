@@ -24,34 +24,34 @@ package struct NodeOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
   package var to: AddressList
   @Option(help: "Account in whose name orders are placed and asked for; with RIALTO_KEY_FILE, that of its key.")
-  package var account = Connecting.ownAccount.value
+  package var account = NodeConnector.ownAccount.value
 
   /// Connects to the first node that answers.
   package func connectToAny() async throws -> RialtoClient {
-    try await Connecting.connect(toAny: to.addresses, account: AccountID(account))
+    try await NodeConnector.connect(toAny: to.addresses, account: AccountID(account))
   }
 
   package func connect(to address: Address, cluster: Hash256? = nil) async throws(ClientError) -> RialtoClient {
-    try await Connecting.connect(to: address, account: AccountID(account), cluster: cluster)
+    try await NodeConnector.connect(to: address, account: AccountID(account), cluster: cluster)
   }
 }
 
-package enum Connecting {
+package enum NodeConnector {
   typealias Reached = (address: Address, client: RialtoClient)
 
   /// Once a node is chosen, the rest of its list has this long to show which cluster it belongs to.
   private static let othersMilliseconds = 300
 
-  static var ownAccount: AccountID { (try? OwnKey.given()?.account) ?? AccountID(1) }
+  static var ownAccount: AccountID { (try? ClientKey.given()?.account) ?? AccountID(1) }
 
   /// - Parameters:
-  ///   - credential: instead of that of `OwnKey`.
+  ///   - credential: instead of that of `ClientKey`.
   ///   - cluster: the only one to take; nil takes any.
   package static func connect(
     to address: Address, account: AccountID = AccountID(1), credential: Credential? = nil, cluster: Hash256? = nil
   ) async throws(ClientError) -> RialtoClient {
     var credential = credential
-    do { credential = try credential ?? OwnKey.given()?.credential } catch {
+    do { credential = try credential ?? ClientKey.given()?.credential } catch {
       throw .refused(Refusal(.badProof, "\(error)"))
     }
     return try await RialtoClient.connect(

@@ -4,7 +4,7 @@ import RialtoClient
 import Server
 
 /// What `rialto node --join` does before the node starts.
-enum Joining {
+enum InvitationSetup {
   /// - Parameter text: a line, a file with one, or `-`.
   static func read(_ text: String) throws -> Invitation {
     let isLine = text != "-" && !FileManager.default.fileExists(atPath: text)

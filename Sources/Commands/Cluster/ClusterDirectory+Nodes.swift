@@ -78,7 +78,7 @@ extension ClusterDirectory {
 
   /// Ends those of the nodes that run, and waits until their processes have ended.
   package func stop(_ names: [String]) async throws -> [String] {
-    var ending: [(name: String, process: ProcessMark)] = []
+    var ending: [(name: String, process: ProcessIdentity)] = []
     for name in names.sorted(byName: \.self) {
       let node = node(name)
       if try await node.runningSoon() == nil, node.isInUse {

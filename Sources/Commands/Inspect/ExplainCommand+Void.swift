@@ -6,7 +6,7 @@ import RialtoClient
 /// Orders that were cut off with the end of their node's log: void there, and sent again or rejected.
 extension ExplainCommand {
   /// What the nodes together know of such an entry.
-  struct Past {
+  struct VoidHistory {
     var dot: Dot
     var author = ""
     /// Its last sequence that counts.
@@ -43,9 +43,9 @@ extension ExplainCommand {
 
   /// Asks one node, and then the others for what it does not know: what was cut off, its author alone may have had.
   /// - Returns: nil if no log was ended before it.
-  func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> Past? {
+  func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> VoidHistory? {
     guard case .past(let told?) = try await source.ask(.past(dot)) else { return nil }
-    var past = Past(dot: dot, end: told.end, now: overview.finalStamp)
+    var past = VoidHistory(dot: dot, end: told.end, now: overview.finalStamp)
     past.note(told, overview.cluster)
     if case .fork(let log?) = try await source.ask(.fork(from: dot.origin)), log.origin == dot.origin {
       past.isForked = true
@@ -58,14 +58,14 @@ extension ExplainCommand {
   }
 
   /// It stands in no log any more.
-  func tell(_ past: Past, _ text: HistoryText) {
+  func tell(_ past: VoidHistory, _ text: HistoryText) {
     Output.result(
       asJSON: json,
       JSONLine(["order": past.dot.description, "status": past.reason, "before": Self.json(past, text)]),
       Self.lines(past, text))
   }
 
-  static func lines(_ past: Past, _ text: HistoryText) -> [String] {
+  static func lines(_ past: VoidHistory, _ text: HistoryText) -> [String] {
     var lines = ["order \(past.dot)   \(past.entry.map(text.text) ?? "void")"]
     let author = past.author.isEmpty ? "its node" : past.author
     if let entry = past.entry {
@@ -81,7 +81,7 @@ extension ExplainCommand {
     return lines
   }
 
-  static func json(_ past: Past, _ text: HistoryText) -> JSONLine {
+  static func json(_ past: VoidHistory, _ text: HistoryText) -> JSONLine {
     JSONLine([
       "order": past.dot.description, "entry": past.entry.map(text.text),
       "entered_at": past.author.isEmpty ? nil : past.author, "log_ends": past.end, "void_since_view": past.view,
@@ -90,7 +90,7 @@ extension ExplainCommand {
   }
 }
 
-extension ExplainCommand.Past {
+extension ExplainCommand.VoidHistory {
   mutating func note(_ told: VoidEntry, _ cluster: Hash256) {
     view = [view, told.view].compactMap { $0 }.min()
     again = again ?? told.again

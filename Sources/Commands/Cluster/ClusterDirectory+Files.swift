@@ -15,7 +15,7 @@ extension ClusterDirectory {
         throw CommandError("\(path) holds a cluster already", advice: "Name another --dir, or remove it.")
       }
       if exists(removedPath) { try removeFiles() }
-      try expectNoStrangers()
+      try expectNoOtherCluster()
       var members: [Genesis.Member] = []
       for name in Self.names(settings.nodes) {
         try make(node(name).path)
@@ -31,7 +31,7 @@ extension ClusterDirectory {
   }
 
   /// A member list of somebody else's is not written over.
-  private func expectNoStrangers() throws {
+  private func expectNoOtherCluster() throws {
     guard exists(genesisPath) else { return }
     let members = try GenesisFile.load(genesisPath).members.map(\.name)
     guard members.allSatisfy(Self.names(members.count).contains),

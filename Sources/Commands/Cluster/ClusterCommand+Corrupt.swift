@@ -41,7 +41,7 @@ extension ClusterCommand {
         Exit codes: 0 done; 1 there is nothing to damage; 2 could not.
         """)
     @Argument(help: "Name of the node.") var name: String
-    @Option(help: "What to do.") var kind: DamageName
+    @Option(help: "What to do.") var kind: CorruptionKind
     @Option(help: "How many neighbours in the file are damaged.") var run: Int?
     @Option(help: "Decides what exactly is damaged; without it, a new one that is printed.") var seed: UInt64?
     @Option(help: "Let the node look after itself only after this, such as 30s; ten minutes at most.")
@@ -55,7 +55,7 @@ extension ClusterCommand {
       }
       guard let run else { return }
       guard kind.ofNeighbours != nil else {
-        let names = DamageName.allCases.filter { $0.ofNeighbours != nil }.map(\.name).joined(separator: ", ")
+        let names = CorruptionKind.allCases.filter { $0.ofNeighbours != nil }.map(\.name).joined(separator: ", ")
         throw ValidationError("--run is for damage to the file: \(names).")
       }
       guard (1...LogCorruption.runMax).contains(run) else {
@@ -91,12 +91,12 @@ extension ClusterCommand {
 }
 
 /// What a person calls damage on purpose: to one thing, or to neighbours in the file.
-package enum DamageName: Hashable, Sendable, CaseIterable, ExpressibleByArgument {
+package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgument {
   case one(Corruption)
   case neighbours(LogCorruption)
 
   /// Neighbours of the kinds that one batch can have, too, go by the same name.
-  package static let allCases: [DamageName] =
+  package static let allCases: [CorruptionKind] =
     Corruption.allCases.map { .one($0) } + [.neighbours(.badSector), .neighbours(.lostPage)]
 
   package init?(argument: String) {

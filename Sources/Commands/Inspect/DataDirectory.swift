@@ -5,7 +5,7 @@ import Primitives
 import Server
 import Storage
 
-enum NodePlace {
+enum DataDirectory {
   /// Whether an argument names a directory, as against a file or an address.
   static func isDirectory(_ path: String) -> Bool {
     var isDirectory: ObjCBool = false
@@ -50,7 +50,7 @@ extension ScratchPlace {
 }
 
 /// A place in a history: `final`, a stamp, stamp and origin, an entry, or a time.
-enum EntryPlace: Hashable {
+enum HistoryPosition: Hashable {
   case final
   /// Those that it means: a time has many stamps, and a stamp many origins.
   case keys(ClosedRange<OrderKey>)
@@ -78,7 +78,7 @@ enum EntryPlace: Hashable {
     }
   }
 
-  private static func all(from first: Stamp, through last: Stamp) -> EntryPlace {
+  private static func all(from first: Stamp, through last: Stamp) -> HistoryPosition {
     .keys(OrderKey(stamp: first, origin: OriginIndex(0))...OrderKey(stamp: last, origin: OriginIndex(.max)))
   }
 
