@@ -8,7 +8,10 @@ package struct RialtoLab: AsyncParsableCommand {
     commandName: CommandLine.arguments.first?.split(separator: "/").last.map(String.init) ?? "rialto-lab",
     abstract: "Simulate, break and measure Rialto.",
     version: Rialto.configuration.version,
-    subcommands: [BenchCommand.self, SimulateCommand.self, MaelstromCommand.self])
+    groupedSubcommands: [
+      CommandGroup(name: "Performance", subcommands: [BenchCommand.self]),
+      CommandGroup(name: "Correctness", subcommands: [SimulateCommand.self, MaelstromCommand.self]),
+    ])
 
   package init() {}
 

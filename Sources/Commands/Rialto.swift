@@ -5,23 +5,36 @@ import Server
 package struct Rialto: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "rialto",
-    abstract: "A peer-to-peer order book: every node holds it all, takes orders, matches them and gossips.",
+    abstract: "A peer-to-peer order book: every node holds the whole book, takes orders and matches them.",
     discussion: """
-      Results go to stdout (with --json, one object on one line, the last one), tables and progress to stderr.
+      Results go to stdout; with --json, the result is one JSON object on the last line. Progress goes to stderr.
 
-      Exit codes: 0 done and good; 1 done and not good; 2 could not be done.
+      Exit codes: 0 success; 1 the command ran and found a problem; 2 the command could not run.
 
       Start here:  rialto cluster run --nodes 3 --seconds 20
       """,
     version: NodeConfiguration.version,
-    subcommands: [
-      ReplayCommand.self, NodeCommand.self, GatewayCommand.self, ClusterCommand.self, FlowCommand.self,
-      OrderCommand.self, BookCommand.self, TradesCommand.self, StatusCommand.self, TopCommand.self,
-      InstrumentCommand.self,
-      KeyCommand.self, GenesisCommand.self, DiffCommand.self, HashCommand.self, ExplainCommand.self,
-      FindingsCommand.self, VerifyCommand.self, LogCommand.self, LeaveCommand.self, InviteCommand.self,
-      ExpelCommand.self, AccountCommand.self, LaboratoryCommands.Bench.self,
-      LaboratoryCommands.Simulate.self, LaboratoryCommands.Maelstrom.self,
+    groupedSubcommands: [
+      CommandGroup(name: "Demo", subcommands: [ClusterCommand.self, FlowCommand.self, ReplayCommand.self]),
+      CommandGroup(
+        name: "Trader", subcommands: [OrderCommand.self, BookCommand.self, TradesCommand.self, InstrumentCommand.self]),
+      CommandGroup(
+        name: "Operator",
+        subcommands: [
+          KeyCommand.self, GenesisCommand.self, NodeCommand.self, GatewayCommand.self, StatusCommand.self,
+          TopCommand.self, AccountCommand.self, InviteCommand.self, LeaveCommand.self, ExpelCommand.self,
+        ]),
+      CommandGroup(
+        name: "Troubleshooting",
+        subcommands: [
+          FindingsCommand.self, HashCommand.self, DiffCommand.self, ExplainCommand.self, LogCommand.self,
+          VerifyCommand.self,
+        ]),
+      CommandGroup(
+        name: "Developer",
+        subcommands: [
+          LaboratoryCommands.Bench.self, LaboratoryCommands.Simulate.self, LaboratoryCommands.Maelstrom.self,
+        ]),
     ])
 
   package init() {}
