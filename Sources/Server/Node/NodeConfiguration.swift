@@ -8,7 +8,7 @@ import Wire
 
 /// All that a node needs to know before it starts.
 public struct NodeConfiguration: Sendable {
-  public static let version = "0.1.0"
+  public static let version = "0.2.0"
 
   public var genesis: Genesis
   /// Under which it joins, if it is not in the member list.
