@@ -32,7 +32,7 @@ let package = Package(
   name: "Rialto",
   products: [
     .executable(name: "rialto", targets: ["rialto"]),
-    // Simulations, benchmarks, faults on purpose: `rialto` hands it the commands that need it.
+    // Simulations, benchmarks, injected faults: `rialto` hands it the commands that need it.
     .executable(name: "rialto-lab", targets: ["rialto-lab"]),
     // Trades with a node from another program: `import RialtoClient`. The rest is for programs that name those modules.
     .library(name: "RialtoClient", targets: ["RialtoClient", "Client", "OrderBook", "Primitives", "Wire"]),
@@ -78,7 +78,7 @@ let package = Package(
     .target(
       name: "Replica", dependencies: ["Primitives", "OrderBook", "EventLog", "Membership", "Gossip", deque],
       path: "Sources/Core/Replica", swiftSettings: strict),
-    // What a node does with what its replica wants done, whatever its disk, network and clock are.
+    // Carries out a replica's effects on any disk, network and clock.
     .target(
       name: "Runtime", dependencies: ["Primitives", "EventLog", "Membership", "Gossip", "Replica"],
       swiftSettings: strict),
@@ -96,7 +96,7 @@ let package = Package(
       name: "RialtoClient", dependencies: ["Primitives", "OrderBook", "Wire", deque, nioCore, nioPosix],
       swiftSettings: strict),
     .target(name: "Client", dependencies: ["RialtoClient"], swiftSettings: strict),
-    // Whether a copy is right, where two differ, and what mends one.
+    // Verifies a copy, finds where two differ, and repairs one.
     .target(
       name: "Inspect", dependencies: ["Storage", "Replica", "EventLog", "OrderBook", "Membership", "Primitives"],
       swiftSettings: strict),
@@ -188,7 +188,7 @@ let package = Package(
     // The rules of the book a second time, plain and slow: tests and simulations hold the engine against it.
     .target(
       name: "Oracle", dependencies: ["OrderBook", "Primitives"], path: "Tests/Oracle", swiftSettings: strict),
-    // What tests of several targets need: processes, patience, ports, directories, a scripted node.
+    // Shared by tests of several targets: processes, waiting, ports, directories, a scripted node.
     .target(
       name: "TestSupport", dependencies: ["RialtoClient", "Wire", argumentParser, nioCore, nioPosix],
       path: "Tests/Support",

@@ -1,7 +1,8 @@
 import Primitives
 import RialtoClient
 
-/// What a figure was measured with. Rates differ tenfold between workloads, so every figure is printed beside one.
+/// The load under which a figure was measured. Rates differ tenfold between workloads, so every figure is printed
+/// beside one.
 package struct Workload: Hashable, Sendable {
   package enum Route: Sendable {
     /// Nothing is sent: the operations are applied within one process.

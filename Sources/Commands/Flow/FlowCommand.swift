@@ -16,18 +16,18 @@ struct FlowCommand: AsyncParsableCommand {
       prevention.
 
       A file's numbers are ticks and lots of the instrument; with --tick and --lot, or a first row that says them, \
-      they are decimals. Partial cancels and ids that are used again are sent as what they come to if the flow is \
-      applied in order. Of an order that is not in the file, the node is asked what is open.
+      they are decimals. Partial cancels and reused ids are resolved first, as if the flow were applied in order. For \
+      an order that is not in the file, the node is asked for its open quantity.
 
-      A file's column 'account' says whose an operation is; where it says nothing, --account does. Each account gets \
-      its own connection to each node. An order with an 'expire' leaves so many milliseconds after it was sent.
+      The column 'account' names the account of an operation; the default is --account. Each account gets \
+      its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
 
       Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
-      at each node. What could not be taken is sent again; an order's client id takes effect once. A node that takes \
-      nothing is tried less and less often, and named; after ten seconds without any node the flow ends.
+      at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \
+      node is reported and retried with backoff. The flow ends after ten seconds without any node.
 
-      What the book has rejected is counted with its reasons. In a random flow some of it is usual, as on any market: \
-      a cancel comes after the trade, or a short-lived order too late. That alone is no failure.
+      Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
+      or a short-lived order too late. Those are not failures.
 
       Examples:
         rialto flow random --to 127.0.0.1:7001,127.0.0.1:7002 --seconds 10
@@ -36,7 +36,7 @@ struct FlowCommand: AsyncParsableCommand {
         rialto flow random --count 100000 --seed 7 --out flow.csv
         rialto flow random --mix all --seconds 10 --to 127.0.0.1:7001
 
-      Exit codes: 0 everything was accepted; 1 something was rejected, refused or not sent, or its fate is not known; \
+      Exit codes: 0 everything was accepted; 1 something was rejected, refused or not sent, or its outcome is unknown; \
       2 could not (no node, malformed file).
       """)
 
@@ -57,7 +57,7 @@ struct FlowCommand: AsyncParsableCommand {
   var symbol = Instruments.defaultSymbol
   @Option(help: ArgumentHelp("Mid price at which the random flow starts, in ticks.", valueName: "ticks"))
   var mid: Int64?
-  @Option(help: ArgumentHelp("Id of the random flow's first order; without it, one that is new.", valueName: "id"))
+  @Option(help: ArgumentHelp("Id of the random flow's first order; without it, an unused one.", valueName: "id"))
   var firstID: UInt64?
   @Option(help: ArgumentHelp("Write the flow to this CSV file (- for stdout) and do not send it.", valueName: "file"))
   var out: String?
@@ -81,7 +81,7 @@ struct FlowCommand: AsyncParsableCommand {
       throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix all.")
     }
     if isRandom { try flowFile.checkUnused() }
-    if mix != .basic, !isRandom { throw ValidationError("--mix is for a random flow; a file says what it has.") }
+    if mix != .basic, !isRandom { throw ValidationError("--mix is for a random flow; a file brings its own orders.") }
   }
 
   func run() async throws {
@@ -135,7 +135,7 @@ struct FlowCommand: AsyncParsableCommand {
     if json, path != "-" { Output.result(json: ["operations": written, "file": path]) }
   }
 
-  /// Partial cancels stay what they are; a file cannot say that its ids are used again.
+  /// Keeps partial cancels. Resolves reused ids, since a file cannot declare them.
   private func operationsToWrite() throws -> ContiguousArray<FlowOperation> {
     let content =
       flowFile.reuseIds ? try flowFile.readToSend(flow, account: AccountID(account)) : try flowFile.read(flow)
@@ -150,7 +150,7 @@ struct FlowCommand: AsyncParsableCommand {
     let account = AccountID(account)
     let content = isRandom ? nil : try flowFile.readToSend(flow, account: account, run: .random(in: 0 ... .max))
     let units = content?.units ?? FlowUnits()
-    // Ids of different runs must differ, or the second run's orders would only be other names for the first one's.
+    // Ids of different runs must differ, or the book would treat the second run's orders as repeats.
     let source =
       content.map { FlowSource($0.operations, count: count) }
       ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20)

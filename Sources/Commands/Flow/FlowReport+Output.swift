@@ -7,7 +7,7 @@ extension FlowReport {
   func tell(json: Bool) {
     table.note()
     for backoff in outages {
-      // Where others have taken everything, nothing is lost.
+      // Nothing is lost if the other nodes took everything.
       let text = "\(backoff.name) takes no orders: \(backoff.reason)"
       if isGood { Output.note(text) } else { Output.errorLine(text) }
     }
@@ -18,7 +18,7 @@ extension FlowReport {
       Output.note("duplicateID: another order has the id; \(ReplayRejections.rule)")
     }
     if !hasVerdicts, total.accepted > 0 {
-      Output.note("not everything is known to be final: the book may have rejected more than is told here")
+      Output.note("not everything is known to be final: the book may have rejected more than is shown here")
     }
     workload.lines.forEach(Output.note)
     Output.result(json ? line.text : sum)
@@ -64,6 +64,6 @@ extension FlowReport {
 }
 
 extension FlowCounts {
-  /// What the book has done, as far as its word is known.
+  /// Accepted operations without the known rejections.
   var stood: Int { accepted - min(accepted, rejections.total) }
 }

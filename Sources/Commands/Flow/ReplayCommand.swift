@@ -24,18 +24,18 @@ struct ReplayCommand: ParsableCommand {
            is left keeps its place in the queue
         X  cancel all orders of the account
       Side is B or S. Prices and quantities are integers, in ticks and lots, from 1 to 2^62. With --tick and --lot \
-      they are decimals; a first row T says the same in the file: T,,,0.01,0.00000001. What is written stays in ticks \
+      they are decimals; a first row T says the same in the file: T,,,0.01,0.00000001. Output files always use ticks \
       and lots. A cancel or replace of an order that is not open is rejected and counted. The whole file is checked \
       first: a malformed row stops before anything is applied.
 
       A message file of LOBSTER (time, type, order id, size, price, direction) is recognized by its first row: each \
       execution is replayed as an incoming order.
 
-      Further columns, where a file needs them; an empty field is as usual:
+      Further columns, where a file needs them; an empty field means the default:
         account    whose order it is (1); ids of two accounts are two ids, and
                    a cancel, replace or amend must name the order's account
         tif        GTC, IOC, FOK or GTD, for L and M
-        expire     with GTD: the order leaves before the row that comes so many
+        expire     with GTD: the order expires before the row that comes so many
                    rows later (on a cluster: after so many milliseconds)
         display    iceberg: how much of the quantity the book shows; at least
                    a thousandth of it
@@ -44,7 +44,7 @@ struct ReplayCommand: ParsableCommand {
         stp        self-trade prevention: none, cancel_newest, cancel_oldest,
                    cancel_both or decrement
         post_only  1: rejected if it would trade at once
-      What makes no sense (more displayed than there is) is rejected and counted.
+      An invalid order (a display above its quantity) is rejected and counted.
 
       An iceberg that shows 5 of 20, and a sell stop that the last row triggers:
         op,id,side,price,qty,display,stop
@@ -52,9 +52,9 @@ struct ReplayCommand: ParsableCommand {
         M,2,S,,4,,99
         L,3,S,99,8,,
 
-      FILE may be a node's data directory, whether the node runs or not: then its log is replayed up to --until, and \
-      what is shown is the book as it was: with its hash, how many entries and fills led to it, and the checkpoints \
-      around it. Prices and quantities in files are ticks and lots then; orders are named by their entries.
+      FILE may be a node's data directory, whether the node runs or not: then its log is replayed up to --until. The \
+      output shows the book at that point, its hash, the counts of entries and fills, and the checkpoints around it. \
+      Output files use ticks and lots; orders are named by their entries.
 
       Examples:
         rialto replay n1 --until 2026-11-21T22:19:07Z
@@ -75,10 +75,10 @@ struct ReplayCommand: ParsableCommand {
   @OptionGroup var outputs: ReplayOutputs
   @Option(
     help: ArgumentHelp(
-      "Of a directory: the last entry to apply: a stamp, stamp@origin, an entry, a time, or 'final'. (default: final)",
+      "For a directory: the last entry to apply: a stamp, stamp@origin, an entry, a time, or 'final'. (default: final)",
       valueName: "place"))
   var until: String?
-  @Option(help: "Of a directory: member list of the cluster. (default: genesis.json in it or above it)")
+  @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?
   @OptionGroup(title: "Files of operations") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -93,7 +93,7 @@ struct ReplayCommand: ParsableCommand {
       ).run()
     }
     guard until == nil, genesis == nil else {
-      throw CommandError("--until and --genesis are for a node's directory", advice: "\(file) is none")
+      throw CommandError("--until and --genesis are for a node's directory", advice: "\(file) is not one")
     }
     try outputs.check(inputs: [file])
     let operations = try flowFile.read(file).operations
@@ -129,7 +129,7 @@ struct ReplayCommand: ParsableCommand {
     ])
   }
 
-  /// What did not happen at all is left out.
+  /// Leaves out rare counts that are zero.
   private func summary(
     _ replay: borrowing Replay, _ count: Int, _ duration: Duration, _ bookHash: Hash256
   ) -> [String] {
@@ -152,13 +152,13 @@ struct ReplayCommand: ParsableCommand {
   }
 }
 
-/// Files that a replay writes beside what it tells.
+/// Files that a replay writes besides its summary.
 struct ReplayOutputs: ParsableArguments {
   @Option(help: ArgumentHelp("Write the trades (maker,taker,price,qty) to this file.", valueName: "out.csv"))
   var trades: String?
   @Option(
     help: ArgumentHelp(
-      "Write the final book (side,price,orders,qty), as much of it as is shown, to this file.", valueName: "out.csv"))
+      "Write the final book (side,price,orders,qty), displayed quantities only, to this file.", valueName: "out.csv"))
   var book: String?
   @Option(
     help: ArgumentHelp(

@@ -1,8 +1,8 @@
 import RialtoClient
 
-/// Why a node takes nothing of a flow at present, and how patient the flow is with it.
+/// A node that takes no operations at present: the reason, and the pauses between retries.
 struct Backoff: Sendable {
-  /// After this long its user is told.
+  /// The user is told after this long.
   static let toldAfter = Duration.seconds(1)
   private static let pauseMillisecondsMin = 20
   private static let pauseMillisecondsMax = 2_000
@@ -16,8 +16,8 @@ struct Backoff: Sendable {
     self.since = since
   }
 
-  /// How long to wait before the next attempt: twice as long each time, up to two seconds. Up to half of it is left to
-  /// chance, so that many clients do not come back at once.
+  /// How long to wait before the next attempt: twice as long each time, up to two seconds. Up to half of it is random,
+  /// so that many clients do not come back at once.
   mutating func nextPause() -> Duration {
     let whole = min(Self.pauseMillisecondsMin << min(attempts, 10), Self.pauseMillisecondsMax)
     attempts += 1
@@ -43,7 +43,7 @@ extension ClientError {
     }
   }
 
-  /// What has happened, without advice: a flow sees to the rest itself.
+  /// The cause without advice, since a flow retries by itself.
   var cause: String {
     switch self {
     case .connectFailed(let address, let reason): "cannot connect to \(address): \(reason)"

@@ -4,10 +4,10 @@ import RialtoClient
 extension FlowDriver {
   struct CausalState {
     var groups: [Group]
-    /// The next operation gets a later stamp. What it names and does not find was not there before either.
+    /// The next operation gets a later stamp, so a target that it does not find never existed.
     var last: Stamp
-    /// The flow's own orders, for a flow that may use an id which somebody's order has: then the book rejects the
-    /// flow's, and a cancel by id would hit the other one.
+    /// The flow's own orders, in case another client's order already has one of its ids. The book then rejects the
+    /// flow's order, and a cancel by id would hit the other one.
     var orders: FlowOrders?
   }
 
@@ -31,8 +31,8 @@ extension FlowDriver {
     return 0
   }
 
-  /// Sends an operation until a node has answered for good, or none takes any more.
-  /// - Returns: the operation if it was never sent. One that was sent in vain is with the `retries` then.
+  /// Sends an operation until a node has answered it definitively, or none takes any more.
+  /// - Returns: the operation if it was never sent. One that was sent without success goes to `retries`.
   func sendAlone(_ operation: FlowPending, _ state: inout CausalState) async -> FlowPending? {
     var pending: FlowPending? = operation
     let place = group(of: operation.operation, in: state.groups)
@@ -62,7 +62,7 @@ extension FlowDriver {
     return nil
   }
 
-  /// - Parameter pending: becomes what was sent. Sent again, it has to be the same.
+  /// - Parameter pending: becomes the operation as sent, since a retry must be identical.
   private func submit(_ pending: inout FlowPending, _ state: CausalState, to client: RialtoClient) async -> Outcome {
     do throws(ClientError) {
       pending.operation = try await lookedUp(pending.operation, at: client)
@@ -81,18 +81,18 @@ extension FlowDriver {
     }
   }
 
-  /// A partial cancel of an order that the flow did not place, as a book knows it: the node says what is open.
+  /// Resolves a partial cancel of an order that the flow did not place: asks the node for the open quantity.
   private func lookedUp(
     _ operation: FlowOperation, at client: RialtoClient
   ) async throws(ClientError) -> FlowOperation {
     guard operation.kind == .partialCancel else { return operation }
-    // One node shows at once what it has taken; another one, when it is final.
+    // A node shows its own entries at once; other nodes are only sure to show them once they are final.
     let newest = lanes.map(\.newest).max() ?? .zero
     let isFresh = lanes.count == groups.count || newest == .zero
     let level = isFresh ? ReadLevel.tentative : .atLeast(newest, waitMilliseconds: Self.readMillisecondsMax)
     do throws(ClientError) {
       let order = try await client.order(.client(ClientOrderID(operation.id)), level: level)
-      // The book says why it rejects what is asked of an order that has ended, or never was.
+      // For an order that has ended or never existed, the book gives the reason of the rejection.
       guard order.openNow > 0 else { return operation }
       return operation.resolved(id: operation.id, openLots: order.openNow, filledLots: order.filledLots)
     } catch {

@@ -21,10 +21,10 @@ extension FlowDriver {
   }
 
   private static let batchMax = 1_024
-  /// After `stop`, so long for what has no answer yet; and so long if no node takes anything.
+  /// How long `stop` waits for outstanding answers: normally, and while every node fails.
   private static let stopMax = Duration.seconds(10)
   private static let stopWhileFailingMax = Duration.seconds(1)
-  /// Nothing can be sent: how often that is looked at where no answer is waited for.
+  /// The polling interval while nothing can be sent and no answer is due.
   static let pollMilliseconds = 20
 
   // MARK: Pipelined
@@ -36,7 +36,7 @@ extension FlowDriver {
     var stopped: ContinuousClock.Instant?
     while true {
       if mustStop {
-        // Nothing new; but what was sent and not answered is sent again until its fate is known.
+        // Send nothing new, but retry unanswered operations until their outcome is known.
         undealt.isExhausted = true
         undealt.held = nil
         undealt.alone = nil
@@ -62,7 +62,7 @@ extension FlowDriver {
         await signal.wait()
       }
     }
-    // Every connection has ended, or nothing is under way: what was on its way is known in a moment.
+    // Every connection has ended, or nothing is under way: the last outcomes arrive in a moment.
     for _ in 0..<100 where lanes.contains(where: { $0.outstanding > 0 }) {
       try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
     }
@@ -107,7 +107,7 @@ extension FlowDriver {
     if undealt.alone != nil { return deal }
     let now = Self.clock.now
     let milliseconds = nowMilliseconds
-    // Over one connection nothing overtakes: an order that a cancel does not find is none.
+    // Over one connection nothing overtakes: if a cancel finds no order, there is none.
     let isInOrder = lanes.count == groups.count && !hasRetried.load(ordering: .relaxed)
     while deal.fresh < allowed, !undealt.isExhausted, deal.capacities.contains(where: { $0 > 0 }) {
       guard let operation = undealt.source.next() else {

@@ -2,19 +2,18 @@ import Flow
 import RialtoClient
 import Synchronization
 
-/// Sends a flow of operations to several nodes, in rotation among those that have room, and watches what becomes of
-/// them.
+/// Sends a flow of operations to several nodes, in rotation among those that have room, and counts their outcomes.
 ///
 /// A flow of several accounts needs a connection to each node for each of them; an operation goes through one of its
 /// own account's.
 ///
-/// An operation whose fate is unknown (its connection was lost) and one that a node could not take just then is sent
+/// An operation whose outcome is unknown (its connection was lost) and one that a node could not take just then is sent
 /// again, to whichever node is next: its client order id takes effect once. A node that takes nothing is tried less and
 /// less often. When no node has taken anything for a while, the flow ends.
 package final class FlowDriver: Sendable {
   package struct Settings: Sendable {
     package var instrument: Dot
-    /// Of operations that name none.
+    /// The account of operations that name none.
     package var account: AccountID
     /// Unanswered operations a node at most, over all accounts.
     package var outstandingPerNodeMax = 1_000
@@ -47,7 +46,7 @@ package final class FlowDriver: Sendable {
   private static let watchMilliseconds = 100
   /// Clocks drift: the nodes' is asked for again after this long.
   private static let clockSecondsMax: Int64 = 60
-  /// After the end, so long for what was accepted to become final.
+  /// How long the end of a flow waits for accepted operations to become final.
   private static let finalMillisecondsMax: UInt64 = 5_000
 
   let settings: Settings
@@ -98,7 +97,7 @@ package final class FlowDriver: Sendable {
   }
 
   /// Runs the flow to its end, or until `stop`.
-  /// - Returns: what the nodes have taken. What the book has made of it, `verdicts` adds.
+  /// - Returns: the operations that the nodes took. `verdicts` adds the book's rejections.
   package func run(_ source: FlowSource) async -> FlowReport {
     await prepare()
     var source = source
@@ -128,7 +127,7 @@ package final class FlowDriver: Sendable {
     return lags.max()
   }
 
-  /// Waits until the book's word on everything that was taken is final, adds it, and closes the connections.
+  /// Waits until all accepted operations are final, adds their rejections, and closes the connections.
   package func verdicts(on report: FlowReport) async -> FlowReport {
     let isComplete = await withTaskGroup(of: Bool.self) { group in
       for lane in lanes { group.addTask { await lane.finish(waitMilliseconds: Self.finalMillisecondsMax) } }
@@ -238,7 +237,7 @@ package final class FlowDriver: Sendable {
     }
   }
 
-  /// Tells of nodes that take nothing for longer than a moment, and wakes the flow so that it sees who is given up.
+  /// Reports nodes that fail for longer than a moment, and wakes the flow so that it can give up on them.
   private func watch() async {
     var told: [String: String] = [:]
     var asked = Self.clock.now

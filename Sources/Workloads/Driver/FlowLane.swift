@@ -28,7 +28,7 @@ struct FlowPending: Sendable {
   /// When it was first to be sent, by the nodes' clock. Kept when it is sent again: a lifetime counts from it, and a
   /// repeat of another content is no repeat.
   var clientTimeMilliseconds: UInt64
-  /// Of what names an order: zero lets a cancel wait for an order that may still be on its way.
+  /// For an operation that names an order: zero lets a cancel wait for an order that may still be on its way.
   var targetStamp = Stamp.zero
   /// It was sent, and nobody knows whether it took effect.
   var isUncertain = false
@@ -46,7 +46,7 @@ final class FlowLane: Sendable {
   }
 
   struct Verdict {
-    /// What is to be done about the lane, told once for each time it gets into trouble.
+    /// The driver's next step for the lane; given once for each failure.
     var reaction = Reaction.none
     var mustRetry = false
     var outstanding = 0
@@ -56,14 +56,14 @@ final class FlowLane: Sendable {
     var client: RialtoClient
     var isUp = true
     var isPaused = false
-    /// Since it took something last. Until it does again, it gets one operation at a time.
+    /// Set while the node takes nothing. It then gets one operation at a time.
     var backoff: Backoff?
     var counts = FlowCounts()
     /// The newest entry that was accepted over this connection.
     var newest = Stamp.zero
     /// A connection ended before everything was final that was accepted over it.
     var isCutOff = false
-    /// They take down what the book has rejected, one a connection.
+    /// They record the book's rejections, one for each connection.
     var readers: [Task<Void, Never>] = []
   }
 
@@ -83,7 +83,7 @@ final class FlowLane: Sendable {
   var newest: Stamp { state.withLock { $0.newest } }
   var backoff: Backoff? { state.withLock { $0.backoff } }
 
-  /// Down for good, or in trouble for so long that nobody waits for it alone.
+  /// Whether the node is down for good, or has failed for too long to wait for it.
   func isGivenUp(failingSince limit: ContinuousClock.Instant) -> Bool {
     state.withLock { state in
       reconnect == nil && !state.isUp || state.backoff.map { $0.since <= limit } ?? false
@@ -116,13 +116,13 @@ final class FlowLane: Sendable {
     }
   }
 
-  /// Another attempt to connect was in vain.
+  /// Records a failed attempt to connect.
   /// - Returns: how long to wait before the next.
   func failedToConnect(_ reason: String) -> Duration {
     state.withLock { $0.nextPause(reason, .now) }
   }
 
-  /// Takes note of an answer.
+  /// Records an answer.
   /// - Parameter retry: called, before the operation stops counting as outstanding, if it must be sent again.
   func settle(
     _ outcome: Outcome, _ pending: FlowPending, now: ContinuousClock.Instant, of client: RialtoClient,
@@ -172,10 +172,10 @@ final class FlowLane: Sendable {
     }
   }
 
-  // MARK: What the book says
+  // MARK: Rejections
 
-  /// Takes down what the book rejects of what is sent over a connection from here on.
-  /// - Parameter isAsked: the node tells rejections alone; another one tells them among all the rest.
+  /// Records the book's rejections of operations sent over this connection from now on.
+  /// - Parameter isAsked: the node can send rejections alone; an older one sends them among all updates.
   func follow(_ client: RialtoClient, isAsked: Bool) async {
     if isAsked { try? await client.followRejections() }
     let updates = client.updates

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// What the book has rejected for good of what nodes took.
+/// Final rejections of operations that nodes accepted.
 package struct FlowRejections: Sendable {
   package var reasons = ReasonCounts<RejectReason>()
   /// The same order was there before, and nothing else has happened.
@@ -28,7 +28,7 @@ package struct FlowRejections: Sendable {
   }
 }
 
-/// What became of the operations that a driver sent to one node, or to all.
+/// The outcomes of the operations that a driver sent to one node, or to all.
 package struct FlowCounts: Sendable {
   /// Durable on the node's disk, whatever the book makes of it.
   package var accepted = 0
@@ -36,9 +36,9 @@ package struct FlowCounts: Sendable {
   package var cancels = 0
   package var amends = 0
   package var rejections = FlowRejections()
-  /// Of those accepted, how many had been sent before without an answer: the book may have them twice.
+  /// Accepted operations that had been sent before without an answer: the book may have them twice.
   package var perhapsTwice = 0
-  /// Of no effect, and not sent again.
+  /// Had no effect, and were not retried.
   package var refused = 0
   /// Sent again: the connection was lost, or the node could not take it then.
   package var retried = 0
@@ -47,7 +47,7 @@ package struct FlowCounts: Sendable {
   package var outstanding = 0
   package var firstRefusal: RequestRefusal?
   package var latency = LatencyHistogram()
-  /// The newest acknowledged entry of each origin: whoever holds it holds every acknowledged entry before it.
+  /// The newest acknowledged entry of each origin: a node that holds it holds every acknowledged entry before it.
   package var acknowledged: [Dot] = []
   package var lastAccepted: ContinuousClock.Instant?
 
@@ -96,7 +96,7 @@ package struct FlowReport: Sendable {
   package var duration: Duration
   package var unsent = 0
   package var outages: [(name: String, reason: String)] = []
-  /// What the book has rejected is all known.
+  /// All rejections are known.
   package var hasVerdicts = false
   package var isRandom = false
   package var accounts = 1
@@ -117,14 +117,14 @@ package struct FlowReport: Sendable {
 
   package var isGood: Bool { total.refused == 0 && total.unknown == 0 && unsent == 0 }
 
-  /// What orders meet on any market that has several doors: a change overtakes its order or comes after the trade, a
+  /// Rejections that any market with several entry points has: a change overtakes its order or comes after the trade, a
   /// short life is over on the way, a price has moved.
   private static let usualReasons: [RejectReason] = [.notOpen, .unknownOrder, .invalidExpiry, .wouldTrade]
 
   /// Operations that the book was to do and has not done.
   ///
   /// An operation that was sent twice is done once: that it was repeated, or came too late the second time, is no
-  /// failure. Nor is it one of a random flow if it meets what is usual: nobody has asked for just these orders.
+  /// failure. Nor are the usual rejections failures in a random flow.
   package var failures: Int {
     let rejections = total.rejections
     let repeats = min(rejections.repeated, total.perhapsTwice)

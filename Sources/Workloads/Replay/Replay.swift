@@ -77,14 +77,15 @@ package struct Replay: ~Copyable {
   private var lines: [UInt8] = []
   private var eventEnds: [UInt64] = []
   private let reusesIDs: Bool
-  /// What is new about a run: then no order keeps its id, since others may have it by now. Nil keeps the first one's.
+  /// A number unique to this run. With it every order gets a new id, since other orders may have the file's ids by now.
+  /// With nil, the first order of each id keeps it.
   private let run: UInt64?
-  /// What an id of the file stands for now if not for itself, and the next such name.
+  /// The substitutes for reused ids of the file, and the next free substitute.
   private var otherNames: [Name: UInt64] = [:]
   private var nextName: UInt64 = 0
   /// The operations as the engine got them; nil if nobody asks.
   private var resolved: ContiguousArray<FlowOperation>?
-  /// Of orders that are good till date, the row that came first and when its order leaves.
+  /// The lifetime and expiry of the first row of each good-till-date order.
   private var dated: [Name: (lifetime: Int64, expiry: Stamp)] = [:]
 
   private struct Name: Hashable {
@@ -96,7 +97,7 @@ package struct Replay: ~Copyable {
   private static let origin = OriginIndex(0)
   private static let instrument = Dot(origin: origin, sequence: 1)
   private static let firstSequence: UInt64 = 2
-  /// Of operations that name none.
+  /// The account of operations that name none.
   private let account: AccountID
   /// Stamps depend on the operation's number alone, so that the same file gives the same book hash anywhere.
   ///
@@ -120,7 +121,7 @@ package struct Replay: ~Copyable {
 
   /// A flow without partial cancels and ids that are used again, which a cluster does not know.
   ///
-  /// It has what an engine was asked for that applied the flow in the file's order.
+  /// It holds the operations as an engine received them when it applied the flow in the file's order.
   /// - Parameter run: for a cluster that may have orders already, a number that no other run has. With `reusesIDs`,
   ///   each order of the flow then gets an id that nobody has; else a cancel could find somebody else's order.
   package static func resolved(
@@ -203,7 +204,7 @@ package struct Replay: ~Copyable {
     return operation.resolved(id: id, order: order)
   }
 
-  /// A row that comes again is the same order sent again: it leaves when it would have left.
+  /// A row that comes again is the same order sent again: it keeps its first expiry.
   private mutating func expiry(of operation: FlowOperation, at stamp: Stamp) -> Stamp {
     guard operation.lifetimeMilliseconds != 0 else { return .zero }
     let name = Name(account: operation.account ?? account, id: operation.id)

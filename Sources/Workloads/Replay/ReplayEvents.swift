@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What happened, for a person to read: a line of CSV an event, in order.
+/// The events of a replay for a person to read: one CSV line for each, in order.
 ///
 /// | column | |
 /// |---|---|
@@ -9,7 +9,7 @@ import Primitives
 /// | `event` | the name of an `OrderEvent` |
 /// | `order` | file id of the order concerned; of a fill, the maker; of a rejection, what the operation names |
 /// | `price` | of a fill; of an amended order, its limit price |
-/// | `qty` | lots traded, cancelled, expired, or taken off; shown anew, if refreshed |
+/// | `qty` | lots traded, cancelled, expired, or taken off; newly displayed, if refreshed |
 /// | `open` | lots of the order that are open after the event |
 /// | `reason` | why it was cancelled or rejected |
 /// | `other` | file id of the taker; of a rejection, the order concerned, if there is one |
