@@ -1,6 +1,6 @@
-/// Builds one JSON object on one line; keys stay in the order in which they are added.
+/// A JSON object whose members stay readable, in the order in which they were added. `JSON` writes its text.
 package struct JSONLine {
-  /// As it was added, so that tables can be made of it as well.
+  /// A member's value, which a table or a metric can show as well.
   package enum Value {
     case text(String)
     case texts([String])
@@ -9,17 +9,17 @@ package struct JSONLine {
     case object(JSONLine)
     case objects([JSONLine])
 
-    package var json: String {
+    fileprivate func write(to json: inout JSON) {
       switch self {
-      case .text(let text): JSONLine.quoted(text)
-      case .texts(let texts): "[" + texts.map(JSONLine.quoted).joined(separator: ",") + "]"
-      case .raw(let json): json
-      case .object(let line): line.text
-      case .objects(let lines): "[" + lines.map(\.text).joined(separator: ",") + "]"
+      case .text(let text): json.element(printable: text)
+      case .texts(let texts): json.list { for text in texts { $0.element(printable: text) } }
+      case .raw(let text): json.element(JSON(Array(text.utf8)))
+      case .object(let line): json.element(JSON(line))
+      case .objects(let lines): json.element(.array(lines.map { JSON($0) }))
       }
     }
 
-    /// In a table; nothing for `null`, and for objects, which have cells of their own.
+    /// The value in a table. Empty for `null`, and for objects, which have cells of their own.
     package var cell: String {
       switch self {
       case .text(let text): text
@@ -41,34 +41,30 @@ package struct JSONLine {
     members.append((key, value?.member ?? .raw("null")))
   }
 
-  /// Adds those that are there.
+  /// Adds the members that are not nil.
   package mutating func add(present members: KeyValuePairs<String, (any JSONMember)?>) {
     for (key, value) in members where value != nil { add(key, value) }
   }
 
-  /// What is JSON already.
+  /// Adds text that is JSON already.
   package mutating func add(_ key: String, json: String?) { members.append((key, .raw(json ?? "null"))) }
   package mutating func addNull(_ key: String) { add(key, json: nil) }
 
-  package var text: String {
-    "{" + members.map { Self.quoted($0.key) + ":" + $0.value.json }.joined(separator: ",") + "}"
-  }
+  package var text: String { JSON(self).text }
+}
 
-  /// A JSON string: quotes, backslashes and control characters are escaped, everything else stands as it is.
-  package static func quoted(_ text: String) -> String {
-    var out = "\""
-    for scalar in text.unicodeScalars {
-      switch scalar {
-      case "\"": out += "\\\""
-      case "\\": out += "\\\\"
-      default: out.unicodeScalars.append(scalar)
+extension JSON {
+  package init(_ line: JSONLine) {
+    self = .object { json in
+      for (key, value) in line.members {
+        json.key(key)
+        value.write(to: &json)
       }
     }
-    return out.printable + "\""
   }
 }
 
-/// What a member of a JSON object can be.
+/// A value that a `JSONLine` can hold.
 package protocol JSONMember {
   var member: JSONLine.Value { get }
 }
@@ -90,6 +86,6 @@ extension Array: JSONMember where Element: JSONMember {
     // An empty array passes for one of anything.
     if Element.self == JSONLine.self, let lines = self as? [JSONLine] { return .objects(lines) }
     if let texts = self as? [String] { return .texts(texts) }
-    return .raw("[" + map(\.member.json).joined(separator: ",") + "]")
+    return .raw(JSON.array { for element in self { element.member.write(to: &$0) } }.text)
   }
 }

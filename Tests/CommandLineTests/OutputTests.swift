@@ -26,7 +26,8 @@ struct OutputTests {
   }
 
   @Test func jsonStringsAreEscaped() {
-    #expect(JSONLine.quoted("a\"b\\c\n\r\t\u{1b}\u{7f}\u{2028}é😀") == #""a\"b\\c\n\r\t\u001b\u007f\u2028é😀""#)
+    let escaped = JSONLine(["k": "a\"b\\c\n\r\t\u{1b}\u{7f}\u{2028}é😀"])
+    #expect(escaped.text == #"{"k":"a\"b\\c\n\r\t\u001b\u007f\u2028é😀"}"#)
   }
 
   @Test func controlCharactersBecomeEscapes() {

@@ -51,7 +51,3 @@ extension AccountOrder {
       priceTicks: priceTicks, quantityLots: lots)
   }
 }
-
-extension JSON {
-  var text: String { String(decoding: utf8, as: UTF8.self) }
-}

@@ -53,7 +53,7 @@ struct ExecutionReport: Sendable {
       json["z"] = market.quantity(detail.filledLots)
       json["L"] = market.price(event.trade?.priceTicks ?? 0)
       json["n"] = market.money(0)
-      if event.trade == nil { json.null("N") } else { json["N"] = market.quote }
+      if event.trade == nil { json["N"] = nil } else { json["N"] = market.quote }
       json[time: "T"] = stamp.milliseconds
       if let trade = event.trade { json["t"] = trade.number } else { json["t"] = -1 }
       json["I"] = number

@@ -151,7 +151,7 @@ extension Gateway {
       json.object("discount") { json in
         json["enabledForAccount"] = false
         json["enabledForSymbol"] = false
-        json.null("discountAsset")
+        json["discountAsset"] = nil
         json["discount"] = "0.00000000"
       }
     }

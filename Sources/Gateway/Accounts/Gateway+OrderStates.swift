@@ -19,7 +19,7 @@ extension Gateway {
       json["id"] = dot.description
       for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
         guard let detail else {
-          json.null(name)
+          json[name] = nil
           continue
         }
         json.object(name) { json in
@@ -94,7 +94,7 @@ extension AccountOrder {
     if let reason = detail.rejectReason?.word ?? ending.expiryReason {
       json["reason"] = reason
     } else {
-      json.null("reason")
+      json["reason"] = nil
     }
     json["final"] = detail.isFinal
   }

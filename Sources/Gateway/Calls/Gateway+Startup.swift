@@ -46,7 +46,7 @@ extension JSON {
   /// The answer of `order/test` with `computeCommissionRates`.
   static let commissionsOfOrder = JSON.object { json in
     for name: StaticString in ["standardCommissionForOrder", "specialCommissionForOrder", "taxCommissionForOrder"] {
-      json.member(name, .raw(#"{"maker":"0.00000000","taker":"0.00000000"}"#))
+      json.literal(name, #"{"maker":"0.00000000","taker":"0.00000000"}"#)
     }
     json.member(
       "discount",

@@ -1,3 +1,5 @@
+import RialtoClient
+
 /// The unit in which a client wants the times of answers and events.
 enum TimeUnit: Sendable {
   case millisecond, microsecond
@@ -15,6 +17,10 @@ enum TimeUnit: Sendable {
     default: throw .invalid(name)
     }
   }
+}
+
+extension JSON {
+  func converted(to unit: TimeUnit) -> JSON { unit == .millisecond ? self : inMicroseconds }
 }
 
 /// How a client wants its answers written. The only encoding is JSON.

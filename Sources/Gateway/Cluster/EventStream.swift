@@ -1,4 +1,5 @@
 import NIOCore
+import RialtoClient
 
 /// One Server-Sent Event, encoded once for all streams.
 struct ServerEvent {

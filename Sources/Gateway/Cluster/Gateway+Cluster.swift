@@ -125,10 +125,6 @@ extension CheckpointHashes {
   }
 }
 
-extension JSON {
-  init(_ line: JSONLine) { self.init(line.text.utf8) }
-}
-
 extension APIError {
   /// As `unavailable`, without the words that only trading libraries need.
   static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }

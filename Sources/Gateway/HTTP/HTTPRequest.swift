@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import RialtoClient
 
 /// A request, whole.
 struct HTTPRequest: Sendable {

@@ -1,3 +1,5 @@
+import RialtoClient
+
 /// The sockets that follow one stream. Belongs to the gateway.
 final class Feed {
   private final class Follower {

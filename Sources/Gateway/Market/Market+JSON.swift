@@ -14,7 +14,7 @@ extension Market {
       json["quoteAssetPrecision"] = moneyDecimals
       json["baseCommissionPrecision"] = quantityDecimals
       json["quoteCommissionPrecision"] = moneyDecimals
-      json.member("orderTypes", .raw(#"["LIMIT","LIMIT_MAKER","MARKET","STOP_LOSS","STOP_LOSS_LIMIT"]"#))
+      json.literal("orderTypes", #"["LIMIT","LIMIT_MAKER","MARKET","STOP_LOSS","STOP_LOSS_LIMIT"]"#)
       json["icebergAllowed"] = true
       json["ocoAllowed"] = false
       json["otoAllowed"] = false
@@ -27,8 +27,8 @@ extension Market {
       json["isSpotTradingAllowed"] = true
       json["isMarginTradingAllowed"] = false
       json.array("filters", filters)
-      json.member("permissions", .raw(#"["SPOT"]"#))
-      json.member("permissionSets", .raw(showsPermissionSets ? #"[["SPOT"]]"# : "[]"))
+      json.literal("permissions", #"["SPOT"]"#)
+      json.literal("permissionSets", showsPermissionSets ? #"[["SPOT"]]"# : "[]")
       json["defaultSelfTradePreventionMode"] = "NONE"
       json.member(
         "allowedSelfTradePreventionModes", .raw(#"["NONE","EXPIRE_TAKER","EXPIRE_MAKER","EXPIRE_BOTH","DECREMENT"]"#))

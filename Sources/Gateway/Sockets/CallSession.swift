@@ -80,7 +80,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       (status, result) = (error.status, error.withRetryTime(now: gateway.market.milliseconds).json)
     }
     answer(
-      request["id"].map { JSON($0.source) } ?? .raw("null"), status, result,
+      request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
       limits: showsLimits ? gateway.rateLimits(of: address, outcome.trader) : nil)
     for id in outcome.ended {
       socket?.send(
@@ -173,8 +173,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
         $0["apiKey"] = key.key
         $0[time: "authorizedSince"] = since
       } else {
-        $0.null("apiKey")
-        $0.null("authorizedSince")
+        $0["apiKey"] = nil
+        $0["authorizedSince"] = nil
       }
       $0[time: "connectedSince"] = connectedSince
       $0["returnRateLimits"] = returnsLimits
@@ -193,7 +193,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     let id = subscribed
     subscribed += 1
     let sink = AccountSink(key.account, socket) { event in
-      let event = JSON(event.text.readableBytesView)
+      let event = JSON(Array(event.text.readableBytesView))
       return ByteBuffer(
         frame: .text,
         JSON.object {

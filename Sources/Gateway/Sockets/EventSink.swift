@@ -1,5 +1,6 @@
 import NIOCore
 import NIOWebSocket
+import RialtoClient
 
 /// A WebSocket, as whoever has events for it sees it. Belongs to the gateway's event loop.
 protocol EventSink: AnyObject, Sendable {

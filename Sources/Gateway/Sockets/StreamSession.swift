@@ -198,9 +198,9 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private static func id(of request: JSONValue) throws(ControlError) -> JSON {
     guard let id = request["id"] else { return .raw("null") }
     switch id.content {
-    case .string, .null: return JSON(id.source)
+    case .string, .null: return JSON(Array(id.source))
     case .number where id.source.allSatisfy { $0 == UInt8(ascii: "-") || (48...57).contains($0) }:
-      return JSON(id.source)
+      return JSON(Array(id.source))
     case .number, .object, .array, .boolean: throw ControlError("id must be an integer, a string or null")
     }
   }

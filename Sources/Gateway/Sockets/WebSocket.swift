@@ -1,5 +1,6 @@
 import NIOCore
 import NIOWebSocket
+import RialtoClient
 
 /// What is said over a socket. Belongs to the gateway's event loop.
 protocol SocketSession: AnyObject, Sendable {
