@@ -49,19 +49,3 @@ extension ByteReader {
     return reason
   }
 }
-
-extension [UInt8] {
-  /// Reads all of them.
-  package func decode<Value>(_ body: (inout ByteReader) throws(CodecError) -> Value) throws(CodecError) -> Value {
-    try withUnsafeBytes { raw -> Result<Value, CodecError> in
-      var reader = ByteReader(raw)
-      do throws(CodecError) {
-        let value = try body(&reader)
-        try reader.expectEnd()
-        return .success(value)
-      } catch {
-        return .failure(error)
-      }
-    }.get()
-  }
-}

@@ -87,7 +87,7 @@ package struct CandlePage: Hashable, Sendable {
       CandlePage(
         through: try reader.readVarint("last trade"), firstStamp: Stamp(try reader.readVarint("first stamp")),
         older: try reader.readCase("older"),
-        candles: try reader.readList("candles", max: Self.candlesMax, Candle.init))
+        candles: try reader.readList("candles", max: Self.candlesMax))
     }
   }
 }

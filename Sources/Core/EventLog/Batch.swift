@@ -47,7 +47,7 @@ public final class Batch: Sendable {
 /// ```
 /// view varint, signature 64 bytes, length varint, canonical bytes
 /// ```
-public struct SealedBatch: Hashable, Sendable {
+public struct SealedBatch: Hashable, Sendable, ByteCodable {
   public let bytes: [UInt8]
   public let view: UInt64
   public let signature: Signature

@@ -214,21 +214,6 @@ extension BatchHeader {
   }
 }
 
-extension Array where Element == UInt8 {
-  /// Runs `body` with a reader over these bytes.
-  public func withReader<Value>(_ body: (inout ByteReader) throws(CodecError) -> Value) throws(CodecError) -> Value {
-    let result: Result<Value, CodecError> = withUnsafeBytes { raw in
-      var reader = ByteReader(raw)
-      do throws(CodecError) {
-        return .success(try body(&reader))
-      } catch {
-        return .failure(error)
-      }
-    }
-    return try result.get()
-  }
-}
-
 extension Batch {
   /// Decodes canonical bytes whose place in the chain is known.
   ///

@@ -9,7 +9,7 @@ import Primitives
 /// ```
 /// The batches are sealed ones, that with the lower chain hash first.
 /// Source: `docs/internals/integrity.md`.
-public struct Equivocation: Hashable, Sendable {
+public struct Equivocation: Hashable, Sendable, ByteCodable {
   public let origin: OriginIndex
   /// The first one of which there are two.
   public let sequence: UInt64

@@ -4,7 +4,7 @@ import Primitives
 ///
 /// Those bytes are a function of the final log and of nothing else: not of who wrote them, nor of restarts. So all
 /// nodes that are right have the same snapshot of a number, and the hash of one says that another one is genuine.
-public struct SnapshotInfo: Hashable, Sendable {
+public struct SnapshotInfo: Hashable, Sendable, ByteCodable {
   /// Of the checkpoint; its boundary in seconds since 1970.
   public let number: UInt64
   public let checkpointHash: Hash256

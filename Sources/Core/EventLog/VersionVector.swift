@@ -1,7 +1,7 @@
 import Primitives
 
 /// Highest contiguous sequence held of each origin; origins that are not listed stand at 0.
-public struct VersionVector: Hashable, Sendable {
+public struct VersionVector: Hashable, Sendable, ByteCodable {
   /// By place in the register of origins.
   public private(set) var sequences: [UInt64]
 

@@ -240,20 +240,13 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.served:
       self = .served(origin: try OriginIndex(from: &reader), through: try reader.readVarint("served"))
     case FrameType.word: self = .word(try SignedHeartbeat(from: &reader))
-    case FrameType.prune: self = .prune(try reader.readList("prune count", max: Limits.originsMax))
+    case FrameType.prune:
+      self = .prune(try reader.readList("prune count", max: Limits.originsMax, OriginIndex.init(from:)))
     case FrameType.proof: self = .proof(try Equivocation(from: &reader))
     case FrameType.head: self = .head(try SignedHead(from: &reader))
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
     try reader.expectEnd()
-  }
-}
-
-extension OriginIndex: CanonicalField {
-  package func write(to writer: inout ByteWriter) { writer.writeVarint(UInt64(value)) }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    self.init(UInt32(try reader.readVarint("origin", max: UInt64(Limits.originsMax - 1))))
   }
 }
 

@@ -7,14 +7,9 @@ package protocol CanonicalField {
   init(from reader: inout ByteReader) throws(CodecError)
 }
 
-extension ByteWriter {
-  /// Begins what is signed: a tag for its kind, and the cluster for which it holds.
-  package init(signing tag: StaticString, cluster: Hash256, reserving capacity: Int = 256) {
-    self.init(reserving: capacity)
-    tag.withUTF8Buffer { write(UnsafeRawBufferPointer($0)) }
-    write(cluster)
-  }
+extension OriginIndex: CanonicalField {}
 
+extension ByteWriter {
   /// A count (varint), then each value.
   package mutating func write(_ values: [some CanonicalField]) {
     writeVarint(UInt64(values.count))

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The trades of one interval, summed up.
-package struct Candle: Hashable, Sendable {
+package struct Candle: Hashable, Sendable, ByteRecord {
   /// Number of the interval. Its length is up to the owner.
   package var period: UInt64
   package private(set) var openTicks: Int64 = 0
@@ -55,30 +55,21 @@ package struct Candle: Hashable, Sendable {
     count += later.count
   }
 
-  /// `period · open, high, low, close · last lots · lots, value, bought lots, bought value · first, last, count`.
-  package func write(to writer: inout ByteWriter) {
-    writer.writeVarint(period)
-    for number in [openTicks, highTicks, lowTicks, closeTicks, lastLots] { writer.writeSigned(number) }
-    for sum in [lots, value, boughtLots, boughtValue] { writer.writeQuantity(sum) }
-    for number in [first, last, UInt64(count)] { writer.writeVarint(number) }
-  }
-
-  package init(_ reader: inout ByteReader) throws(CodecError) {
-    period = try reader.readVarint("period", max: .max >> 16)
-    (openTicks, highTicks) = (try reader.readSigned("open"), try reader.readSigned("high"))
-    (lowTicks, closeTicks) = (try reader.readSigned("low"), try reader.readSigned("close"))
-    lastLots = try reader.readSigned("last quantity")
-    (lots, value) = (try reader.readQuantity("volume"), try reader.readQuantity("value"))
-    (boughtLots, boughtValue) = (try reader.readQuantity("bought volume"), try reader.readQuantity("bought value"))
-    (first, last) = (
-      try reader.readVarint("first trade", max: .max >> 2), try reader.readVarint("last", max: .max >> 2)
-    )
-    count = Int(try reader.readVarint("trades", max: .max >> 2))
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    period = try field.varint(\.period, "period", in: 0...UInt64.max >> 16)
+    (openTicks, highTicks) = try (field(\.openTicks), field(\.highTicks))
+    (lowTicks, closeTicks) = try (field(\.lowTicks), field(\.closeTicks))
+    lastLots = try field(\.lastLots)
+    (lots, value) = try (field(\.lots), field(\.value))
+    (boughtLots, boughtValue) = try (field(\.boughtLots), field(\.boughtValue))
+    first = try field.varint(\.first, "first trade", in: 0...UInt64.max >> 2)
+    last = try field.varint(\.last, "last trade", in: 0...UInt64.max >> 2)
+    count = try field.varint(\.count, "trades", in: 0...Int.max >> 1)
   }
 }
 
 /// The lengths of the candles that a node keeps. Each divides the next one; longer intervals are sums of these.
-package enum CandleLength: UInt8, CaseIterable, Sendable {
+package enum CandleLength: UInt8, CaseIterable, Sendable, ByteCodable {
   case second = 0, minute, quarterHour, hour, day
 
   package var seconds: UInt64 {
@@ -89,20 +80,5 @@ package enum CandleLength: UInt8, CaseIterable, Sendable {
     case .hour: 3_600
     case .day: 86_400
     }
-  }
-}
-
-extension ByteWriter {
-  /// The low 64 bits, then the high ones.
-  package mutating func writeQuantity(_ lots: UInt128) {
-    writeVarint(UInt64(truncatingIfNeeded: lots))
-    writeVarint(UInt64(truncatingIfNeeded: lots >> 64))
-  }
-}
-
-extension ByteReader {
-  package mutating func readQuantity(_ field: StaticName) throws(CodecError) -> UInt128 {
-    let low = try readVarint(field)
-    return UInt128(try readVarint(field)) << 64 | UInt128(low)
   }
 }

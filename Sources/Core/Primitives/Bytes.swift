@@ -1,4 +1,4 @@
-/// What is wrong with bytes that were to be decoded.
+/// Why bytes could not be decoded.
 public enum CodecError: Error, Equatable, Sendable {
   /// The bytes end inside `field`.
   case truncated(field: StaticName)
@@ -96,14 +96,14 @@ public struct ByteCursor {
   @inlinable public var count: Int { used }
 
   @inline(__always) @inlinable public mutating func write(_ byte: UInt8) {
-    precondition(used < room.count, "there is no room")
+    precondition(used < room.count, "the cursor is out of room")
     room[used] = byte
     used &+= 1
   }
 
   @inline(__always) @inlinable public mutating func writeFixed<T: FixedWidthInteger>(_ value: T) {
     let width = T.bitWidth / 8
-    precondition(used &+ width <= room.count, "there is no room")
+    precondition(used &+ width <= room.count, "the cursor is out of room")
     UnsafeMutableRawPointer(room.baseAddress.unsafelyUnwrapped + used).storeBytes(of: value.littleEndian, as: T.self)
     used &+= width
   }

@@ -34,7 +34,7 @@ public struct PublicKey: Hashable, Sendable, CustomStringConvertible {
   public var nodeID: NodeID { NodeID(SHA256().hash(Array("rialto.node".utf8) + bytes)) }
 }
 
-/// What signs for a node and checks the signatures of others.
+/// Signs for a node and verifies the signatures of others.
 ///
 /// A protocol so that a simulation of many nodes may use one that costs less than Ed25519's 50 to 80 µs a verification.
 public protocol Signatures: Sendable {

@@ -1,6 +1,13 @@
-// Fields that the messages of clients and peers, records and files share: each has one form.
+// The forms that `ByteCodable` is built from. Hand-tuned codecs call them directly.
 
 extension ByteWriter {
+  /// Begins bytes that will be signed: a tag for their kind, and the cluster in which they are valid.
+  package init(signing tag: StaticString, cluster: Hash256, reserving capacity: Int = 256) {
+    self.init(reserving: capacity)
+    tag.withUTF8Buffer { write(UnsafeRawBufferPointer($0)) }
+    write(cluster)
+  }
+
   /// A u8, 0 or 1.
   @inlinable package mutating func write(_ flag: Bool) { write(flag ? 1 : 0) }
 
@@ -10,6 +17,12 @@ extension ByteWriter {
   @inlinable package mutating func write(_ dot: Dot) {
     write(dot.origin)
     writeVarint(dot.sequence)
+  }
+
+  /// The low 64 bits, then the high ones.
+  @inlinable package mutating func writeQuantity(_ lots: UInt128) {
+    writeVarint(UInt64(truncatingIfNeeded: lots))
+    writeVarint(UInt64(truncatingIfNeeded: lots >> 64))
   }
 
   /// A length (varint), then the text's UTF-8.
@@ -23,7 +36,7 @@ extension ByteWriter {
     for element in list { write(&self, element) }
   }
 
-  /// Whether it is there, as a flag, then the value.
+  /// A flag, then the value if there is one.
   @inlinable package mutating func writeOptional<Value>(
     _ value: Value?, _ write: (inout ByteWriter, Value) -> Void
   ) {
@@ -35,6 +48,20 @@ extension ByteWriter {
 extension ByteReader {
   @inlinable package mutating func readFlag(_ field: StaticName) throws(CodecError) -> Bool {
     try readFlags(field, known: 1) == 1
+  }
+
+  /// A varint within `range`, which has no negative numbers.
+  @inlinable package mutating func readVarint<Number: FixedWidthInteger>(
+    _ field: StaticName, in range: ClosedRange<Number>
+  ) throws(CodecError) -> Number {
+    let number = Number(try readVarint(field, max: UInt64(range.upperBound)))
+    guard number >= range.lowerBound else { throw .invalid(field: field) }
+    return number
+  }
+
+  @inlinable package mutating func readQuantity(_ field: StaticName) throws(CodecError) -> UInt128 {
+    let low = try readVarint(field)
+    return UInt128(try readVarint(field)) << 64 | UInt128(low)
   }
 
   /// A byte of flags, none of them outside `known`.
@@ -53,7 +80,7 @@ extension ByteReader {
   }
 
   /// Any origin that a `Dot` can hold: a client may name one that the register does not have, and its entry must still
-  /// be readable to all. It is the book that finds the order unknown.
+  /// be readable to all. The book then rejects the order as unknown.
   @inlinable public mutating func readOrigin(_ field: StaticName) throws(CodecError) -> OriginIndex {
     OriginIndex(UInt32(try readVarint(field, max: UInt64(UInt32.max))))
   }
@@ -111,11 +138,33 @@ extension ByteReader {
     for _ in 0..<count { list.append(try read(&self)) }
     return list
   }
+}
 
-  @inlinable package mutating func readOptional<Value>(
-    _ field: StaticName, _ read: (inout ByteReader) throws(CodecError) -> Value
-  ) throws(CodecError) -> Value? {
-    try readFlag(field) ? try read(&self) : nil
+extension UnsafeRawBufferPointer {
+  /// Reads all of these bytes with `read`.
+  /// - Throws: what `read` throws; `CodecError.trailing`.
+  @inlinable package func decode<Value>(
+    _ read: (inout ByteReader) throws(CodecError) -> Value
+  ) throws(CodecError) -> Value {
+    var reader = ByteReader(self)
+    let value = try read(&reader)
+    try reader.expectEnd()
+    return value
+  }
+}
+
+extension [UInt8] {
+  /// Runs `read` with a reader over these bytes; it may leave some unread.
+  public func withReader<Value>(_ read: (inout ByteReader) throws(CodecError) -> Value) throws(CodecError) -> Value {
+    try withUnsafeBufferPointer { (bytes) throws(CodecError) in
+      var reader = ByteReader(UnsafeRawBufferPointer(bytes))
+      return try read(&reader)
+    }
+  }
+
+  /// Reads all of these bytes with `read`.
+  package func decode<Value>(_ read: (inout ByteReader) throws(CodecError) -> Value) throws(CodecError) -> Value {
+    try withUnsafeBufferPointer { (bytes) throws(CodecError) in try UnsafeRawBufferPointer(bytes).decode(read) }
   }
 }
 

@@ -37,7 +37,7 @@ public enum Limits {
   /// Published fills of a home that are remembered, to tell a repetition from a mistake; and how far a fill may come
   /// out of turn.
   public static let comparedFillsMax = 4_096
-  /// Checkpoints that wait to be attested; beyond it the oldest are passed over, since a later one vouches for them.
+  /// Checkpoints that wait to be attested; beyond it the oldest are passed over, since a later one covers them.
   public static let unattestedCheckpointsMax = 256
 
   // Snapshots

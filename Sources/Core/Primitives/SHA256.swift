@@ -27,7 +27,7 @@ public final class SHA256 {
 
   @inline(__always) public func update(_ bytes: UnsafeRawBufferPointer) {
     let done = EVP_DigestUpdate(context, bytes.baseAddress, bytes.count)
-    precondition(done == 1, "SHA-256 could not go on")
+    precondition(done == 1, "SHA-256 update failed")
   }
 
   public func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { update($0) } }

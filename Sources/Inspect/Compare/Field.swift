@@ -110,7 +110,6 @@ extension Bool: Field {
 }
 
 extension Field where Self: RawRepresentable, RawValue == UInt8 {
-  func write(to writer: inout ByteWriter) { writer.write(rawValue) }
   init(_ reader: inout ByteReader) throws(CodecError) {
     guard let value = Self(rawValue: try reader.readByte("kind")) else { throw .invalid(field: "kind") }
     self = value

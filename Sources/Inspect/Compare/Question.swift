@@ -172,7 +172,7 @@ public enum BookPoint: Hashable, Sendable, Field {
 }
 
 /// Which hashes of levels are asked for.
-public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, Field {
+public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable, Field {
   /// Those that a replica keeps, which hide what has changed in memory by itself.
   case kept = 0
   /// Worked out from every order, unless there are more than `Question.ordersHashedMax`: these would hold a node up.

@@ -1,0 +1,30 @@
+import Primitives
+
+// The book's vocabulary as fields of messages.
+
+extension BookQueue: ByteCodable {}
+extension EntryState: ByteCodable {}
+extension OrderStatus: ByteCodable {}
+extension OrderType: ByteCodable {}
+extension SelfTradePrevention: ByteCodable {}
+extension Side: ByteCodable {}
+extension TimeInForce: ByteCodable {}
+
+extension AccountID: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) { try self.init(field(\.value)) }
+}
+
+extension Symbol: ByteCodable {
+  public func write(to writer: inout ByteWriter) { writer.writePrefixed(utf8) }
+  public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readSymbol() }
+}
+
+extension ClientOrderID: ByteCodable {
+  public func write(to writer: inout ByteWriter) { writer.writePrefixed(utf8) }
+  public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readClientOrderID() }
+}
+
+extension Instrument: ByteCodable {
+  public func write(to writer: inout ByteWriter) { writer.write(self) }
+  public init(from reader: inout ByteReader) throws(CodecError) { self = try reader.readInstrument() }
+}
