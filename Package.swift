@@ -199,7 +199,8 @@ let package = Package(
     .testTarget(name: "EventLogTests", dependencies: ["EventLog"], swiftSettings: tests),
     .testTarget(
       name: "MembershipTests", dependencies: ["Membership", "EventLog", "Primitives"], swiftSettings: tests),
-    .testTarget(name: "ReplicaTests", dependencies: ["Replica", "Membership", "Runtime"], swiftSettings: tests),
+    .testTarget(
+      name: "ReplicaTests", dependencies: ["Replica", "Membership", "Runtime", "TestSupport"], swiftSettings: tests),
     .testTarget(
       name: "SimulatorTests", dependencies: ["Simulator", "Replica", "Membership", "OrderBook", "Primitives"],
       exclude: ["Scenarios"],

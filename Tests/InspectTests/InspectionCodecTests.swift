@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import TestSupport
 import Testing
 
 @testable import Inspect
@@ -66,6 +67,17 @@ struct InspectionCodecTests {
     #expect(
       Answer.levels([LevelRange(levels: 1, lowest: 1, highest: 2, hash: .zero)]).bytes.hex
         == "0a01" + "01" + "02" + "04" + String(repeating: "00", count: 32))
+  }
+
+  @Test func everyQuestionAndAnswerKeepsItsBytesAndLimits() {
+    var random = RandomInspections(seed: 9)
+    var (questions, answers) = (FormatDigest(), FormatDigest())
+    for _ in 0..<150 {
+      questions.add(random.question().bytes, decode: Question.init(bytes:))
+      answers.add(random.answer().bytes, alteredBytesMax: 300, decode: Answer.init(bytes:))
+    }
+    #expect(questions.text == "PIN17")
+    #expect(answers.text == "PIN18")
   }
 
   /// Numbers rise, counts are bounded, names are whole.

@@ -13,7 +13,8 @@ struct PinnedPeerFormatTests {
   private static func hash(_ word: UInt64) -> Hash256 { Hash256(word0: word, word1: 2, word2: 3, word3: 4) }
   private static func key(_ byte: UInt8) -> PublicKey { PublicKey(bytes: Array(repeating: byte, count: 32))! }
 
-  private let (one, two) = (OriginIndex(1), OriginIndex(2))
+  private let one = OriginIndex(1)
+  private let two = OriginIndex(2)
   private let signature = Signature(bytes: Array(0..<64))!
   private let head = Head(sequence: 300, hash: hash(1))
   private let ballot = Ballot(round: 21, rank: 3)
@@ -27,7 +28,9 @@ struct PinnedPeerFormatTests {
     }
     return ViewValue(
       number: 8,
-      members: [ViewMember(origin: OriginIndex(0), token: StoreToken(5)), ViewMember(origin: one, token: StoreToken(6))],
+      members: [
+        ViewMember(origin: OriginIndex(0), token: StoreToken(5)), ViewMember(origin: one, token: StoreToken(6)),
+      ],
       origins: origins, base: [head, Head(sequence: 0, hash: .zero)], floor: Stamp(9),
       checkpoint: CheckpointReport(number: 10, hash: Self.hash(3)))
   }
@@ -123,7 +126,8 @@ struct PinnedPeerFormatTests {
     let member = ViewMember(origin: two, token: StoreToken(5))
     let records: [ViewRecord] = [
       .store(StoreToken(5)), .identity(member), .successor(member), .view(decision), .ceiling(Stamp(6)), .leaseRound(7),
-      .promise(PromiseRecord(view: 7, ballot: ballot)), .accepted(AcceptedRecord(view: 7, ballot: ballot, value: value)),
+      .promise(PromiseRecord(view: 7, ballot: ballot)),
+      .accepted(AcceptedRecord(view: 7, ballot: ballot, value: value)),
       .resubmission(ResubmissionRecord(tails: [.init(origin: one, first: 3, last: 9, next: 5)])),
     ]
     var digest = FormatDigest()
