@@ -6,7 +6,7 @@ import Primitives
 /// behind balances, and the newest trades and candles. It also keeps the orders that ended last.
 ///
 /// A node answers from it without its tables, however far behind they are. It takes every final entry, in order.
-/// - Source: `docs/internals/architecture.md`, "The present and the past".
+/// - Source: `docs/internals/storage.md`, "The present and the past".
 package struct PresentState: Sendable {
   /// How much of the past memory keeps.
   package struct Bounds: Sendable {
