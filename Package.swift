@@ -198,9 +198,11 @@ let package = Package(
     .testTarget(name: "FlowTests", dependencies: ["Flow"], swiftSettings: tests),
     .testTarget(name: "EventLogTests", dependencies: ["EventLog"], swiftSettings: tests),
     .testTarget(
-      name: "MembershipTests", dependencies: ["Membership", "EventLog", "Primitives"], swiftSettings: tests),
+      name: "MembershipTests", dependencies: ["Membership", "EventLog", "Primitives", "Simulator"],
+      swiftSettings: tests),
     .testTarget(
-      name: "ReplicaTests", dependencies: ["Replica", "Membership", "Runtime", "TestSupport"], swiftSettings: tests),
+      name: "ReplicaTests", dependencies: ["Replica", "Membership", "Runtime", "Simulator", "TestSupport"],
+      swiftSettings: tests),
     .testTarget(
       name: "SimulatorTests", dependencies: ["Simulator", "Replica", "Membership", "OrderBook", "Primitives"],
       exclude: ["Scenarios"],

@@ -43,18 +43,14 @@ package struct ScenarioRun {
   private var symbols: [(symbol: Symbol, submission: Int)] = []
 
   /// Runs a script to its end.
-  /// - Parameters:
-  ///   - defects: for tests that show that a scenario sees something.
-  ///   - viewDefects: likewise.
+  /// - Parameter defect: planted by tests that show that the scenario notices it.
   /// - Throws: what is wrong with the text; a run itself does not throw.
-  package static func run(
-    _ text: String, defects: Defects = [], viewDefects: ViewDefects = []
-  ) throws(ScenarioError) -> Result {
-    var run = ScenarioRun(try Scenario(text), defects, viewDefects)
+  package static func run(_ text: String, defect: Defect? = nil) throws(ScenarioError) -> Result {
+    var run = ScenarioRun(try Scenario(text), defect)
     return run.result()
   }
 
-  private init(_ scenario: Scenario, _ defects: Defects, _ viewDefects: ViewDefects) {
+  private init(_ scenario: Scenario, _ defect: Defect?) {
     self.scenario = scenario
     var profile = SimulationProfile()
     let settings = scenario.settings
@@ -71,7 +67,7 @@ package struct ScenarioRun {
     profile.commandsMax = 0
     recorder = ScenarioRecorder(nodes: settings.nodes, spares: settings.spares)
     simulation = Simulation(
-      seed: settings.seed, profile: profile, defects: defects, viewDefects: viewDefects,
+      seed: settings.seed, profile: profile, defect: defect,
       checkers: Checkers.all(nodes: settings.machines) + [recorder])
     recorder.world = simulation
     simulation.observer = recorder

@@ -81,11 +81,11 @@ package struct Shrinker {
   ///   - runsMax: how many runs may be made.
   /// - Returns: the smallest failing run that was found; nil if the recipe's own run does not fail like this.
   package static func shrink(
-    _ recipe: SimulationRecipe, _ violation: Violation, defects: Defects = [], runsMax: Int = runsMaxDefault,
+    _ recipe: SimulationRecipe, _ violation: Violation, defect: Defect? = nil, runsMax: Int = runsMaxDefault,
     progress: @escaping (Progress) -> Void = { _ in }
   ) -> Outcome? {
     func run(_ recipe: SimulationRecipe) -> Run {
-      let simulation = Simulation(seed: recipe.seed, profile: recipe.profile, defects: defects)
+      let simulation = Simulation(seed: recipe.seed, profile: recipe.profile, defect: defect)
       simulation.run()
       return Run(violation: simulation.violation, commands: simulation.commandsSent, steps: simulation.steps)
     }

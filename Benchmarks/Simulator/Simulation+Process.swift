@@ -56,9 +56,8 @@ extension Simulation {
     settings.snapshotSeconds = profile.snapshotSeconds
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
-    settings.defects = defects
-    settings.viewDefects = viewDefects
     try settings.restore(from: node.file)
+    defect?.plant(in: &settings)
     return settings
   }
 

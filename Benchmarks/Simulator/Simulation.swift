@@ -37,8 +37,7 @@ package final class Simulation {
   var views: WorldViews
   /// How often a node has entered a view.
   package var viewsEntered: UInt64 = 0
-  let defects: Defects
-  let viewDefects: ViewDefects
+  let defect: Defect?
   var checkers: [any Checker]
   /// Places of the checkers that hear every message.
   let listeners: [Int]
@@ -64,14 +63,10 @@ package final class Simulation {
   var hadDamage: Bool { nodes.contains { $0.wasDamaged } }
   package private(set) var faultCounts: [FaultKind: Int] = [:]
 
-  package init(
-    seed: UInt64, profile: SimulationProfile, defects: Defects = [], viewDefects: ViewDefects = [],
-    checkers: [any Checker]? = nil
-  ) {
+  package init(seed: UInt64, profile: SimulationProfile, defect: Defect? = nil, checkers: [any Checker]? = nil) {
     self.seed = seed
     self.profile = profile
-    self.defects = defects
-    self.viewDefects = viewDefects
+    self.defect = defect
     var generator = SeededGenerator(seed: seed)
     // In the register's order, so that a node's index is its origin's.
     let count = profile.nodes + profile.spares
@@ -245,6 +240,7 @@ package final class Simulation {
       queue.schedule(event, at: max(process.busyUntil, now + 1))
     } else {
       body(node, process)
+      defect?.afterStep(of: process)
       watchHealth(node)
       check(node)
     }

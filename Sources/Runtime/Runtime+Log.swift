@@ -85,7 +85,7 @@ extension Runtime {
     // A replica that makes its book again needs to know of every hole.
     guard scrub.isDue(now.monotonicMicroseconds, isUrgent: replica.healthState != .sound) else { return }
     let passes = scrub.scrubber.passes
-    scrub.scrubber.defects = replica.defects
+    scrub.scrubber.seam = replica.seam
     let disk = host.disk
     let holes = disk.scrub(
       &scrub.scrubber,

@@ -35,10 +35,8 @@ extension Runtime {
     var finality = RecoveredFinality(
       origins: settings.records.view.value.origins.count, auditPosition: disk.historyKey,
       auditedEntries: disk.historyEntries, base: bases)
-    settings.finalStamp = max(finality.finalStamp, closed)
-    if settings.defects.contains(.believesClockAtStart) {
-      settings.finalStamp = Stamp(milliseconds: settings.bootMilliseconds)
-    }
+    settings.finalStamp = settings.seam(
+      .finalAtStart, max(finality.finalStamp, closed), with: original.bootMilliseconds)
     var report = try readLog(&settings, snapshot) { finality.read($0) }
     for damage in report.damages {
       // A node fetches what a view rests on before it stores that view. After a crash between the two, the start of a
@@ -49,9 +47,9 @@ extension Runtime {
       host.noticed(isEarly ? .earlyBatches(damage.origin, count: damage.batchesLost) : .logDamaged(damage))
     }
     var lost = report.damages.map { LogHole(cutOffBy: $0) }
-    let lowered = settings.defects.contains(.believesHistory) ? nil : finality.loweredFinalStamp
+    let lowered = settings.seam(.loweredFinal, finality.loweredFinalStamp)
     if lowered != nil { lost += disk.lostEnds(besides: lost) }
-    if !settings.defects.contains(.readsLogOnce), lowered != nil || !report.damages.isEmpty {
+    if settings.seam(.secondRead, lowered != nil || !report.damages.isEmpty) {
       settings.finalStamp = lowered ?? finality.finalStamp
       try disk.keep([], removing: [RecordKey.checkpoint])
       report = try readLog(&settings, snapshot) { _ in }

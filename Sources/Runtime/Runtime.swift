@@ -74,7 +74,7 @@ package final class Runtime<Machine: Host> {
     while next < effects.count, !isCommitting, host.isRunning {
       let effect = effects[next]
       next += 1
-      guard isHasty(effect) || gate.admit(effect) else { continue }
+      if replica.seam(.commitGate, true, with: effect), !gate.admit(effect) { continue }
       switch effect {
       case .append(let batch): write.batches.append(batch)
       case .void(let origin, let sequence): write.ends.append((origin, sequence))
@@ -114,17 +114,6 @@ package final class Runtime<Machine: Host> {
     case .notice(let notice): host.noticed(notice)
     case .halt(let reason): host.halt(reason)
     case .left: host.left()
-    }
-  }
-
-  /// What a defect lets out before its commit.
-  private func isHasty(_ effect: Effect) -> Bool {
-    let defects = replica.defects
-    guard !defects.isEmpty else { return false }
-    switch effect {
-    case .accepted: return defects.contains(.acknowledgesBeforeSync)
-    case .send(_, .batch, _): return defects.contains(.sendsBeforeSync)
-    default: return false
     }
   }
 

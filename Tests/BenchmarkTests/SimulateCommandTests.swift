@@ -22,9 +22,9 @@ struct SimulateCommandTests {
     return (summary, lines.all)
   }
 
-  private static func plan(_ line: String, defects: Defects = []) throws -> SimulatePlan {
+  private static func plan(_ line: String, defect: Defect? = nil) throws -> SimulatePlan {
     var plan = try SimulateCommand.parse(words(line)).plan()
-    plan.defects = defects
+    plan.defect = defect
     return plan
   }
 
@@ -145,7 +145,7 @@ struct SimulateCommandTests {
   @Test("a failure prints its seed, the last steps, and a command that fails in the same way")
   func failure() throws {
     let line = "--seed 2 --seeds 2 --seconds 2 --nodes 3 --profile crashes --jobs 2 --json"
-    let (summary, lines) = Self.run(try Self.plan(line, defects: .acknowledgesBeforeSync))
+    let (summary, lines) = Self.run(try Self.plan(line, defect: .acknowledgesBeforeSync))
     #expect(!summary.isGood)
     #expect(summary.exitCode == .notGood)
     let failure = try #require(summary.failures.first)
@@ -158,7 +158,7 @@ struct SimulateCommandTests {
     #expect(lines.contains { $0.contains("  n1  ") && $0.contains(" s  ") })
     let command = try #require(lines.first { $0.hasPrefix("  rialto simulate ") && !$0.hasSuffix("--shrink") })
     let again = Self.run(
-      try Self.plan(Self.words(command).dropFirst(2).joined(separator: " "), defects: .acknowledgesBeforeSync))
+      try Self.plan(Self.words(command).dropFirst(2).joined(separator: " "), defect: .acknowledgesBeforeSync))
     #expect(again.summary.failures.first?.violation == violation)
     #expect(again.summary.failures.first?.hash == failure.hash)
     let text = summary.json.text
@@ -171,13 +171,13 @@ struct SimulateCommandTests {
 
   @Test func whatIsShrunkFailsInTheSameWay() throws {
     let line = "--seed 2 --seconds 3 --nodes 3 --profile crashes --shrink --shrink-runs 40"
-    let (summary, lines) = Self.run(try Self.plan(line, defects: .acknowledgesBeforeSync))
+    let (summary, lines) = Self.run(try Self.plan(line, defect: .acknowledgesBeforeSync))
     let shrunk = try #require(summary.shrunk)
     #expect(shrunk.violation.checker == summary.failures.first?.violation?.checker)
     let command = try #require(lines.last { $0.hasPrefix("  rialto simulate ") })
     #expect(command == "  \(shrunk.recipe.command)")
     let again = Self.run(
-      try Self.plan(Self.words(command).dropFirst(2).joined(separator: " "), defects: .acknowledgesBeforeSync))
+      try Self.plan(Self.words(command).dropFirst(2).joined(separator: " "), defect: .acknowledgesBeforeSync))
     #expect(again.summary.failures.first?.violation == shrunk.violation)
   }
 

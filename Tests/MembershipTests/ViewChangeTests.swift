@@ -3,6 +3,8 @@ import Foundation
 import Primitives
 import Testing
 
+import enum Simulator.Defect
+
 @testable import Membership
 
 @Suite struct ViewChangeTests {
@@ -13,7 +15,7 @@ import Testing
     var joins = 0
     var views = 0
     for seed in 1...Self.seeds {
-      let settings = seed % 4 == 0 ? WorldSettings(harsh: seed, defects: []) : WorldSettings(seed: seed)
+      let settings = seed % 4 == 0 ? WorldSettings(harsh: seed, defect: nil) : WorldSettings(seed: seed)
       let world = ViewWorld(settings)
       let violations = world.run()
       #expect(violations.isEmpty, "\(violations)")
@@ -51,30 +53,29 @@ import Testing
     }
   }
 
-  static let caught: [(ViewDefects, String)] = [
-    (.promiseNotDurable, "promiseNotDurable"), (.acceptedNotDurable, "acceptedNotDurable"),
-    (.reusesBallot, "reusesBallot"), (.ignoresAccepted, "ignoresAccepted"), (.wedgeTimesOut, "wedgeTimesOut"),
-    (.baseWithoutAcks, "baseWithoutAcks"), (.floorNotCarried, "floorNotCarried"), (.tooFewSigners, "tooFewSigners"),
-    (.leaseNotFenced, "leaseNotFenced"), (.noFlush, "noFlush"), (.noTakeover, "noTakeover"),
-    (.ignoresToken, "ignoresToken"),
+  static let caught: [Defect] = [
+    .promiseNotDurable, .acceptedNotDurable,
+    .reusesBallot, .ignoresAccepted, .wedgeTimesOut,
+    .baseWithoutAcks, .floorNotCarried, .tooFewSigners,
+    .leaseNotFenced, .noFlush, .noTakeover,
+    .ignoresToken,
   ]
 
   static let defectSeeds: ClosedRange<UInt64> = 1...200
 
   /// What is wrong without the defect as well was not found because of it.
-  @Test(arguments: caught.indices) func defectIsSeen(_ index: Int) {
-    let (defect, name) = Self.caught[index]
+  @Test(arguments: caught) func defectIsSeen(_ defect: Defect) {
     for seed in Self.defectSeeds {
-      for settings in [WorldSettings(harsh: seed, defects: defect), WorldSettings(seed: seed, defects: defect)] {
+      for settings in [WorldSettings(harsh: seed, defect: defect), WorldSettings(seed: seed, defect: defect)] {
         guard let first = ViewWorld(settings).run().first else { continue }
-        print("\(name): \(first)")
+        print("\(defect): \(first)")
         var whole = settings
-        whole.defects = []
+        whole.defect = nil
         let others = ViewWorld(whole).run()
-        #expect(others.isEmpty, "\(name): the same run fails without it: \(others)")
+        #expect(others.isEmpty, "\(defect): the same run fails without it: \(others)")
         return
       }
     }
-    Issue.record("\(name) was not seen in \(Self.defectSeeds.count) seeds")
+    Issue.record("\(defect) was not seen in \(Self.defectSeeds.count) seeds")
   }
 }

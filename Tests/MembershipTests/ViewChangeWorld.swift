@@ -1,6 +1,8 @@
 import EventLog
 import Primitives
 
+import enum Simulator.Defect
+
 @testable import Membership
 
 /// Signatures that cost nothing: anybody could make them.
@@ -32,7 +34,7 @@ struct WorldSettings {
   var seed: UInt64
   var members = 3
   var spares = 2
-  var defects: ViewDefects = []
+  var defect: Defect?
   var hasFaults = true
   var lossPercent: UInt64 = 15
   /// The slowest sync.
@@ -55,8 +57,8 @@ struct WorldSettings {
   }
 
   /// Drawn from the seed, of the kind in which proposers duel and die often, and syncs are slow.
-  init(harsh seed: UInt64, defects: ViewDefects) {
-    self.init(seed: seed, defects: defects)
+  init(harsh seed: UInt64, defect: Defect?) {
+    self.init(seed: seed, defect: defect)
     members = 3
     spares = 1
     lossPercent = 30
@@ -66,10 +68,10 @@ struct WorldSettings {
   }
 
   /// Drawn from the seed.
-  init(seed: UInt64, defects: ViewDefects = []) {
+  init(seed: UInt64, defect: Defect? = nil) {
     var generator = SeededGenerator(seed: seed ^ 0xA5A5)
     self.seed = seed
-    self.defects = defects
+    self.defect = defect
     members = generator.pick(3...5)
     spares = generator.pick(0...2)
     lossPercent = generator.below(30)
@@ -168,7 +170,7 @@ final class ViewWorld {
 
   func makeMachine(_ index: Int, _ disk: ViewRecords, boot: Int) -> ViewChange {
     var configuration = ViewChange.Configuration(cluster: cluster, seed: settings.seed &+ UInt64(index * 1_000 + boot))
-    configuration.defects = settings.defects
+    configuration.seam = settings.defect?.seam ?? Seam()
     return ViewChange(configuration: configuration, signatures: PlainSignatures(node: index), records: disk)
   }
 
@@ -254,7 +256,8 @@ final class ViewWorld {
       node.needs.removeAll { $0.hash == need.hash }
       give(node, .holdsBase(valueHash: need.hash))
     }
-    // Beats and acks.
+    // Beats and acks. A wedge that times out ends without an effect.
+    if settings.defect == .wedgeTimesOut, node.wedgedSince != nil, !node.machine.isWedged { node.mayAck = true }
     if node.mayAck, let me = node.machine.me, generator.chance(1, of: 3) {
       let number = Int(node.machine.view.number)
       let promise = now + generator.below(100_000)

@@ -6,6 +6,8 @@ import Primitives
 import Runtime
 import Testing
 
+import enum Simulator.Defect
+
 @testable import Replica
 
 /// Whole replicas in virtual time, in one thread: a seeded network that delays, and disks that sync when told.
@@ -121,11 +123,11 @@ final class VirtualCluster {
   /// - Parameter observers: nodes after the members that only follow, and are linked to nobody.
   init(
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
-    tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defects: Defects = [],
+    tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
     liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16
   ) throws {
     let count = members + observers
-    self.defects = defects
+    self.defect = defect
     self.liars = liars
     self.scrubMicroseconds = scrubMicroseconds
     self.retainedBatchesMax = retainedBatchesMax
@@ -157,7 +159,7 @@ final class VirtualCluster {
   let fanout: Int
   let tentativeEntriesMax: Int
   let snapshotSeconds: UInt64
-  let defects: Defects
+  let defect: Defect?
   /// Nodes that attest what was not.
   let liars: [Int]
   let scrubMicroseconds: UInt64
@@ -185,7 +187,7 @@ final class VirtualCluster {
     configuration.snapshotSeconds = snapshotSeconds
     configuration.wantsMembership = isMember
     if index < nodes.count { configuration.snapshots = nodes[index].disk.snapshots }
-    configuration.defects = liars.contains(index) ? [.liesInAttestation] : defects
+    (liars.contains(index) ? .liesInAttestation : defect)?.plant(in: &configuration)
     configuration.scrubMicroseconds = scrubMicroseconds
     configuration.retainedBatchesMax = retainedBatchesMax
     return configuration

@@ -1,5 +1,3 @@
-import Membership
-import Primitives
 import Simulator
 import Testing
 
@@ -8,8 +6,7 @@ import Testing
 @Suite struct DefectTests {
   struct Known: Sendable, CustomTestStringConvertible {
     let testDescription: String
-    var defects: Defects = []
-    var views: ViewDefects = []
+    let defect: Defect
     var profile = SimulationProfile.Name.swarm
     /// Where the search begins: at one of 200 seeds that shows it soon, for the test's time.
     var first: UInt64 = 1
@@ -24,120 +21,120 @@ import Testing
 
   static let all = [
     Known(
-      testDescription: "acknowledges before the sync", defects: .acknowledgesBeforeSync, checkers: ["durability"]),
-    Known(testDescription: "sends before the sync", defects: .sendsBeforeSync, checkers: ["own-log"]),
-    Known(testDescription: "digest of what is held", defects: .digestOfHeld, first: 3, checkers: ["convergence"]),
-    Known(testDescription: "arrival order in the book", defects: .arrivalOrder, checkers: book),
-    Known(testDescription: "a dropped rollback", defects: .dropsRollback, checkers: book),
-    Known(testDescription: "an undo that forgets a stop", defects: .undoForgetsStop, first: 8, checkers: book),
-    Known(testDescription: "a codec that loses a field", defects: .codecLosesDisplay, checkers: book),
-    Known(testDescription: "a peer that is forgotten", defects: .forgetsPeer, first: 8, checkers: ["liveness"]),
+      testDescription: "acknowledges before the sync", defect: .acknowledgesBeforeSync, checkers: ["durability"]),
+    Known(testDescription: "sends before the sync", defect: .sendsBeforeSync, checkers: ["own-log"]),
+    Known(testDescription: "digest of what is held", defect: .digestOfHeld, first: 3, checkers: ["convergence"]),
+    Known(testDescription: "arrival order in the book", defect: .arrivalOrder, checkers: book),
+    Known(testDescription: "a dropped rollback", defect: .dropsRollback, checkers: book),
+    Known(testDescription: "an undo that forgets a stop", defect: .undoForgetsStop, first: 8, checkers: book),
+    Known(testDescription: "a codec that loses a field", defect: .codecLosesDisplay, checkers: book),
+    Known(testDescription: "a peer that is forgotten", defect: .forgetsPeer, first: 8, checkers: ["liveness"]),
     Known(
-      testDescription: "a checkpoint with tentative entries", defects: .checkpointIncludesTentative,
+      testDescription: "a checkpoint with tentative entries", defect: .checkpointIncludesTentative,
       first: 12, checkers: ["checkpoint"]),
-    Known(testDescription: "a fill that is not published", defects: .skipsFill, first: 11, checkers: ["fills"]),
-    Known(testDescription: "a lie in an attestation", defects: .liesInAttestation, first: 8, checkers: ["checkpoint"]),
+    Known(testDescription: "a fill that is not published", defect: .skipsFill, first: 11, checkers: ["fills"]),
+    Known(testDescription: "a lie in an attestation", defect: .liesInAttestation, first: 8, checkers: ["checkpoint"]),
     Known(
-      testDescription: "a snapshot without the fills that wait", defects: .snapshotForgetsFills, profile: .crashes,
+      testDescription: "a snapshot without the fills that wait", defect: .snapshotForgetsFills, profile: .crashes,
       first: 5, checkers: ["fills", "checkpoint"]),
   ]
 
   /// Of what keeps finality going.
   static let going = [
     Known(
-      testDescription: "nobody's word is passed on", defects: .noRelay, profile: .links, first: 6,
+      testDescription: "nobody's word is passed on", defect: .noRelay, profile: .links, first: 6,
       checkers: ["finality"]),
     Known(
-      testDescription: "each by its own clock", defects: .ownClockAlone, profile: .clocks, first: 85,
+      testDescription: "each by its own clock", defect: .ownClockAlone, profile: .clocks, first: 85,
       // Who stamps too far ahead is sealed away before finality suffers, but lets orders expire before their time.
       checkers: ["finality", "resubmission"]),
     Known(
-      testDescription: "who starts goes by the clocks", defects: .startsByClocks, profile: .sharedClock, first: 11,
+      testDescription: "who starts goes by the clocks", defect: .startsByClocks, profile: .sharedClock, first: 11,
       checkers: ["finality"]),
   ]
 
   /// Of finality and views. They hold what is final against what was.
   static let changing = [
     Known(
-      testDescription: "final by promises alone", defects: .finalByPromisesAlone, profile: .membership,
+      testDescription: "final by promises alone", defect: .finalByPromisesAlone, profile: .membership,
       first: 5, checkers: ["word", "views", "convergence", "checkpoint"]),
     Known(
-      testDescription: "a beat that counts before its prefix is held", defects: .beatBeforePrefix, profile: .network,
+      testDescription: "a beat that counts before its prefix is held", defect: .beatBeforePrefix, profile: .network,
       first: 2, checkers: final),
     Known(
-      testDescription: "untagged beats", defects: .untaggedBeats, profile: .membership, first: 24, checkers: final),
-    Known(testDescription: "no wedge", defects: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
+      testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 24, checkers: final),
+    Known(testDescription: "no wedge", defect: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
-      testDescription: "no floor", defects: .noFloor, profile: .membership, first: 60,
+      testDescription: "no floor", defect: .noFloor, profile: .membership, first: 60,
       // Whoever joins stamps later than every order that it has heard of, floor or not: it takes a moment without any.
       burstMicroseconds: 900_000, checkers: final),
     Known(
-      testDescription: "a floor that is not carried over", views: .floorNotCarried, profile: .membership, first: 160,
+      testDescription: "a floor that is not carried over", defect: .floorNotCarried, profile: .membership, first: 160,
       checkers: ["views"]),
-    Known(testDescription: "no flush", views: .noFlush, profile: .membership, first: 35, checkers: final),
+    Known(testDescription: "no flush", defect: .noFlush, profile: .membership, first: 35, checkers: final),
     Known(
-      testDescription: "a wedge that times out", views: .wedgeTimesOut, profile: .membership, first: 10,
+      testDescription: "a wedge that times out", defect: .wedgeTimesOut, profile: .membership, first: 10,
       checkers: ["word"]),
     Known(
-      testDescription: "an abandoned wedge", views: .noTakeover, profile: .membership, first: 13,
+      testDescription: "an abandoned wedge", defect: .noTakeover, profile: .membership, first: 13,
       checkers: ["liveness"]),
   ]
 
   /// Of what is sent again after a seal.
   static let resubmitting = [
     Known(
-      testDescription: "an order that comes again after its cancel", defects: .resubmitsAfterCancel,
+      testDescription: "an order that comes again after its cancel", defect: .resubmitsAfterCancel,
       profile: .membership, first: 20, checkers: ["shadow", "resubmission"]),
     Known(
-      testDescription: "an order that comes again without its first dot", defects: .forgetsFirstDot,
+      testDescription: "an order that comes again without its first dot", defect: .forgetsFirstDot,
       profile: .membership, first: 10, checkers: ["resubmission", "reports"]),
     Known(
-      testDescription: "a void tail that a restart forgets", defects: .forgetsVoidTail, profile: .membership,
+      testDescription: "a void tail that a restart forgets", defect: .forgetsVoidTail, profile: .membership,
       first: 29, checkers: ["resubmission"]),
   ]
 
   /// Of the way back from a disk.
   static let recovering = [
     Known(
-      testDescription: "a term that outlasts a crash", defects: .continuesTerm, profile: .crashes, first: 46,
+      testDescription: "a term that outlasts a crash", defect: .continuesTerm, profile: .crashes, first: 46,
       checkers: ["own-log"]),
     Known(
-      testDescription: "a start that believes the history", defects: .believesHistory, profile: .disks, first: 2,
+      testDescription: "a start that believes the history", defect: .believesHistory, profile: .disks, first: 2,
       checkers: final),
     Known(
-      testDescription: "a start that takes its clock for final", defects: .believesClockAtStart, profile: .disks,
+      testDescription: "a start that takes its clock for final", defect: .believesClockAtStart, profile: .disks,
       first: 2, checkers: final),
     Known(
-      testDescription: "a damaged log that is read once", defects: .readsLogOnce, profile: .disks, first: 1,
+      testDescription: "a damaged log that is read once", defect: .readsLogOnce, profile: .disks, first: 1,
       checkers: final),
   ]
 
   /// Of what a node does about a damaged book.
   static let healing = [
     Known(
-      testDescription: "no scrubber", defects: .noScrub, profile: .damage, first: 102,
+      testDescription: "no scrubber", defect: .noScrub, profile: .damage, first: 102,
       checkers: ["damage", "liveness"]),
     Known(
-      testDescription: "orders while the book is made anew", defects: .servesWhileRebuilding, profile: .damage,
+      testDescription: "orders while the book is made anew", defect: .servesWhileRebuilding, profile: .damage,
       first: 2, checkers: ["damage"]),
     Known(
-      testDescription: "a book that is believed without proof", defects: .believesRebuild, profile: .damage, first: 78,
+      testDescription: "a book that is believed without proof", defect: .believesRebuild, profile: .damage, first: 78,
       checkers: ["damage", "convergence", "checkpoint"]),
     Known(
-      testDescription: "an accusation without a look at oneself", defects: .accusesAtOnce, profile: .damage, first: 2,
+      testDescription: "an accusation without a look at oneself", defect: .accusesAtOnce, profile: .damage, first: 2,
       checkers: ["damage"]),
     Known(
-      testDescription: "a book that is called rebuilt as it is", defects: .rebuildsNothing, profile: .damage, first: 2,
+      testDescription: "a book that is called rebuilt as it is", defect: .rebuildsNothing, profile: .damage, first: 2,
       checkers: ["damage", "convergence", "checkpoint", "shadow", "conservation", "fills"]),
     Known(
-      testDescription: "a repair of one damaged batch, not of its neighbours", defects: .believesNextBatch,
+      testDescription: "a repair of one damaged batch, not of its neighbours", defect: .believesNextBatch,
       profile: .damage, first: 9, checkers: ["damage", "liveness"]),
   ]
 
   /// Of authors that sign two logs.
   static let lying = [
     Known(
-      testDescription: "the longest of two logs", views: .ignoresForks, profile: .liars, first: 12,
+      testDescription: "the longest of two logs", defect: .ignoresForks, profile: .liars, first: 12,
       checkers: ["liveness", "views", "convergence", "own-log"])
   ]
 
@@ -150,8 +147,7 @@ import Testing
     var profile = SimulationProfile.draw(
       seed: seed, name: known.profile, nodes: nil, seconds: known.profile == .swarm ? seconds : 20)
     if let burst = known.burstMicroseconds { profile.burstMicroseconds = burst }
-    return Simulation(
-      seed: seed, profile: profile, defects: isWhole ? [] : known.defects, viewDefects: isWhole ? [] : known.views)
+    return Simulation(seed: seed, profile: profile, defect: isWhole ? nil : known.defect)
   }
 
   /// What is wrong in the same run without any defect, as long as it took the defect to show.

@@ -31,7 +31,7 @@ import Testing
 
   @Test(arguments: all) func passes(_ run: Run) {
     let profile = SimulationProfile.draw(seed: run.seed, name: run.profile, nodes: run.nodes, seconds: run.seconds)
-    let simulation = Simulation(seed: run.seed, profile: profile, defects: [], viewDefects: [])
+    let simulation = Simulation(seed: run.seed, profile: profile)
     simulation.run()
     #expect(simulation.violation == nil, "\(simulation.report)")
   }

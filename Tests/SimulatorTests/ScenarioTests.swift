@@ -115,7 +115,7 @@ import Testing
   @Test(
     "a broken variant is seen by its scenario",
     arguments: [
-      ("crash-before-the-sync", Defects.acknowledgesBeforeSync), ("crash-before-the-sync", .sendsBeforeSync),
+      ("crash-before-the-sync", Defect.acknowledgesBeforeSync), ("crash-before-the-sync", .sendsBeforeSync),
       ("lost-batch-comes-late", .continuesTerm), ("join", .noWedge), ("joiner-with-a-slow-clock", .noFloor),
       ("cancel-of-a-void-dot", .resubmitsAfterCancel), ("sealed-twice", .forgetsFirstDot),
       ("void-tail-comes-again", .forgetsFirstDot), ("crash-while-the-tail-comes-again", .forgetsVoidTail),
@@ -123,20 +123,20 @@ import Testing
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
       ("stamped-far-ahead", .digestOfHeld),
     ])
-  func brokenVariants(name: String, defects: Defects) throws {
-    #expect(try ScenarioRun.run(Self.text(name), defects: defects).failure != nil)
+  func brokenVariants(name: String, defect: Defect?) throws {
+    #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
   }
 
   @Test(
     "a broken change of views is seen by its scenario",
     arguments: [
-      ("proposer-dies", ViewDefects.noTakeover), ("proposer-dies", .wedgeTimesOut),
+      ("proposer-dies", Defect.noTakeover), ("proposer-dies", .wedgeTimesOut),
       ("proposer-dies-late", .ignoresAccepted), ("what-a-survivor-holds", .baseWithoutAcks),
       ("joiner-dies-under-the-mutex", .leaseNotFenced), ("flipped-bit-in-anothers-log", .ignoresToken),
       ("join", .tooFewSigners), ("cut-link-and-a-change-of-views", .proposesAlone),
     ])
-  func brokenViews(name: String, defects: ViewDefects) throws {
-    #expect(try ScenarioRun.run(Self.text(name), viewDefects: defects).failure != nil)
+  func brokenViews(name: String, defect: Defect?) throws {
+    #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
   }
 
   // MARK: The language

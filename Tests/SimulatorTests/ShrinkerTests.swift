@@ -93,17 +93,17 @@ struct ShrinkerTests {
 
   @Test("a real failure shrinks to almost nothing, the same each time, and fails again")
   func acknowledgementBeforeSync() throws {
-    let defects = Defects.acknowledgesBeforeSync
+    let defect = Defect.acknowledgesBeforeSync
     let recipe = SimulationRecipe(seed: 5, name: .crashes, nodes: 3, seconds: 4)
-    let simulation = Simulation(seed: recipe.seed, profile: recipe.profile, defects: defects)
+    let simulation = Simulation(seed: recipe.seed, profile: recipe.profile, defect: defect)
     simulation.run()
     let violation = try #require(simulation.violation)
-    let outcome = try #require(Shrinker.shrink(recipe, violation, defects: defects, runsMax: 60))
-    #expect(outcome == Shrinker.shrink(recipe, violation, defects: defects, runsMax: 60))
+    let outcome = try #require(Shrinker.shrink(recipe, violation, defect: defect, runsMax: 60))
+    #expect(outcome == Shrinker.shrink(recipe, violation, defect: defect, runsMax: 60))
     #expect(outcome.faults <= 1)
     #expect(outcome.recipe.seconds == 1)
     #expect(outcome.steps <= simulation.steps)
-    let again = Simulation(seed: outcome.recipe.seed, profile: outcome.recipe.profile, defects: defects)
+    let again = Simulation(seed: outcome.recipe.seed, profile: outcome.recipe.profile, defect: defect)
     again.run()
     #expect(again.violation == outcome.violation)
     #expect(again.violation?.checker == violation.checker)

@@ -16,7 +16,7 @@ struct SimulatePlan: Sendable {
   var isVerbose = false
   var isJSON = false
   /// For tests: what is wrong with the nodes.
-  var defects: Defects = []
+  var defect: Defect?
 
   init(first: SimulationRecipe, seeds: Int = 1) {
     self.first = first
@@ -114,14 +114,14 @@ struct SimulateRun: Sendable {
   private func shrink(_ failure: SeedOutcome, runsMax: Int, _ progress: SimulateProgress) -> Shrinker.Outcome? {
     guard let violation = failure.violation else { return nil }
     let found = CrashNote.during(failure.recipe) {
-      Shrinker.shrink(failure.recipe, violation, defects: plan.defects, runsMax: runsMax) { progress.show($0) }
+      Shrinker.shrink(failure.recipe, violation, defect: plan.defect, runsMax: runsMax) { progress.show($0) }
     }
     progress.clear()
     guard let found else {
       note("error: seed \(failure.recipe.seed) does not fail again; two runs of one seed must be equal")
       return nil
     }
-    let smaller = Simulation(seed: found.recipe.seed, profile: found.recipe.profile, defects: plan.defects)
+    let smaller = Simulation(seed: found.recipe.seed, profile: found.recipe.profile, defect: plan.defect)
     smaller.run()
     say([
       "",
@@ -175,7 +175,7 @@ private final class SeedQueue: Sendable {
   private func simulate(_ recipe: SimulationRecipe) -> SeedOutcome {
     let started = Self.threadNanoseconds()
     let profile = recipe.profile
-    let simulation = Simulation(seed: recipe.seed, profile: profile, defects: plan.defects)
+    let simulation = Simulation(seed: recipe.seed, profile: profile, defect: plan.defect)
     simulation.run()
     var outcome = SeedOutcome(
       recipe: recipe, violation: simulation.violation, virtualMicroseconds: simulation.virtualMicroseconds,

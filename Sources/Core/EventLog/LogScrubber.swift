@@ -70,8 +70,7 @@ public struct LogScrubber: Sendable {
   private var origins: [OriginIndex] = []
   private var cursor: Cursor?
   private let checksAll: Bool
-  /// What a faulty one does; see `Defects`.
-  package var defects: Defects = []
+  package var seam = Seam()
   /// Whole passes over the log.
   public private(set) var passes: UInt64 = 0
   /// Bytes of this pass so far.
@@ -156,7 +155,9 @@ public struct LogScrubber: Sendable {
       let row = try source.row(place)
       left -= (row?.bytes.count ?? 0) + Self.rowBytes
       bytes += UInt64(row?.bytes.count ?? 0)
-      if let row, let hash = row.hash, isProven(row, of: origin, at: place, after: cursor, isSigned, sha) {
+      if let row, let hash = row.hash,
+        seam(.storedRow, isProven(row, of: origin, at: place, after: cursor, isSigned, sha), with: cursor.hole != nil)
+      {
         if let whole = cursor.hole {
           holes.append(
             LogHole(origin: origin, before: whole, through: place.firstSequence - 1, next: row, end: nil))
@@ -200,7 +201,6 @@ public struct LogScrubber: Sendable {
     _ row: LogRow, of origin: OriginIndex, at place: LogPlace, after cursor: Cursor,
     _ isSigned: (OriginIndex, LogRow) -> Bool, _ sha: SHA256
   ) -> Bool {
-    if cursor.hole != nil, defects.contains(.believesNextBatch) { return true }
     guard row.follows(cursor.head, at: place, sha) else { return false }
     if cursor.hole != nil, cursor.last.map({ isSigned(origin, $0) }) != true { return false }
     return !isDue(place) || isSigned(origin, row) && row.isAsWritten(after: cursor.head, at: place, origin, sha)

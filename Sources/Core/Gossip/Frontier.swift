@@ -12,7 +12,7 @@ import Primitives
 /// Source: `docs/internals/protocol.md`.
 public struct Frontier: Sendable {
   private let view: View
-  private let defects: Defects
+  private let seam: Seam
   /// Beats of each member (by its place in `view.members`) that are not usable yet, oldest first, bounded; and the
   /// newest one that was.
   private var waiting: [[Beat]]
@@ -47,9 +47,9 @@ public struct Frontier: Sendable {
   package var waitingBeats: Int { waiting.reduce(0) { max($0, $1.count) } }
 
   /// - Parameter final: how far it was final before this view.
-  init(view: View, final: Stamp = .zero, defects: Defects = []) {
+  init(view: View, final: Stamp = .zero, seam: Seam = Seam()) {
     self.view = view
-    self.defects = defects
+    self.seam = seam
     self.final = final
     complete = final
     reached = (final, final)
@@ -94,7 +94,7 @@ public struct Frontier: Sendable {
   ///   - held: contiguous sequence held here of its origin.
   public mutating func receive(_ ack: Ack, from member: OriginIndex, held: UInt64 = .max) {
     guard let place = place(member) else { return }
-    guard ack.head.sequence > held, !defects.contains(.beatBeforePrefix) else { return count(ack, of: place) }
+    if seam(.ackHeld, ack.head.sequence <= held) { return count(ack, of: place) }
     guard ack.head.sequence > acked[place][ack.origin] else { return }
     let own = early.indices.filter { early[$0].place == place && early[$0].ack.origin == ack.origin }
     if let last = own.last, early[last].ack.head.sequence >= ack.head.sequence { return }
@@ -154,9 +154,9 @@ public struct Frontier: Sendable {
       var complete = usable[place]
       var used = 0
       for beat in waiting[place] {
-        guard beat.head.sequence <= heldSequence || defects.contains(.beatBeforePrefix) else { break }
+        guard seam(.beatHeld, beat.head.sequence <= heldSequence) else { break }
         complete = max(complete, beat.promise)
-        guard beat.head.sequence <= ackedSequence || defects.contains(.finalByPromisesAlone) else { continue }
+        guard seam(.beatAcked, beat.head.sequence <= ackedSequence) else { continue }
         usable[place] = max(usable[place], beat.promise)
         used += 1
       }

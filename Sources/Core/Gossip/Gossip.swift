@@ -19,8 +19,6 @@ public struct GossipConfiguration: Hashable, Sendable {
   public var gatheringMicroseconds: UInt64 = 25_000
   /// Heartbeat while nothing happens.
   public var idleHeartbeatMicroseconds: UInt64 = 200_000
-  /// None, but in tests of the simulator.
-  package var defects: Defects = []
   public init() {}
 }
 
@@ -43,6 +41,7 @@ public struct Gossip: Sendable {
   /// The member that this node is; nil if it only follows.
   public private(set) var me: OriginIndex?
   public let configuration: GossipConfiguration
+  let seam: Seam
   public private(set) var view: View
   public internal(set) var frontier: Frontier
   private(set) var origins: Int
@@ -60,13 +59,16 @@ public struct Gossip: Sendable {
   var linksQuietSince: UInt64?
   private var nextRoundMicroseconds: UInt64 = 0
 
-  public init(me: OriginIndex?, view: View, origins: Int, configuration: GossipConfiguration, seed: UInt64) {
+  package init(
+    me: OriginIndex?, view: View, origins: Int, configuration: GossipConfiguration, seed: UInt64, seam: Seam = Seam()
+  ) {
+    self.seam = seam
     self.me = me
     self.view = view
     self.origins = origins
     self.configuration = configuration
     repairs = Repairs(pushMicroseconds: configuration.pushMicroseconds)
-    frontier = Frontier(view: view, final: .zero, defects: configuration.defects)
+    frontier = Frontier(view: view, final: .zero, seam: seam)
     relay = Relay(view: view)
     generator = SeededGenerator(seed: seed)
   }
@@ -78,7 +80,7 @@ public struct Gossip: Sendable {
   public mutating func enter(_ view: View, me: OriginIndex?, isMember: (PeerIndex) -> Bool) {
     self.view = view
     self.me = me
-    frontier = Frontier(view: view, final: frontier.final, defects: configuration.defects)
+    frontier = Frontier(view: view, final: frontier.final, seam: seam)
     relay = Relay(view: view, before: relay.members)
     for index in peers.indices {
       peers[index].relayed.removeAll()
@@ -116,7 +118,9 @@ public struct Gossip: Sendable {
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) {
     while peers.count <= peer.int { peers.append(PeerState()) }
     // Nothing of the last connection counts: TCP may have lost what that was given.
-    if !peers[peer.int].isForgotten { peers[peer.int] = PeerState(isConnected: true, isMember: isMember) }
+    if seam(.linkUp, true, with: peers[peer.int].acked) {
+      peers[peer.int] = PeerState(isConnected: true, isMember: isMember)
+    }
     linkChanged(peer)
   }
 
@@ -125,7 +129,6 @@ public struct Gossip: Sendable {
     peers[peer.int].isConnected = false
     peers[peer.int].link = BusyLink()
     linkChanged(peer)
-    peers[peer.int].isForgotten = configuration.defects.contains(.forgetsPeer)
     repairs.disconnected(peer)
     relay.disconnected(peer)
   }
@@ -186,7 +189,7 @@ public struct Gossip: Sendable {
     peers[peer.int].speaker = origin
     peers[peer.int].wants = HeartbeatRequests(
       unheard: heartbeat.unheard, wantsWord: heartbeat.wantsWord, awaited: heartbeat.awaited)
-    let counts = heartbeat.view == view.number || configuration.defects.contains(.untaggedBeats)
+    let counts = seam(.heartbeatView, heartbeat.view == view.number)
     if let beat = heartbeat.beat, let origin, counts {
       frontier.receive(beat, from: origin)
       repairs.learn(origin, exists: beat.head.sequence)

@@ -30,8 +30,6 @@ struct PeerState: Sendable {
   var isConnected = false
   /// It is a member of the present view. Others are given what members are, but nothing is expected of them.
   var isMember = false
-  /// It was down once, and `Defects.forgetsPeer`.
-  var isForgotten = false
   /// False while its queue of unsent bytes is over the limit: nothing is pushed to it then, it asks later.
   var isWritable = true
   /// On its disk, as it said.

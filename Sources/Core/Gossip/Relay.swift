@@ -189,7 +189,7 @@ extension Gossip {
   public mutating func lookForSilence(
     nowMicroseconds now: UInt64, isBusy: Bool, _ actions: inout [GossipAction]
   ) {
-    guard !configuration.defects.contains(.noRelay) else { return }
+    guard seam(.relay, true) else { return }
     let table = peers
     relay.look(
       nowMicroseconds: now, me: me, isBusy: isBusy,

@@ -53,12 +53,10 @@ public struct JoinMutex: Sendable {
   private var holder: LeaseBallot?
   private var untilMicroseconds: UInt64
   private var silentUntilMicroseconds: UInt64
-  private let defects: ViewDefects
 
-  init(nowMicroseconds now: UInt64, hasRestarted: Bool, _ defects: ViewDefects = []) {
+  package init(nowMicroseconds now: UInt64, hasRestarted: Bool) {
     untilMicroseconds = 0
     silentUntilMicroseconds = hasRestarted ? now + ViewLimits.leaseMicroseconds : 0
-    self.defects = defects
   }
 
   /// Who holds this member's vote now.
@@ -72,7 +70,6 @@ public struct JoinMutex: Sendable {
 
   /// A repeated request does not prolong its lease. A node's newer request takes over from its older one.
   mutating func request(_ ballot: LeaseBallot, nowMicroseconds now: UInt64) -> Answer {
-    if defects.contains(.leaseNotFenced) { return .granted }
     let held = self.holder(nowMicroseconds: now)
     if held == ballot { return .granted }
     let newest = max(highest ?? ballot, released ?? ballot)
@@ -103,7 +100,7 @@ public struct JoinMutex: Sendable {
 
   /// Whether a later ballot was granted: what is asked under this one is refused.
   func isStale(_ ballot: LeaseBallot) -> Bool {
-    guard let highest, !defects.contains(.leaseNotFenced) else { return false }
+    guard let highest else { return false }
     return ballot < highest
   }
 }

@@ -34,7 +34,7 @@ extension ViewChange {
     guard
       certificate.isValid(
         leaseVoteBytes(ballot), electors: view.members, tieBreaker: tieBreaker, register: register,
-        signatures: signatures, defects)
+        signatures: signatures)
     else { return }
     let admission = Admission(publicKey: key, name: name, token: token, leaseRound: ballot.round)
     if proposer.wish.admissions.contains(admission) { return }

@@ -7,7 +7,7 @@ extension ViewChange {
     // A decision proves itself.
     if case .decided(let decision) = signed.message {
       guard decision.number > max(view.number, target?.number ?? 0),
-        decision.isValid(after: value, cluster: configuration.cluster, signatures: signatures, defects)
+        seam(.decision, decision.isValid(after: value, cluster: configuration.cluster, signatures: signatures))
       else { return }
       return learn(decision)
     }

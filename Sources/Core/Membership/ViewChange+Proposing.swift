@@ -46,12 +46,6 @@ extension ViewChange {
   }
 
   mutating func endWedge() {
-    if defects.contains(.wedgeTimesOut) {
-      wedge.breakOff()
-      effects.append(.unwedged(view: view.number))
-      return
-    }
-    if defects.contains(.noTakeover) { return }
     guard hearsMajority else { return rearmWedge() }
     wedge.attempts += 1
     // What is decided already only has to be fetched.
@@ -63,14 +57,9 @@ extension ViewChange {
 
   private mutating func startBallot() {
     guard let me, let rank = rank(of: me), proposer.roundSeen < ViewLimits.numberMax, target == nil else { return }
-    if defects.contains(.reusesBallot) {
-      if proposer.proposal == nil, wedge.attempts <= 1 { proposer.roundSeen = 0 }
-      records.promise = nil
-    } else if let promised {
-      // Above every ballot seen and above the own promise, which survives restarts: so no ballot is run twice.
-      proposer.noteRound(promised.round)
-    }
-    let ballot = Ballot(round: proposer.roundSeen + 1, rank: rank)
+    // Above every ballot seen and above our own promise, which survives restarts, so no ballot is run twice.
+    if let promised { proposer.noteRound(promised.round) }
+    let ballot = Ballot(round: seam(.round, proposer.roundSeen + 1, with: wedge.attempts), rank: rank)
     let fence = proposer.fence
     proposer.proposal = Proposer.Proposal(
       ballot: ballot, fence: fence, startedMicroseconds: now, resendAtMicroseconds: now + ViewLimits.resendMicroseconds)
@@ -91,7 +80,7 @@ extension ViewChange {
       !current.hasPromise(of: member)
     else { return }
     if let accepted {
-      guard accepted.ballot < ballot, accepted.value.number == view.number + 1, accepted.value.canFollow(value, defects)
+      guard accepted.ballot < ballot, canBeNext(accepted.value)
       else { return }
     }
     proposer.proposal?.promises.append((member, facts, accepted))
@@ -101,10 +90,10 @@ extension ViewChange {
   private mutating func chooseValue() {
     guard var current = proposer.proposal, current.value == nil, current.promises.count >= view.majority else { return }
     var newest: ViewMessage.Accepted?
-    for promise in current.promises where !defects.contains(.ignoresAccepted) {
+    for promise in current.promises {
       if let accepted = promise.accepted, accepted.ballot > newest?.ballot ?? .none { newest = accepted }
     }
-    guard let chosen = newest?.value ?? wished(current) else { return }
+    guard let chosen = seam(.adopted, newest?.value) ?? wished(current) else { return }
     current.value = chosen
     current.valueHash = chosen.hash
     current.resendAtMicroseconds = now + ViewLimits.resendMicroseconds
@@ -116,7 +105,6 @@ extension ViewChange {
   /// the cluster might never leave that view again.
   /// - Returns: nil if it is worth waiting for more promises.
   private func wished(_ current: Proposer.Proposal) -> ViewValue? {
-    let promises = current.promises.map(\.facts)
     let heard = current.promises.map(\.member)
     // A node that has lost its disk is not there as the member that it was.
     let alive = current.promises.filter { !$0.facts.isForgotten }.map(\.member)
@@ -128,14 +116,21 @@ extension ViewChange {
     wish.removals.removeAll { alive.contains($0) && $0 != me }
     let canExpel = heard.count { !wish.expulsions.contains($0) } >= view.majority
     if canExpel || wish.expulsions.isEmpty,
-      let value = value.successor(wish, promises: promises, of: heard, forked: forked, defects)
+      let value = successor(wish, current)
     {
       let there = value.members.count { alive.contains($0.origin) || $0.origin.int >= self.value.origins.count }
       if there >= value.view.majority { return value }
     }
     guard heard.count == electors.count || now >= until else { return nil }
     // A wish that cannot be fulfilled must not keep the wedge from ending.
-    return value.successor(MembershipRequest(), promises: promises, of: heard, forked: forked, defects)
+    return successor(MembershipRequest(), current)
+  }
+
+  private func successor(_ wish: MembershipRequest, _ current: Proposer.Proposal) -> ViewValue? {
+    let promises = seam(.promises, current.promises.map(\.facts))
+    let next = value.successor(
+      wish, promises: promises, of: current.promises.map(\.member), forked: seam(.forks, forked))
+    return seam(.proposal, next, with: promises)
   }
 
   mutating func refused(_ ballot: Ballot, promised: Ballot, fence: LeaseBallot?, by member: OriginIndex) {
@@ -165,7 +160,7 @@ extension ViewChange {
 
   /// Ends the ballot, once enough have voted for its value.
   private mutating func decide() {
-    let needed = Certificate.needed(of: view.members.count, defects)
+    let needed = seam(.quorum, view.majority)
     guard let current = proposer.proposal, let chosen = current.value,
       let certificate = certified(current.votes, needed: needed, since: current.startedMicroseconds)
     else { return }

@@ -82,7 +82,7 @@ extension ViewChange {
     case .tieBreaker: told = facts.withoutCeiling
     case .successor: (told, report) = (.forgotten, nil)
     }
-    let after = defects.contains(.promiseNotDurable) ? 0 : max(acceptor.promisePersist, acceptor.acceptedPersist)
+    let after = max(acceptor.promisePersist, acceptor.acceptedPersist)
     answer(.promise(view: view.number, promised, told, accepted: report), to: .origin(proposer), after: after)
   }
 
@@ -98,7 +98,7 @@ extension ViewChange {
   mutating func accept(_ ballot: Ballot, _ value: ViewValue, from proposer: OriginIndex) {
     self.proposer.noteRound(ballot.round)
     if let promised, ballot < promised { return refuse(ballot, promised: promised, to: proposer) }
-    guard value.number == view.number + 1, value.canFollow(self.value, defects) else { return }
+    guard canBeNext(value) else { return }
     let hash = value.hash
     if let accepted, accepted.ballot == ballot {
       // A ballot never carries a second value.
@@ -116,7 +116,7 @@ extension ViewChange {
   }
 
   private func holdsBase(of valueHash: Hash256) -> Bool {
-    acceptor.holdsBase(valueHash) || defects.contains(.noFlush)
+    seam(.base, acceptor.holdsBase(valueHash))
   }
 
   /// The base of a value is held: accepts it, and enters it if it is decided.
@@ -139,8 +139,8 @@ extension ViewChange {
 
   private mutating func sendAccepted(_ ballot: Ballot, _ hash: Hash256, to proposer: OriginIndex) {
     let vote = signatures.sign(voteBytes(ballot, valueHash: hash))
-    let after = defects.contains(.acceptedNotDurable) ? 0 : acceptor.acceptedPersist
-    answer(.accepted(view: view.number, ballot, valueHash: hash, vote: vote), to: .origin(proposer), after: after)
+    let message = ViewMessage.accepted(view: view.number, ballot, valueHash: hash, vote: vote)
+    answer(message, to: .origin(proposer), after: acceptor.acceptedPersist)
   }
 
   /// What an elector of this view signs for a value.
@@ -156,9 +156,7 @@ extension ViewChange {
   mutating func learn(_ decision: Decision) {
     target = decision
     effects.append(.decided(decision))
-    if entering == nil, let me, !decision.value.members.contains(ViewMember(origin: me, token: records.store)),
-      !defects.contains(.ignoresToken) || !decision.value.contains(me)
-    {
+    if entering == nil, let me, !decision.value.members.contains(ViewMember(origin: me, token: records.store)) {
       stopActingAsMember()
       effects.append(.sealed(me, decision))
     }
@@ -173,7 +171,7 @@ extension ViewChange {
   /// Enters the decided view, if its base is held.
   private mutating func enterTarget() {
     guard entering == nil, let decision = target, holdsBase(of: decision.value.hash) else { return }
-    let member = records.member(of: decision.value, publicKey: signatures.publicKey, defects)
+    let member = ownMember(in: decision.value)
     if me != nil { stopBeats() }
     persist(recordsToEnter(decision, as: member))
     entering = (commits.last, decision, member?.origin)
@@ -191,8 +189,7 @@ extension ViewChange {
   /// What to write so that the next start is in the newest decided view, as the member of it that this store belongs
   /// to; nil if it belongs to none.
   public func recordsAsMember() -> [ViewRecord]? {
-    records.member(of: newestKnown.value, publicKey: signatures.publicKey, defects)
-      .map { recordsToEnter(newestKnown, as: $0) }
+    ownMember(in: newestKnown.value).map { recordsToEnter(newestKnown, as: $0) }
   }
 
   mutating func finishEntering() {
@@ -207,7 +204,7 @@ extension ViewChange {
     view = value.view
     tieBreaker = value.tieBreaker
     me = identity
-    mutex = JoinMutex(nowMicroseconds: now, hasRestarted: false, defects)
+    mutex = JoinMutex(nowMicroseconds: now, hasRestarted: false)
     if let identity {
       records.identity = ViewMember(origin: identity, token: records.store)
       joiner = nil

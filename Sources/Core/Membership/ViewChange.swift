@@ -74,7 +74,7 @@ public struct ViewChange: Sendable {
     public var seed: UInt64
     /// This store has never promised anything: no vote of it for a joiner can be out.
     public var isFirstStart = false
-    package var defects: ViewDefects = []
+    package var seam = Seam()
     public init(cluster: Hash256, seed: UInt64) {
       self.cluster = cluster
       self.seed = seed
@@ -124,10 +124,8 @@ public struct ViewChange: Sendable {
     self.records = records
     view = records.view.value.view
     tieBreaker = records.view.value.tieBreaker
-    me = records.origin(publicKey: signatures.publicKey)
-    if configuration.defects.contains(.ignoresToken), me == nil {
-      me = records.view.value.member(publicKey: signatures.publicKey, token: .none, .ignoresToken)?.origin
-    }
+    let key = signatures.publicKey
+    me = configuration.seam(.identity, records.origin(publicKey: key), with: (records.view.value, key))
     generator = SeededGenerator(seed: configuration.seed)
     mutex = JoinMutex(nowMicroseconds: 0, hasRestarted: false)
     wedge.isActive = votingRight != nil && promised != nil
@@ -138,6 +136,7 @@ public struct ViewChange: Sendable {
   public mutating func step(_ input: ViewInput, nowMicroseconds now: UInt64, _ effects: inout [ViewEffect]) {
     self.now = now
     if !hasStarted { start() }
+    mutex = seam(.joinMutex, mutex)
     switch input {
     case .message(let signed): receive(signed)
     case .durable(let persist):
@@ -167,7 +166,7 @@ public struct ViewChange: Sendable {
 
   private mutating func start() {
     hasStarted = true
-    mutex = JoinMutex(nowMicroseconds: now, hasRestarted: !configuration.isFirstStart, defects)
+    mutex = JoinMutex(nowMicroseconds: now, hasRestarted: !configuration.isFirstStart)
     if let promise = promised { proposer.roundSeen = promise.round }
     if isWedged {
       wedge.begin(nowMicroseconds: now)
@@ -179,7 +178,7 @@ public struct ViewChange: Sendable {
   private mutating func tick() {
     if isProposing {
       resend()
-      if wedge.isOverdue(nowMicroseconds: now) { endWedge() }
+      if seam(.takeover, wedge.isOverdue(nowMicroseconds: now)) { endWedge() }
       removeSilentNewcomers()
     } else if me == nil {
       tickJoiner()
@@ -192,7 +191,7 @@ public struct ViewChange: Sendable {
   public var value: ViewValue { records.view.value }
   public var register: Register { value.register }
   /// Whether beats and acks have stopped until the next view.
-  public var isWedged: Bool { wedge.isActive }
+  public var isWedged: Bool { seam(.wedge, wedge.isActive, with: wedge.isOverdue(nowMicroseconds: now)) }
   /// Whether a later view is decided that this node has not entered.
   public var isBehind: Bool { target != nil || entering != nil }
   public var newestKnown: Decision { target ?? records.view }
@@ -216,14 +215,24 @@ public struct ViewChange: Sendable {
 
   // MARK: Parts of it
 
-  var defects: ViewDefects { configuration.defects }
+  var seam: Seam { configuration.seam }
+
+  /// Whether a proposed value is a valid successor of the present view.
+  func canBeNext(_ next: ViewValue) -> Bool {
+    next.number == view.number + 1 && seam(.successor, next.canFollow(value))
+  }
+
+  /// The member of a view that this node is, or is about to become.
+  func ownMember(in value: ViewValue) -> ViewMember? {
+    seam(.admission, records.member(of: value, publicKey: signatures.publicKey), with: (value, signatures.publicKey))
+  }
 
   var promised: Ballot? { records.promise?.view == view.number ? records.promise?.ballot : nil }
 
   var accepted: AcceptedRecord? { records.accepted?.view == view.number ? records.accepted : nil }
 
   /// Whether a ballot has any prospect.
-  public var hearsMajority: Bool { electorsHeard >= view.majority || defects.contains(.proposesAlone) }
+  public var hearsMajority: Bool { seam(.majority, electorsHeard >= view.majority) }
 
   /// Whether this node may propose: as a member of its view.
   var isProposing: Bool { me != nil && entering == nil }
@@ -242,6 +251,7 @@ public struct ViewChange: Sendable {
   mutating func send(
     _ message: ViewMessage, to peer: ViewPeer, as sender: ViewPeer? = nil, after persist: PersistNumber = 0
   ) {
+    let persist = seam(.sendAfter, persist, with: message)
     if let me, peer == .origin(me) { return commits.holdOwnMessage(message, after: persist) }
     let signed = SignedViewMessage(
       sender: sender ?? me.map { .origin($0) } ?? .node(signatures.publicKey), message, cluster: configuration.cluster,

@@ -17,7 +17,7 @@ public struct Certificate: Hashable, Sendable {
   /// - Parameter tieBreaker: whose signature counts besides theirs.
   func isValid(
     _ bytes: [UInt8], electors: [OriginIndex], tieBreaker: OriginIndex?, register: Register,
-    signatures: any Signatures, _ defects: ViewDefects
+    signatures: any Signatures
   ) -> Bool {
     var signers: [OriginIndex] = []
     for vote in votes
@@ -27,11 +27,7 @@ public struct Certificate: Hashable, Sendable {
       }
       signers.append(vote.member)
     }
-    return signers.count >= Self.needed(of: electors.count, defects)
-  }
-
-  static func needed(of electors: Int, _ defects: ViewDefects) -> Int {
-    electors / 2 + (defects.contains(.tooFewSigners) ? 0 : 1)
+    return signers.count > electors.count / 2
   }
 
   func write(to writer: inout ByteWriter) { writer.write(votes) }
@@ -93,9 +89,9 @@ public struct Decision: Hashable, Sendable {
   /// A node that has missed views cannot know the electors. Their own signatures name them then, with keys that agree
   /// with the register as far as it is known.
   package func isValid(
-    after known: ViewValue, cluster: Hash256, signatures: any Signatures, _ defects: ViewDefects = []
+    after known: ViewValue, cluster: Hash256, signatures: any Signatures
   ) -> Bool {
-    guard value.canFollow(known, defects), let last = electors.last, last.int < value.origins.count else {
+    guard value.canFollow(known), let last = electors.last, last.int < value.origins.count else {
       return false
     }
     guard number > known.number + 1 || electors == known.members.map(\.origin) else { return false }
@@ -104,7 +100,7 @@ public struct Decision: Hashable, Sendable {
     let before = value.origins.prefix { UInt64($0.origin.incarnation) < number }
     return certificate.isValid(
       bytes, electors: electors, tieBreaker: ViewValue.tieBreaker(of: electors, among: before),
-      register: value.register, signatures: signatures, defects)
+      register: value.register, signatures: signatures)
   }
 
 }
@@ -254,7 +250,7 @@ public struct ViewRecords: Hashable, Sendable {
   public init(store: StoreToken, genesis: Decision, publicKey: PublicKey) {
     self.store = store
     view = genesis
-    identity = genesis.value.member(publicKey: publicKey, token: store, [])
+    identity = genesis.value.member(publicKey: publicKey, token: store)
   }
 
   /// Puts in what was read from disk, in any order.
@@ -278,9 +274,9 @@ public struct ViewRecords: Hashable, Sendable {
   }
 
   /// The member of a view that this store is, or is to become.
-  func member(of value: ViewValue, publicKey: PublicKey, _ defects: ViewDefects) -> ViewMember? {
-    successorToken.flatMap { value.member(publicKey: publicKey, token: $0, []) }
-      ?? value.member(publicKey: publicKey, token: store, defects)
+  func member(of value: ViewValue, publicKey: PublicKey) -> ViewMember? {
+    successorToken.flatMap { value.member(publicKey: publicKey, token: $0) }
+      ?? value.member(publicKey: publicKey, token: store)
   }
 
   /// The member that this node is in its view; nil for an observer, and with another disk than it joined with.

@@ -194,7 +194,7 @@ public struct ViewValue: Hashable, Sendable {
   public let floor: Stamp
   public let checkpoint: CheckpointReport?
 
-  init(
+  package init(
     number: UInt64, members: [ViewMember], origins: [RegisteredOrigin], base: [Head], floor: Stamp,
     checkpoint: CheckpointReport?
   ) {
@@ -236,10 +236,9 @@ public struct ViewValue: Hashable, Sendable {
   }
 
   /// The member that this node is: by key, and by the token of its disk.
-  func member(publicKey: PublicKey, token: StoreToken, _ defects: ViewDefects) -> ViewMember? {
+  func member(publicKey: PublicKey, token: StoreToken) -> ViewMember? {
     members.first {
-      origins[$0.origin.int].publicKey == publicKey
-        && (defects.contains(.ignoresToken) || $0.token == token && token != .none)
+      origins[$0.origin.int].publicKey == publicKey && $0.token == token && token != .none
     }
   }
 
@@ -252,8 +251,8 @@ public struct ViewValue: Hashable, Sendable {
   }
 
   /// Whether this may follow `earlier`, at once or later: it keeps all that was decided.
-  func canFollow(_ earlier: ViewValue, _ defects: ViewDefects = []) -> Bool {
-    guard number > earlier.number, floor >= earlier.floor || defects.contains(.floorNotCarried),
+  func canFollow(_ earlier: ViewValue) -> Bool {
+    guard number > earlier.number, floor >= earlier.floor,
       origins.count >= earlier.origins.count,
       origins[..<earlier.origins.count].elementsEqual(earlier.origins),
       (checkpoint?.number ?? 0) >= (earlier.checkpoint?.number ?? 0)
@@ -276,12 +275,11 @@ public struct ViewValue: Hashable, Sendable {
   ///   one of two logs may be final.
   /// - Source: `docs/internals/views.md`, rule 10.
   func successor(
-    _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = [],
-    _ defects: ViewDefects = []
+    _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = []
   ) -> ViewValue? {
-    precondition(promises.count >= view.majority || defects.contains(.tooFewSigners), "a majority has promised")
+    precondition(promises.count >= view.majority, "a majority has promised")
     var base = base
-    for (index, facts) in promises.enumerated() where !defects.contains(.baseWithoutAcks) {
+    for (index, facts) in promises.enumerated() {
       // Where a majority without an author has promised, one of them has acked whatever is final of its log. What only
       // the author holds may be what nobody else believes.
       let author = promises.count > view.majority && index < promisers.count ? promisers[index] : nil
@@ -291,18 +289,18 @@ public struct ViewValue: Hashable, Sendable {
         base[place] = head
       }
     }
-    for origin in forked where contains(origin) && !defects.contains(.ignoresForks) {
+    for origin in forked where contains(origin) {
       guard case .ends(let head) = branch(of: origin, promises, of: promisers) else { return nil }
       base[origin.int] = head
     }
     let lowest = promises.reduce(Stamp(UInt64.max)) { min($0, $1.ceiling) }
-    let floor = defects.contains(.floorNotCarried) ? lowest : max(floor, lowest)
+    let floor = max(floor, lowest)
 
     var origins = origins
     var members = members
     let admissions = wish.admissions.filter { admission in
       admission.token != .none && admission.name.utf8.count <= Limits.nameBytesMax
-        && member(publicKey: admission.publicKey, token: admission.token, []) == nil
+        && member(publicKey: admission.publicKey, token: admission.token) == nil
     }
     .sorted { $0.publicKey.nodeID < $1.publicKey.nodeID }
     // Never two origins of one node.

@@ -34,19 +34,14 @@ struct Wedge: Sendable {
     min(UInt64(rank), ViewLimits.ranksStaggeredMax) * ViewLimits.wedgeMicrosecondsPerRank
   }
 
-  /// The defect `wedgeTimesOut`.
-  mutating func breakOff() {
-    isActive = false
-    deadlineMicroseconds = nil
-  }
-
   /// The change is complete.
   mutating func measure(nowMicroseconds now: UInt64) {
     changeMicroseconds = max(now - (sinceMicroseconds ?? now), changeMicroseconds / 2)
   }
 
   mutating func leaveView() {
-    breakOff()
+    isActive = false
+    deadlineMicroseconds = nil
     sinceMicroseconds = nil
     attempts /= 2
   }

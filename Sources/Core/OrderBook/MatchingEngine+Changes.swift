@@ -58,6 +58,9 @@ extension MatchingEngine {
     remove(slot, indexedAt: index.cell(of: orders.address(slot).pointee.dot))
   }
 
+  /// - Precondition: the order is in the book.
+  package mutating func remove(_ order: Dot) { remove(index.slot(of: order)) }
+
   /// Takes an order out, and says why.
   mutating func cancel(_ slot: UInt32, _ reason: CancelReason, _ tape: inout EventTape) {
     let (dot, open) = (orders[slot].dot, orders[slot].openLots)

@@ -156,8 +156,7 @@ extension MatchingEngine {
     }
     if order.firstWord != 0 {
       let stone = tombstones.find(order.firstDot, account: order.account.value)
-      if stone != noSlot {
-        if defects.contains(.resubmitsAfterCancel) { return found }
+      if seam(.tombstone, stone != noSlot) {
         lift(stone)
         found = true
       }

@@ -7,10 +7,8 @@ extension MatchingEngine {
   /// - Complexity: O(undo records after `mark`).
   public mutating func rollback(to mark: UInt64) {
     precondition(mark >= undoLog.start && mark <= undoLog.end, "no such mark in the undo log")
-    let stopsBefore = waitingStops
     while undoLog.end > mark { undo(undoLog.pop()) }
     finish()
-    if !defects.isEmpty { misremember(stopsBefore: stopsBefore) }
   }
 
   /// Everything before `mark` stays: its undo records go, and the slots of orders that it removed.

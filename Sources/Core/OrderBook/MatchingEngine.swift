@@ -45,8 +45,7 @@ public struct MatchingEngine: ~Copyable {
   public var undoMark: UInt64 { undoLog.end }
   @available(*, deprecated, renamed: "undoMark")
   public var journalMark: UInt64 { undoMark }
-  /// None, but in tests of the simulator.
-  package var defects: Defects = []
+  package var seam = Seam()
   let bounds = Bounds()
   /// Entries stamped before this find neither an order to expire nor a clock to advance nor a tombstone.
   var quietEnd: UInt64 = 0
@@ -179,9 +178,9 @@ public struct MatchingEngine: ~Copyable {
 
   @inline(__always) private mutating func begin(_ dot: Dot, _ stamp: Stamp, _ tape: inout EventTape) {
     let before = lastKey
-    precondition(
-      stamp.value > before.stamp.value || stamp.value == before.stamp.value && dot.origin.value > before.origin.value,
-      "entries are applied in the order of their keys")
+    let isInOrder =
+      stamp.value > before.stamp.value || stamp.value == before.stamp.value && dot.origin.value > before.origin.value
+    precondition(isInOrder || seam(.keyOrder, isInOrder), "entries are applied in the order of their keys")
     if expiries.next <= stamp.value { expire(through: stamp.value, &tape) }
     undoLog.push(
       UndoRecord(.applied, slot: noSlot, old: before.stamp.value, payload: before.origin.value))

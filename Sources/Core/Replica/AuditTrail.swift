@@ -161,7 +161,8 @@ extension Replica {
     guard left > 0 else { return }
     if own.open.isEmpty { own.open.reserve(min(count, left)) }
     for attestation in audit.publisher.pending.prefix(left) {
-      let said = asSaid(attestation)
+      var said = seam(.attestation, attestation, with: me as Any)
+      if health.damage.liesNext { said.bookHash.word0 ^= 1 << 60 }
       guard write({ $0.append(Entry(stamp: $1, payload: .checkpoint(said))) }) else { return }
       health.damage.liesNext = false
       left -= 1

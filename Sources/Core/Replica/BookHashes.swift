@@ -84,7 +84,8 @@ extension Replica {
 
   /// What two replicas have in common if they may compare their books.
   private mutating func comparedHash() -> Hash256 {
-    has(.digestOfHeld) ? orderedLog.heldVector.hash(sha) : appliedHash()
+    let hash = appliedHash()
+    return seam(.digest, hash, with: orderedLog.heldVector)
   }
 
   private mutating func digest(isAnswer: Bool) -> Digest {

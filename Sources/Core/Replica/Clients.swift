@@ -59,7 +59,7 @@ extension Replica {
     func refuse(_ reason: RefusalReason) {
       effects.append(.refused(submission.session, firstRequest: submission.firstRequest, count: count, reason))
     }
-    guard health.state.serves || has(.servesWhileRebuilding) else { return refuse(.rebuilding) }
+    guard seam(.serving, health.state.serves) else { return refuse(.rebuilding) }
     guard isReady, let me else { return refuse(.notReady) }
     guard orderedLog.tentative + UInt64(own.openCount + count) <= UInt64(configuration.tentativeEntriesMax) else {
       return refuse(.tailFull)
@@ -95,8 +95,7 @@ extension Replica {
   /// Hashes and signs the open batch; it is appended and offered when the turn ends.
   mutating func sealOpenBatch() {
     guard !own.open.isEmpty, let me else { return }
-    let isPoor = has(.codecLosesDisplay)
-    let bytes = isPoor ? own.open.bytesWithoutDisplay() : own.open.canonicalBytes()
+    let bytes = seam(.batchBytes, own.open.canonicalBytes(), with: own.open)
     let hash = HashChain.link(previous: orderedLog[me].held.hash, bytes: bytes, sha)
     let head = Head(sequence: own.open.nextSequence - 1, hash: hash)
     let batch = Batch(

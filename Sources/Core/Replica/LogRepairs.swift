@@ -140,7 +140,7 @@ extension Replica {
 
   /// The scrubber of the stored log has found something, or the start has: then the log ends before it.
   mutating func logDamaged(_ hole: LogHole) {
-    guard looksAfterItself, orderedLog.isKnown(hole.origin), hole.through > hole.before.sequence else { return }
+    guard orderedLog.isKnown(hole.origin), seam(.selfRepair, hole.through > hole.before.sequence) else { return }
     // What the log does not go as far as any more comes as everything does that is new here.
     let isEnd = hole.before.sequence >= orderedLog[hole.origin].held.sequence
     if !isEnd {

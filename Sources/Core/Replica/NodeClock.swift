@@ -14,27 +14,27 @@ struct NodeClock: Sendable {
   /// No stamp up to here may be given after a restart: the last run may have promised as much.
   private let ceiling: Stamp
   private(set) var isPastCeiling = false
+  private let seam: Seam
 
-  /// - Parameters:
-  ///   - ceiling: the durable promise limit of the last run.
-  ///   - forgetsCeiling: a defect: the time begins with what clocks show.
-  init(ceiling: Stamp, forgetsCeiling: Bool) {
+  /// - Parameter ceiling: the durable promise limit of the last run.
+  init(ceiling: Stamp, seam: Seam) {
+    self.seam = seam
     self.ceiling = ceiling
     // It was that far ahead of what this node had stamped or promised, which follows its time closely.
     let promised = ceiling.milliseconds - min(ceiling.milliseconds, Commits.ceilingAheadMilliseconds)
-    median = MedianClock(promisedMilliseconds: forgetsCeiling ? 0 : promised)
+    median = MedianClock(promisedMilliseconds: seam(.promisedTime, promised))
   }
 
   /// A step begins.
-  /// - Parameter trustsOwn: a defect: others' clocks do not count.
-  mutating func show(_ clocks: LogicalTime, trustsOwn: Bool) {
+  mutating func show(_ clocks: LogicalTime) {
     ownMilliseconds = clocks.wallMilliseconds
-    now = trustsOwn ? clocks : median.time(clocks)
+    now = seam(.time, median.time(clocks), with: clocks)
   }
 
   /// What this node tells the others of its clock.
   var reading: ClockReading {
-    median.reading(LogicalTime(wallMilliseconds: ownMilliseconds, monotonicMicroseconds: now.monotonicMicroseconds))
+    let own = LogicalTime(wallMilliseconds: ownMilliseconds, monotonicMicroseconds: now.monotonicMicroseconds)
+    return seam(.clockReading, median.reading(own))
   }
 
   // MARK: Ceiling

@@ -55,9 +55,9 @@ struct OrderedLog: ~Copyable {
   /// Starts with what a snapshot stands for.
   /// - Precondition: nothing was appended.
   mutating func restore(_ restored: consuming MatchingEngine, bases: [LogBase], fills: UInt64, orders: UInt64) {
-    let defects = engine.defects
+    let seam = engine.seam
     engine = restored
-    engine.defects = defects
+    engine.seam = seam
     for (place, base) in bases.enumerated() where base.head.sequence > 0 { logs[place].begin(at: base) }
     finalKey = engine.newestKey
     finalFills = fills
@@ -267,9 +267,9 @@ struct OrderedLog: ~Copyable {
   /// - Precondition: nothing is applied tentatively; `other` is final through the same entries.
   mutating func takeBook(of other: inout OrderedLog) {
     precondition(tail.isEmpty && other.tail.isEmpty, "books are exchanged between two entries")
-    let (defects, tracks) = (engine.defects, engine.tracksChangedLevels)
+    let (seam, tracks) = (engine.seam, engine.tracksChangedLevels)
     swap(&engine, &other.engine)
-    engine.defects = defects
+    engine.seam = seam
     engine.tracksChangedLevels = tracks
     finalFills = other.finalFills
     finalOrders = other.finalOrders
@@ -279,13 +279,10 @@ struct OrderedLog: ~Copyable {
 
   /// Lets `body` see the book without what is tentative: taken back for it, and put back as it was. Nothing is
   /// different afterwards but two counters.
-  /// - Parameter includesTail: leaves everything where it is; see `Defects.checkpointIncludesTentative`.
   /// - Complexity: O(tail), beside `body`.
-  mutating func withFinalBook<Result>(
-    includesTail: Bool = false, _ body: (inout MatchingEngine) -> Result
-  ) -> Result {
+  mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     let depth = tail.count
-    guard depth > 0, !includesTail else { return body(&engine) }
+    guard engine.seam(.finalBook, depth > 0) else { return body(&engine) }
     let before = (counters: counters, version: version)
     rollBack(toTailIndex: 0)
     let result = body(&engine)

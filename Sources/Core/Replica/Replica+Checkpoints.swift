@@ -76,11 +76,10 @@ extension Replica {
   private mutating func closeCheckpoint() {
     guard let number = audit.checkpoints.interval.number else { return }
     let boundary = Checkpoint.boundary(number)
-    let includesTail = has(.checkpointIncludesTentative)
     let isSnapshotDue = isSnapshotDue(number)
     let cluster = configuration.cluster
     var snapshot: PieceWriter?
-    let bookHash = orderedLog.withFinalBook(includesTail: includesTail) { engine in
+    let bookHash = orderedLog.withFinalBook { engine in
       if isSnapshotDue { snapshot = SnapshotContents.writeBook(engine, cluster: cluster) }
       return Self.bookHash(at: boundary, of: &engine)
     }
@@ -131,8 +130,7 @@ extension Replica {
   @inline(__always) mutating func takeFinal(_ entry: UnsafePointer<PackedEntry>, of batch: Batch, _ events: EventRun) {
     var events = events
     let dot = entry.pointee.entryDot
-    // Only who is broken on purpose applies an entry below what is closed.
-    let isLate = entry.pointee.entryStamp <= audit.checkpoints.closedThrough && !configuration.defects.isEmpty
+    let isLate = entry.pointee.entryStamp <= audit.checkpoints.closedThrough && !seam(.openCheckpoint, true)
     if !isLate {
       if entry.pointee.otherPlace == nil {
         audit.checkpoints.take(entry)
@@ -146,7 +144,7 @@ extension Replica {
       let attestation = FillAttestation(fill)
       if leavesOut(dot, attestation) { continue }
       audit.checkpoints.take(attestation)
-      if !skips(fill) { audit.fills.derive(attestation) }
+      if seam(.fill, true, with: (fill, me)) { audit.fills.derive(attestation) }
     }
     if isLate { return }
     if entry.pointee.isFill {

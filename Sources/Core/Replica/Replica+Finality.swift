@@ -41,7 +41,7 @@ extension Replica {
   /// Makes room for entries that belong before applied ones.
   mutating func rollBack(below key: OrderKey) {
     let index = orderedLog.tailIndex(above: key)
-    guard index < orderedLog.tail.count, !leavesOutRollback() else { return }
+    guard seam(.rollback, index < orderedLog.tail.count, with: orderedLog.version) else { return }
     rollBack(toTailIndex: index)
   }
 

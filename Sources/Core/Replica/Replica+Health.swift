@@ -20,9 +20,6 @@ extension Replica {
     return (perMille, cursor.passes, health.scrubbing.passEndedMilliseconds)
   }
 
-  /// Whether anything is done about damage: not if the book is damaged by design.
-  var looksAfterItself: Bool { configuration.defects.subtracting(.ofHealth).isEmpty }
-
   /// Whether it was told to leave damage as it is for a while.
   public func isPaused(at now: LogicalTime) -> Bool {
     now.monotonicMicroseconds < health.damage.pausedUntilMicroseconds
@@ -42,7 +39,7 @@ extension Replica {
 
   mutating func tickHealth() {
     let micros = now.monotonicMicroseconds
-    guard looksAfterItself, micros >= health.damage.pausedUntilMicroseconds else { return }
+    guard seam(.selfRepair, micros >= health.damage.pausedUntilMicroseconds) else { return }
     judge()
     tickLogRepairs()
     switch health.state {
@@ -64,7 +61,7 @@ extension Replica {
   // MARK: Scrubbing
 
   private mutating func scrub() {
-    guard configuration.scrubMicroseconds > 0, !has(.noScrub) else { return }
+    guard seam(.scrub, configuration.scrubMicroseconds > 0) else { return }
     let whole = orderedLog.engine.scrubUnits
     let units = health.scrubbing.units(
       of: UInt64(whole), passMicroseconds: configuration.scrubMicroseconds, isUrgent: health.disputes.mismatch != nil,
@@ -154,7 +151,7 @@ extension Replica {
     for var contrary in health.disputes.contraries {
       let since = contrary.sinceMicroseconds ?? micros
       contrary.sinceMicroseconds = since
-      if has(.accusesAtOnce) || isAttestedByMajority(contrary.number) {
+      if seam(.accusation, isAttestedByMajority(contrary.number)) {
         accuse(contrary)
         continue
       }

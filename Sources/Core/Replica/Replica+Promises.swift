@@ -28,15 +28,9 @@ extension Replica {
     var actions: [GossipAction] = []
     gossip.heartbeats(
       beat: beat, durable: durable, force: force, needed: needed, isIdle: isIdle, awaited: awaitedEverywhere,
-      clock: clockReading, nowMicroseconds: now.monotonicMicroseconds, &actions)
+      clock: clock.reading, nowMicroseconds: now.monotonicMicroseconds, &actions)
     if !isSilent, gossip.isAskedForSignedHeartbeat { relaySignedHeartbeat(beat: beat, durable: durable, &actions) }
     emit(actions)
-  }
-
-  var clockReading: ClockReading {
-    var reading = clock.reading
-    if has(.startsByClocks) { reading.leadMilliseconds = 0 }
-    return reading
   }
 
   /// This node's own acks count from here on as well, unless it has stopped to ack.
@@ -90,7 +84,7 @@ extension Replica {
       orderedLog.tentative <= Self.tentativeEntriesHurried, let beat = promise(isHurried: true)
     else { return }
     own.lastBeat = beat
-    for peer in authors { gossip.tell(beat, to: peer, clock: clockReading, &actions) }
+    for peer in authors { gossip.tell(beat, to: peer, clock: clock.reading, &actions) }
   }
 
   // MARK: Stamps that somebody waits for
@@ -127,7 +121,7 @@ extension Replica {
     beat: Beat?, durable: [(origin: OriginIndex, head: Head)], _ actions: inout [GossipAction]
   ) {
     gossip.relaySignedHeartbeat(
-      beat: beat, durable: durable, clock: clockReading, nowMicroseconds: now.monotonicMicroseconds, &actions
+      beat: beat, durable: durable, clock: clock.reading, nowMicroseconds: now.monotonicMicroseconds, &actions
     ) { [signatures, cluster = configuration.cluster] heartbeat in
       signatures.sign(SignedHeartbeat.signedBytes(heartbeat, cluster: cluster))
     }

@@ -203,7 +203,7 @@ extension Replica {
   /// it is a member that means to stay one, its book has what was there before it joined, and what it took as another
   /// one before has been sent again.
   var isReady: Bool {
-    (health.state.serves || has(.servesWhileRebuilding)) && mayWrite && clock.median.isSet
+    seam(.serving, health.state.serves) && mayWrite && clock.median.isSet
       && !membership.isLeaving && !membership.isApplyingBase && own.voidTails.isDone
   }
 
@@ -233,9 +233,6 @@ extension Replica {
 
   /// Origins that are known.
   package var originCount: Int { orderedLog.logs.count }
-
-  /// What it does wrong on purpose.
-  package var defects: Defects { configuration.defects }
 
   /// Hash with which an origin's chain starts.
   package func chainStart(of origin: OriginIndex) -> Hash256 {

@@ -15,9 +15,7 @@ extension Replica {
     health.bookRepair.made = nil
     if purpose == .check { health.state = .suspect }
     let good = purpose == .check ? newestAttestedByMajority : health.bookRepair.lastGood
-    var bases = snapshots.kept.filter {
-      has(.believesRebuild) || $0.number <= good && $0.entries <= finalEntries
-    }
+    var bases = snapshots.kept.filter { seam(.rebuildBase, $0.number <= good && $0.entries <= finalEntries) }
     if purpose == .repair {
       // What failed once is tried from further back.
       bases.removeLast(min(bases.count, Int(health.bookRepair.attempts)))
@@ -117,7 +115,7 @@ extension Replica {
     let difference = rebuilt.difference
     let areTablesWrong = rebuilt.firstDiffering != nil || rebuilt.keeper.fillsSoFar() != audit.checkpoints.fillsSoFar()
     let missed = areTablesWrong ? audit.fills.firstMissing(of: rebuilt.ledger) : nil
-    if !has(.rebuildsNothing) {
+    if seam(.rebuiltBook, true) {
       // Later ones may be the damaged book's, even where a majority attests their checkpoints: a kept hash hides a
       // flipped bit, bytes do not. The log has just been read from here on, so they are not needed.
       effects.append(.dropSnapshots(after: rebuilt.baseNumber))
@@ -153,7 +151,7 @@ extension Replica {
     awaitProof()
     health.disputes.contraries.removeAll()
     for difference in rebuilt.differences { note(difference) }
-    if has(.believesRebuild) || has(.rebuildsNothing) { becomeSound() }
+    if !seam(.rebuildProof, true) { becomeSound() }
   }
 
   /// What the own log says already is not said again, unless it was wrong.

@@ -294,7 +294,7 @@ extension Replica {
     let info = state.info
     snapshots.restoredEntries = info.entries
     audit.checkpoints.restore(state)
-    if !has(.snapshotForgetsFills) { audit.fills.restore(state.homes) }
+    if seam(.snapshotFills, true) { audit.fills.restore(state.homes) }
     clock.merge(state.engine.newestKey.stamp)
     let (bases, fills, orders) = (state.bases, audit.checkpoints.fills, state.finalOrders)
     orderedLog.restore(state.takeEngine(), bases: bases, fills: fills, orders: orders)

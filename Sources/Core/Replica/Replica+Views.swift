@@ -80,7 +80,7 @@ extension Replica {
   }
 
   /// Whether beats and acks have stopped: the view is being changed.
-  var hasPromisedToChange: Bool { views.isWedged && !has(.noWedge) }
+  var hasPromisedToChange: Bool { seam(.silence, views.isWedged) }
 
   // MARK: Origins
 
@@ -285,7 +285,7 @@ extension Replica {
   /// This node writes as `me` from here on.
   mutating func becomeMember(_ me: OriginIndex) {
     own.begin(me, after: orderedLog[me].held.sequence)
-    if !has(.noFloor) { clock.merge(views.value.floor) }
+    clock.merge(seam(.floor, views.value.floor))
     signOwnAddresses(as: me)
     // It knows of nobody yet that is silent, so it would never say of anybody that he is heard again.
     membership.detector = FailureDetector(

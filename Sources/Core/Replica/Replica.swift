@@ -20,6 +20,7 @@ public struct Replica: ~Copyable {
   static let tentativeEntriesHurried: UInt64 = 8
 
   let configuration: ReplicaConfiguration
+  package let seam: Seam
   let signatures: any Signatures
   let sha = SHA256()
   var generator: SeededGenerator
@@ -66,22 +67,23 @@ public struct Replica: ~Copyable {
     arrivals: ArrivalHistory = ArrivalHistory()
   ) {
     self.configuration = configuration
+    seam = configuration.seam
     self.arrivals = arrivals
     self.signatures = signatures
     generator = SeededGenerator(seed: configuration.seed)
     var changing = ViewChange.Configuration(cluster: configuration.cluster, seed: generator.next())
-    changing.defects = configuration.viewDefects
+    changing.seam = seam
     changing.isFirstStart = configuration.clockCeiling == .zero
     views = ViewChange(configuration: changing, signatures: signatures, records: configuration.records)
     me = views.me
     view = views.view
     register = views.register
     gossip = Gossip(
-      me: views.me, view: views.view, origins: 0, configuration: configuration.gossip, seed: generator.next())
-    clock = NodeClock(
-      ceiling: configuration.clockCeiling, forgetsCeiling: configuration.defects.contains(.startsByClocks))
+      me: views.me, view: views.view, origins: 0, configuration: configuration.gossip, seed: generator.next(),
+      seam: seam)
+    clock = NodeClock(ceiling: configuration.clockCeiling, seam: seam)
     own = OwnLog(views.me, configuration.records.resubmission)
-    if me != nil, configuration.ahead == me, !configuration.defects.contains(.continuesTerm) { own.term = .over() }
+    if me != nil, configuration.ahead == me { own.term = .over() }
     commits = Commits(durableCeiling: configuration.clockCeiling)
     audit = AuditTrail(cluster: configuration.cluster)
     snapshots = Snapshots(kept: configuration.snapshots)
@@ -89,7 +91,7 @@ public struct Replica: ~Copyable {
     membership = MembershipState(name: configuration.name)
     equivocations = Equivocations(proofs: configuration.equivocations)
     health = HealthRecord(findings: configuration.findings)
-    orderedLog.engine.defects = configuration.defects
+    orderedLog.engine.seam = seam
     orderedLog.retainedBatchesMax = configuration.retainedBatchesMax
     grow(views.register)
     for place in register.origins.indices { noteCut(OriginIndex(UInt32(place)), views.value) }
@@ -107,7 +109,7 @@ public struct Replica: ~Copyable {
     case .tick, .recovered: clock.median.update(view, me: me, clocks)
     default: break
     }
-    clock.show(clocks, trustsOwn: configuration.defects.contains(.ownClockAlone))
+    clock.show(clocks)
     isTurnDue = isTurnDue || input.asksForTurn
     switch input {
     case .recover(let batch): recover(batch)

@@ -49,9 +49,7 @@ public struct ReplicaConfiguration: Sendable {
   public var findings = FindingLog()
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
-  /// None, but in tests of the simulator.
-  package var defects: Defects = [] { didSet { gossip.defects = defects } }
-  package var viewDefects: ViewDefects = []
+  package var seam = Seam()
 
   public init(
     cluster: Hash256, records: ViewRecords, name: String, listenAddress: String, seeds: [String],

@@ -155,13 +155,13 @@ extension Replica {
 
   mutating func recoverVoid(_ batch: Batch) {
     precondition(!orderedLog.hasRecovered)
-    if !has(.forgetsVoidTail) { own.voidTails.recover(batch) }
+    if seam(.voidTail, true) { own.voidTails.recover(batch) }
   }
 
   /// After the log has been read.
   mutating func noticeLostVoidTail() {
     let missing = own.voidTails.missing
-    guard missing > 0, !has(.forgetsVoidTail), let origin = own.voidTails.origin else { return }
+    guard seam(.voidTail, missing > 0), let origin = own.voidTails.origin else { return }
     notify(.voidTailLost(origin, entries: missing))
   }
 
@@ -215,7 +215,7 @@ extension Replica {
     switch command {
     case .order(var order):
       guard order.isResubmittable else { return .rejected }
-      if order.firstDot.isNone, !has(.forgetsFirstDot) { order.firstDot = dot }
+      if seam(.firstDot, order.firstDot.isNone) { order.firstDot = dot }
       return .again(.order(order))
     case .cancel(var cancel):
       if case .dot(let target) = cancel.target { cancel.target = .dot(own.voidTails.firstDot(of: target)) }

@@ -4,10 +4,8 @@ import Membership
 import OrderBook
 import Primitives
 
-/// What simulations and tests ask for: limits, reasons, and defects on purpose.
+/// Queries that the simulator's checkers need, and that read the replica's private state.
 extension Replica {
-  // MARK: Limits
-
   /// The first queue that is longer than it may be; nil if all are within their limits.
   ///
   /// For tests and simulations: each queue is bounded where it grows, and this looks whether that holds.
@@ -57,49 +55,5 @@ extension Replica {
       let dot = orderedLog.tail[index].dot
       return orderedLog[dot.origin].entry(at: dot.sequence).map { (dot, $0) }
     }
-  }
-
-  // MARK: Defects
-
-  func has(_ defect: Defects) -> Bool { configuration.defects.contains(defect) }
-
-  /// Whether a rollback is left out: what is late is then applied on top of what is there.
-  mutating func leavesOutRollback() -> Bool {
-    let defects = configuration.defects
-    guard defects.contains(.arrivalOrder) || defects.contains(.dropsRollback) && orderedLog.version % 3 == 0 else {
-      return false
-    }
-    orderedLog.engine.acceptLateEntries()
-    return true
-  }
-
-  /// Whether a fill is left out of what this node publishes.
-  func skips(_ fill: Fill) -> Bool {
-    has(.skipsFill) && fill.taker.origin == me && (fill.maker.sequence &+ fill.taker.sequence) % 200 == 0
-  }
-
-  /// An attestation as this node writes it down.
-  func asSaid(_ attestation: CheckpointAttestation) -> CheckpointAttestation {
-    guard let me else { return attestation }
-    let isBroken = has(.liesInAttestation) && (attestation.number + UInt64(me.value)) % 8 == 0
-    guard isBroken || health.damage.liesNext else { return attestation }
-    var lie = attestation
-    lie.bookHash.word0 ^= 1 << 60
-    return lie
-  }
-}
-
-extension BatchBuilder {
-  /// Canonical bytes of the same entries, but without what icebergs display.
-  func bytesWithoutDisplay() -> [UInt8] {
-    var poorer = BatchBuilder(origin: origin, firstSequence: firstSequence)
-    for var entry in entries {
-      if case .command(.order(var order)) = entry.payload {
-        order.displayLots = 0
-        entry.payload = .command(.order(order))
-      }
-      poorer.append(entry)
-    }
-    return poorer.canonicalBytes()
   }
 }

@@ -1,0 +1,43 @@
+/// Lets a test replace a value that the core has computed.
+///
+/// `seam(.point, value)` returns `value`. A node never installs a hook, so it pays one comparison with nil. Each
+/// replica carries its own seam, so simulations in parallel threads share nothing.
+@usableFromInline package struct Seam: Sendable {
+  /// Names a call of the seam. Search for a name to find its value and context.
+  @usableFromInline package enum Point: Sendable {
+    // The book and the log
+    case keyOrder, tombstone, rollback, batchBytes, finalBook, openCheckpoint, fill, attestation, snapshotFills
+    // Gossip and finality
+    case linkUp, relay, digest, heartbeatView, ackHeld, beatHeld, beatAcked, silence
+    // Time
+    case time, promisedTime, clockReading, floor
+    // View changes
+    case identity, admission, joinMutex, majority, wedge, takeover, round, promises, forks, proposal, adopted
+    case successor, base, quorum, decision, sendAfter
+    // Commits and recovery
+    case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
+    // Health
+    case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
+  }
+
+  /// Returns a replacement of the same type as `value`.
+  @usableFromInline package typealias Hook = @Sendable (_ value: Any, _ context: Any) -> Any
+
+  @usableFromInline let hooks: [Point: Hook]?
+
+  package init(_ hooks: [Point: Hook]? = nil) { self.hooks = hooks }
+
+  /// - Parameter context: extra input for a hook; evaluated only if there is one.
+  @inlinable @inline(__always) package func callAsFunction<Value>(
+    _ point: Point, _ value: Value, with context: @autoclosure () -> Any = ()
+  ) -> Value {
+    hooks == nil ? value : intercept(point, value, context)
+  }
+
+  @usableFromInline @inline(never) func intercept<Value>(_ point: Point, _ value: Value, _ context: () -> Any) -> Value
+  {
+    guard let hook = hooks?[point] else { return value }
+    guard let result = hook(value, context()) as? Value else { preconditionFailure("a hook keeps the value's type") }
+    return result
+  }
+}
