@@ -41,9 +41,7 @@ extension Runtime {
     for damage in report.damages {
       // A node fetches what a view rests on before it stores that view. After a crash between the two, the start of a
       // new origin's chain is not known, so its first batch cannot be checked. Nothing of it was acknowledged.
-      let isEarly =
-        damage.origin.int >= settings.records.view.value.origins.count && damage.sequence == 1
-        && damage.kind == .hashMismatch
+      let isEarly = damage.origin.int >= settings.records.view.value.origins.count && damage.isAtChainStart
       host.noticed(isEarly ? .earlyBatches(damage.origin, count: damage.batchesLost) : .logDamaged(damage))
     }
     var lost = report.damages.map { LogHole(cutOffBy: $0) }

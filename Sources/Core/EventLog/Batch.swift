@@ -37,6 +37,7 @@ public final class Batch: Sendable {
   public var lastStamp: Stamp { entries.stamp(at: entries.count - 1) }
   public var firstKey: OrderKey { OrderKey(stamp: firstStamp, origin: origin) }
   public var lastKey: OrderKey { OrderKey(stamp: lastStamp, origin: origin) }
+  public var head: Head { Head(sequence: lastSequence, hash: hash) }
 
   /// The batch as it travels and as it is kept: `SealedBatch` with these fields.
   public var sealed: SealedBatch { SealedBatch(bytes: bytes, view: view, signature: signature) }

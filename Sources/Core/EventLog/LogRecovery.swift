@@ -2,20 +2,20 @@ import Primitives
 
 /// Why a log cannot be recovered.
 public enum LogRecoveryError<Failure: Error>: Error {
-  /// This node's own log is damaged. It may have told others more than it still has, so it must not go on.
+  /// This node's own log is damaged. The node may have sent more than it still has, so it must not start.
   case damagedOwnLog(LogDamage)
-  /// An intact batch holds something that this version does not know: it was written by a newer one.
+  /// A newer version wrote an intact batch that this version cannot decode.
   case unknownEntry(origin: OriginIndex, sequence: UInt64, detail: CodecError)
   case source(Failure)
 }
 
 extension LogRecoveryError: Equatable where Failure: Equatable {}
 
-/// Reads a stored log back, whoever keeps it, in order of (first stamp, origin), and checks every batch of it.
+/// Reads a stored log in order of (first stamp, origin) and checks every batch.
 ///
-/// A batch that is not what was written is damage: that batch and everything after it of its origin is not delivered,
-/// since peers have it and an origin's log can only be continued where it is whole. Damage to the own log is an error;
-/// so is an intact batch of a newer version, because to drop that would be to lose acknowledged entries.
+/// It stops reading an origin at the first damaged batch: peers have the rest, and a log can only continue where it is
+/// intact. Damage to the node's own log is an error. So is an intact batch of a newer version, because dropping it
+/// would lose acknowledged entries.
 ///
 /// ```swift
 /// var recovery = try LogRecovery(source, own: me, chainStart: { starts[$0.int] })
@@ -23,27 +23,41 @@ extension LogRecoveryError: Equatable where Failure: Equatable {}
 /// recovery.report
 /// ```
 ///
-/// Nothing is deleted here. Whoever continues the log MUST first delete each damaged origin's rows from the damage's
-/// `sequence` on, and only after `next` has given nil: after an error all rows stay, as evidence.
+/// It deletes nothing. Before the caller appends to a damaged log, it MUST delete that origin's rows from the damage's
+/// `sequence` on, and only after `next` has returned nil: after an error all rows stay, as evidence.
 public struct LogRecovery<Source: LogSource> {
-  /// Places of an origin in memory; besides them there is one batch.
+  /// Index entries of one origin that are held in memory.
   public static var placesMax: Int { 256 }
 
   public typealias Failure = LogRecoveryError<Source.Failure>
 
-  /// What was found so far; of the whole log when `next` has given nil.
+  /// Covers the whole log once `next` has returned nil.
   public private(set) var report = RecoveryReport()
   private let source: Source
   private let own: OriginIndex?
   private let sha: SHA256
-  private var merge = LogMerge()
-  /// Stands after the batch that was delivered last, and joins the merge before the next one.
-  private var delivered: LogCursor?
+  /// Sorted by descending key. Merging here spares the log an index on stamps, which would cost every commit a page.
+  private var cursors: [Cursor] = []
+  /// The cursor that delivered the last batch. It rejoins `cursors` before the next one.
+  private var delivered: Cursor?
+
+  /// The position in one origin's log.
+  private struct Cursor {
+    let origin: OriginIndex
+    /// The end of the last intact batch.
+    var head: Head
+    /// The next index entries. Never empty while the cursor is in `cursors`.
+    var places: ArraySlice<LogPlace> = []
+    /// The first sequence of the last entry that was read from the index.
+    var lastPlace: UInt64
+
+    var key: OrderKey { OrderKey(stamp: places[places.startIndex].firstStamp, origin: origin) }
+  }
 
   /// - Parameters:
-  ///   - own: this node's present origin; nil if it has none yet.
-  ///   - chainStart: hash with which an origin's chain starts; `HashChain.start`. Asked once for each origin.
-  ///   - base: by place, after which head an origin's log is read; what lies below is not looked at.
+  ///   - own: this node's current origin; nil if it has none yet.
+  ///   - chainStart: gives `HashChain.start`; called at most once for each origin.
+  ///   - base: for each origin, the head after which reading starts.
   /// - Throws: `source`.
   public init(
     _ source: Source, own: OriginIndex? = nil, chainStart: (OriginIndex) -> Hash256, base: [LogBase] = [],
@@ -56,32 +70,32 @@ public struct LogRecovery<Source: LogSource> {
     do throws(Source.Failure) { origins = try source.origins() } catch { throw .source(error) }
     for origin in origins {
       let isBased = origin.int < base.count && base[origin.int].head.sequence > 0
-      var cursor = LogCursor(
-        origin: origin, head: isBased ? base[origin.int].head : Head(sequence: 0, hash: chainStart(origin)))
-      try refill(&cursor)
-      merge.add(cursor)
+      let head = isBased ? base[origin.int].head : Head(sequence: 0, hash: chainStart(origin))
+      var cursor = Cursor(origin: origin, head: head, lastPlace: head.sequence)
+      if try refill(&cursor) { cursors.append(cursor) }
     }
+    cursors.sort { $0.key > $1.key }
   }
 
-  /// The next intact batch; nil when there is none left.
-  /// - Throws: after it has thrown, the recovery has ended.
-  /// - Complexity: O(bytes + log origins), and a read of places every `placesMax` batches of an origin.
+  /// The next intact batch; nil when none is left.
+  /// - Throws: an error ends the recovery.
+  /// - Complexity: O(bytes + origins that wrote at the same time), and an index read every `placesMax` batches.
   public mutating func next() throws(Failure) -> Batch? {
-    if var cursor = delivered {
-      delivered = nil
-      if cursor.isUsedUp { try refill(&cursor) }
-      merge.add(cursor)
+    if var cursor = delivered.take(), try refill(&cursor) {
+      let key = cursor.key
+      cursors.insert(cursor, at: (cursors.lastIndex { $0.key > key } ?? -1) + 1)
     }
-    while var cursor = merge.popFirst() {
-      switch try check(cursor) {
-      case .batch(let batch):
+    while var cursor = cursors.popLast() {
+      let place = cursor.places.removeFirst()
+      switch try verdict(at: place, cursor) {
+      case .intact(let batch):
         report.batches += 1
         report.entries += UInt64(batch.entries.count)
-        cursor.advance(Head(sequence: batch.lastSequence, hash: batch.hash))
+        cursor.head = batch.head
         delivered = cursor
         return batch
-      case .damaged(let kind):
-        try add(LogDamage(origin: cursor.origin, sequence: cursor.head.sequence + 1, kind: kind))
+      case .wrongColumn(_, let name, _, _): try record(.column(name), at: cursor)
+      case .damaged(let kind): try record(kind, at: cursor)
       case .unknown(let detail):
         throw .unknownEntry(origin: cursor.origin, sequence: cursor.head.sequence + 1, detail: detail)
       }
@@ -89,17 +103,31 @@ public struct LogRecovery<Source: LogSource> {
     return nil
   }
 
-  /// Reads the next places from the index alone.
-  private func refill(_ cursor: inout LogCursor) throws(Failure) {
+  /// Reads more of the index if the cursor has run out.
+  /// - Returns: false at the end of the origin's log.
+  private func refill(_ cursor: inout Cursor) throws(Failure) -> Bool {
+    guard cursor.places.isEmpty else { return true }
     do throws(Source.Failure) {
-      cursor.refill(try source.places(of: cursor.origin, after: cursor.lastPlace, max: Self.placesMax))
+      cursor.places = try source.places(of: cursor.origin, after: cursor.lastPlace, max: Self.placesMax)[...]
     } catch {
       throw .source(error)
     }
+    guard let last = cursor.places.last else { return false }
+    cursor.lastPlace = last.firstSequence
+    return true
   }
 
-  private mutating func add(_ damage: LogDamage) throws(Failure) {
-    var damage = damage
+  private func verdict(at place: LogPlace, _ cursor: Cursor) throws(Failure) -> LogRow.Verdict {
+    guard place.firstSequence == cursor.head.sequence + 1 else {
+      return .damaged(.outOfChain(found: place.firstSequence))
+    }
+    let row: LogRow?
+    do throws(Source.Failure) { row = try source.row(place) } catch { throw .source(error) }
+    return row?.verdict(in: cursor.origin, after: cursor.head.hash, at: place, sha) ?? .damaged(.column("rowid"))
+  }
+
+  private mutating func record(_ kind: LogDamage.Kind, at cursor: Cursor) throws(Failure) {
+    var damage = LogDamage(origin: cursor.origin, sequence: cursor.head.sequence + 1, kind: kind)
     do throws(Source.Failure) {
       (damage.batchesLost, damage.entriesLost) = try source.extent(of: damage.origin, from: damage.sequence)
     } catch {
@@ -108,54 +136,5 @@ public struct LogRecovery<Source: LogSource> {
     if damage.origin == own { throw .damagedOwnLog(damage) }
     report.damages.append(damage)
     report.damages.sort { $0.origin < $1.origin }
-  }
-
-  // MARK: One batch
-
-  private func check(_ cursor: LogCursor) throws(Failure) -> LogRow.Reading {
-    let place = cursor.place
-    guard place.firstSequence == cursor.head.sequence + 1 else {
-      return .damaged(.outOfChain(found: place.firstSequence))
-    }
-    let found: LogRow?
-    do throws(Source.Failure) { found = try source.row(place) } catch { throw .source(error) }
-    guard let row = found else { return .damaged(.column("rowid")) }
-    return row.read(at: place, of: cursor.origin, after: cursor.head, sha)
-  }
-}
-
-extension LogRow {
-  enum Reading {
-    case batch(Batch)
-    case damaged(LogDamage.Kind)
-    /// Intact, but of a later version.
-    case unknown(CodecError)
-  }
-
-  /// Holds bytes, hash and columns against each other and against the log before them; the signature is not checked.
-  func read(at place: LogPlace, of origin: OriginIndex, after head: Head, _ sha: SHA256) -> Reading {
-    guard let hash, let signature else { return .damaged(.column("hash, signature")) }
-    let sealed = SealedBatch(bytes: bytes, view: view, signature: signature)
-    let batch: Batch
-    do throws(CodecError) {
-      batch = try Batch.decode(sealed, previous: head.hash, sha)
-    } catch {
-      if case .unknown = error, HashChain.link(previous: head.hash, bytes: bytes, sha) == hash {
-        return .unknown(error)
-      }
-      return .damaged(.undecodable(error))
-    }
-    guard batch.hash == hash else { return .damaged(.hashMismatch) }
-    // The columns are for people, indexes and heads; a batch speaks for itself.
-    guard self.origin == Int64(batch.origin.value), batch.origin == origin else { return .damaged(.column("origin")) }
-    guard batch.firstSequence == head.sequence + 1, firstSequence == batch.firstSequence else {
-      return .damaged(.column("first_sequence"))
-    }
-    guard lastSequence == batch.lastSequence else { return .damaged(.column("last_sequence")) }
-    guard firstStamp == batch.firstStamp, place.firstStamp == batch.firstStamp else {
-      return .damaged(.column("first_stamp"))
-    }
-    guard lastStamp == batch.lastStamp else { return .damaged(.column("last_stamp")) }
-    return .batch(batch)
   }
 }

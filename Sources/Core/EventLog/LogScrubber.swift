@@ -88,24 +88,12 @@ public struct LogScrubber: Sendable {
     /// continues it.
     var last: LogRow?
 
-    init(_ head: Head) {
-      self.head = head
-      place = head.sequence
-    }
-
-    mutating func pass(_ row: LogRow, _ hash: Hash256) {
-      head = Head(sequence: row.lastSequence, hash: hash)
-      place = row.firstSequence
-      hole = nil
-      last = nil
-    }
-
     /// The row at a place is a part of the hole, or not proven yet.
     mutating func lose(_ row: LogRow?, at place: LogPlace) {
       self.place = place.firstSequence
       last = row
       last?.bytes = []
-      head = Head(sequence: row?.lastSequence ?? place.firstSequence, hash: row?.hash ?? .zero)
+      head = row?.head ?? Head(sequence: place.firstSequence, hash: .zero)
     }
   }
 
@@ -140,8 +128,8 @@ public struct LogScrubber: Sendable {
         continue
       }
       let begin = start(origin)
-      var cursor = self.cursor ?? Cursor(begin)
-      if cursor.place < begin.sequence { cursor = Cursor(begin) }
+      var cursor = Cursor(head: begin, place: begin.sequence)
+      if let saved = self.cursor, saved.place >= begin.sequence { cursor = saved }
       if places.isEmpty {
         places = try source.places(of: origin, after: cursor.place, max: Self.placesMax).reversed()
       }
@@ -155,19 +143,18 @@ public struct LogScrubber: Sendable {
       let row = try source.row(place)
       left -= (row?.bytes.count ?? 0) + Self.rowBytes
       bytes += UInt64(row?.bytes.count ?? 0)
-      if let row, let hash = row.hash,
+      if let row, row.hash != nil,
         seam(.storedRow, isProven(row, of: origin, at: place, after: cursor, isSigned, sha), with: cursor.hole != nil)
       {
         if let whole = cursor.hole {
           holes.append(
             LogHole(origin: origin, before: whole, through: place.firstSequence - 1, next: row, end: nil))
         }
-        cursor.pass(row, hash)
-        self.cursor = cursor
+        self.cursor = Cursor(head: row.head, place: row.firstSequence)
         continue
       }
-      // Whoever alters a batch can link it anew, but not sign it: the hole may begin before the place where it shows.
-      if cursor.hole == nil { cursor.hole = try lastSigned(source, origin, begin, through: cursor.place, isSigned) }
+      // An altered batch can be relinked but not signed, so the hole may begin before the row where it shows.
+      cursor.hole = try lastIntact(before: cursor, source, origin, begin, isSigned)
       cursor.lose(row, at: place)
       self.cursor = cursor
     }
@@ -185,12 +172,7 @@ public struct LogScrubber: Sendable {
   ) throws(Source.Failure) -> LogHole? {
     // What was passed may have been cut off since.
     guard cursor.hole != nil || cursor.head != last && cursor.place <= last.sequence else { return nil }
-    let whole: Head
-    if let known = cursor.hole {
-      whole = known
-    } else {
-      whole = try lastSigned(source, origin, begin, through: cursor.place, isSigned)
-    }
+    let whole = try lastIntact(before: cursor, source, origin, begin, isSigned)
     guard whole.sequence < last.sequence else { return nil }
     return LogHole(origin: origin, before: whole, through: last.sequence, next: nil, end: last.hash)
   }
@@ -201,34 +183,41 @@ public struct LogScrubber: Sendable {
     _ row: LogRow, of origin: OriginIndex, at place: LogPlace, after cursor: Cursor,
     _ isSigned: (OriginIndex, LogRow) -> Bool, _ sha: SHA256
   ) -> Bool {
-    guard row.follows(cursor.head, at: place, sha) else { return false }
+    guard place.firstSequence == cursor.head.sequence &+ 1, row.firstSequence == place.firstSequence,
+      row.lastSequence >= row.firstSequence, row.signature != nil, row.isLinked(to: cursor.head.hash, sha)
+    else { return false }
     if cursor.hole != nil, cursor.last.map({ isSigned(origin, $0) }) != true { return false }
-    return !isDue(place) || isSigned(origin, row) && row.isAsWritten(after: cursor.head, at: place, origin, sha)
+    guard isDue(place) else { return true }
+    switch row.verdict(in: origin, after: cursor.head.hash, at: place, sha) {
+    case .intact, .unknown: return isSigned(origin, row)
+    case .wrongColumn, .damaged: return false
+    }
   }
 
   private func isDue(_ place: LogPlace) -> Bool {
     checksAll || (place.firstSequence &+ passes) % Self.passesPerSignature == 0
   }
 
-  /// The end of the last row up to the one at `place` that the author has signed.
+  /// Where the cursor's hole begins: after the last row up to the cursor that its author has signed.
   /// - Complexity: O(log batches) signatures.
-  private func lastSigned<Source: LogSource>(
-    _ source: Source, _ origin: OriginIndex, _ begin: Head, through place: UInt64,
+  private func lastIntact<Source: LogSource>(
+    before cursor: Cursor, _ source: Source, _ origin: OriginIndex, _ begin: Head,
     _ isSigned: (OriginIndex, LogRow) -> Bool
   ) throws(Source.Failure) -> Head {
+    if let known = cursor.hole { return known }
     var whole = begin
     // Batches that begin at `low` or before are signed, those that begin after `high` are not.
     var low = begin.sequence
-    var high = place
+    var high = cursor.place
     while low < high {
       let middle = low + (high - low) / 2
       guard let place = try source.places(of: origin, after: middle, max: 1).first, place.firstSequence <= high else {
         high = middle
         continue
       }
-      if let row = try source.row(place), let hash = row.hash, isSigned(origin, row) {
+      if let row = try source.row(place), row.hash != nil, isSigned(origin, row) {
         low = place.firstSequence
-        whole = Head(sequence: row.lastSequence, hash: hash)
+        whole = row.head
       } else {
         high = place.firstSequence - 1
       }
@@ -239,21 +228,5 @@ public struct LogScrubber: Sendable {
   private mutating func leave() {
     origins.removeLast()
     cursor = nil
-  }
-}
-
-extension LogRow {
-  /// Whether its bytes continue a log that ends with this head, by the hash that is stored.
-  fileprivate func follows(_ head: Head, at place: LogPlace, _ sha: SHA256) -> Bool {
-    place.firstSequence == head.sequence &+ 1 && firstSequence == place.firstSequence && lastSequence >= firstSequence
-      && signature != nil && HashChain.link(previous: head.hash, bytes: bytes, sha) == hash
-  }
-
-  /// Whether its columns are those of its bytes, which continue the chain.
-  fileprivate func isAsWritten(after head: Head, at place: LogPlace, _ origin: OriginIndex, _ sha: SHA256) -> Bool {
-    switch read(at: place, of: origin, after: head, sha) {
-    case .batch, .unknown: true
-    case .damaged: false
-    }
   }
 }

@@ -48,6 +48,11 @@ public struct LogRow: Hashable, Sendable {
       firstStamp: batch.firstStamp, lastStamp: batch.lastStamp, view: batch.view, hash: batch.hash,
       signature: batch.signature, bytes: batch.bytes)
   }
+
+  package var originIndex: OriginIndex { OriginIndex(UInt32(clamping: origin)) }
+  package var head: Head { Head(sequence: lastSequence, hash: hash ?? .zero) }
+  /// Nil if the row has no signature.
+  package var sealed: SealedBatch? { signature.map { SealedBatch(bytes: bytes, view: view, signature: $0) } }
 }
 
 /// A stored log that `LogRecovery` can read: rows, one a batch, found by origin and first sequence.

@@ -2,7 +2,7 @@ import Primitives
 
 /// A part of an origin's log that is not what was written.
 public struct LogDamage: Error, Equatable, Sendable, CustomStringConvertible {
-  public enum Kind: Equatable, Sendable {
+  public enum Kind: Equatable, Sendable, CustomStringConvertible {
     /// The bytes do not have the stored chain hash: a flipped bit in bytes, hash, or an earlier batch's hash.
     case hashMismatch
     case undecodable(CodecError)
@@ -10,6 +10,15 @@ public struct LogDamage: Error, Equatable, Sendable, CustomStringConvertible {
     case outOfChain(found: UInt64)
     /// A column disagrees with the batch's own bytes.
     case column(StaticName)
+
+    public var description: String {
+      switch self {
+      case .hashMismatch: "the batch does not match its stored hash"
+      case .undecodable(let error): "the batch cannot be read (\(error))"
+      case .outOfChain(let found): "the next batch starts at \(found)"
+      case .column(let name): "column \(name) disagrees with the batch"
+      }
+    }
   }
 
   public var origin: OriginIndex
@@ -29,15 +38,11 @@ public struct LogDamage: Error, Equatable, Sendable, CustomStringConvertible {
   }
 
   public var description: String {
-    let what =
-      switch kind {
-      case .hashMismatch: "the batch does not have its stored hash"
-      case .undecodable(let error): "the batch cannot be read (\(error))"
-      case .outOfChain(let found): "the next batch starts at \(found)"
-      case .column(let name): "column \(name) disagrees with the batch"
-      }
-    return "origin \(origin) from sequence \(sequence): \(what); \(batchesLost.counted("batch")) lost"
+    "origin \(origin) from sequence \(sequence): \(kind); \(batchesLost.counted("batch")) lost"
   }
+
+  /// Whether recovery fails this way on an origin whose chain start it does not know.
+  package var isAtChainStart: Bool { sequence == 1 && kind == .hashMismatch }
 }
 
 public struct RecoveryReport: Equatable, Sendable {

@@ -32,8 +32,8 @@ struct LogCheck {
     var head: Head
     /// False after a damaged batch of which no hash is known.
     var isHashKnown: Bool
-    /// Of the batch that ends at the head; nil for a head that the file begins with.
-    var newest: (view: UInt64, signature: Signature)?
+    /// The last row that had a hash and a signature.
+    var newest: LogRow?
     var stamp: Stamp
     /// Up to where everything is as it must be.
     var soundStamp: Stamp
@@ -41,12 +41,8 @@ struct LogCheck {
     var badSignatures: UInt64 = 0
   }
 
-  /// A signature that is to be checked.
-  private struct Job {
-    var batch: Batch
-    var stampBefore: Stamp
-    var message: [UInt8]
-  }
+  /// A decoded batch whose signature has yet to be checked, and the last stamp before it.
+  private typealias Job = (row: LogRow, stampBefore: Stamp)
 
   mutating func run(
     into report: inout VerificationReport, _ progress: (VerificationProgress) -> Void
@@ -88,8 +84,8 @@ struct LogCheck {
       guard let end = rows.last else { break }
       last = end.firstSequence
       var jobs: [Job] = []
-      for row in rows { check(row, &cursor, author, &jobs, into: &report) }
-      if let author { verify(jobs, by: author.publicKey, &cursor, into: &report) }
+      for row in rows { check(row, &cursor, &jobs, into: &report) }
+      if author != nil { verify(jobs, &cursor, into: &report) }
       progress(report.counts.entries)
     }
     compareEnd(&cursor, into: &report)
@@ -121,10 +117,8 @@ struct LogCheck {
 
   // MARK: One batch
 
-  private func check(
-    _ row: LogRow, _ cursor: inout Cursor, _ author: RegisteredOrigin?, _ jobs: inout [Job],
-    into report: inout VerificationReport
-  ) {
+  private func check(_ row: LogRow, _ cursor: inout Cursor, _ jobs: inout [Job], into report: inout VerificationReport)
+  {
     let log = "log of \(file.name(cursor.origin))"
     func note(_ kind: Damage.Kind, found: String? = nil, expected: String? = nil, _ text: String) {
       report.add(
@@ -150,96 +144,66 @@ struct LogCheck {
     defer {
       if cursor.isSound { cursor.soundStamp = cursor.stamp }
     }
-    guard let stored = row.hash, let signature = row.signature else {
-      cursor.head.sequence = max(cursor.head.sequence, row.lastSequence)
-      cursor.isHashKnown = false
-      return spoil(.batchColumn, "hash or signature has another length")
-    }
-    let (previous, link) = link(row, stored, signature, cursor)
-    let stampBefore = cursor.stamp
-    cursor.head = Head(sequence: max(cursor.head.sequence, row.lastSequence), hash: stored)
-    cursor.isHashKnown = true
-    cursor.newest = (row.view, signature)
-    if link != stored {
-      let (kind, text) = blame(row, stored, link, signature)
-      if kind == .batchHash { cursor.head.hash = link }
-      return spoil(kind, found: link.description, expected: stored.description, text)
+    let before = cursor
+    cursor.head = Head(sequence: max(cursor.head.sequence, row.lastSequence), hash: row.head.hash)
+    cursor.isHashKnown = row.hash != nil && row.signature != nil
+    guard cursor.isHashKnown else { return spoil(.batchColumn, "its hash or signature has the wrong length") }
+    cursor.newest = row
+    var verdict = row.verdict(in: cursor.origin, after: before.isHashKnown ? before.head.hash : nil, sha)
+    if case .damaged = verdict, before.isHashKnown, !row.isLinked(to: before.head.hash, sha) {
+      guard isPredecessorDamaged(row, before) else {
+        let link = HashChain.link(previous: before.head.hash, bytes: row.bytes, sha)
+        let (kind, text) = blame(row, link)
+        if kind == .batchHash { cursor.head.hash = link }
+        return spoil(kind, found: link.description, expected: row.head.hash.description, text)
+      }
+      verdict = row.verdict(in: cursor.origin, after: nil, sha)
     }
     let batch: Batch
-    do throws(CodecError) {
-      batch = try Batch.decode(
-        SealedBatch(bytes: row.bytes, view: row.view, signature: signature), previous: previous, sha)
-    } catch {
-      return spoil(.batchBytes, "the bytes cannot be read: \(error)")
-    }
-    if let wrong = wrongColumn(row, batch, cursor.origin) {
-      spoil(.batchColumn, found: wrong.found, expected: wrong.expected, "column \(wrong.name) says otherwise")
-    } else if !Self.isCanonical(batch) {
-      spoil(.batchBytes, "the bytes are not canonical")
-    } else if batch.firstStamp <= stampBefore, stampBefore > .zero {
-      spoil(
-        .batchOrder, found: "\(batch.firstStamp)", expected: "above \(stampBefore)",
-        "its first stamp does not follow the one before")
+    switch verdict {
+    case .damaged(let kind): return spoil(.batchBytes, "\(kind)")
+    case .unknown(let error): return spoil(.batchBytes, "\(LogDamage.Kind.undecodable(error))")
+    case .wrongColumn(let decoded, let name, let found, let expected):
+      batch = decoded
+      spoil(.batchColumn, found: "\(found)", expected: "\(expected)", "\(LogDamage.Kind.column(name))")
+    case .intact(let decoded):
+      batch = decoded
+      if !Self.isCanonical(batch) {
+        spoil(.batchBytes, "the bytes are not canonical")
+      } else if batch.firstStamp <= before.stamp, before.stamp > .zero {
+        spoil(
+          .batchOrder, found: "\(batch.firstStamp)", expected: "above \(before.stamp)",
+          "its first stamp is not after the previous batch")
+      }
     }
     cursor.stamp = batch.lastStamp
     compareDecided(cursor, into: &report)
     if let cut = file.decision?.value.cut(of: cursor.origin), batch.lastSequence > cut {
       note(.beyondEnd, "the log of this origin was sealed at \(cut)")
     }
-    if let author { jobs.append(job(batch, stored, author, after: stampBefore)) }
+    // The author signed the sequences in the bytes, whatever the columns say.
+    var signed = LogRow(batch)
+    signed.hash = row.hash
+    jobs.append((signed, before.stamp))
   }
 
-  private func job(_ batch: Batch, _ hash: Hash256, _ author: RegisteredOrigin, after stamp: Stamp) -> Job {
-    let head = Head(sequence: batch.lastSequence, hash: hash)
-    return Job(
-      batch: batch, stampBefore: stamp,
-      message: HashChain.signedHead(cluster: file.cluster, origin: author.origin, view: batch.view, head: head))
+  /// Whether a broken link is the fault of the previous row: the author signed this row's hash, but not that one's.
+  private func isPredecessorDamaged(_ row: LogRow, _ cursor: Cursor) -> Bool {
+    guard var previous = cursor.newest, file.isSigned(row, by: cursor.origin) else { return false }
+    (previous.lastSequence, previous.hash) = (cursor.head.sequence, cursor.head.hash)
+    return !file.isSigned(previous, by: cursor.origin)
   }
 
-  /// The hash to which a batch's bytes lead, and that of the chain before it.
-  private func link(
-    _ row: LogRow, _ stored: Hash256, _ signature: Signature, _ cursor: Cursor
-  ) -> (previous: Hash256, link: Hash256) {
-    guard cursor.isHashKnown else { return (.zero, stored) }
-    let link = HashChain.link(previous: cursor.head.hash, bytes: row.bytes, sha)
-    if link != stored, let newest = cursor.newest, isSigned(stored, row, signature),
-      !file.isSigned(cursor.head, view: newest.view, newest.signature, by: cursor.origin)
-    {
-      // It follows what its author has signed, and not what stands there now: that is damaged, not this.
-      return (.zero, stored)
+  /// The bytes lead to `link` instead of the stored hash. The author's signature shows which of the two is wrong.
+  private func blame(_ row: LogRow, _ link: Hash256) -> (Damage.Kind, String) {
+    if file.isSigned(row, by: row.originIndex) {
+      return (.batchBytes, "the bytes do not match the stored hash, which their author signed")
     }
-    return (cursor.head.hash, link)
-  }
-
-  /// What is wrong where the bytes do not lead to the stored hash: the author's signature tells.
-  private func blame(
-    _ row: LogRow, _ stored: Hash256, _ link: Hash256, _ signature: Signature
-  ) -> (Damage.Kind, String) {
-    if isSigned(stored, row, signature) {
-      return (.batchBytes, "the bytes are not those whose hash is stored and signed by its author")
-    }
-    return isSigned(link, row, signature)
-      ? (.batchHash, "the stored hash is not what its author signed; the bytes are")
+    var relinked = row
+    relinked.hash = link
+    return file.isSigned(relinked, by: row.originIndex)
+      ? (.batchHash, "the bytes match their author's signature, but the stored hash does not")
       : (.batchBytes, "bytes, stored hash and signature all disagree")
-  }
-
-  private func isSigned(_ hash: Hash256, _ row: LogRow, _ signature: Signature) -> Bool {
-    file.isSigned(
-      Head(sequence: row.lastSequence, hash: hash), view: row.view, signature,
-      by: OriginIndex(UInt32(clamping: row.origin)))
-  }
-
-  private func wrongColumn(
-    _ row: LogRow, _ batch: Batch, _ origin: OriginIndex
-  ) -> (name: String, found: String, expected: String)? {
-    let columns: [(String, UInt64, UInt64)] = [
-      ("origin", UInt64(origin.value), UInt64(batch.origin.value)),
-      ("first_sequence", row.firstSequence, batch.firstSequence),
-      ("last_sequence", row.lastSequence, batch.lastSequence),
-      ("first_stamp", row.firstStamp.value, batch.firstStamp.value),
-      ("last_stamp", row.lastStamp.value, batch.lastStamp.value),
-    ]
-    return columns.first { $0.1 != $0.2 }.map { ($0.0, "\($0.1)", "\($0.2)") }
   }
 
   /// Whether its entries, written again, have the same bytes.
@@ -275,10 +239,11 @@ struct LogCheck {
 
   // MARK: Signatures
 
-  /// Checks signatures, on as many threads as there are.
-  private func verify(
-    _ jobs: [Job], by key: PublicKey, _ cursor: inout Cursor, into report: inout VerificationReport
-  ) {
+  /// Checks signatures on all threads.
+  private func verify(_ jobs: [Job], _ cursor: inout Cursor, into report: inout VerificationReport) {
+    let (origin, threads) = (cursor.origin, threads)
+    // `isSigned` reads only constants of the file.
+    nonisolated(unsafe) let file = file
     let share = (jobs.count + threads - 1) / threads
     var isValid = [Bool](repeating: false, count: jobs.count)
     isValid.withUnsafeMutableBufferPointer { buffer in
@@ -286,7 +251,7 @@ struct LogCheck {
       nonisolated(unsafe) let flags = buffer
       DispatchQueue.concurrentPerform(iterations: threads) { thread in
         for index in min(jobs.count, thread * share)..<min(jobs.count, (thread + 1) * share) {
-          flags[index] = NodeFile.signatures.isValid(jobs[index].batch.signature, of: jobs[index].message, by: key)
+          flags[index] = file.isSigned(jobs[index].row, by: origin)
         }
       }
     }
@@ -301,9 +266,9 @@ struct LogCheck {
       }
       report.add(
         Damage(
-          kind: .signature, origin: cursor.origin, first: job.batch.firstSequence, last: job.batch.lastSequence,
+          kind: .signature, origin: cursor.origin, first: job.row.firstSequence, last: job.row.lastSequence,
           text:
-            "log of \(file.name(cursor.origin)), batch \(job.batch.firstSequence)–\(job.batch.lastSequence): its "
+            "log of \(file.name(cursor.origin)), batch \(job.row.firstSequence)–\(job.row.lastSequence): its "
             + "author has not signed this; the chain was rebuilt from here on, or another key signed"))
     }
   }

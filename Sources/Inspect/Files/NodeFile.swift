@@ -88,14 +88,9 @@ public final class NodeFile {
 
   /// Whether an author has signed a stored batch, as far as its hash column is right.
   public func isSigned(_ row: LogRow, by origin: OriginIndex) -> Bool {
-    guard let hash = row.hash, let signature = row.signature else { return false }
-    return isSigned(Head(sequence: row.lastSequence, hash: hash), view: row.view, signature, by: origin)
-  }
-
-  func isSigned(_ head: Head, view: UInt64, _ signature: Signature, by origin: OriginIndex) -> Bool {
-    guard origin.int < origins.count else { return false }
+    guard row.hash != nil, let signature = row.signature, origin.int < origins.count else { return false }
     let author = origins[origin.int]
-    let message = HashChain.signedHead(cluster: cluster, origin: author.origin, view: view, head: head)
+    let message = HashChain.signedHead(cluster: cluster, origin: author.origin, view: row.view, head: row.head)
     return Self.signatures.isValid(signature, of: message, by: author.publicKey)
   }
 

@@ -144,13 +144,12 @@ public struct StoreInspector {
     guard let author = register[origin] else {
       throw SearchError("origin \(origin) is not in the register: nothing says whose key it has")
     }
-    guard let hash = row.hash, let signature = row.signature else {
+    guard let hash = row.hash, let sealed = row.sealed else {
       throw SearchError("the row of origin \(origin) from sequence \(row.firstSequence) on has no hash or no signature")
     }
     return StoredBatch(
       origin: author.origin, name: author.name, publicKey: author.publicKey, firstSequence: row.firstSequence,
-      lastSequence: row.lastSequence, previous: previous, hash: hash,
-      sealed: SealedBatch(bytes: row.bytes, view: row.view, signature: signature))
+      lastSequence: row.lastSequence, previous: previous, hash: hash, sealed: sealed)
   }
 
   /// The open orders as the audit tables have them.

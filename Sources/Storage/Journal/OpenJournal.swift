@@ -172,12 +172,10 @@ package struct WholeLog: LogSource {
     // The batch before the first that begins later holds the sequence.
     for batch in tail.batches[Swift.max(tail.batches(after: sequence).startIndex, 1) - 1..<tail.batches.count]
     where batch.head.sequence >= sequence {
-      guard batch.place.firstSequence <= last, let row = try row(batch.place), let signature = row.signature else {
-        break
-      }
-      bytes += row.bytes.count
+      guard batch.place.firstSequence <= last, let sealed = try row(batch.place)?.sealed else { break }
+      bytes += sealed.bytes.count
       if !batches.isEmpty, bytes > bytesMax { break }
-      batches.append(SealedBatch(bytes: row.bytes, view: row.view, signature: signature))
+      batches.append(sealed)
     }
     return batches
   }

@@ -144,10 +144,10 @@ extension Store {
     func damage(_ kind: LogDamage.Kind) -> StoreError {
       .damagedBatch(LogDamage(origin: origin, sequence: row.firstSequence, kind: kind))
     }
-    guard let hash = row.hash, let signature = row.signature else { throw damage(.column("hash, signature")) }
-    // The start of a chain is known only after `recover`; without it the first batch is the receiver's to check.
-    if let previous, HashChain.link(previous: previous, bytes: row.bytes, sha) != hash { throw damage(.hashMismatch) }
-    return SealedBatch(bytes: row.bytes, view: row.view, signature: signature)
+    guard row.hash != nil, let sealed = row.sealed else { throw damage(.column("hash, signature")) }
+    // Only `recover` tells the store how a chain starts. Without it, the receiver checks the first batch.
+    if let previous, !row.isLinked(to: previous, sha) { throw damage(.hashMismatch) }
+    return sealed
   }
 
   func hashBefore(_ origin: OriginIndex, _ first: UInt64) throws(StoreError) -> Hash256? {
@@ -211,10 +211,6 @@ extension JournalCommit {
 }
 
 extension LogRow {
-  /// Of a row that was made of a batch.
-  var originIndex: OriginIndex { OriginIndex(UInt32(clamping: origin)) }
-  var head: Head { Head(sequence: lastSequence, hash: hash ?? .zero) }
-
   /// Of the tables `log` and `void_log`, in the order in which a row is read and inserted.
   static let columns = "origin, first_sequence, last_sequence, first_stamp, last_stamp, view, hash, signature, bytes"
 
