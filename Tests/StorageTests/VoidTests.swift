@@ -35,10 +35,10 @@ import Testing
     let store = try directory.open()
     try store.commit(batches: [log.batch(1)])
     let reader = try Store.openReadOnly(directory: directory.path)
-    #expect(reader.storedOrigins == [OriginIndex(1)])
+    #expect(reader.origins() == [OriginIndex(1)])
     try store.commit(batches: [log.batch(2)])
     try reader.refresh()
-    #expect(reader.storedOrigins == [OriginIndex(1), OriginIndex(2)])
+    #expect(reader.origins() == [OriginIndex(1), OriginIndex(2)])
   }
 
   /// What is not sent again is found by the id that its client gave it.

@@ -45,7 +45,7 @@ struct DerivedHistory {
   /// How far each log goes that is believed, by place in the register.
   func held() throws(StoreError) -> VersionVector {
     var held = VersionVector()
-    for origin in file.store.storedOrigins {
+    for origin in file.store.origins() {
       held[origin] = try file.store.run(of: origin, after: .zero, through: end, isDerived: false)?.lastSequence ?? 0
     }
     for (place, base) in file.bases.enumerated() {

@@ -73,7 +73,7 @@ public actor DirectorySource: ReplicaSource {
 
   private func overview() throws -> Overview {
     var final: [UInt64] = []
-    for origin in file.store.storedOrigins {
+    for origin in file.store.origins() {
       let run = try file.store.run(of: origin, after: .zero, through: finalStamp, isDerived: false)
       while final.count <= origin.int { final.append(0) }
       final[origin.int] = run?.lastSequence ?? 0

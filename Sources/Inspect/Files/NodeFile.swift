@@ -133,19 +133,14 @@ public final class NodeFile {
   /// - Returns: what was damaged; the rest of those logs was left out. So were the logs of `earlyOrigins`.
   public func readLog(from bases: [LogBase], _ body: (Batch) throws -> Bool) throws -> [LogDamage] {
     let starts = chainStarts()
-    do {
-      var reader = try StoredLogReader(
-        store, chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases)
-      while let batch = try reader.next(), try body(batch) {}
-      return reader.damages.filter { $0.origin.int < starts.count || $0.sequence > 1 || $0.kind != .hashMismatch }
-    } catch let error as LogRecoveryError<StoreError> {
-      switch error {
-      case .damagedOwnLog(let damage): throw StoreError.damagedOwnLog(damage)
-      case .unknownEntry(let origin, let sequence, let detail):
-        throw StoreError.unknownEntry(origin: origin, sequence: sequence, detail: detail)
-      case .source(let error): throw error
-      }
+    // Errors of `body` are not the store's, and reach the caller unchanged.
+    var failure: (any Error)?
+    let report = try store.readLog(chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases) {
+      do { return try body($0) } catch { failure = error }
+      return false
     }
+    if let failure { throw failure }
+    return report.damages.filter { $0.origin.int < starts.count || !$0.isAtChainStart }
   }
 
   /// Begins to derive the history again.

@@ -29,7 +29,7 @@ public struct StoreInspector {
     case .heads(let after, let through, let isDeep):
       let end = min(through, final)
       var heads: [LogPosition] = []
-      for origin in store.storedOrigins {
+      for origin in store.origins() {
         guard let run = try store.run(of: origin, after: after, through: end, isDerived: isDeep) else { continue }
         if heads.count == Answer.headsMax {
           return .unavailable("more than \(Answer.headsMax) origins have written in that time")

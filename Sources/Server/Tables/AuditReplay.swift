@@ -34,11 +34,11 @@ struct AuditReplay: ~Copyable {
   ) throws -> (run: AppliedRun, isAtEnd: Bool) {
     var recorder = Recorder(position: position)
     // A new one each time: it sees what was written since.
-    var reader = try StoredLogReader(store, chainStart: chainStart, base: bases)
+    var reader = try LogRecovery(store, chainStart: chainStart, base: bases)
     var applied = 0
     while recorder.run.items.count < count, applied < 8 * count {
       let batch = try reader.next()
-      if let damage = reader.damages.first { throw AuditReplayError("it is damaged: \(damage)") }
+      if let damage = reader.report.damages.first { throw AuditReplayError("it is damaged: \(damage)") }
       guard let batch, batch.firstKey <= final else {
         // Nothing that is final comes before what is read later.
         let end = OrderKey(stamp: final.stamp, origin: OriginIndex(final.origin.value + 1))

@@ -13,9 +13,6 @@ public struct StoredRun: Hashable, Sendable {
 
 /// For those who compare this file with another one: answers that are short, whatever there is.
 extension Store {
-  /// Origins of which something is stored, rising.
-  public var storedOrigins: [OriginIndex] { heads.keys.sorted() }
-
   /// Reads again which logs there are and where they begin: a file that a node writes meanwhile has more of them.
   /// - Complexity: O(origins) searches.
   public func refresh() throws(StoreError) {

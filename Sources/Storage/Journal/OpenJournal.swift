@@ -133,14 +133,14 @@ package struct WholeLog: LogSource {
   package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
     let tail = tail(origin)
     let end = tail.tablesEnd
-    let filed = try StoredLog(store: store).places(of: origin, after: sequence, max: max).filter {
+    let filed = try store.places(of: origin, after: sequence, max: max).filter {
       $0.firstSequence <= end
     }
     return filed + tail.batches(after: sequence).prefix(max - filed.count).map(\.place)
   }
 
   package func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
-    guard place.row < 0 else { return try StoredLog(store: store).row(place) }
+    guard place.row < 0 else { return try store.row(place) }
     // It may have been filed since its place was given.
     let origin = OriginIndex(UInt32(clamping: ~place.row))
     if let row = try journal.row(of: origin, first: place.firstSequence) { return row }
@@ -150,7 +150,7 @@ package struct WholeLog: LogSource {
   package func extent(
     of origin: OriginIndex, from sequence: UInt64
   ) throws(StoreError) -> (batches: Int, entries: UInt64) {
-    let filed = try StoredLog(store: store).extent(of: origin, from: sequence)
+    let filed = try store.extent(of: origin, from: sequence)
     let more = tail(origin).batches(after: Swift.max(sequence + filed.entries, 1) - 1)
     guard let last = more.last else { return filed }
     return (filed.batches + more.count, last.head.sequence - sequence + 1)

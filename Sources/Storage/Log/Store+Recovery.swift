@@ -2,53 +2,66 @@ import EventLog
 import Primitives
 
 extension Store {
-  /// Reads the whole log back in order of (first stamp, origin), and checks every batch of it, as `LogRecovery` does.
+  /// Reads and checks the whole log in order of (first stamp, origin), as `LogRecovery` does.
   ///
-  /// Only whole commits are filed, so a row that is not what was written is damage, never a torn tail. The damaged
-  /// batch and everything after it of its origin is not delivered. Of other origins those rows are then moved into
-  /// `void_log`, because peers have them and the log can only be continued where it is whole; of the own origin they
-  /// stay.
+  /// Only whole commits reach the file, so a bad row is damage, never a torn tail. A damaged batch and the rest of its
+  /// log move into `void_log`, because peers have them. The rows of the node's own log stay.
   /// - Parameters:
-  ///   - own: this node's present origin; nil if it has none yet.
-  ///   - chainStart: hash with which an origin's chain starts; `HashChain.start`.
-  ///   - base: by place, up to where a snapshot stands for the log: it is read from there on.
-  ///   - willCut: is told what is damaged before rows are moved: after that no start sees that anything was there. What
-  ///     it writes is on disk first. If it throws, they stay.
-  ///   - body: may use the store for reading. If it throws, recovery ends and nothing is deleted.
-  /// - Throws: `damagedOwnLog`; `unknownEntry` if an intact batch was written by a newer version; `corrupt`;
-  ///   `endedByCaller` with what `body` threw, unless that is a `StoreError`.
-  /// - Complexity: O(bytes + batches × log origins); memory for 256 places per origin and one batch.
+  ///   - own: this node's current origin; nil if it has none yet.
+  ///   - chainStart: gives `HashChain.start`.
+  ///   - base: for each origin, the end of the snapshot; reading starts there.
+  ///   - willCut: learns of the damage before the rows move, after which no restart can see it. Its writes reach the
+  ///     disk first. If it throws, the rows stay.
+  ///   - body: may read from the store. If it throws, recovery ends and nothing is deleted.
+  /// - Throws: `damagedOwnLog`; `unknownEntry` if a newer version wrote an intact batch; `corrupt`; `endedByCaller`
+  ///   with the error of `body`, unless that is a `StoreError`.
+  /// - Complexity: O(bytes); memory for 256 index entries per origin and one batch.
   public func recover(
     own: OriginIndex? = nil, willCut: ([LogDamage]) throws(StoreError) -> Void = { _ in },
     chainStart: (OriginIndex) -> Hash256, base: [LogBase] = [], _ body: (Batch) throws -> Void
   ) throws(StoreError) -> RecoveryReport {
     for origin in heads.keys { chainStarts[origin] = chainStart(origin) }
     if !isReadOnly { try cover(base) }
-    var report: RecoveryReport
-    do throws(LogRecoveryError<StoreError>) {
-      let starts = chainStarts
-      var recovery = try LogRecovery(
-        StoredLog(store: self), own: own, chainStart: { starts[$0] ?? .zero }, base: base, sha)
-      while let batch = try recovery.next() { try deliver(batch, body) }
-      report = recovery.report
-    } catch {
+    var report = try readLog(own: own, chainStart: { chainStarts[$0] ?? .zero }, base: base) { batch in
+      try body(batch)
+      return true
+    }
+    guard !report.damages.isEmpty, !isReadOnly else { return report }
+    try willCut(report.damages)
+    try write {
+      for damage in report.damages {
+        let isEarly = chainStarts[damage.origin] == .zero && damage.isAtChainStart
+        try setAside(damage.origin, from: damage.sequence, isEarly ? .early : .damaged)
+      }
+    }
+    try loadHeads()
+    report.areDamagedRowsDeleted = true
+    return report
+  }
+
+  /// Reads the log as `recover` does, but changes nothing.
+  /// - Parameter body: returns false to stop.
+  package func readLog(
+    own: OriginIndex? = nil, chainStart: (OriginIndex) -> Hash256, base: [LogBase], _ body: (Batch) throws -> Bool
+  ) throws(StoreError) -> RecoveryReport {
+    do {
+      var recovery = try LogRecovery(self, own: own, chainStart: chainStart, base: base, sha)
+      while let batch = try recovery.next(), try body(batch) {}
+      return recovery.report
+    } catch let error as LogRecoveryError<StoreError> {
       switch error {
       case .damagedOwnLog(let damage): throw .damagedOwnLog(damage)
       case .unknownEntry(let origin, let sequence, let detail):
         throw .unknownEntry(origin: origin, sequence: sequence, detail: detail)
       case .source(let error): throw error
       }
+    } catch {
+      throw error as? StoreError ?? .endedByCaller(message: "\(error)")
     }
-    if !report.damages.isEmpty && !isReadOnly {
-      try willCut(report.damages)
-      try delete(report.damages)
-      report.areDamagedRowsDeleted = true
-    }
-    return report
   }
 
-  /// Logs go on from where the snapshot ends, even if the file has lost batches before that: the scrubber finds that
-  /// they are gone, and has them fetched.
+  /// Lets each log continue from the end of the snapshot, even if the file has lost earlier batches. The scrubber finds
+  /// those and has them fetched.
   package func cover(_ base: [LogBase]) throws(StoreError) {
     covered = [:]
     for (place, base) in base.enumerated() where base.head.sequence > 0 {
@@ -57,28 +70,8 @@ extension Store {
     try loadHeads()
   }
 
-  private func deliver(_ batch: Batch, _ body: (Batch) throws -> Void) throws(LogRecoveryError<StoreError>) {
-    do {
-      try body(batch)
-    } catch let error as StoreError {
-      throw .source(error)
-    } catch {
-      throw .source(.endedByCaller(message: "\(error)"))
-    }
-  }
+  // MARK: Scrubbing and repair
 
-  private func delete(_ damages: [LogDamage]) throws(StoreError) {
-    try write {
-      for damage in damages {
-        let isEarly = chainStarts[damage.origin] == .zero && damage.sequence == 1 && damage.kind == .hashMismatch
-        try setAside(damage.origin, from: damage.sequence, isEarly ? .early : .damaged)
-      }
-    }
-    try loadHeads()
-  }
-}
-
-extension Store {
   /// Goes on with a scrub of the stored log.
   /// - Parameters:
   ///   - start: where an origin's log begins.
@@ -92,8 +85,7 @@ extension Store {
     let isReading = !database.isInTransaction
     if isReading { try database.run("BEGIN") }
     defer { if isReading { try? database.run("COMMIT") } }
-    return try scrubber.step(
-      StoredLog(store: self), start: start, end: { heads[$0] }, isSigned: isSigned, bytesMax: bytesMax, sha)
+    return try scrubber.step(self, start: start, end: { heads[$0] }, isSigned: isSigned, bytesMax: bytesMax, sha)
   }
 
   /// Puts batches where a part of the log is damaged, if they fill it, in one transaction that is on disk when this
@@ -120,45 +112,20 @@ extension Store {
       try insert(batches.filter { !sound.contains($0.firstSequence) }.map { LogRow($0) })
     }
     // At the end of a log, what was there may have had another hash.
-    if let last = batches.last, heads[hole.origin]?.sequence == last.lastSequence {
-      heads[hole.origin] = Head(sequence: last.lastSequence, hash: last.hash)
-    }
+    if let last = batches.last, heads[hole.origin]?.sequence == last.lastSequence { heads[hole.origin] = last.head }
     return true
   }
 }
 
-/// Reads the stored log beside other work, a batch at a time, checked as `Store.recover` does. Nothing is deleted.
-///
-/// What is appended while it reads may be read or not; what it has begun with MUST NOT change.
-public struct StoredLogReader {
-  private var recovery: LogRecovery<StoredLog>
+/// The table `log`, unchecked.
+extension Store: LogSource {
+  public typealias Failure = StoreError
 
-  /// - Parameters:
-  ///   - chainStart: hash with which an origin's chain starts.
-  ///   - base: by place, after which head an origin's log is read.
-  /// - Throws: `StoreError` if the store cannot be read.
-  public init(
-    _ store: Store, chainStart: (OriginIndex) -> Hash256, base: [LogBase]
-  ) throws(LogRecoveryError<StoreError>) {
-    recovery = try LogRecovery(StoredLog(store: store), chainStart: chainStart, base: base)
-  }
+  /// Ascending.
+  public func origins() -> [OriginIndex] { heads.keys.sorted() }
 
-  /// The next intact batch in order of (first stamp, origin); nil when there is none left.
-  /// - Throws: what could not be read, or is of a newer version; then the reading has ended.
-  public mutating func next() throws(LogRecoveryError<StoreError>) -> Batch? { try recovery.next() }
-
-  /// What is damaged, as far as was read.
-  public var damages: [LogDamage] { recovery.report.damages }
-}
-
-/// The table `log` as a recovery reads it.
-struct StoredLog: LogSource {
-  let store: Store
-
-  func origins() throws(StoreError) -> [OriginIndex] { store.heads.keys.sorted() }
-
-  func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
-    try store.database.rows(
+  public func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
+    try database.rows(
       """
       SELECT rowid, first_sequence, first_stamp FROM log INDEXED BY log_by_origin
       WHERE origin = ?1 AND first_sequence > ?2 ORDER BY first_sequence LIMIT ?3
@@ -166,12 +133,14 @@ struct StoredLog: LogSource {
     ) { LogPlace(row: $0.int(0), firstSequence: $0.bits(1), firstStamp: $0.stamp(2)) }
   }
 
-  func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
-    try store.database.first("SELECT \(LogRow.columns) FROM log WHERE rowid = ?", [place.row]) { LogRow($0) }
+  public func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
+    try database.first("SELECT \(LogRow.columns) FROM log WHERE rowid = ?", [place.row]) { LogRow($0) }
   }
 
-  func extent(of origin: OriginIndex, from sequence: UInt64) throws(StoreError) -> (batches: Int, entries: UInt64) {
-    try store.database.first(
+  public func extent(
+    of origin: OriginIndex, from sequence: UInt64
+  ) throws(StoreError) -> (batches: Int, entries: UInt64) {
+    try database.first(
       """
       SELECT count(*), coalesce(max(last_sequence) - ?2 + 1, 0) FROM log WHERE origin = ?1 AND first_sequence >= ?2
       """, [origin, Int64(clamping: sequence)]
