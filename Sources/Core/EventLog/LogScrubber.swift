@@ -1,59 +1,5 @@
 import Primitives
 
-/// A part of a stored log that is damaged or gone, between two ends that are known.
-///
-/// It may be one batch or the whole log: what lies between is fetched again.
-public struct LogHole: Hashable, Sendable {
-  public var origin: OriginIndex
-  /// End of the last batch before it.
-  public var before: Head
-  public var through: UInt64
-  /// The batch after it, which is as it was written; nil if the hole is at the end.
-  public var next: LogRow?
-  /// Of the chain at the end of the log, if the hole is there and the end is known.
-  public var end: Hash256?
-
-  public init(origin: OriginIndex, before: Head, through: UInt64, next: LogRow?, end: Hash256?) {
-    self.origin = origin
-    self.before = before
-    self.through = through
-    self.next = next
-    self.end = end
-  }
-
-  /// What a start has cut off a log because of damage.
-  public init(cutOffBy damage: LogDamage) {
-    self.init(
-      origin: damage.origin, before: Head(sequence: damage.sequence - 1, hash: .zero),
-      through: damage.sequence - 1 + max(1, damage.entriesLost), next: nil, end: nil)
-  }
-
-  /// Its beginning, which these batches fill: a hole by itself.
-  /// - Precondition: there is a batch.
-  public func beginning(filledBy batches: [Batch]) -> LogHole {
-    let last = batches[batches.count - 1]
-    return LogHole(origin: origin, before: before, through: last.lastSequence, next: nil, end: last.hash)
-  }
-
-  /// Whether a chain that ends with this hash fits what comes after the hole.
-  public func isFilled(by hash: Hash256, _ sha: SHA256) -> Bool {
-    guard let next else { return end == nil || hash == end }
-    return HashChain.link(previous: hash, bytes: next.bytes, sha) == next.hash
-  }
-
-  /// Whether these batches fill it: they begin and end where it does, and continue both sides of the chain.
-  public func isFilled(by batches: [Batch], _ sha: SHA256) -> Bool {
-    var head = before
-    for batch in batches {
-      guard batch.origin == origin, batch.firstSequence == head.sequence + 1,
-        HashChain.link(previous: head.hash, bytes: batch.bytes, sha) == batch.hash
-      else { return false }
-      head = Head(sequence: batch.lastSequence, hash: batch.hash)
-    }
-    return head.sequence == through && isFilled(by: head.hash, sha)
-  }
-}
-
 /// Goes over a stored log in slices, origin by origin, and holds each batch's bytes against the hash chain.
 ///
 /// What somebody else writes into a file, or does not keep, is found before it is needed. Disks lose sectors and pages,

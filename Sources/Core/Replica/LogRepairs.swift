@@ -23,10 +23,7 @@ struct LogRepairs: Sendable {
 
   /// The repair that lacks exactly this batch next.
   func place(for batch: BatchHeader) -> Int? {
-    list.firstIndex {
-      $0.hole.origin == batch.origin && !$0.isMending && $0.head.sequence + 1 == batch.firstSequence
-        && batch.lastSequence <= $0.hole.through
-    }
+    list.firstIndex { !$0.isMending && $0.filler.needs(batch) }
   }
 }
 
@@ -41,10 +38,8 @@ struct LogRepair: Sendable {
   /// More is not held in memory: a larger hole is filled from its beginning on, piece by piece.
   static let pieceBytesMax = 4 * 1024 * 1024
 
-  /// What is missing still.
-  private(set) var hole: LogHole
+  private(set) var filler: HoleFiller
   let finding: UInt64
-  private var batches: [Batch] = []
   private var bytes = 0
   /// Bytes that have come since the last question.
   private var answeredBytes = 0
@@ -57,12 +52,12 @@ struct LogRepair: Sendable {
   private var lacking: [PeerIndex] = []
 
   init(_ hole: LogHole, finding: UInt64) {
-    self.hole = hole
+    filler = HoleFiller(hole)
     self.finding = finding
   }
 
-  /// What is missing comes after this.
-  var head: Head { batches.last.map { Head(sequence: $0.lastSequence, hash: $0.hash) } ?? hole.before }
+  /// The part that is not stored yet.
+  var hole: LogHole { filler.hole }
 
   /// Whether it is time to ask. An answer as long as answers get has more behind it.
   func isDue(nowMicroseconds now: UInt64) -> Bool {
@@ -76,14 +71,14 @@ struct LogRepair: Sendable {
     nextMicroseconds = now + (fruitless <= Self.fruitlessMax ? Self.askMicroseconds : Self.patientMicroseconds)
     guard !peers.isEmpty else { return nil }
     defer { questions += 1 }
-    let range = LogRange(origin: hole.origin, from: head.sequence + 1, through: hole.through)
+    let range = LogRange(origin: hole.origin, from: filler.head.sequence + 1, through: hole.through)
     return (peers[Int(questions % UInt64(peers.count))], range)
   }
 
   /// - Returns: the batch, if what has come is enough to be put in place.
   mutating func take(_ sealed: SealedBatch, _ sha: SHA256) -> Batch? {
-    guard let batch = try? Batch.decode(sealed, previous: head.hash, sha) else { return nil }
-    batches.append(batch)
+    guard let batch = filler.next(sealed, sha) else { return nil }
+    filler.batches.append(batch)
     bytes += batch.bytes.count
     answeredBytes += batch.bytes.count
     return batch.lastSequence == hole.through || bytes >= Self.pieceBytesMax ? batch : nil
@@ -93,20 +88,20 @@ struct LogRepair: Sendable {
   /// - Parameter isSigned: by the author, up to the last batch.
   /// - Returns: what to put in place; nil if it does not fit, and is forgotten.
   mutating func mend(isSigned: Bool, _ sha: SHA256) -> (hole: LogHole, batches: [Batch])? {
-    let isWhole = head.sequence == hole.through
-    guard isSigned, !isWhole || hole.isFilled(by: batches, sha) else {
-      forgetBatches()
+    guard isSigned, let part = filler.filledPart(sha) else {
+      (filler, bytes) = (HoleFiller(hole), 0)
       return nil
     }
     fruitless = 0
     isMending = true
-    return (isWhole ? hole : hole.beginning(filledBy: batches), batches)
+    return (part, filler.batches)
   }
 
-  /// A piece of it is in place: the rest comes after that.
+  /// A piece is stored; the hole now starts after it.
   mutating func continueAfter(_ head: Head) {
-    hole.before = head
-    forgetBatches()
+    var rest = hole
+    rest.before = head
+    (filler, bytes) = (HoleFiller(rest), 0)
     nextMicroseconds = 0
     isMending = false
   }
@@ -126,11 +121,6 @@ struct LogRepair: Sendable {
     lacking.removeAll()
     fruitless = max(fruitless, Self.fruitlessMax)
     nextMicroseconds = now + Self.patientMicroseconds
-  }
-
-  private mutating func forgetBatches() {
-    batches.removeAll()
-    bytes = 0
   }
 }
 
@@ -233,7 +223,7 @@ extension Replica {
   /// may begin above it as well, if there is a snapshot above it.
   mutating func logLacks(_ origin: OriginIndex, _ through: UInt64, at peer: PeerIndex) {
     let index = health.logRepairs.list.firstIndex {
-      $0.hole.origin == origin && !$0.isMending && $0.head.sequence < through
+      $0.hole.origin == origin && !$0.isMending && $0.filler.head.sequence < through
     }
     guard let index else { return }
     let peers = gossip.connectedPeers
@@ -246,8 +236,7 @@ extension Replica {
   mutating func takeForRepair(_ sealed: SealedBatch, _ header: BatchHeader) -> Bool {
     guard let index = health.logRepairs.place(for: header) else { return false }
     guard let last = health.logRepairs.list[index].take(sealed, sha) else { return true }
-    let head = Head(sequence: last.lastSequence, hash: last.hash)
-    let isSigned = isValid(last.signature, view: last.view, origin: last.origin, head: head)
+    let isSigned = isValid(last.signature, view: last.view, origin: last.origin, head: last.head)
     if let (hole, batches) = health.logRepairs.list[index].mend(isSigned: isSigned, sha) {
       effects.append(.repairLog(hole, batches))
     }

@@ -39,30 +39,32 @@ public struct Repair {
   /// Fetches everything again that is damaged or missing, from whoever has it, and puts it in place.
   public mutating func repairLog(_ report: VerificationReport, _ fetch: Fetch) async throws {
     for hole in try holes(report) {
-      var filling = Filling(hole)
+      var filler = HoleFiller(hole)
+      var sources: [String] = []
       var why = "nobody has it"
       for (source, sealed) in try await fetch(hole.origin, hole.before.sequence + 1, hole.through)
-      where !filling.isWhole {
-        if let reason = take(sealed, from: source, into: &filling) { why = "\(source): \(reason)" }
+      where !filler.isComplete {
+        let count = filler.batches.count
+        if let reason = take(sealed, into: &filler) { why = "\(source): \(reason)" }
+        if filler.batches.count > count { sources.append(source) }
       }
-      let name = "log of \(file.name(hole.origin))"
-      if filling.isWhole, !hole.isFilled(by: filling.batches, sha) {
-        done.append(
-          "\(name), \(hole.before.sequence + 1)–\(hole.through): not repaired: what comes after it here does not "
-            + "follow what \(filling.sources.joined(separator: ", ")) has: two versions of one log")
-        continue
-      }
-      if !filling.batches.isEmpty {
-        let filled = hole.beginning(filledBy: filling.batches)
-        guard try store.mend(filling.isWhole ? hole : filled, filling.batches) else {
+      let (name, from) = ("log of \(file.name(hole.origin))", sources.joined(separator: ", "))
+      if !filler.batches.isEmpty {
+        guard let part = filler.filledPart(sha) else {
+          done.append(
+            "\(name), \(hole.before.sequence + 1)–\(hole.through): not repaired: the rest of this log does not follow "
+              + "the batches from \(from): two versions of one log")
+          continue
+        }
+        guard try store.mend(part, filler.batches) else {
           throw Inconclusive("\(name) has changed since it was checked; try again")
         }
         done.append(
-          "\(name), \(hole.before.sequence + 1)–\(filled.through): \(filling.batches.count.counted("batch")) from "
-            + "\(filling.sources.joined(separator: ", ")) put in; what was there is in void_log")
+          "\(name), \(hole.before.sequence + 1)–\(part.through): \(filler.batches.count.counted("batch")) from "
+            + "\(from) put in; the old rows are in void_log")
       }
-      if !filling.isWhole {
-        done.append("\(name), \(filling.head.sequence + 1)–\(hole.through): not repaired: \(why)")
+      if !filler.isComplete {
+        done.append("\(name), \(filler.head.sequence + 1)–\(hole.through): not repaired: \(why)")
       }
     }
   }
@@ -95,36 +97,21 @@ public struct Repair {
 
   private static let scrubBytes = 1 << 20
 
-  /// What has come to fill a hole, from its beginning on.
-  private struct Filling {
-    let hole: LogHole
-    var batches: [Batch] = []
-    var sources: [String] = []
-
-    init(_ hole: LogHole) { self.hole = hole }
-
-    var head: Head { batches.last.map { Head(sequence: $0.lastSequence, hash: $0.hash) } ?? hole.before }
-    var isWhole: Bool { head.sequence == hole.through }
-  }
-
-  /// Takes what follows from what is there already and is signed by its author.
-  /// - Returns: why not all that is missing has come; nil if it has.
-  private func take(_ sealed: [SealedBatch], from source: String, into filling: inout Filling) -> String? {
-    let author = file.origins[filling.hole.origin.int]
-    for one in sealed where !filling.isWhole {
-      let head = filling.head
-      guard let header = try? BatchHeader(canonicalBytes: one.bytes) else { return "what it has cannot be read" }
-      if header.lastSequence <= head.sequence { continue }
-      guard let batch = try? Batch.decode(one, previous: head.hash, sha), batch.origin == filling.hole.origin,
-        batch.firstSequence == head.sequence + 1, batch.lastSequence <= filling.hole.through
-      else { return "what it has does not follow \(head.sequence)" }
-      guard file.isSigned(LogRow(batch), by: batch.origin) else {
-        return "\(author.name) has not signed its batch \(batch.firstSequence)–\(batch.lastSequence)"
+  /// Adds the batches that continue the filler and that their author has signed.
+  /// - Returns: why the hole is still not filled; nil if it is.
+  private func take(_ sealed: [SealedBatch], into filler: inout HoleFiller) -> String? {
+    for one in sealed where !filler.isComplete {
+      guard let header = try? BatchHeader(canonicalBytes: one.bytes) else { return "its batch cannot be read" }
+      if header.lastSequence <= filler.head.sequence { continue }
+      guard filler.needs(header), let batch = filler.next(one, sha) else {
+        return "its batch does not follow \(filler.head.sequence)"
       }
-      filling.batches.append(batch)
-      if filling.sources.last != source { filling.sources.append(source) }
+      guard file.isSigned(LogRow(batch), by: batch.origin) else {
+        return "\(file.name(batch.origin)) has not signed its batch \(batch.firstSequence)–\(batch.lastSequence)"
+      }
+      filler.batches.append(batch)
     }
-    return filling.isWhole ? nil : "it has this only up to \(filling.head.sequence)"
+    return filler.isComplete ? nil : "it has this only up to \(filler.head.sequence)"
   }
 
   // MARK: What follows from it
