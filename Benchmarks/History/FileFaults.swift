@@ -384,7 +384,7 @@ public struct FileFaults {
     let final = Checkpoint.lastStamp(newest)
     var replay = try file.replay(
       from: try file.start(), finalThrough: final, until: OrderKey(stamp: final, origin: OriginIndex(.max)))
-    replay.omittedFill = fill
+    replay.omitFill(fill)
     var nobody = NoObserver()
     _ = try replay.read(file, &nobody)
     return replay.checkpoints

@@ -121,7 +121,7 @@ import Testing
     defer { withExtendedLifetime(scratch) {} }
     var notes = Notes()
     var replay = HistoryReplay(cluster: history.cluster, finalThrough: try finalStamp(store))
-    replay.omittedFill = 100
+    replay.omitFill(100)
     for batch in history.batches { try replay.add(batch, &notes) }
     try replay.finish(&notes)
     let first = try #require(notes.differences.first)
@@ -133,8 +133,8 @@ import Testing
     let left = try #require(try store.fills(from: 100, count: 1).first)
     #expect(published.maker == left.maker && published.taker == left.taker)
     let attested = notes.differences.compactMap { difference -> (UInt64, Hash256, Hash256)? in
-      guard case .attestation(let number, _, let mine, let theirs) = difference else { return nil }
-      return (number, mine, theirs)
+      guard case .attestation(let found) = difference else { return nil }
+      return (found.number, found.mine, found.theirs)
     }
     let (number, mine1, theirs) = try #require(attested.first)
     #expect(mine1 != theirs && mine1 != .zero)

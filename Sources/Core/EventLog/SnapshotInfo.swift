@@ -87,4 +87,7 @@ public struct LogBase: Hashable, Sendable {
     self.head = head
     self.stamp = stamp
   }
+
+  /// The base of a log that is kept from its first entry.
+  package static var start: LogBase { LogBase(head: Head(sequence: 0, hash: .zero), stamp: .zero) }
 }

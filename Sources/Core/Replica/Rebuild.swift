@@ -32,8 +32,7 @@ struct Rebuild: ~Copyable {
   /// And through which stamp its checkpoints were closed.
   let closedThrough: Stamp
   var orderedLog: OrderedLog
-  var keeper: CheckpointKeeper
-  var ledger = FillLedger()
+  var history: FinalHistory
   /// Checkpoints that members attest, closed here, oldest first.
   var attested: Deque<Checkpoint> = []
   /// Attestations in the log that are not what is derived here.
@@ -65,14 +64,13 @@ struct Rebuild: ~Copyable {
     self.sha = sha
     orderedLog = OrderedLog(
       logs: chainStarts.enumerated().map { OriginLog(origin: OriginIndex(UInt32($0)), chainStart: $1) })
-    keeper = CheckpointKeeper(cluster: cluster)
+    history = FinalHistory(cluster: cluster)
     equalEntries = 0
     orderedLog.retainedBatchesMax = 0
     if let state = consume state {
-      keeper.restore(state)
-      ledger.restore(state.homes)
+      history.restore(state)
       let info = state.info
-      let (bases, orders, fills) = (state.bases, state.finalOrders, keeper.fills)
+      let (bases, orders, fills) = (state.bases, state.finalOrders, history.keeper.fills)
       baseNumber = info.number
       equalThrough = info.number
       equalEntries = info.entries
@@ -115,15 +113,15 @@ struct Rebuild: ~Copyable {
   /// - Returns: false if there was too much for one step.
   mutating func advance(_ list: CheckpointList) -> Bool {
     var left = Self.appliedPerStepMax
-    while let number = keeper.interval.number ?? orderedLog.oldestOpenSecond {
+    while let number = history.keeper.interval.number ?? orderedLog.oldestOpenSecond {
       let last = Checkpoint.lastStamp(number)
       let limit = min(last, floor)
       left -= orderedLog.apply(through: limit, atMost: left)
       let before = orderedLog.finalRun.items.count
       if orderedLog.finalize(through: limit) > 0 { takeFinal(from: before) }
       if let next = orderedLog.oldestUnapplied, next <= limit { return false }
-      guard last <= min(floor, closedThrough), keeper.interval.number == number else { return true }
-      close(list)
+      guard last <= min(floor, closedThrough), history.keeper.interval.number == number else { return true }
+      close(number, list)
       if left <= 0 { return false }
     }
     return true
@@ -132,19 +130,8 @@ struct Rebuild: ~Copyable {
   private mutating func takeFinal(from first: Int) {
     for index in first..<orderedLog.finalRun.items.count {
       let item = orderedLog.finalRun.items[index]
-      keeper.take(item.dot, item.entry)
-      for event in orderedLog.finalRun.events(at: index) {
-        guard case .filled(let fill) = event else { continue }
-        let attestation = FillAttestation(fill)
-        keeper.take(attestation)
-        ledger.derive(attestation)
-      }
-      switch item.entry.payload {
-      case .command: break
-      case .fill(let fill): _ = ledger.compare(fill, isOwn: false)
-      case .checkpoint(let attestation):
-        if let difference = keeper.compare(attestation, by: item.dot.origin) { note(difference) }
-      }
+      let found = history.take(item.dot, item.entry, orderedLog.finalRun.events(at: index))
+      if case .attestation(let difference) = found { note(difference) }
     }
   }
 
@@ -153,10 +140,8 @@ struct Rebuild: ~Copyable {
     if differences.count > Self.differencesMax { differences.removeFirst() }
   }
 
-  private mutating func close(_ list: CheckpointList) {
-    guard let number = keeper.interval.number else { return }
-    let hash = Replica.bookHash(at: Checkpoint.boundary(number), of: &orderedLog.engine)
-    let (checkpoint, isAttested, differences) = keeper.close(bookHash: hash, sha)
+  private mutating func close(_ number: UInt64, _ list: CheckpointList) {
+    let (checkpoint, isAttested, differences) = history.close(number, &orderedLog.engine, sha)
     for difference in differences { note(difference) }
     if isAttested {
       attested.append(checkpoint)
@@ -197,7 +182,7 @@ struct Rebuild: ~Copyable {
   /// a later one will say.
   private mutating func forgetIfLong() {
     guard orderedLog.finalRun.items.count > Self.runMax else { return }
-    equalThrough = keeper.list.newest?.number ?? 0
+    equalThrough = history.keeper.list.newest?.number ?? 0
     equalEntries += UInt64(orderedLog.finalRun.items.count)
     orderedLog.finalRun.removeAll()
   }

@@ -113,15 +113,16 @@ extension Replica {
     var rebuilt = consume rebuilt
     let run = rebuilt.orderedLog.finalRun
     let difference = rebuilt.difference
-    let areTablesWrong = rebuilt.firstDiffering != nil || rebuilt.keeper.fillsSoFar() != audit.checkpoints.fillsSoFar()
-    let missed = areTablesWrong ? audit.fills.firstMissing(of: rebuilt.ledger) : nil
+    let areTablesWrong =
+      rebuilt.firstDiffering != nil || rebuilt.history.keeper.fillsSoFar() != audit.checkpoints.fillsSoFar()
+    let missed = areTablesWrong ? audit.fills.firstMissing(of: rebuilt.history.ledger) : nil
     if seam(.rebuiltBook, true) {
       // Later ones may be the damaged book's, even where a majority attests their checkpoints: a kept hash hides a
       // flipped bit, bytes do not. The log has just been read from here on, so they are not needed.
       effects.append(.dropSnapshots(after: rebuilt.baseNumber))
       orderedLog.takeBook(of: &rebuilt.orderedLog)
-      swap(&audit.checkpoints, &rebuilt.keeper)
-      audit.fills = rebuilt.ledger
+      swap(&audit.checkpoints, &rebuilt.history.keeper)
+      audit.fills = rebuilt.history.ledger
       if areTablesWrong {
         orderedLog.finalRun = run
         orderedLog.finalRun.anew = AppliedRun.Anew(

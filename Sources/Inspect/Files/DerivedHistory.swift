@@ -13,21 +13,16 @@ struct DerivedHistory {
   private var later: [Batch] = []
   private let sha = SHA256()
 
-  /// What was applied, by place in the register.
-  struct Reach: HistoryObserver {
-    fileprivate(set) var sequences: [UInt64] = []
-    /// Fills from here on are kept, so many.
+  /// Collects up to `fillsMax` fills, from number `fillsFrom` on.
+  struct FillCollector: HistoryObserver {
     var fillsFrom: UInt64 = .max
     var fillsMax = 0
     fileprivate(set) var fills: [StoredFill] = []
     fileprivate var fillsSoFar: UInt64 = 0
 
     mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) {
-      while sequences.count <= dot.origin.int { sequences.append(0) }
-      sequences[dot.origin.int] = dot.sequence
       guard fillsMax > 0 else { return }
-      for event in events {
-        guard case .filled(let fill) = event else { continue }
+      for case .filled(let fill) in events {
         fillsSoFar += 1
         guard fillsSoFar >= fillsFrom, fills.count < fillsMax else { continue }
         fills.append(StoredFill(fill, number: fillsSoFar, stamp: entry.stamp))
@@ -82,25 +77,26 @@ struct DerivedHistory {
   /// - Returns: nil if the log is not kept from so early on, nor a snapshot.
   /// - Complexity: O(entries), from the oldest snapshot on if the log does not begin at its start.
   func replay<Result>(
-    through key: OrderKey, _ reach: inout Reach, _ body: (inout HistoryReplay, Reach) throws -> Result
+    through key: OrderKey, _ collector: FillCollector = FillCollector(),
+    _ body: (inout HistoryReplay, _ fills: [StoredFill]) throws -> Result
   ) throws -> Result? {
     let start = try file.start()
     if let start, key.stamp < start.info.lastStamp { return nil }
     var replay = try file.replay(from: start, finalThrough: key.stamp, until: key)
-    reach.sequences = replay.bases.map(\.head.sequence)
-    reach.fillsSoFar = replay.fills
-    guard reach.fillsMax == 0 || reach.fillsFrom > reach.fillsSoFar else { return nil }
+    var collector = collector
+    collector.fillsSoFar = replay.fills
+    guard collector.fillsMax == 0 || collector.fillsFrom > collector.fillsSoFar else { return nil }
     var rest = later.sorted { $0.firstKey < $1.firstKey }[...]
     let damages = try file.readLog(from: replay.bases) { batch in
       // Of what is beyond the end, the other node's word counts.
       if key.stamp > end, batch.lastStamp > end { return batch.firstStamp <= end }
-      while let first = rest.first, first.firstKey < batch.firstKey { try replay.add(rest.removeFirst(), &reach) }
-      try replay.add(batch, &reach)
+      while let first = rest.first, first.firstKey < batch.firstKey { try replay.add(rest.removeFirst(), &collector) }
+      try replay.add(batch, &collector)
       return !replay.isDone
     }
     if let damage = damages.first { throw Inconclusive("the log is damaged: \(damage)") }
-    for batch in rest { try replay.add(batch, &reach) }
-    try replay.finish(&reach)
-    return try body(&replay, reach)
+    for batch in rest { try replay.add(batch, &collector) }
+    try replay.finish(&collector)
+    return try body(&replay, collector.fills)
   }
 }

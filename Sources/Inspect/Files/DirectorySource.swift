@@ -140,11 +140,11 @@ public actor DirectorySource: ReplicaSource {
   /// The book as it follows from the log.
   /// - Parameter finalVector: what stands for the vector; nil for the vector itself.
   private func derived(through stamp: Stamp, finalVector: Hash256? = nil) throws -> BookCapture? {
-    var reach = DerivedHistory.Reach()
-    return try history.replay(through: OrderKey(stamp: stamp, origin: OriginIndex(.max)), &reach) { replay, reach in
-      let vector = finalVector ?? VersionVector(reach.sequences).hash(SHA256())
-      return replay.withBook { engine in
-        BookCapture(BookImage(&engine), id: newestCapture, stamp: stamp, finalVector: vector)
+    let origins = (0..<Limits.originsMax).map { OriginIndex(UInt32($0)) }
+    return try history.replay(through: OrderKey(stamp: stamp, origin: OriginIndex(.max))) { replay, _ in
+      replay.withBook { engine in
+        let vector = finalVector ?? VersionVector(origins.map { engine.appliedSequence($0) }).hash(SHA256())
+        return BookCapture(BookImage(&engine), id: newestCapture, stamp: stamp, finalVector: vector)
       }
     }
   }
@@ -153,10 +153,9 @@ public actor DirectorySource: ReplicaSource {
   /// have it.
   private func derivedTables() throws -> BookCapture? {
     let position = file.store.auditPosition
-    var reach = DerivedHistory.Reach()
     var rows: [Dot: ComparedOrder] = [:]
     for order in try inspector.tabledOrders() { rows[order.resting.dot] = order }
-    return try history.replay(through: position, &reach) { replay, _ in
+    return try history.replay(through: position) { replay, _ in
       replay.withBook { engine in
         BookCapture(
           orders: engine.openOrders.map { ComparedOrder($0, asTabled: rows[$0.dot]) }, id: newestCapture,
@@ -195,9 +194,9 @@ public actor DirectorySource: ReplicaSource {
 
   /// Fills as they follow from the log.
   private func derivedFills(from number: UInt64, count: Int) throws -> Answer {
-    var reach = DerivedHistory.Reach()
-    (reach.fillsFrom, reach.fillsMax) = (number, max(1, min(count, Question.fillsMax)))
-    let fills = try history.replay(through: file.store.auditPosition, &reach) { _, reach in reach.fills }
+    var wanted = DerivedHistory.FillCollector()
+    (wanted.fillsFrom, wanted.fillsMax) = (number, max(1, min(count, Question.fillsMax)))
+    let fills = try history.replay(through: file.store.auditPosition, wanted) { _, fills in fills }
     return fills.map { .derivedFills($0) }
       ?? .unavailable("\(label) does not keep the log from which fill \(number) follows")
   }

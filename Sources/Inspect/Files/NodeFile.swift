@@ -120,11 +120,7 @@ public final class NodeFile {
   }
 
   /// Where the logs begin to be kept, by place.
-  public var bases: [LogBase] {
-    store.logBase.indices.map { place in
-      store.base(of: OriginIndex(UInt32(place))) ?? LogBase(head: Head(sequence: 0, hash: .zero), stamp: .zero)
-    }
-  }
+  public var bases: [LogBase] { store.logBase.indices.map { store.base(of: OriginIndex(UInt32($0))) ?? .start } }
 
   /// Reads the log in key order, batch by batch as `LogRecovery` gives them; entries by `EntryMerge`.
   /// - Parameters:
@@ -147,7 +143,7 @@ public final class NodeFile {
   /// - Parameters:
   ///   - start: what `start` gives; nil for the beginning of the log.
   ///   - until: the last key that is applied; nil for no end.
-  public func replay(
+  package func replay(
     from start: Snapshot?, finalThrough final: Stamp, until: OrderKey? = nil
   ) throws -> HistoryReplay {
     guard let start else { return HistoryReplay(cluster: cluster, finalThrough: final, until: until) }
@@ -171,7 +167,7 @@ public final class NodeFile {
 extension HistoryReplay {
   /// Applies the log of a file from where this stands, and finishes.
   /// - Returns: what was damaged; of those logs the rest was left out.
-  public mutating func read(_ file: NodeFile, _ observer: inout some HistoryObserver) throws -> [LogDamage] {
+  package mutating func read(_ file: NodeFile, _ observer: inout some HistoryObserver) throws -> [LogDamage] {
     let damages = try file.readLog(from: bases) { batch in
       try add(batch, &observer)
       return !isDone

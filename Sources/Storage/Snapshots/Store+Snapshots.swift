@@ -191,7 +191,7 @@ extension Store {
       guard let base, origin < Limits.originsMax else {
         throw database.corrupt("snapshot \(info.number) names no log")
       }
-      while bases.count < origin { bases.append(LogBase(head: Head(sequence: 0, hash: .zero), stamp: .zero)) }
+      while bases.count < origin { bases.append(.start) }
       bases.append(base)
     }
     return bases
