@@ -127,9 +127,7 @@ public struct BuiltHistory: Sendable {
         try store.finish(snapshot)
       }
     }
-    var writer = ByteWriter(reserving: 160)
-    newest.checkpoints.newest?.write(to: &writer)
-    try store.commit(batches: [], records: [(RecordKey.checkpoint, writer.bytes)], checkpoints: newest.checkpoints)
+    try store.rewrite(newest.checkpoints)
     while shape.isCompacted, try store.compact(retaining: 0, batchesMax: 1_000) > 0 {}
     return Kept(checkpoints: newest.checkpoints, fills: store.counts().fills, leftOut: newest.leftOut)
   }

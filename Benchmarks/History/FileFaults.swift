@@ -350,9 +350,7 @@ public struct FileFaults {
   /// The first that follows from what is kept of the log.
   private func firstDerivedFill() throws -> UInt64 {
     guard !store.logBase.isEmpty, let oldest = store.snapshots.first else { return 1 }
-    let state = try SnapshotContents(
-      oldest, try store.snapshot(oldest).bytes, cluster: file.cluster, origins: Limits.originsMax)
-    return state.finalFills + 1
+    return try store.contents(of: store.snapshot(oldest)).finalFills + 1
   }
 
   private mutating func skip() throws -> FileFault {
@@ -364,13 +362,7 @@ public struct FileFaults {
     guard let fill = try store.fill(number) else { throw Inconclusive("fill \(number) is not in the derived tables") }
     let checkpoints = try checkpoints(omitting: number)
     try store.skipFill(number)
-    var records: [(key: String, value: [UInt8])] = []
-    if let newest = checkpoints.newest {
-      var writer = ByteWriter(reserving: 160)
-      newest.write(to: &writer)
-      records = [(RecordKey.checkpoint, writer.bytes)]
-    }
-    try store.commit(batches: [], records: records, checkpoints: checkpoints)
+    try store.rewrite(checkpoints)
     return FileFault(
       kind: .skipFill, stamp: fill.stamp, fill: number,
       before: "\(fill.maker) with \(fill.taker), \(fill.quantityLots) at \(fill.priceTicks)",

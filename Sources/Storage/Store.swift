@@ -74,8 +74,6 @@ public final class Store {
     didSet { database.wait(milliseconds: waitsForLock ? SQLiteConnection.busyMilliseconds : 0) }
   }
   var audit = AuditState()
-  /// What the tables began with.
-  var auditSeed = AuditCounts()
   var tape = TradesHasher()
   /// False of a file that only earlier versions have written, and that is only read.
   private(set) var countsPrevented = true

@@ -244,8 +244,9 @@ import Testing
       priceTicks: 100, openLots: 5, filledLots: 2, clientOrderID: ClientOrderID(9))
     try store.install(
       whole, ends: [(OriginIndex(2), sealed[1].lastSequence)], records: [("a", [7])],
-      counts: AuditCounts(entries: whole.info.entries, orders: 12, fills: 4),
-      instruments: [(instrument, Instrument(symbol: symbol))], open: [order], checkpoints: CheckpointList())
+      seed: AuditSeed(
+        bases: whole.bases, counts: AuditCounts(entries: whole.info.entries, orders: 12, fills: 4),
+        instruments: [(instrument, Instrument(symbol: symbol))], open: [order]), checkpoints: CheckpointList())
     for _ in 0..<2 {
       #expect(store.snapshots == [whole.info])
       #expect(store.heads[OriginIndex(0)]?.sequence == mine[3].lastSequence)
@@ -276,8 +277,10 @@ import Testing
     let batches = [log.batch(0), log.batch(1)]
     let store = try directory.open()
     try store.commit(batches: batches)
+    let installed = snapshot(60, after: [log.batch(3)])
     try store.install(
-      snapshot(60, after: [log.batch(3)]), ends: [], records: [], counts: AuditCounts(), instruments: [], open: [],
+      installed, ends: [], records: [],
+      seed: AuditSeed(bases: installed.bases, counts: AuditCounts(), instruments: [], open: []),
       checkpoints: CheckpointList())
     try store.forgetLog()
     #expect(store.heads.isEmpty && store.logBase.isEmpty && store.snapshots.isEmpty)

@@ -87,6 +87,12 @@ public struct Checkpoint: Hashable, Sendable {
     for hash in [previous, bookHash, logHash, fillsHash] { writer.write(hash) }
   }
 
+  package var bytes: [UInt8] {
+    var writer = ByteWriter(reserving: 160)
+    write(to: &writer)
+    return writer.bytes
+  }
+
   /// - Throws: `CodecError`; the hash is computed, not read.
   public init(from reader: inout ByteReader, _ sha: SHA256) throws(CodecError) {
     let number = try reader.readVarint("checkpoint number")

@@ -96,9 +96,7 @@ extension Replica {
 
   /// The newest checkpoint as a record of its own, and all that are kept.
   mutating func persistCheckpoints(_ newest: Checkpoint) {
-    var writer = ByteWriter(reserving: 160)
-    newest.write(to: &writer)
-    effects.append(.persist(key: RecordKey.checkpoint, value: writer.bytes))
+    effects.append(.persist(key: RecordKey.checkpoint, value: newest.bytes))
     effects.append(.keepCheckpoints(audit.checkpoints.list))
   }
 

@@ -64,13 +64,8 @@ public enum FileSalvage {
   private static func resumeTables(of store: Store) throws {
     for info in store.snapshots {
       let snapshot = try store.snapshot(info)
-      guard snapshot.covers(store.logBase),
-        let state = try? SnapshotContents(
-          info, snapshot.bytes, cluster: store.identity.cluster, origins: Limits.originsMax)
-      else { continue }
-      return try store.resumeAudit(
-        at: state.bases, counts: AuditCounts(entries: info.entries, orders: state.finalOrders, fills: state.finalFills),
-        instruments: state.instruments, open: state.openOrders)
+      guard store.isCovered(by: snapshot), let state = try? store.contents(of: snapshot) else { continue }
+      return try store.resumeAudit(from: state.auditSeed)
     }
     try store.eraseAudit()
   }

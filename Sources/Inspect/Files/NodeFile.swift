@@ -129,13 +129,7 @@ public final class NodeFile {
   /// - Returns: what was damaged; the rest of those logs was left out. So were the logs of `earlyOrigins`.
   public func readLog(from bases: [LogBase], _ body: (Batch) throws -> Bool) throws -> [LogDamage] {
     let starts = chainStarts()
-    // Errors of `body` are not the store's, and reach the caller unchanged.
-    var failure: (any Error)?
-    let report = try store.readLog(chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases) {
-      do { return try body($0) } catch { failure = error }
-      return false
-    }
-    if let failure { throw failure }
+    let report = try store.readLog(chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases, body)
     return report.damages.filter { $0.origin.int < starts.count || !$0.isAtChainStart }
   }
 
@@ -146,19 +140,18 @@ public final class NodeFile {
   package func replay(
     from start: Snapshot?, finalThrough final: Stamp, until: OrderKey? = nil
   ) throws -> HistoryReplay {
-    guard let start else { return HistoryReplay(cluster: cluster, finalThrough: final, until: until) }
-    let state = try SnapshotContents(start.info, start.bytes, cluster: cluster, origins: Limits.originsMax)
+    var state: SnapshotContents?
+    if let start { state = try store.contents(of: start) }
     return HistoryReplay(cluster: cluster, finalThrough: final, until: until, from: state)
   }
 
   /// The oldest sound snapshot that stands for all that the log lacks; nil if it lacks nothing.
   /// - Throws: `Inconclusive` if there is none.
   public func start() throws -> Snapshot? {
-    let base = store.logBase
-    if base.isEmpty { return nil }
+    if store.logBase.isEmpty { return nil }
     for info in store.snapshots {
       let snapshot = try store.snapshot(info)
-      if snapshot.covers(base), SHA256().hash(snapshot.bytes) == info.hash { return snapshot }
+      if store.isCovered(by: snapshot), SHA256().hash(snapshot.bytes) == info.hash { return snapshot }
     }
     throw Inconclusive("the log does not begin at its start, and no sound snapshot stands for what is below")
   }
@@ -174,14 +167,5 @@ extension HistoryReplay {
     }
     try finish(&observer)
     return damages
-  }
-}
-
-extension Snapshot {
-  /// Whether it stands for all that a log lacks which begins after these sequences, by place in the register.
-  func covers(_ logBase: [UInt64]) -> Bool {
-    logBase.indices.allSatisfy { place in
-      logBase[place] == 0 || place < bases.count && bases[place].head.sequence >= logBase[place]
-    }
   }
 }

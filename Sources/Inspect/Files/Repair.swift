@@ -49,13 +49,13 @@ public struct Repair {
         if filler.batches.count > count { sources.append(source) }
       }
       let (name, from) = ("log of \(file.name(hole.origin))", sources.joined(separator: ", "))
-      if !filler.batches.isEmpty {
-        guard let part = filler.filledPart(sha) else {
-          done.append(
-            "\(name), \(hole.before.sequence + 1)–\(hole.through): not repaired: the rest of this log does not follow "
-              + "the batches from \(from): two versions of one log")
-          continue
-        }
+      if filler.isComplete, filler.filledPart(sha) == nil {
+        done.append(
+          "\(name), \(hole.before.sequence + 1)–\(hole.through): not repaired: the rest of this log does not follow "
+            + "the batches from \(from): two versions of one log")
+        continue
+      }
+      if !filler.batches.isEmpty, let part = filler.filledPart(sha) {
         guard try store.mend(part, filler.batches) else {
           throw Inconclusive("\(name) has changed since it was checked; try again")
         }
@@ -179,10 +179,8 @@ public struct Repair {
         "checkpoints: not repaired, for a majority attests something else than this log leads to; an author may have "
           + "signed two versions of its log: keep this file, and compare it with another node by `rialto diff`")
     }
-    guard let checkpoints = report.derivedCheckpoints, let newest = checkpoints.newest else { return }
-    var writer = ByteWriter(reserving: 160)
-    newest.write(to: &writer)
-    try store.commit(batches: [], records: [(RecordKey.checkpoint, writer.bytes)], checkpoints: checkpoints)
+    guard let checkpoints = report.derivedCheckpoints, checkpoints.newest != nil else { return }
+    try store.rewrite(checkpoints)
     done.append("checkpoints: rewritten, \(checkpoints.kept.count.counted("row"))")
   }
 

@@ -122,11 +122,8 @@ public struct Verification {
     observer.total = file.store.heads.values.reduce(0) { $0 + $1.sequence }
     var state: SnapshotContents?
     if let start {
-      let read = try SnapshotContents(start.info, start.bytes, cluster: file.cluster, origins: Limits.originsMax)
-      try derived.begin(
-        at: read.bases,
-        counts: AuditCounts(entries: start.info.entries, orders: read.finalOrders, fills: read.finalFills),
-        instruments: read.instruments, open: read.openOrders)
+      let read = try file.store.contents(of: start)
+      try derived.begin(from: read.auditSeed)
       observer.begin(read)
       state = consume read
       report.notes.append(
@@ -161,15 +158,14 @@ public struct Verification {
       let isWhole = SHA256().hash(snapshot.bytes) == info.hash
       guard isWhole else { continue }  // Where it differs is known when it is derived again.
       do throws(CodecError) {
-        let state = try SnapshotContents(info, snapshot.bytes, cluster: file.cluster, origins: Limits.originsMax)
+        let state = try file.store.contents(of: snapshot)
         guard state.bases == snapshot.bases else { throw .invalid(field: "bases") }
       } catch {
         report.add(
           Damage(kind: .snapshot, number: info.number, text: "snapshot \(info.number) cannot be used: \(error)"))
         continue
       }
-      let base = file.store.logBase
-      if !base.isEmpty, start == nil, snapshot.covers(base) { start = snapshot }
+      if !file.store.logBase.isEmpty, start == nil, file.store.isCovered(by: snapshot) { start = snapshot }
     }
     return start
   }

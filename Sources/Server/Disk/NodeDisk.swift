@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import Inspect
 import Journal
 import Logging
 import Membership
@@ -319,14 +320,10 @@ extension NodeDisk: Disk {
     _ snapshot: Snapshot, _ contents: consuming SnapshotContents, ends: [(origin: OriginIndex, sequence: UInt64)],
     records: [(key: String, value: [UInt8])]
   ) -> Bool {
-    let counts = AuditCounts(
-      entries: snapshot.info.entries, orders: contents.finalOrders, fills: contents.finalFills)
-    let (instruments, open, checkpoints) = (contents.instruments, contents.openOrders, contents.checkpoints)
+    let (seed, checkpoints) = (contents.auditSeed, contents.checkpoints)
     return attempt { store -> Void in
       thread.forgetAudit()
-      try store.install(
-        snapshot, ends: ends, records: records, counts: counts, instruments: instruments, open: open,
-        checkpoints: checkpoints)
+      try store.install(snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints)
     } != nil
   }
 

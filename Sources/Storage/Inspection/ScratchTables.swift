@@ -10,6 +10,8 @@ import Primitives
 public final class ScratchTables {
   let store: Store
   private let directory: String
+  /// The number of fills before the first derived one.
+  fileprivate var firstFill: UInt64 = 0
 
   /// - Throws: `notWritable` if there is no room for temporary files; they grow as large as a node's tables.
   init() throws(StoreError) {
@@ -23,19 +25,14 @@ public final class ScratchTables {
     try? FileManager.default.removeItem(atPath: directory)
   }
 
-  /// Key of the last entry whose consequences are in them.
-  public var position: OrderKey { store.auditPosition }
   public var counts: AuditCounts { store.counts() }
 
-  /// Begins with what a snapshot says: what came before is not known.
-  /// - Parameters:
-  ///   - bases: by place in the register, up to where it stands for a log.
-  ///   - counts: of final entries, orders and fills that it stands for.
-  public func begin(
-    at bases: [LogBase], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)], open: [RestingOrder]
-  ) throws(StoreError) {
-    try store.beginAudit(at: bases, counts: counts, instruments: instruments, open: open)
-    for (place, base) in bases.enumerated() where base.head.sequence > 0 {
+  /// Starts the empty tables from a snapshot; earlier history stays unknown.
+  public func begin(from seed: AuditSeed) throws(StoreError) {
+    try store.writeUnsynced { try store.insert(seed) }
+    store.restartAudit(at: seed.state)
+    firstFill = seed.counts.fills
+    for (place, base) in seed.bases.enumerated() where base.head.sequence > 0 {
       try store.database.run("INSERT INTO derived_from (origin, sequence) VALUES (?, ?)", [place, base.head.sequence])
     }
   }
@@ -143,9 +140,7 @@ extension Store {
       return difference
     }
   }
-}
 
-extension Store {
   /// Writes the derived tables anew, from tables that were derived beside them, in one synced transaction.
   ///
   /// What is older than the snapshot with which those began stays as it is.
@@ -190,11 +185,6 @@ extension Store {
     try database.run("DETACH DATABASE derived")
     return rows
   }
-}
-
-extension ScratchTables {
-  /// Fills that were there before the first that is derived.
-  fileprivate var firstFill: UInt64 { store.auditSeed.fills }
 }
 
 extension SQLiteStatement {

@@ -52,53 +52,6 @@ extension Store {
       [auditPosition.origin, auditPosition.stamp]) != nil
   }
 
-  /// Empties the derived tables and begins them with what a snapshot says.
-  func beginAudit(
-    at bases: [LogBase], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)], open: [RestingOrder]
-  ) throws(StoreError) {
-    let state = AuditState(at: bases, counts)
-    try writeUnsynced {
-      try eraseAudit(leaving: state)
-      try seedAudit(instruments, open, stamp: state.position.stamp)
-    }
-    restartAudit(at: state)
-    auditSeed = counts
-  }
-
-  /// Brings derived tables of which rows were lost to where a snapshot was made: from there on the log leads on. Of
-  /// what is older, rows that are there stay.
-  /// - Parameters:
-  ///   - bases: by place in the register, up to where it stands for a log.
-  ///   - counts: of final entries, orders and fills that it stands for.
-  ///   - open: the orders that are open in it.
-  /// - Throws: `io` stops all writing.
-  package func resumeAudit(
-    at bases: [LogBase], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)], open: [RestingOrder]
-  ) throws(StoreError) {
-    let state = AuditState(at: bases, counts)
-    try write {
-      // Of these it says what they were then.
-      try database.run("DELETE FROM instruments")
-      for order in open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
-      for table in DerivedTable.all where table.isOfDots {
-        var next: Int64 = 0
-        for (place, base) in bases.enumerated() {
-          let origin = OriginIndex(UInt32(place))
-          // What lies between the end of one log's part and the beginning of the next one's.
-          try database.run(
-            "DELETE FROM \(table.name) WHERE dot >= ? AND dot < ?", [next, Dot(origin: origin, sequence: 0)])
-          next = AuditDot.encode(Dot(origin: origin, sequence: base.head.sequence)) + 1
-        }
-        try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
-      }
-      try database.run("DELETE FROM fills WHERE number > ?", [Int64(clamping: counts.fills)])
-      try forgetFillIndex()
-      try seedAudit(instruments, open, stamp: state.position.stamp)
-      try writeState(state)
-    }
-    restartAudit(at: state)
-  }
-
   /// The instruments of the derived tables, each as the entry that defined it.
   public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
     try database.rows(

@@ -22,9 +22,14 @@ extension Store {
   ) throws(StoreError) -> RecoveryReport {
     for origin in heads.keys { chainStarts[origin] = chainStart(origin) }
     if !isReadOnly { try cover(base) }
-    var report = try readLog(own: own, chainStart: { chainStarts[$0] ?? .zero }, base: base) { batch in
-      try body(batch)
-      return true
+    var report: RecoveryReport
+    do {
+      report = try readLog(own: own, chainStart: { chainStarts[$0] ?? .zero }, base: base) { batch in
+        try body(batch)
+        return true
+      }
+    } catch {
+      throw error as? StoreError ?? .endedByCaller(message: "\(error)")
     }
     guard !report.damages.isEmpty, !isReadOnly else { return report }
     try willCut(report.damages)
@@ -43,20 +48,18 @@ extension Store {
   /// - Parameter body: returns false to stop.
   package func readLog(
     own: OriginIndex? = nil, chainStart: (OriginIndex) -> Hash256, base: [LogBase], _ body: (Batch) throws -> Bool
-  ) throws(StoreError) -> RecoveryReport {
+  ) throws -> RecoveryReport {
     do {
       var recovery = try LogRecovery(self, own: own, chainStart: chainStart, base: base, sha)
       while let batch = try recovery.next(), try body(batch) {}
       return recovery.report
     } catch let error as LogRecoveryError<StoreError> {
       switch error {
-      case .damagedOwnLog(let damage): throw .damagedOwnLog(damage)
+      case .damagedOwnLog(let damage): throw StoreError.damagedOwnLog(damage)
       case .unknownEntry(let origin, let sequence, let detail):
-        throw .unknownEntry(origin: origin, sequence: sequence, detail: detail)
+        throw StoreError.unknownEntry(origin: origin, sequence: sequence, detail: detail)
       case .source(let error): throw error
       }
-    } catch {
-      throw error as? StoreError ?? .endedByCaller(message: "\(error)")
     }
   }
 

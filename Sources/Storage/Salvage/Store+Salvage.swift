@@ -205,7 +205,7 @@ extension Store {
     }
     salvage.emptied += unreadable
     salvage.needsSnapshot = try database.integer("SELECT 1 FROM main.log_base LIMIT 1") != nil
-    guard salvage.needsSnapshot else { return try eraseAudit(leaving: AuditState()) }
+    guard salvage.needsSnapshot else { return try deleteAuditRows() }
     for table in DerivedTable.all where unreadable.contains(table.name) {
       _ = try copyFromBothEnds(table.name, by: table.key)
     }

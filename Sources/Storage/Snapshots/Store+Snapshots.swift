@@ -39,16 +39,12 @@ extension Store {
   /// tables are rewritten: they have the instruments and the open orders, and the history from here on.
   /// - Parameters:
   ///   - ends: after which sequence an origin's log ends for ever.
-  ///   - counts: of final entries, orders and fills that the snapshot stands for.
-  ///   - open: the orders that are open in it.
   ///   - checkpoints: those that it knows, in the place of those that were kept here.
   /// - Throws: `io` stops all writing.
   public func install(
     _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
-    records: [(key: String, value: [UInt8])], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)],
-    open: [RestingOrder], checkpoints: CheckpointList
+    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList
   ) throws(StoreError) {
-    let state = AuditState(at: snapshot.bases, counts)
     try write {
       for end in ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
       for (place, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
@@ -58,11 +54,11 @@ extension Store {
       try insert(snapshot, snapshot.pieces.indices)
       try insertRow(snapshot)
       for record in records { try put(record.key, record.value) }
-      try eraseAudit(leaving: state)
-      try seedAudit(instruments, open, stamp: state.position.stamp)
+      try deleteAuditRows()
+      try insert(seed)
       try replace(with: checkpoints)
     }
-    try beginAgain(with: [snapshot.info], state, checkpoints)
+    try beginAgain(with: [snapshot.info], seed.state, checkpoints)
   }
 
   /// Nothing of the log is of use without the snapshot that it stood on: it moves into `void_log`, and the audit tables
@@ -73,7 +69,7 @@ extension Store {
       for origin in heads.keys.sorted() { try setAside(origin, from: 1, .damaged) }
       for info in snapshots { try drop(info.number) }
       try database.run("DELETE FROM log_base")
-      try eraseAudit(leaving: AuditState())
+      try deleteAuditRows()
       try replace(with: CheckpointList())
     }
     try beginAgain(with: [], AuditState(), CheckpointList())

@@ -47,17 +47,30 @@ public struct AuditCounts: Equatable, Sendable {
   }
 }
 
+/// The parts of a snapshot from which the audit tables start.
+public struct AuditSeed: Sendable {
+  /// For each origin, the end of the log that the snapshot covers.
+  let bases: [LogBase]
+  let counts: AuditCounts
+  let instruments: [(dot: Dot, instrument: Instrument)]
+  let open: [RestingOrder]
+
+  public init(
+    bases: [LogBase], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)], open: [RestingOrder]
+  ) {
+    (self.bases, self.counts, self.instruments, self.open) = (bases, counts, instruments, open)
+  }
+
+  /// The state of tables that hold everything that the snapshot covers.
+  var state: AuditState {
+    let newest = bases.map(\.stamp).max() ?? .zero
+    let position = OrderKey(stamp: newest, origin: OriginIndex(UInt32(Limits.originsMax - 1)))
+    return AuditState(position: position, counts: counts)
+  }
+}
+
 /// The row of `audit_state`.
 struct AuditState {
   var position = OrderKey.zero
   var counts = AuditCounts()
-}
-
-extension AuditState {
-  /// Of tables that have all of what a snapshot stands for.
-  init(at bases: [LogBase], _ counts: AuditCounts) {
-    let newest = bases.map(\.stamp).max() ?? .zero
-    position = OrderKey(stamp: newest, origin: OriginIndex(UInt32(Limits.originsMax - 1)))
-    self.counts = counts
-  }
 }

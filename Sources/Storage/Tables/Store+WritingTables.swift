@@ -41,15 +41,16 @@ extension Store {
 
   /// Empties the audit tables, so that they can be written again from the log.
   public func eraseAudit() throws(StoreError) {
-    try writeUnsynced { try eraseAudit(leaving: AuditState()) }
+    try writeUnsynced { try deleteAuditRows() }
     restartAudit(at: AuditState())
   }
 
-  func eraseAudit(leaving state: AuditState) throws(StoreError) {
+  /// - Precondition: in a transaction.
+  func deleteAuditRows() throws(StoreError) {
     for table in DerivedTable.all.map(\.name) + [RowChanges.table] { try database.run("DELETE FROM \(table)") }
     try forgetFillIndex()
     try dropPresent()
-    try writeState(state)
+    try writeState(AuditState())
   }
 
   /// After a transaction that has not only added to the tables.
@@ -58,13 +59,39 @@ extension Store {
     tape = TradesHasher()
   }
 
-  /// What a snapshot says of the past: the instruments, and the orders that are open. Of these it does not know when
-  /// they came, nor what amends took off: they have no stamp.
-  func seedAudit(
-    _ instruments: [(dot: Dot, instrument: Instrument)], _ open: [RestingOrder], stamp: Stamp
-  ) throws(StoreError) {
-    for (dot, instrument) in instruments { try writeInstrument(dot, instrument, stamp) }
-    try Self.newOrders.run(open.count, in: database) { $1.put(OrderState(open[$0], at: stamp)) }
+  /// Writes a snapshot's instruments and open orders, and moves the position to its end. A snapshot does not know when
+  /// an order arrived or what amends took off, so these orders have no stamp.
+  /// - Precondition: in a transaction.
+  func insert(_ seed: AuditSeed) throws(StoreError) {
+    let stamp = seed.state.position.stamp
+    for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
+    try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
+    try writeState(seed.state)
+  }
+
+  /// Rolls tables that have lost rows back to a snapshot; the log supplies the rest. Older rows stay.
+  /// - Throws: `io` stops all writing.
+  package func resumeAudit(from seed: AuditSeed) throws(StoreError) {
+    try write {
+      // The snapshot replaces these rows.
+      try database.run("DELETE FROM instruments")
+      for order in seed.open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
+      for table in DerivedTable.all where table.isOfDots {
+        var next: Int64 = 0
+        for (place, base) in seed.bases.enumerated() {
+          let origin = OriginIndex(UInt32(place))
+          // Delete from the end of the previous origin's covered part to the start of this origin.
+          try database.run(
+            "DELETE FROM \(table.name) WHERE dot >= ? AND dot < ?", [next, Dot(origin: origin, sequence: 0)])
+          next = AuditDot.encode(Dot(origin: origin, sequence: base.head.sequence)) + 1
+        }
+        try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
+      }
+      try database.run("DELETE FROM fills WHERE number > ?", [Int64(clamping: seed.counts.fills)])
+      try forgetFillIndex()
+      try insert(seed)
+    }
+    restartAudit(at: seed.state)
   }
 
   // MARK: One transaction
@@ -93,7 +120,7 @@ extension Store {
     }
   }
 
-  func writeState(_ state: AuditState) throws(StoreError) {
+  private func writeState(_ state: AuditState) throws(StoreError) {
     try database.run(
       "UPDATE audit_state SET stamp = ?, origin = ?, entries = ?, orders = ?, fills = ? WHERE id = 1",
       [state.position.stamp, state.position.origin, state.counts.entries, state.counts.orders, state.counts.fills])
@@ -168,7 +195,7 @@ extension Store {
     display, expiry, open, filled, unfilled, reduced, status, reason, refers_to, changed_by, changed_stamp, triggered,
     first_dot, prevented, client_order_id
     """)
-  static let newFills = BulkInsert(into: "fills", StoredFill.columns)
+  private static let newFills = BulkInsert(into: "fills", StoredFill.columns)
 
   private func writeFills(_ tally: AuditTally, after last: UInt64) throws(StoreError) {
     try Self.newFills.run(tally.fills.count, in: database) { place, row in
