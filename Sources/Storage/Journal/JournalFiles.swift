@@ -13,12 +13,10 @@ package final class JournalFiles: @unchecked Sendable {
 
   let path: String
   /// The segment that was written last. Of the thread that writes.
-  private var open: (segment: Int, descriptor: Int32)?
+  private var open: (segment: Int, file: RawFile)?
 
   /// - Parameter directory: the node's.
   init(in directory: String) { path = directory + "/" + Self.directoryName }
-
-  deinit { if let open { _ = close(open.descriptor) } }
 
   private func path(of segment: Int) -> String { "\(path)/\(segment)" }
 
@@ -43,10 +41,10 @@ package final class JournalFiles: @unchecked Sendable {
     }
     drop(try segments())
     guard access(path, W_OK | X_OK) == 0 else { throw .notWritable(path: path, reason: "permission denied") }
-    _ = try descriptor(of: 0)
+    _ = try file(of: 0)
     guard reserves else { return }
     for segment in 0..<Self.segmentsReserved {
-      let length = Int(lseek(try descriptor(of: segment), 0, SEEK_END))
+      let length = try file(of: segment).length
       guard (0..<Self.segmentBytes).contains(length) else { continue }
       do throws(StoreError) {
         // Page by page: of one long write the kernel makes large pages, and goes over a whole one at every sync.
@@ -66,29 +64,20 @@ package final class JournalFiles: @unchecked Sendable {
   /// With a sync, the bytes are on disk when this returns.
   /// - Throws: `full`; `io`, after which nobody knows whether they are.
   func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
-    let descriptor = try descriptor(of: segment)
-    var written = 0
-    while written < bytes.count {
-      let count = bytes[written...].withUnsafeBytes {
-        pwrite(descriptor, $0.baseAddress, $0.count, off_t(offset + written))
-      }
-      guard count > 0 || errno == EINTR else { throw .system(path(of: segment)) }
-      written += max(count, 0)
-    }
-    guard !syncs || fdatasync(descriptor) == 0 else { throw .system(path(of: segment)) }
+    let file = try file(of: segment)
+    try file.write(bytes[...], at: offset)
+    if syncs { try file.sync() }
   }
 
-  private func descriptor(of segment: Int) throws(StoreError) -> Int32 {
-    if let open, open.segment == segment { return open.descriptor }
-    if let open { _ = close(open.descriptor) }
+  private func file(of segment: Int) throws(StoreError) -> RawFile {
+    if let open, open.segment == segment { return open.file }
     open = nil
     let name = path(of: segment)
-    let descriptor = Foundation.open(name, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
-    guard descriptor >= 0 else { throw .system(name) }
-    open = (segment, descriptor)
-    // Also if it was there: an earlier start may have made it and not synced its name.
+    guard let file = RawFile.open(name, O_WRONLY | O_CREAT) else { throw .system(name) }
+    open = (segment, file)
+    // Even if the file existed: an earlier start may have created it without syncing its name.
     try Store.syncDirectory(path)
-    return descriptor
+    return file
   }
 
   /// These segments are free.
@@ -135,24 +124,10 @@ package final class JournalFiles: @unchecked Sendable {
   /// As much of a range as the file has; nil for all.
   private func read(_ segment: Int, _ range: Range<Int>?) throws(StoreError) -> [UInt8] {
     let name = path(of: segment)
-    let descriptor = Foundation.open(name, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else {
+    guard let file = RawFile.open(name, O_RDONLY) else {
       if errno == ENOENT { return [] }
       throw errno == EACCES ? .notReadable(path: name) : .system(name)
     }
-    defer { _ = close(descriptor) }
-    let range = range ?? 0..<max(0, Int(lseek(descriptor, 0, SEEK_END)))
-    var bytes = [UInt8](repeating: 0, count: range.count)
-    var filled = 0
-    while filled < bytes.count {
-      let count = bytes.withUnsafeMutableBytes {
-        pread(descriptor, $0.baseAddress?.advanced(by: filled), $0.count - filled, off_t(range.lowerBound + filled))
-      }
-      guard count >= 0 || errno == EINTR else { throw .system(name) }
-      if count == 0 { break }
-      filled += max(count, 0)
-    }
-    bytes.removeLast(bytes.count - filled)
-    return bytes
+    return try file.read(range?.count ?? max(0, file.length), at: range?.lowerBound ?? 0)
   }
 }

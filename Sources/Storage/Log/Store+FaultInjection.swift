@@ -16,9 +16,10 @@ extension Store {
   /// A row that is to be damaged.
   fileprivate struct Victim {
     var row: Int64
-    var origin: OriginIndex
-    var first, last: UInt64
-    var bytes: [UInt8]
+    var stored: LogRow
+    var origin: OriginIndex { stored.originIndex }
+    var first: UInt64 { stored.firstSequence }
+    var last: UInt64 { stored.lastSequence }
     var name: String { first == last ? "entry \(origin)-\(first)" : "entries \(origin)-\(first) to \(last)" }
   }
 
@@ -86,7 +87,7 @@ extension Store {
     // What is in the write-ahead log or in memory is not missed.
     try database.checkpointWAL()
     let row = "SELECT \(LogRow.columns) FROM log WHERE rowid = ?"
-    guard let signature = try database.first(row, [victim.row], { Data($0.bytes(7)) }),
+    guard let signature = victim.stored.signature.map({ Data($0.bytes) }),
       let content = try? Data(contentsOf: URL(fileURLWithPath: path), options: .mappedIfSafe)
     else { return nil }
     var rest = content.startIndex
@@ -104,17 +105,10 @@ extension Store {
     return nil
   }
 
-  /// SQLite's locks on the file are let go by this. They are taken again when the node opens its file anew, which it
-  /// does as soon as it finds the damage.
+  /// This drops SQLite's locks on the file. The node takes them again when it finds the damage and reopens the file.
   private func overwrite(pages: ClosedRange<Int>) throws(StoreError) {
-    let descriptor = Foundation.open(path, O_WRONLY | O_CLOEXEC)
-    defer { _ = Foundation.close(descriptor) }
-    let zeros = [UInt8](repeating: 0, count: Self.pageBytes)
-    for page in pages {
-      guard pwrite(descriptor, zeros, zeros.count, off_t(page * Self.pageBytes)) == zeros.count else {
-        throw .system(path)
-      }
-    }
+    guard let file = RawFile.open(path, O_WRONLY) else { throw .system(path) }
+    try file.write(ArraySlice(repeating: 0, count: pages.count * Self.pageBytes), at: pages.lowerBound * Self.pageBytes)
   }
 
   // MARK: Rows
@@ -139,10 +133,8 @@ extension Store {
   }
 
   private func victims(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [Victim] {
-    try database.rows("SELECT rowid, origin, first_sequence, last_sequence, bytes FROM log \(rest)", values) {
-      Victim(
-        row: $0.int(0), origin: OriginIndex(UInt32(clamping: $0.int(1))), first: $0.bits(2), last: $0.bits(3),
-        bytes: $0.bytes(4))
+    try database.rows("SELECT \(LogRow.columns), rowid FROM log \(rest)", values) {
+      Victim(row: $0.int(9), stored: LogRow($0))
     }
   }
 
@@ -155,7 +147,7 @@ extension Store {
       try database.run("DELETE FROM log WHERE rowid = ?", [victim.row])
       return "the row of \(victim.name) is deleted from the table log"
     case .flippedBit:
-      var bytes = victim.bytes
+      var bytes = victim.stored.bytes
       let (byte, bit) = (Int(generator.below(UInt64(bytes.count))), UInt8(generator.below(8)))
       bytes[byte] ^= 1 << bit
       try database.run("UPDATE log SET bytes = ? WHERE rowid = ?", [bytes, victim.row])
@@ -168,8 +160,7 @@ extension Store {
     let before = try database.first(
       "SELECT hash FROM log WHERE origin = ? AND last_sequence = ?", [victim.origin, victim.first - 1]
     ) { $0.hash(0) }
-    guard let before, let none = Signature(bytes: [UInt8](repeating: 0, count: Signature.byteCount)),
-      let batch = try? Batch.decode(SealedBatch(bytes: victim.bytes, view: 0, signature: none), previous: before, sha),
+    guard let before, let sealed = victim.stored.sealed, let batch = try? Batch.decode(sealed, previous: before, sha),
       let altered = batch.withAlteredOrder({ Int(generator.below(UInt64($0))) })
     else { return nil }
     try database.run(

@@ -1,0 +1,52 @@
+import Foundation
+
+/// An open file, read and written at offsets. It closes when the last reference goes.
+///
+/// Closing any descriptor of a file drops this process's SQLite locks on that file.
+final class RawFile {
+  private let path: String
+  private let descriptor: Int32
+
+  /// - Returns: nil if the file cannot be opened; `errno` says why.
+  static func open(_ path: String, _ flags: Int32) -> RawFile? {
+    let descriptor = Foundation.open(path, flags | O_CLOEXEC, 0o644)
+    return descriptor < 0 ? nil : RawFile(path, descriptor)
+  }
+
+  private init(_ path: String, _ descriptor: Int32) { (self.path, self.descriptor) = (path, descriptor) }
+
+  deinit { _ = close(descriptor) }
+
+  var length: Int { Int(lseek(descriptor, 0, SEEK_END)) }
+
+  /// Returns fewer bytes only at the end of the file.
+  func read(_ count: Int, at offset: Int) throws(StoreError) -> [UInt8] {
+    var bytes = [UInt8](repeating: 0, count: count)
+    var filled = 0
+    while filled < count {
+      let found = bytes.withUnsafeMutableBytes {
+        pread(descriptor, $0.baseAddress?.advanced(by: filled), count - filled, off_t(offset + filled))
+      }
+      guard found >= 0 || errno == EINTR else { throw .system(path) }
+      if found == 0 { break }
+      filled += max(found, 0)
+    }
+    bytes.removeLast(count - filled)
+    return bytes
+  }
+
+  func write(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(StoreError) {
+    var written = 0
+    while written < bytes.count {
+      let count = bytes.dropFirst(written).withUnsafeBytes {
+        pwrite(descriptor, $0.baseAddress, $0.count, off_t(offset + written))
+      }
+      guard count > 0 || count < 0 && errno == EINTR else { throw .system(path) }
+      written += max(count, 0)
+    }
+  }
+
+  func sync() throws(StoreError) {
+    guard fdatasync(descriptor) == 0 else { throw .system(path) }
+  }
+}
