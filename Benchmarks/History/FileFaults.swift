@@ -25,6 +25,7 @@ public struct FileFaults {
       let file = try NodeFile(directory, genesis: genesis, holdingStill: false)
       let store = try Store.open(directory: directory, identity: file.store.identity)
       defer { store.close(checkpointingWAL: true) }
+      store.setChainStarts(file.chainStarts())
       var faults = FileFaults(store: store, file: file, generator: SeededGenerator(seed: seed))
       return try faults.put(kind, key)
     } catch {
@@ -65,20 +66,18 @@ public struct FileFaults {
     let final = Checkpoint.lastStamp(max(1, try store.checkpoints().last?.number ?? 1))
     let places = try store.batchPlaces()
     let fitting = places.indices.filter { index in
-      places[index].stamp <= final
+      places[index].place.firstStamp <= final
         && accepts(places[index].origin, index + 1 == places.count || places[index + 1].origin != places[index].origin)
     }
     guard !fitting.isEmpty else { throw Inconclusive("there is no batch to damage") }
-    let place = places[fitting[Int(generator.below(UInt64(fitting.count)))]]
-    guard let row = try store.logRows(of: place.origin, after: place.first - 1, max: 1).first else {
-      throw Inconclusive("the log has changed meanwhile")
-    }
+    let place = places[fitting[Int(generator.below(UInt64(fitting.count)))]].place
+    guard let row = try store.row(place) else { throw Inconclusive("the log has changed meanwhile") }
     return row
   }
 
   private func fault(_ kind: FileFault.Kind, _ row: LogRow, _ text: String) -> FileFault {
     FileFault(
-      kind: kind, origin: OriginIndex(UInt32(clamping: row.origin)), first: row.firstSequence, last: row.lastSequence,
+      kind: kind, origin: row.originIndex, first: row.firstSequence, last: row.lastSequence,
       stamp: row.firstStamp, text: text)
   }
 
@@ -139,7 +138,7 @@ public struct FileFaults {
   /// Not the last batch of an origin: that it is missing, no file alone can say.
   private mutating func drop() throws -> FileFault {
     let row = try choose { _, isLast in !isLast }
-    try store.removeRow(of: OriginIndex(UInt32(clamping: row.origin)), first: row.firstSequence)
+    try store.removeRow(row)
     return fault(
       .dropEntry, row, "origin \(row.origin)'s batch \(row.firstSequence)–\(row.lastSequence) is gone")
   }
@@ -148,14 +147,14 @@ public struct FileFaults {
   private mutating func damageRun(_ kind: FileFault.Kind) throws -> FileFault {
     for _ in 0..<1_000 {
       let first = try choose { _, isLast in !isLast }
-      let origin = OriginIndex(UInt32(clamping: first.origin))
+      let origin = first.originIndex
       let count = 2 + Int(generator.below(11))
       let rows = try store.logRows(of: origin, after: first.firstSequence - 1, max: count + 1).dropLast()
       guard rows.count > 1, let last = rows.last else { continue }
       var gone = 0
       for (place, row) in rows.enumerated() {
         if kind == .dropRun || kind == .mixedRun && place > 0 && generator.chance(1, of: 2) {
-          try store.removeRow(of: origin, first: row.firstSequence)
+          try store.removeRow(row)
           gone += 1
         } else {
           var row = row
@@ -186,10 +185,11 @@ public struct FileFaults {
     let owner = key.flatMap { file.decision?.value.register.index(of: $0.publicKey) }
     for _ in 0..<1_000 {
       let row = try choose { origin, _ in owner.map { $0 == origin } ?? true }
-      let origin = OriginIndex(UInt32(clamping: row.origin))
-      let before = try hash(before: row, of: origin)
-      let sealed = SealedBatch(bytes: row.bytes, view: row.view, signature: row.signature ?? Self.noSignature)
-      guard let batch = try? Batch.decode(sealed, previous: before, sha),
+      let origin = row.originIndex
+      guard let before = try store.storedBatch(of: origin, at: row.firstSequence)?.previous, before != .zero else {
+        throw Inconclusive("the log before \(row.firstSequence) is missing")
+      }
+      guard let sealed = row.sealed, let batch = try? Batch.decode(sealed, previous: before, sha),
         let (altered, place, was, now) = batch.withAlteredOrder({ Int(generator.below(UInt64($0))) })
       else { continue }
       var rows = [row] + (try store.logRows(of: origin, after: row.firstSequence, max: .max))
@@ -198,13 +198,11 @@ public struct FileFaults {
       for index in rows.indices {
         previous = HashChain.link(previous: previous, bytes: rows[index].bytes, sha)
         rows[index].hash = previous
-        guard let key, let author = file.origins.indices.contains(origin.int) ? file.origins[origin.int] : nil else {
-          continue
-        }
+        guard let key else { continue }
         rows[index].signature = key.sign(
           HashChain.signedHead(
-            cluster: file.cluster, origin: author.origin, view: rows[index].view,
-            head: Head(sequence: rows[index].lastSequence, hash: previous)))
+            cluster: file.cluster, origin: file.origins[origin.int].origin, view: rows[index].view,
+            head: rows[index].head))
       }
       try store.replaceRows(rows)
       let dot = Dot(origin: origin, sequence: batch.firstSequence + UInt64(place))
@@ -217,27 +215,6 @@ public struct FileFaults {
       return fault
     }
     throw Inconclusive("there is no order to alter")
-  }
-
-  private static var noSignature: Signature {
-    guard let none = Signature(bytes: [UInt8](repeating: 0, count: Signature.byteCount)) else {
-      preconditionFailure("so many bytes are a signature")
-    }
-    return none
-  }
-
-  private func hash(before row: LogRow, of origin: OriginIndex) throws -> Hash256 {
-    if let base = store.base(of: origin), base.head.sequence + 1 == row.firstSequence { return base.head.hash }
-    if row.firstSequence == 1, origin.int < file.origins.count {
-      return HashChain.start(cluster: file.cluster, origin: file.origins[origin.int].origin, sha)
-    }
-    var place: (origin: OriginIndex, first: UInt64, last: UInt64, stamp: Stamp)?
-    for candidate in try store.batchPlaces()
-    where candidate.origin == origin && candidate.last == row.firstSequence - 1 { place = candidate }
-    guard let place, let before = try store.logRows(of: origin, after: place.first - 1, max: 1).first?.hash else {
-      throw Inconclusive("the log before \(row.firstSequence) is not there")
-    }
-    return before
   }
 
   // MARK: What follows from it
@@ -261,7 +238,9 @@ public struct FileFaults {
       let place = offset / Limits.snapshotPieceBytes
       let start = place * Limits.snapshotPieceBytes
       let end = min(flipped.count, start + Limits.snapshotPieceBytes)
-      try store.replacePiece(of: info, place, Array(flipped[start..<end]))
+      let piece = Array(flipped[start..<end]).hex
+      try store.edit(
+        "UPDATE snapshot_pieces SET bytes = x'\(piece)' WHERE number = \(info.number) AND place = \(place)")
       return FileFault(
         kind: .bitflipBook, order: order.dot, number: info.number, before: "\(order.openLots)",
         after: "\(after.openLots)",
@@ -302,14 +281,17 @@ public struct FileFaults {
   }
 
   private mutating func flipOrders() throws -> FileFault {
-    let dots = try store.openOrderDots(max: 1_000_000)
-    guard !dots.isEmpty else { throw Inconclusive("no open order is in the derived tables") }
-    let dot = dots[Int(generator.below(UInt64(dots.count)))]
-    let columns = ["open", "price", "quantity", "filled"]
-    let column = columns[Int(generator.below(UInt64(columns.count)))]
-    guard let (before, after) = try store.flip(bit: Int(generator.below(20)), of: column, in: dot) else {
-      throw Inconclusive("order \(dot) is not in the derived tables")
-    }
+    let open = try store.openOrders().filter { $0.status != .pending }.sorted { $0.dot < $1.dot }
+    guard !open.isEmpty else { throw Inconclusive("no open order is in the derived tables") }
+    let state = open[Int(generator.below(UInt64(open.count)))]
+    let columns = [
+      ("open", state.openLots), ("price", state.order.priceTicks), ("quantity", state.order.quantityLots),
+      ("filled", state.filledLots),
+    ]
+    let (column, before) = columns[Int(generator.below(UInt64(columns.count)))]
+    let (dot, after) = (state.dot, before ^ Int64(1) << generator.below(20))
+    try store.edit(
+      "UPDATE orders SET \(column) = \(after) WHERE origin = \(dot.origin.value) AND sequence = \(dot.sequence)")
     return FileFault(
       kind: .bitflipOrders, order: dot, before: "\(column)=\(before)", after: "\(column)=\(after)",
       text: "\(column) of order \(dot) in the derived tables is \(after) instead of \(before)")
@@ -322,10 +304,15 @@ public struct FileFaults {
     fill.number = count + 1
     fill.quantityLots += 1 + Int64(generator.below(9))
     if generator.chance(1, of: 2) { fill.stamp = Stamp(store.auditPosition.stamp.value + generator.below(1_000)) }
-    try store.add(fill)
+    try store.edit(
+      """
+      INSERT INTO fills (number, instrument, maker, taker, taker_side, price, quantity, stamp)
+      SELECT number + 1, instrument, maker, taker, taker_side, price, \(fill.quantityLots), \(fill.stamp.value)
+      FROM fills WHERE number = \(count)
+      """)
     return FileFault(
       kind: .extraFill, stamp: fill.stamp, fill: fill.number,
-      after: "\(fill.maker) with \(fill.taker), \(fill.quantityLots) at \(fill.priceTicks)",
+      after: fill.summary,
       text: "fill \(fill.number) (\(fill.quantityLots) at \(fill.priceTicks)) does not follow from anything")
   }
 
@@ -339,7 +326,11 @@ public struct FileFaults {
       other.number = number
       // Where they are alike nothing would be different.
       if one == other { continue }
-      try store.swapFills(number)
+      try store.edit(
+        """
+        UPDATE fills SET number = number - \(2 * number + 1) WHERE number IN (\(number), \(number + 1));
+        UPDATE fills SET number = -number WHERE number < 0;
+        """)
       return FileFault(
         kind: .swapFills, stamp: min(one.stamp, other.stamp), fill: number,
         text: "the fills \(number) and \(number + 1) stand in each other's place")
@@ -361,12 +352,19 @@ public struct FileFaults {
     let number = first + generator.below(count - first + 1)
     guard let fill = try store.fill(number) else { throw Inconclusive("fill \(number) is not in the derived tables") }
     let checkpoints = try checkpoints(omitting: number)
-    try store.skipFill(number)
+    // Renumber the later fills, as if this one had never been derived.
+    try store.edit(
+      """
+      DELETE FROM fills WHERE number = \(number);
+      UPDATE fills SET number = 1 - number WHERE number > \(number);
+      UPDATE fills SET number = -number WHERE number < 0;
+      UPDATE audit_state SET fills = fills - 1;
+      """)
     try store.rewrite(checkpoints)
     return FileFault(
       kind: .skipFill, stamp: fill.stamp, fill: number,
-      before: "\(fill.maker) with \(fill.taker), \(fill.quantityLots) at \(fill.priceTicks)",
-      text: "fill \(number) (\(fill.maker) with \(fill.taker), \(fill.quantityLots) at \(fill.priceTicks)) is gone")
+      before: fill.summary,
+      text: "fill \(number) (\(fill.summary)) is gone")
   }
 
   /// The checkpoints that a replica would have that has left out a fill.

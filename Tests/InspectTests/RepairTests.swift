@@ -63,13 +63,14 @@ import Testing
     let store = try Store.open(directory: directory, identity: identity)
     let bases = try store.bases(of: try #require(store.snapshots.last))
     var damaged = 0
-    for place in try store.batchPlaces() where origins.contains(place.origin.value) {
-      guard place.last <= bases[place.origin.int].head.sequence else { continue }
-      if isAltered, var row = try store.logRows(of: place.origin, after: place.first - 1, max: 1).first {
+    for (origin, place) in try store.batchPlaces() where origins.contains(origin.value) {
+      var row = try #require(try store.row(place))
+      guard row.lastSequence <= bases[origin.int].head.sequence else { continue }
+      if isAltered {
         row.bytes[row.bytes.count / 2] ^= 8
         try store.replaceRows([row])
       } else {
-        try store.removeRow(of: place.origin, first: place.first)
+        try store.removeRow(row)
       }
       damaged += 1
     }

@@ -13,12 +13,8 @@ public struct StoreInspector {
   public init(_ store: Store, register: Register, cluster: Hash256) {
     self.store = store
     self.register = register
-    var starts: [OriginIndex: Hash256] = [:]
     let sha = SHA256()
-    for (place, origin) in register.origins.enumerated() {
-      starts[OriginIndex(UInt32(place))] = HashChain.start(cluster: cluster, origin: origin.origin, sha)
-    }
-    store.setChainStarts(starts)
+    store.setChainStarts(register.origins.map { HashChain.start(cluster: cluster, origin: $0.origin, sha) })
   }
 
   /// - Parameter through: nothing stamped later is looked at: it may not be final.

@@ -158,7 +158,9 @@ extension Store {
   public var logBegins: Stamp { logBases.values.map(\.stamp).max() ?? .zero }
 
   /// Tells the store how chains start, for those who do not `recover`.
-  public func setChainStarts(_ starts: [OriginIndex: Hash256]) { chainStarts = starts }
+  public func setChainStarts(_ starts: [Hash256]) {
+    for (place, start) in starts.enumerated() { chainStarts[OriginIndex(UInt32(place))] = start }
+  }
 
   // MARK: Tables
 

@@ -111,6 +111,16 @@ extension Store {
     try file.write(ArraySlice(repeating: 0, count: pages.count * Self.pageBytes), at: pages.lowerBound * Self.pageBytes)
   }
 
+  /// Runs SQL and then inserts rows into the log, in one transaction. The laboratory damages idle files with it.
+  package func edit(_ sql: String, inserting rows: [LogRow] = []) throws(StoreError) {
+    try write {
+      try database.execute(sql)
+      try insert(rows)
+    }
+    try loadHeads()
+    try loadAuditState()
+  }
+
   // MARK: Rows
 
   /// How many of the oldest rows may be damaged, and the first one after them: the newest are in memory still.

@@ -49,6 +49,11 @@ extension Store {
       "INSERT OR REPLACE INTO records (key, value, hash) VALUES (?, ?, ?)", [key, value, recordHash(key, value)])
   }
 
+  /// Deletes a protocol record.
+  package func removeRecord(_ key: String) throws(StoreError) {
+    try write { try database.run("DELETE FROM records WHERE key = ?", [key]) }
+  }
+
   private static let insertRowSQL = "INSERT INTO log (\(LogRow.columns)) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
 
   func insert(_ rows: [LogRow]) throws(StoreError) {
