@@ -100,7 +100,7 @@ extension MemoryDisk: Disk {
     return scrubber.step(contents, start: start, end: end, isSigned: isSigned, bytesMax: bytesMax, sha)
   }
 
-  package func mend(_ hole: LogHole, _ batches: [Batch]) -> Bool? { contents.mend(hole, batches, sha) }
+  package func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { contents.repair(hole, batches, sha) }
   package func beginLog(after hole: LogHole) -> Bool? { contents.beginLog(after: hole) }
 
   // MARK: Snapshots

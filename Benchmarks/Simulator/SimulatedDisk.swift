@@ -275,7 +275,7 @@ package struct SimulatedDisk {
   }
 
   /// Puts what was fetched where the log is damaged.
-  mutating func mend(_ hole: LogHole, _ batches: [Batch], _ sha: SHA256) -> Bool {
+  mutating func repair(_ hole: LogHole, _ batches: [Batch], _ sha: SHA256) -> Bool {
     guard hole.origin.int < logs.count, hole.isFilled(by: batches, sha),
       self.base(of: hole.origin).head.sequence <= hole.before.sequence
     else { return false }

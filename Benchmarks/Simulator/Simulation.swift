@@ -281,7 +281,7 @@ package final class Simulation {
 
   func finalised(_ run: AppliedRun, _ node: SimulatedNode) {
     // From here on it tells what it has made anew.
-    if run.anew != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
+    if run.rewind != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
     for index in checkers.indices where violation == nil {
       if let text = checkers[index].finalised(run, node, self) { fail(checkers[index].name, text, node: node.index) }
     }

@@ -82,7 +82,7 @@ package protocol Disk: AnyObject {
     isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
   ) -> [LogHole]?
   /// Puts batches where a part of the log is damaged, if they fill it.
-  func mend(_ hole: LogHole, _ batches: [Batch]) -> Bool?
+  func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool?
   /// Lets a log begin after a hole that nobody can fill, if a snapshot stands for what is below.
   func beginLog(after hole: LogHole) -> Bool?
 

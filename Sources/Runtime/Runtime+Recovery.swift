@@ -26,7 +26,7 @@ extension Runtime {
     if snapshot == nil, disk.isCompacted {
       host.noticed(.baseLost)
       // First: once the log is gone, no start sees any more that there was one.
-      try loseName(&settings)
+      try replaceToken(&settings)
       closed = .zero
       try disk.forgetLog()
     }
@@ -114,7 +114,7 @@ extension Runtime {
       willCut: { damages in
         // The next start may come before all is fetched again. It sees no damage any more, and would take everything up
         // to the newest checkpoint for final. Of an origin that no view here knows, nothing was vouched for.
-        if damages.contains(where: { $0.origin.int < starts.count }) { try loseName(&settings) }
+        if damages.contains(where: { $0.origin.int < starts.count }) { try replaceToken(&settings) }
         try host.disk.keep([], removing: [RecordKey.checkpoint])
       }
     ) { batch in
@@ -131,7 +131,7 @@ extension Runtime {
   }
 
   /// The disk has lost what this node vouched for: with a new token it is somebody else.
-  private func loseName(_ settings: inout ReplicaConfiguration) throws {
+  private func replaceToken(_ settings: inout ReplicaConfiguration) throws {
     let token = ViewRecord.store(host.newToken())
     try host.disk.keep([(token.key.rawValue, token.bytes)], removing: [RecordKey.checkpoint])
     settings.records.restore(token)

@@ -109,7 +109,7 @@ package final class Runtime<Machine: Host> {
     case .dropSnapshots(let number): dropSnapshots(after: number)
     case .readLog(let reading): host.readSoon(reading)
     case .repairLog(let hole, let batches):
-      if let isDone = host.disk.mend(hole, batches) { input(.logRepaired(hole, isDone)) }
+      if let isDone = host.disk.repair(hole, batches) { input(.logRepaired(hole, isDone)) }
     case .beginLog(let hole): beginLog(after: hole)
     case .notice(let notice): host.noticed(notice)
     case .halt(let reason): host.halt(reason)

@@ -82,7 +82,7 @@ import Wire
           )
         ]
       }
-      try repair.mendRest(Verification.Options())
+      try repair.repairDerivedData(Verification.Options())
       #expect(repair.done.count == 1)
       repair.close()
       #expect(try Verification.run(try NodeFile(directory, genesis: cluster.genesis)).isSound)

@@ -23,7 +23,7 @@ import Testing
       let found = batches.filter { $0.origin == origin && $0.lastSequence >= first && $0.firstSequence <= last }
       return found.isEmpty ? [] : [("a peer", found.map(\.sealed))]
     }
-    try repair.mendRest(Verification.Options())
+    try repair.repairDerivedData(Verification.Options())
     return repair.done
   }
 

@@ -93,7 +93,7 @@ final class ListDisk: Disk {
     isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
   ) -> [LogHole]? { [] }
 
-  func mend(_ hole: LogHole, _ batches: [Batch]) -> Bool? { false }
+  func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { false }
   func beginLog(after hole: LogHole) -> Bool? { false }
 
   // MARK: Snapshots

@@ -81,7 +81,7 @@ final class VirtualCluster {
 
     func becameFinal() {
       let run = replica.takeFinalRun()
-      if let anew = run.anew { final = final.prefix(Int(anew.entries)) }
+      if let rewind = run.rewind { final = final.prefix(Int(rewind.entries)) }
       for index in run.items.indices {
         final.append(dot: run.items[index].dot, entry: run.items[index].entry, events: run.events(at: index))
       }

@@ -147,7 +147,7 @@ import Testing
     let hole = LogHole(
       origin: origin, before: Head(sequence: before.lastSequence, hash: before.hash), through: damaged.lastSequence,
       next: nil, end: damaged.hash)
-    #expect(try store.mend(hole, [damaged]))
+    #expect(try store.repair(hole, [damaged]))
     for sequence in [damaged.firstSequence, damaged.lastSequence] {
       let kept = try #require(try store.damagedBatch(of: origin, at: sequence))
       #expect(kept.bytes != damaged.bytes && kept.bytes.count == damaged.bytes.count && kept.hash == damaged.hash)
@@ -222,7 +222,7 @@ import Testing
       bytesMax: 1 << 20)
     #expect(holes.map(\.origin) == [lost.origin] && holes.first?.before.sequence == 80)
     // What comes after it is proven by nothing, and is put in again, too.
-    #expect(try opened.mend(#require(holes.first), [lost, next]))
+    #expect(try opened.repair(#require(holes.first), [lost, next]))
     #expect(try opened.recovered().batches.sealed == (batches + [next]).sealed)
   }
 
@@ -308,7 +308,7 @@ import Testing
       #expect((1...run + 1).contains(lost.count), "\(text)")
       let match = try #require(text.firstMatch(of: #/entries (\d+)-(\d+) to (\d+)/#))
       #expect(match.1 == "\(hole.origin)" && match.2 == "\(lost[0].firstSequence)", "\(text)")
-      #expect(try UInt64(match.3) ?? 0 <= hole.through && store.mend(hole, lost))
+      #expect(try UInt64(match.3) ?? 0 <= hole.through && store.repair(hole, lost))
       let aside = try store.batchCounts().aside
       #expect(kind == .droppedRow ? aside == 0 : (1...UInt64(run)).contains(aside), "\(text), \(aside) aside")
       #expect(try scrub().isEmpty)

@@ -30,7 +30,7 @@ struct ConvergenceChecker: Checker {
   }
 
   mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    if let anew = run.anew { told[node.index] = Int(anew.entries) }
+    if let rewind = run.rewind { told[node.index] = Int(rewind.entries) }
     for index in run.items.indices {
       if node.tellsLies || told[node.index] > history.count {
         told[node.index] += 1

@@ -16,7 +16,7 @@ struct FinalOnce {
   /// when its book is another one, is.
   mutating func news(_ run: AppliedRun, from teller: SimulatedNode) -> Range<Int> {
     let node = teller.index
-    if let anew = run.anew { told[node] = Int(anew.entries) }
+    if let rewind = run.rewind { told[node] = Int(rewind.entries) }
     guard !teller.tellsLies, told[node] <= count else {
       told[node] += run.items.count
       return 0..<0

@@ -134,7 +134,7 @@ struct VerifyCommand: AsyncParsableCommand {
       return answers
     }
     for peer in peers { await peer.client.close() }
-    try repair.mendRest(options)
+    try repair.repairDerivedData(options)
     return repair.done
   }
 

@@ -25,7 +25,7 @@ public struct AppliedRun: Sendable {
   }
 
   /// A run that does not go on where the one before ended.
-  public struct Anew: Hashable, Sendable {
+  public struct Rewind: Hashable, Sendable {
     /// What lies above this stamp comes again, from its first entry on.
     public var above: Stamp
     /// Entries up to it since the beginning of the log.
@@ -37,7 +37,7 @@ public struct AppliedRun: Sendable {
   }
 
   /// What earlier runs said of everything above is not to be believed: this one, and those that follow, say it again.
-  public var anew: Anew?
+  public var rewind: Rewind?
   public private(set) var items: ContiguousArray<Item> = []
   public private(set) var events: ContiguousArray<OrderEvent> = []
 
@@ -81,7 +81,7 @@ public struct AppliedRun: Sendable {
   }
 
   public mutating func removeAll() {
-    anew = nil
+    rewind = nil
     items.removeAll(keepingCapacity: true)
     events.removeAll(keepingCapacity: true)
   }

@@ -23,7 +23,7 @@ struct LogRepairs: Sendable {
 
   /// The repair that lacks exactly this batch next.
   func place(for batch: BatchHeader) -> Int? {
-    list.firstIndex { !$0.isMending && $0.filler.needs(batch) }
+    list.firstIndex { !$0.isStoring && $0.filler.needs(batch) }
   }
 }
 
@@ -47,7 +47,7 @@ struct LogRepair: Sendable {
   private(set) var fruitless: UInt64 = 0
   private var nextMicroseconds: UInt64 = 0
   /// It is being put in place, or given up.
-  private(set) var isMending = false
+  private(set) var isStoring = false
   /// Peers that keep it no more.
   private var lacking: [PeerIndex] = []
 
@@ -61,7 +61,7 @@ struct LogRepair: Sendable {
 
   /// Whether it is time to ask. An answer as long as answers get has more behind it.
   func isDue(nowMicroseconds now: UInt64) -> Bool {
-    !isMending && (answeredBytes >= Limits.deltaBytesPerRoundMax / 2 || now >= nextMicroseconds)
+    !isStoring && (answeredBytes >= Limits.deltaBytesPerRoundMax / 2 || now >= nextMicroseconds)
   }
 
   /// - Returns: whom to ask for what; nil if nobody is there.
@@ -87,13 +87,13 @@ struct LogRepair: Sendable {
   /// Signature and chain decide: if a peer has sent something else, another one is asked.
   /// - Parameter isSigned: by the author, up to the last batch.
   /// - Returns: what to put in place; nil if it does not fit, and is forgotten.
-  mutating func mend(isSigned: Bool, _ sha: SHA256) -> (hole: LogHole, batches: [Batch])? {
+  mutating func finishPiece(isSigned: Bool, _ sha: SHA256) -> (hole: LogHole, batches: [Batch])? {
     guard isSigned, let part = filler.filledPart(sha) else {
       (filler, bytes) = (HoleFiller(hole), 0)
       return nil
     }
     fruitless = 0
-    isMending = true
+    isStoring = true
     return (part, filler.batches)
   }
 
@@ -103,7 +103,7 @@ struct LogRepair: Sendable {
     rest.before = head
     (filler, bytes) = (HoleFiller(rest), 0)
     nextMicroseconds = 0
-    isMending = false
+    isStoring = false
   }
 
   /// A peer keeps it no more.
@@ -111,13 +111,13 @@ struct LogRepair: Sendable {
   mutating func isLacking(at peer: PeerIndex, of peers: [PeerIndex], majority: Int) -> Bool {
     if !lacking.contains(peer) { lacking.append(peer) }
     nextMicroseconds = 0
-    isMending = peers.allSatisfy { lacking.contains($0) } && peers.count + 1 >= majority
-    return isMending
+    isStoring = peers.allSatisfy { lacking.contains($0) } && peers.count + 1 >= majority
+    return isStoring
   }
 
   /// It could not be given up yet.
-  mutating func goOn(nowMicroseconds now: UInt64) {
-    isMending = false
+  mutating func resume(nowMicroseconds now: UInt64) {
+    isStoring = false
     lacking.removeAll()
     fruitless = max(fruitless, Self.fruitlessMax)
     nextMicroseconds = now + Self.patientMicroseconds
@@ -223,7 +223,7 @@ extension Replica {
   /// may begin above it as well, if there is a snapshot above it.
   mutating func logLacks(_ origin: OriginIndex, _ through: UInt64, at peer: PeerIndex) {
     let index = health.logRepairs.list.firstIndex {
-      $0.hole.origin == origin && !$0.isMending && $0.filler.head.sequence < through
+      $0.hole.origin == origin && !$0.isStoring && $0.filler.head.sequence < through
     }
     guard let index else { return }
     let peers = gossip.connectedPeers
@@ -237,7 +237,7 @@ extension Replica {
     guard let index = health.logRepairs.place(for: header) else { return false }
     guard let last = health.logRepairs.list[index].take(sealed, sha) else { return true }
     let isSigned = isValid(last.signature, view: last.view, origin: last.origin, head: last.head)
-    if let (hole, batches) = health.logRepairs.list[index].mend(isSigned: isSigned, sha) {
+    if let (hole, batches) = health.logRepairs.list[index].finishPiece(isSigned: isSigned, sha) {
       effects.append(.repairLog(hole, batches))
     }
     return true
@@ -254,7 +254,7 @@ extension Replica {
       health.logRepairs.list.remove(at: index)
       change(finding) { $0.state = .outlived }
     } else {
-      health.logRepairs.list[index].goOn(nowMicroseconds: now.monotonicMicroseconds)
+      health.logRepairs.list[index].resume(nowMicroseconds: now.monotonicMicroseconds)
       if health.findings[finding]?.state != .unreconciled { change(finding) { $0.state = .unreconciled } }
     }
   }
@@ -262,7 +262,7 @@ extension Replica {
   /// The store has put it in place, or could not.
   mutating func logRepaired(_ hole: LogHole, _ isDone: Bool) {
     let index = health.logRepairs.list.firstIndex {
-      $0.isMending && $0.hole.origin == hole.origin && $0.hole.before == hole.before
+      $0.isStoring && $0.hole.origin == hole.origin && $0.hole.before == hole.before
     }
     guard let index else { return }
     if isDone, hole.through < health.logRepairs.list[index].hole.through, let end = hole.end {

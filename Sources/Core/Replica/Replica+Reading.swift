@@ -116,7 +116,7 @@ extension Replica {
   public var finalKey: OrderKey { orderedLog.finalKey }
 
   /// How much `takeFinalRun` would give; not 0 if what it gives begins anew.
-  public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.anew == nil ? 0 : 1) }
+  public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.rewind == nil ? 0 : 1) }
 
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
   public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }

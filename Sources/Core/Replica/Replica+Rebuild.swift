@@ -125,7 +125,7 @@ extension Replica {
       audit.fills = rebuilt.history.ledger
       if areTablesWrong {
         orderedLog.finalRun = run
-        orderedLog.finalRun.anew = AppliedRun.Anew(
+        orderedLog.finalRun.rewind = AppliedRun.Rewind(
           above: rebuilt.equalThrough == 0 ? .zero : Checkpoint.lastStamp(rebuilt.equalThrough),
           entries: rebuilt.equalEntries)
       } else {

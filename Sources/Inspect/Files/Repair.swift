@@ -56,7 +56,7 @@ public struct Repair {
         continue
       }
       if !filler.batches.isEmpty, let part = filler.filledPart(sha) {
-        guard try store.mend(part, filler.batches) else {
+        guard try store.repair(part, filler.batches) else {
           throw Inconclusive("\(name) has changed since it was checked; try again")
         }
         done.append(
@@ -117,7 +117,7 @@ public struct Repair {
   // MARK: What follows from it
 
   /// Drops snapshots that are not sound, and writes derived tables and checkpoints anew where they are wrong.
-  public mutating func mendRest(_ options: Verification.Options) throws(Inconclusive) {
+  public mutating func repairDerivedData(_ options: Verification.Options) throws(Inconclusive) {
     let now = try NodeFile(directory, genesis: genesis)
     let report = try Verification.run(now, options)
     do {
@@ -148,7 +148,7 @@ public struct Repair {
           done.append("derived tables: not repaired, for the log is damaged; they follow from it")
         }
       }
-      try mendCheckpoints(report, now, isLogSound: isLogSound)
+      try repairCheckpoints(report, now, isLogSound: isLogSound)
     } catch {
       throw Inconclusive(error)
     }
@@ -168,7 +168,7 @@ public struct Repair {
     }
   }
 
-  private mutating func mendCheckpoints(
+  private mutating func repairCheckpoints(
     _ report: VerificationReport, _ file: NodeFile, isLogSound: Bool
   ) throws {
     let kinds: [Damage.Kind] = [.checkpointRow, .checkpoint, .checkpointMissing, .checkpointExtra, .checkpointRecord]

@@ -276,7 +276,7 @@ extension NodeDisk: Disk {
     }
   }
 
-  package func mend(_ hole: LogHole, _ batches: [Batch]) -> Bool? { attempt { try $0.mend(hole, batches) } }
+  package func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool? { attempt { try $0.repair(hole, batches) } }
   package func beginLog(after hole: LogHole) -> Bool? { attempt { try $0.beginLog(after: hole) } }
 
   // MARK: Snapshots

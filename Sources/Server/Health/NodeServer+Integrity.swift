@@ -29,7 +29,7 @@ extension NodeServer {
     dropFollowers()
     guard disk.store.logBase.isEmpty else {
       logger.error(
-        "audit tables may be wrong above \(run.anew?.above ?? .zero): the log does not reach back to rewrite them")
+        "audit tables may be wrong above \(run.rewind?.above ?? .zero): the log does not reach back to rewrite them")
       // What waits may overlap with it; they go on from where they end.
       forgetBacklog()
       present = NodePresent(presentOfBook(), needsSaving: true)

@@ -50,7 +50,7 @@ extension NodeServer {
   func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
-    if run.anew != nil { return rebuildTables(run) }
+    if run.rewind != nil { return rebuildTables(run) }
     present.state.bounds.areTablesNear = tables.backlog.isKeeping
     let news = present.take(run)
     clients.market.collect(run)

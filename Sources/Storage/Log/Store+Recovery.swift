@@ -94,7 +94,7 @@ extension Store {
   /// Puts batches where a part of the log is damaged, if they fill it, in one transaction that is on disk when this
   /// returns. What is there moves into `void_log`, but for rows that are as they must be.
   /// - Returns: false if they do not fill it.
-  public func mend(_ hole: LogHole, _ batches: [Batch]) throws(StoreError) -> Bool {
+  public func repair(_ hole: LogHole, _ batches: [Batch]) throws(StoreError) -> Bool {
     guard hole.isFilled(by: batches, sha), heads[hole.origin]?.sequence ?? 0 >= hole.through,
       base(of: hole.origin)?.head.sequence ?? 0 <= hole.before.sequence
     else { return false }
