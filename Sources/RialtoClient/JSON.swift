@@ -26,6 +26,8 @@ package struct JSON: Hashable, Sendable {
   /// - Parameter utf8: text that is JSON already, such as a value that is echoed to its sender.
   package init(_ utf8: [UInt8] = []) { self.utf8 = utf8 }
 
+  package init(string: String) { element(string) }
+
   package static func raw(_ text: StaticString) -> JSON {
     var json = JSON()
     json.append(text)

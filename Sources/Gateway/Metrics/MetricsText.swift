@@ -14,14 +14,6 @@ struct MetricsText {
 
   mutating func gauge(_ name: String, _ help: String, _ value: Bool) { gauge(name, help, value ? 1 : 0) }
 
-  mutating func gauge(_ name: String, _ help: String, microseconds: UInt64) {
-    family(name, "gauge", help, [([:], Self.seconds(microseconds))])
-  }
-
-  mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
-    family(name, "counter", help, [([:], "\(value)")])
-  }
-
   /// A metric with a sample for each set of labels.
   mutating func family(_ name: String, _ type: String, _ help: String, _ samples: [(labels: Labels, value: String)]) {
     text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
@@ -40,20 +32,9 @@ struct MetricsText {
   }
 
   private mutating func sample(_ name: String, _ labels: Labels, _ value: String) {
-    let pairs = labels.map { "\($0.key)=\"\(Self.escaped($0.value))\"" }
+    // A printable text needs the same quotes and escapes here as in JSON.
+    let pairs = labels.map { key, value in "\(key)=" + JSON(string: value.printable).text }
     text += name + (pairs.isEmpty ? "" : "{" + pairs.joined(separator: ",") + "}") + " \(value)\n"
-  }
-
-  private static func escaped(_ value: String) -> String {
-    var out = ""
-    for scalar in value.printable.unicodeScalars {
-      switch scalar {
-      case "\\": out += "\\\\"
-      case "\"": out += "\\\""
-      default: out.unicodeScalars.append(scalar)
-      }
-    }
-    return out
   }
 
   /// Exact, and without zeros at the end: `0.0025`, `5`.

@@ -1,0 +1,151 @@
+/// One value of a node's status, with its names in JSON and in the metrics.
+package struct StatusField {
+  /// Nil for a value that only the metrics show.
+  let key: String?
+  package let value: (any JSONMember)?
+  package private(set) var metric: (name: String, type: String, help: String)?
+
+  fileprivate init(_ key: String?, _ value: (any JSONMember)?) { (self.key, self.value) = (key, value) }
+
+  fileprivate init(_ key: String?, _ value: (any JSONMember)?, gauge name: String, _ help: String) {
+    self.init(key, value)
+    metric = (name, "gauge", help)
+  }
+
+  fileprivate init(_ key: String?, _ value: UInt64, counter name: String, _ help: String) {
+    self.init(key, value)
+    metric = (name, "counter", help)
+  }
+}
+
+private typealias Row = StatusField
+
+extension NodeStatus {
+  /// The status as `--json` and HTTP show it.
+  /// - Parameter address: where the node was asked.
+  package func json(at address: Address) -> JSONLine {
+    var line = JSONLine(["name": identity.name, "address": address.description])
+    for field in fields { if let key = field.key { line.add(key, field.value) } }
+    return line
+  }
+
+  /// The table behind the JSON and the metrics without labels. Scripts and dashboards rely on its names, and on the
+  /// order of the JSON: add rows at the end. The wire form needs no row, since `Codable` derives it.
+  package var fields: [StatusField] {
+    [
+      Row("node_id", identity.nodeID), Row("cluster_id", identity.clusterID), Row("origin", identity.origin),
+      Row(nil, identity.origin != nil, gauge: "rialto_member", "Whether the node is a member of its view."),
+      Row("view", cluster.view, gauge: "rialto_view", "Number of the node's current view."),
+      Row("members", cluster.members),
+      Row(nil, cluster.members.count, gauge: "rialto_view_members", "Members of the current view."),
+      Row("wedged", cluster.isWedged, gauge: "rialto_view_changing", "Whether a view change is in progress."),
+      Row(
+        "finality_stopped", cluster.isFinalityStopped, gauge: "rialto_finality_stopped",
+        "Whether the node reaches too few members for finality."),
+      Row("awaited", cluster.awaited),
+      Row("view_changes", cluster.viewChanges, counter: "rialto_view_changes_total", "Views the node has entered."),
+      Row("view_entered_us", cluster.viewEnteredAt), Row("events", cluster.events.map(Self.json)),
+      Row("pauses", cluster.pauses.map { JSONLine(["from_us": $0.from, "us": $0.microseconds]) }),
+      Row("final_stamp", Stamp(history.finalStamp).description), Row("finality_lag_ms", history.lagMilliseconds),
+      Row(
+        "quarantined", history.quarantined, gauge: "rialto_entries_quarantined",
+        "Whether entries are held back because their stamps are too far ahead."),
+      Row("join_mutex", joinMutexJSON), Row("queues", queuesJSON),
+      Row(nil, condition.queues.reads, gauge: "rialto_waiting_reads", "Reads that are waiting for finality."),
+      Row(nil, condition.queues.clientBytes, gauge: "rialto_client_queued_bytes", "Bytes queued for clients."),
+      Row("cut_from", cluster.cutFrom),
+      // Not a counter: the tail of a sealed log is dropped.
+      Row("entries", history.entries, gauge: "rialto_entries", "Entries that the node holds, in all logs."),
+      Row("orders", history.orders, counter: "rialto_orders_total", "Final orders in the whole cluster."),
+      Row("fills", history.fills, counter: "rialto_fills_total", "Final fills in the whole cluster."),
+      Row("applied", history.applied),
+      Row("tentative", history.tentative, gauge: "rialto_tentative_entries", "Entries that are not final yet."),
+      Row("lag_ms", history.lagMilliseconds), Row("trades_hash", history.tradesHash),
+      Row("audit_lag", history.auditLag, gauge: "rialto_history_lag_entries", "Final entries not in the tables yet."),
+      Row("book_hash", history.bookHash), Row("peers", cluster.peers.map(Self.json)), Row("ready", condition.ready),
+      Row(nil, notReadyReason == nil, gauge: "rialto_ready", "Whether an order could become final at the node."),
+      Row("missing", history.missing, gauge: "rialto_missing_entries", "Entries that only other nodes hold."),
+      Row("snapshot_number", history.snapshotNumber), Row("snapshot_entries", history.snapshotEntries),
+      Row("compacted_entries", history.logBase.reduce(0, +) as UInt64),
+      Row("resting_orders", history.restingOrders, gauge: "rialto_resting_orders", "Orders in the book."),
+      Row("applications", history.applications),
+      Row("reapplications", history.undone, counter: "rialto_reapplied_entries_total", "Entries applied again."),
+      Row("rollbacks", history.rollbacks, counter: "rialto_rollbacks_total", "Rollbacks caused by late entries."),
+      Row("rollback_depth_max", history.rollbackDepthMax),
+      Row(
+        "book_mismatches", condition.bookMismatches, counter: "rialto_book_mismatches_total",
+        "Times that a peer had the same entries but a different book."),
+      Row("health", condition.health), Row("scrub_per_mille", condition.scrubPerMille),
+      Row("scrub_passes", condition.scrubPasses, counter: "rialto_scrub_passes_total", "Full checks of the book."),
+      Row("scrub_ended_ms", condition.scrubEndedMilliseconds),
+      Row("findings_open", condition.findingsOpen, gauge: "rialto_open_findings", "Findings that are not repaired."),
+      Row("findings_total", condition.findingsTotal, counter: "rialto_findings_total", "Damage and conflicts found."),
+      Row("last_finding", condition.lastFinding), Row("fsync_p50_us", condition.fsyncP50Microseconds),
+      Row("fsync_p99_us", condition.fsyncP99Microseconds),
+      Row("uptime_seconds", identity.uptimeSeconds, gauge: "rialto_uptime_seconds", "Time since the node started."),
+      Row("version", identity.version), Row("secure", condition.isSecure == true), Row("exposure", condition.exposure),
+      Row(nil, condition.exposure != nil, gauge: "rialto_exposed", "Whether an insecure node is open to other hosts."),
+      Row("journal_bytes", history.journalBytes ?? 0), Row("journal_lag", history.journalLag ?? 0),
+      Row("tables_lock", history.tablesLock), Row("not_ready", notReadyReason),
+      Row("missing_nodes", missingNodes.map(\.json)), Row("clock_lead_ms", identity.clockLeadMilliseconds),
+      Row("wal_bytes", history.walBytes, gauge: "rialto_wal_bytes", "Size of SQLite's write-ahead log."),
+      Row(nil, history.longReader != nil, gauge: "rialto_wal_held", "Whether a long read makes SQLite's log grow."),
+      Row("warnings", warnings),
+      Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
+      Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
+      Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
+    ]
+  }
+
+  private static func json(_ event: NodeEvent) -> JSONLine {
+    JSONLine(["kind": event.kind.rawValue, "origin": event.origin, "view": event.view, "at_us": event.at])
+  }
+
+  private static func json(_ peer: PeerStatus) -> JSONLine {
+    JSONLine(["name": peer.name, "address": peer.address, "connected": peer.connected])
+  }
+
+  private var joinMutexJSON: JSONLine {
+    let mutex = cluster.joinMutex
+    return JSONLine([
+      "holder": mutex.holder, "holder_name": mutex.holderName, "held_ms": mutex.heldMilliseconds,
+      "grants_total": mutex.grantsTotal, "taken_total": mutex.takenTotal, "used_total": mutex.usedTotal,
+    ])
+  }
+
+  private var queuesJSON: JSONLine {
+    let queues = condition.queues
+    return JSONLine([
+      "unapplied": queues.unapplied, "uncommitted": queues.uncommitted, "audit": queues.audit,
+      "peer_bytes": queues.peerBytes, "client_bytes": queues.clientBytes, "reads": queues.reads,
+    ])
+  }
+}
+
+extension NodeFinding {
+  package var json: JSONLine {
+    let fill: JSONLine? = self.fill.map {
+      JSONLine(["maker": $0.maker, "taker": $0.taker, "price_ticks": $0.priceTicks, "quantity_lots": $0.quantityLots])
+    }
+    return JSONLine([
+      "number": number, "cause": cause, "state": state, "noticed_ms": noticedAt, "changed_ms": changedAt,
+      "origin": origin, "member": member, "checkpoint": checkpoint, "mine": mine, "theirs": theirs, "damage": damage,
+      "symbol": symbol, "side": side, "price": price, "orders": orders, "entry": entry, "fill": fill,
+      "attempts": attempts, "differences": differences.map(\.json), "differences_total": differencesTotal,
+      "text": text,
+    ])
+  }
+}
+
+extension NodeFinding.Difference {
+  fileprivate var json: JSONLine { JSONLine(["order": order, "here": Self.json(here), "rebuilt": Self.json(rebuilt)]) }
+
+  private static func json(_ side: NodeFinding.Side?) -> JSONLine? {
+    side.map {
+      JSONLine([
+        "symbol": $0.symbol, "side": $0.side, "price": $0.price, "open_lots": $0.openLots,
+        "filled_lots": $0.filledLots,
+      ])
+    }
+  }
+}
