@@ -116,7 +116,7 @@ public actor Gateway {
     case .account: Answer(try await account(call))
     case .accountTrades: Answer(try await accountTrades(call))
     case .commission: Answer(try await commission(call))
-    case .orderLimit: Answer(orderLimit(call))
+    case .orderLimit: Answer(try orderLimit(call))
     case .createListenKey, .renewListenKey, .endListenKey: Answer(try listenKey(call))
     }
   }

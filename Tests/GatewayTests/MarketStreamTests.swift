@@ -55,7 +55,7 @@ struct MarketStreamTests {
   private final class Socket: EventSink, @unchecked Sendable {
     var isWritable = true
     var texts: [String] = []
-    func send(_ event: SocketEvent) { texts.append(String(buffer: event.text)) }
+    func send(_ event: SocketEvent) { texts.append(event.json.text) }
   }
 
   @Test func whoReadsSlowlyHearsEverythingAtOnce() throws {
@@ -96,9 +96,9 @@ struct MarketStreamTests {
     followers.add(other, streams[0], sent: 0)
     followers.remove(one, streams[2])
     #expect(Set(followers.feeds.keys) == [bitcoin.dot])
-    followers.remove(one, nil)
+    for stream in streams { followers.remove(one, stream) }
     #expect(followers.feeds[bitcoin.dot]?.map(\.stream) == [streams[0]])
-    followers.remove(other, nil)
+    followers.remove(other, streams[0])
     #expect(followers.feeds.isEmpty)
   }
 

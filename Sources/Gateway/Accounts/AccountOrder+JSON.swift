@@ -95,10 +95,7 @@ extension AccountOrder {
   /// As queries tell it.
   func json(_ market: Market) -> JSON {
     JSON.object { json in
-      json["symbol"] = market.name
-      json["orderId"] = dot.orderNumber
-      json["orderListId"] = -1
-      json["clientOrderId"] = name
+      writeNames(market, to: &json)
       writeTerms(market, to: &json)
       json["stopPrice"] = market.price(detail.stopPriceTicks)
       json["icebergQty"] = market.quantity(detail.displayLots)
@@ -115,10 +112,7 @@ extension AccountOrder {
   /// - Parameter trades: those that it made as it came.
   func placed(_ market: Market, _ type: OrderRequest.ResponseType, _ trades: [AccountTrade]) -> JSON {
     JSON.object { json in
-      json["symbol"] = market.name
-      json["orderId"] = dot.orderNumber
-      json["orderListId"] = -1
-      json["clientOrderId"] = name
+      writeNames(market, to: &json)
       json[time: "transactTime"] = changed.milliseconds
       if type == .ack { return writeIdentity(to: &json) }
       writeTerms(market, to: &json)
@@ -151,13 +145,25 @@ extension AccountOrder {
     }
   }
 
-  /// `price` to `side`.
+  private func writeNames(_ market: Market, to json: inout JSON) {
+    json["symbol"] = market.name
+    json["orderId"] = dot.orderNumber
+    json["orderListId"] = -1
+    json["clientOrderId"] = name
+  }
+
+  /// Writes the members from `price` to `side`.
   private func writeTerms(_ market: Market, to json: inout JSON) {
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["origQuoteOrderQty"] = market.money(0)
     json["cummulativeQuoteQty"] = filledMoney(market)
+    writeKind(to: &json)
+  }
+
+  /// Writes the members from `status` to `side`.
+  func writeKind(to json: inout JSON) {
     json["status"] = status
     json["timeInForce"] = APINames.word(detail.timeInForce)
     json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)

@@ -38,7 +38,7 @@ final class AccountSession: @unchecked Sendable {
   private var lossWaiter: CheckedContinuation<ClientError, Never>?
   private var loss = ClientError.closed
 
-  private(set) var followers: [any EventSink] = []
+  private(set) var followers: [AccountSink] = []
   /// Are told tentative states of orders, too.
   private(set) var watchers: [EventStream] = []
   /// Entries that they are told once an instrument is known, and what these are called if they are cancels.
@@ -88,9 +88,7 @@ final class AccountSession: @unchecked Sendable {
     opening = []
     (isReady, wasReady) = (true, true)
     resumeReadyWaiters(nil)
-    let waiting = unsent
-    unsent = []
-    for submission in waiting { send(submission) }
+    for submission in exchange(&unsent, with: []) { send(submission) }
   }
 
   func resumeReadyWaiters(_ error: APIError?) {
@@ -249,9 +247,9 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Followers
 
-  func follow(_ sink: any EventSink) { followers.append(sink) }
+  func follow(_ sink: AccountSink) { followers.append(sink) }
 
-  func unfollow(_ sink: any EventSink) {
+  func unfollow(_ sink: AccountSink) {
     lastUsedMilliseconds = AccountSessions.now()
     followers.removeAll { $0 === sink }
   }
@@ -281,10 +279,8 @@ final class AccountSession: @unchecked Sendable {
 
   /// They miss something from here on.
   func loseFollowers() {
-    let lost = followers
-    followers = []
     unreported = []
-    for follower in lost { follower.lose() }
+    for follower in exchange(&followers, with: []) { follower.lose() }
     for stream in watchers { stream.close() }
   }
 

@@ -19,8 +19,6 @@ final class AccountSessions: @unchecked Sendable {
   private(set) var all: [AccountID: AccountSession] = [:]
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
-  /// A node is being asked whether that is so.
-  var isAsking = false
   private var reports: UInt64 = 0
   private var assets = Assets(Markets())
   private let loop: any EventLoop

@@ -32,10 +32,7 @@ extension AccountOrder {
         json["preventedQty"] = market.quantity(preventedLotsInAll)
         json["quoteOrderQty"] = market.money(0)
         json["cumulativeQuoteQty"] = filledMoney(market)
-        json["status"] = status
-        json["timeInForce"] = APINames.word(detail.timeInForce)
-        json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
-        json["side"] = APINames.word(detail.side)
+        writeKind(to: &json)
         json[time: "workingTime"] = workingTime
         json["selfTradePreventionMode"] = APINames.word(detail.selfTradePrevention)
       }
@@ -56,15 +53,12 @@ extension Gateway {
     if let refusal = order.refusal(ofAmendTo: lots) { throw refusal }
     let amend = Amend(
       account: account, target: .dot(order.dot), targetStamp: order.detail.stamp, priceTicks: nil, quantityLots: lots)
-    switch await submit(.amend(amend), market, within: within, try await session(account)) {
-    case .final(let entry, let wasSentBefore):
-      if let change = entry.events.last(where: { $0.order.dot == order.dot }) {
-        return change.order.amended(market, by: entry.entry)
-      }
-      // The amend that was lost may have had its effect, and the order ended since.
-      throw wasSentBefore ? .timeout : .notAmended("Unknown order sent.")
-    case .taken: throw .timeout
-    case .failed(let error): throw error
+    let (entry, wasSentBefore) = try await submit(.amend(amend), market, within: within, try await session(account))
+      .finalEntry()
+    if let change = entry.events.last(where: { $0.order.dot == order.dot }) {
+      return change.order.amended(market, by: entry.entry)
     }
+    // The amend that was lost may have had its effect, and the order ended since.
+    throw wasSentBefore ? .timeout : .notAmended("Unknown order sent.")
   }
 }

@@ -10,6 +10,13 @@ struct Balance: Sendable {
   var locked = Amount.zero
 
   var free: Amount { total - locked }
+
+  /// Writes the members under the given names: requests and events use different ones.
+  func write(_ assetName: StaticString, _ freeName: StaticString, _ lockedName: StaticString, to json: inout JSON) {
+    json[assetName] = asset
+    json[freeName] = free.text(decimals: decimals)
+    json[lockedName] = locked.text(decimals: decimals)
+  }
 }
 
 /// All assets, with the most decimals that any instrument gives them.

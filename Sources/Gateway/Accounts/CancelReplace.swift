@@ -46,18 +46,12 @@ extension Gateway {
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
     let market = try await self.market(call)
     let (account, parameters) = (try call.signer(), call.parameters)
-    let stopsOnFailure = try parameters.word(
-      "cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false], else: .invalid("cancelReplaceMode"))
+    let stopsOnFailure = try parameters.word("cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false])
     guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
-    let cancel = CancelRequest(
-      order: try OrderNaming(parameters, number: "cancelOrderId", name: "cancelOrigClientOrderId"),
-      name: try parameters.cancelName("cancelNewClientOrderId"), restriction: try parameters.cancelRestriction(),
-      finalWithinMilliseconds: try parameters.finalWithin())
+    let cancel = try CancelRequest(parameters, isReplacing: true)
     // What is malformed cancels nothing.
     let order = try orderRequest(call, market)
-    let cancelsAtLimit = try parameters.word(
-      "orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true],
-      else: .invalid("orderRateLimitExceededMode"))
+    let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     // The new order counts before the cancel is sent, whatever becomes of it.
     let count = Result { () throws(APIError) in try limits.countOrder(of: account) }
     if case .failure(let error) = count, cancelsAtLimit != true { throw error }

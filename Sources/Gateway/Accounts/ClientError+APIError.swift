@@ -22,6 +22,8 @@ extension APIError {
 }
 
 extension ClientError {
+  var refusalCode: RequestRefusalCode? { if case .requestRefused(let refusal) = self { refusal.code } else { nil } }
+
   var isLostConnection: Bool {
     switch self {
     case .connectionLost, .goodbye, .closed: true

@@ -30,10 +30,7 @@ struct ExecutionReport: Sendable {
   func json(_ market: Market) -> JSON {
     let detail = order.detail
     let wasCancelled = happened == "CANCELED"
-    return JSON.object { json in
-      json["e"] = "executionReport"
-      json[time: "E"] = sentMilliseconds
-      json["s"] = market.name
+    return JSON.event("executionReport", at: sentMilliseconds, market) { json in
       json["c"] = wasCancelled ? cancel : order.name
       json["S"] = APINames.word(detail.side)
       json["o"] = APINames.word(detail.type, postOnly: detail.postOnly)
@@ -53,7 +50,7 @@ struct ExecutionReport: Sendable {
       json["z"] = market.quantity(detail.filledLots)
       json["L"] = market.price(event.trade?.priceTicks ?? 0)
       json["n"] = market.money(0)
-      if event.trade == nil { json["N"] = nil } else { json["N"] = market.quote }
+      json["N"] = event.trade == nil ? nil : market.quote
       json[time: "T"] = stamp.milliseconds
       if let trade = event.trade { json["t"] = trade.number } else { json["t"] = -1 }
       json["I"] = number

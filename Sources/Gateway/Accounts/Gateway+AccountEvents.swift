@@ -2,15 +2,6 @@ import RialtoClient
 
 /// What clients are told of their orders and balances as it becomes final.
 extension Gateway {
-  /// From the return on, `sink` gets the account's events (executionReport, outboundAccountPosition), without wrapper:
-  /// whoever asked wraps them.
-  func follow(_ account: AccountID, _ sink: any EventSink) async throws(APIError) {
-    // Balances are told as well.
-    try await sessionWithBalances(account).follow(sink)
-  }
-
-  func unfollow(_ account: AccountID, _ sink: any EventSink) { accounts.all[account]?.unfollow(sink) }
-
   /// Tells the followers of an account what an entry did to its orders.
   /// - Parameter cancel: what the entry is called, if it is a cancel.
   func publish(_ entry: AccountEntry, cancel: String, in session: AccountSession) {
@@ -26,9 +17,7 @@ extension Gateway {
   /// An instrument was defined a moment ago. What comes until it is known waits, so that everything keeps its order.
   private func reportBacklog(in session: AccountSession) async {
     try? await synchronizeMarket(withInstruments: true)
-    let entries = session.unreported
-    session.unreported = []
-    for (entry, cancel) in entries {
+    for (entry, cancel) in exchange(&session.unreported, with: []) {
       guard knowsMarkets(of: entry) else { return session.loseFollowers() }
       report(entry, cancel, in: session)
     }
@@ -55,19 +44,9 @@ extension Gateway {
 extension JSON {
   /// `outboundAccountPosition`: balances that may have changed.
   static func position(_ balances: [Balance], changed: Stamp, sentMilliseconds: UInt64) -> JSON {
-    JSON.object { json in
-      json["e"] = "outboundAccountPosition"
-      json[time: "E"] = sentMilliseconds
+    JSON.event("outboundAccountPosition", at: sentMilliseconds) { json in
       json[time: "u"] = changed.milliseconds
-      json.array("B") { json in
-        for balance in balances {
-          json.element { json in
-            json["a"] = balance.asset
-            json["f"] = balance.free.text(decimals: balance.decimals)
-            json["l"] = balance.locked.text(decimals: balance.decimals)
-          }
-        }
-      }
+      json.array("B") { for balance in balances { $0.element { balance.write("a", "f", "l", to: &$0) } } }
     }
   }
 }

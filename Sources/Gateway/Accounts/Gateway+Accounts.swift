@@ -16,7 +16,7 @@ extension Gateway {
       for name: StaticString in ["makerCommission", "takerCommission", "buyerCommission", "sellerCommission"] {
         json[name] = 0
       }
-      json.object("commissionRates") { $0.writeNoCommission() }
+      json.member("commissionRates", .noCommission)
       json["canTrade"] = canTrade
       json["canWithdraw"] = false
       json["canDeposit"] = false
@@ -25,14 +25,8 @@ extension Gateway {
       json["preventSor"] = true
       json[time: "updateTime"] = session.changed.milliseconds
       json["accountType"] = "SPOT"
-      json.array("balances") { json in
-        for balance in balances {
-          json.element { json in
-            json["asset"] = balance.asset
-            json["free"] = balance.free.text(decimals: balance.decimals)
-            json["locked"] = balance.locked.text(decimals: balance.decimals)
-          }
-        }
+      json.array("balances") {
+        for balance in balances { $0.element { balance.write("asset", "free", "locked", to: &$0) } }
       }
       json.array("permissions") { $0.element("SPOT") }
       json["uid"] = account.value
@@ -84,7 +78,7 @@ extension Gateway {
         return try await client.finalOrders(of: market.dot, window)
       } catch {
         // A node of an earlier version lists by number only.
-        guard case .requestRefused(let refusal) = error, refusal.code == .unsupported else { throw error }
+        guard error.refusalCode == .unsupported else { throw error }
         return try await client.finalOrders(of: market.dot, asked)
       }
     }
@@ -146,34 +140,31 @@ extension Gateway {
     return JSON.object { json in
       json["symbol"] = market.name
       for name: StaticString in ["standardCommission", "specialCommission", "taxCommission"] {
-        json.object(name) { $0.writeNoCommission() }
+        json.member(name, .noCommission)
       }
-      json.object("discount") { json in
-        json["enabledForAccount"] = false
-        json["enabledForSymbol"] = false
-        json["discountAsset"] = nil
-        json["discount"] = "0.00000000"
-      }
+      json.member("discount", .noDiscount)
     }
   }
 
-  func orderLimit(_ call: Call) -> JSON {
-    JSON.array { json in
-      json.element { json in
-        json["rateLimitType"] = "ORDERS"
-        json["interval"] = "SECOND"
-        json["intervalNum"] = 10
-        json["limit"] = configuration.ordersPerTenSeconds
-        json["count"] = call.account.map { limits.orders(of: $0.account) } ?? 0
-      }
-    }
+  func orderLimit(_ call: Call) throws(APIError) -> JSON {
+    let count = limits.orders(of: try call.signer())
+    return JSON.array { $0.element { limits.writeOrderLimit(count: count, to: &$0) } }
   }
 }
 
 extension JSON {
-  fileprivate mutating func writeNoCommission() {
-    for name: StaticString in ["maker", "taker", "buyer", "seller"] { self[name] = "0.00000000" }
+  /// The answer of `order/test` with `computeCommissionRates`.
+  static let commissionsOfOrder = JSON.object { json in
+    for name: StaticString in ["standardCommissionForOrder", "specialCommissionForOrder", "taxCommissionForOrder"] {
+      json.literal(name, #"{"maker":"0.00000000","taker":"0.00000000"}"#)
+    }
+    json.member("discount", noDiscount)
   }
+
+  fileprivate static let noCommission = raw(
+    #"{"maker":"0.00000000","taker":"0.00000000","buyer":"0.00000000","seller":"0.00000000"}"#)
+  fileprivate static let noDiscount = raw(
+    #"{"enabledForAccount":false,"enabledForSymbol":false,"discountAsset":null,"discount":"0.00000000"}"#)
 }
 
 extension AccountTrade {
@@ -185,7 +176,7 @@ extension AccountTrade {
       json["orderListId"] = -1
       json["price"] = market.price(priceTicks)
       json["qty"] = market.quantity(quantityLots)
-      json["quoteQty"] = market.money(UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude))
+      json["quoteQty"] = market.money(value)
       json["commission"] = market.money(0)
       json["commissionAsset"] = market.quote
       json[time: "time"] = stamp.milliseconds

@@ -13,8 +13,7 @@ extension Gateway {
     // In this order, the tentative state is never older than the final one.
     let final = try await detail(dot, level, account)
     let tentative = try await detail(dot, .tentative, account)
-    if market.markets[order.detail.symbol] == nil { try await synchronizeMarket(withInstruments: true) }
-    guard let market = market.markets[order.detail.symbol] else { throw .symbol }
+    let market = try await self.market(order.detail.symbol)
     return JSON.object { json in
       json["id"] = dot.description
       for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
@@ -37,9 +36,7 @@ extension Gateway {
       do throws(ClientError) {
         return try await client.order(.dot(dot), level: level)
       } catch {
-        if case .requestRefused(let refusal) = error, refusal.code == .notFound || refusal.code == .timedOut {
-          return nil
-        }
+        if error.refusalCode == .notFound || error.refusalCode == .timedOut { return nil }
         throw error
       }
     }
@@ -91,11 +88,7 @@ extension AccountOrder {
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["status"] = status
-    if let reason = detail.rejectReason?.word ?? ending.expiryReason {
-      json["reason"] = reason
-    } else {
-      json["reason"] = nil
-    }
+    json["reason"] = detail.rejectReason?.word ?? ending.expiryReason
     json["final"] = detail.isFinal
   }
 }

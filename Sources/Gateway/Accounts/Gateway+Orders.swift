@@ -130,17 +130,9 @@ extension Gateway {
     let orders = try await session(try call.signer()).openOrders
     var texts: [JSON] = []
     for order in orders where only == nil || order.detail.symbol == only?.instrument.symbol {
-      texts.append(order.json(try await market(order.detail.symbol, call)))
+      texts.append(order.json(try await market(order.detail.symbol)))
     }
-    return JSON.array { json in for text in texts { json.element(text) } }
-  }
-
-  /// The market of an instrument that somebody may just have defined.
-  private func market(_ symbol: Symbol, _ call: Call) async throws(APIError) -> Market {
-    if let known = market.markets[symbol] { return known }
-    var call = call
-    call.parameters["symbol"] = symbol.description
-    return try await market(call)
+    return .array(texts)
   }
 
   // MARK: Cancelling
@@ -158,20 +150,16 @@ extension Gateway {
     let cancel = Cancel(account: account, target: .dot(order.dot), targetStamp: order.detail.stamp)
     let completion = await submit(
       .cancel(cancel), market, name: request.name, within: request.finalWithinMilliseconds, try session(account))
-    switch completion {
-    case .final(let entry, let wasSentBefore):
-      let name = request.name ?? APINames.name(of: entry.entry)
-      if let end = entry.events.last(where: { $0.order.dot == order.dot && $0.kind == .cancelled }) {
-        return end.order.cancelled(market, by: name)
-      }
-      guard wasSentBefore else { throw .unknownToCancel }
-      // The cancel that was lost may have done it.
-      guard let end = try? await find([.dot(order.dot)], of: account) else { throw .timeout }
-      guard end.detail.cancelReason == .requested else { throw .unknownToCancel }
-      return end.cancelled(market, by: name)
-    case .taken: throw .timeout
-    case .failed(let error): throw error
+    let (entry, wasSentBefore) = try completion.finalEntry()
+    let name = request.name ?? APINames.name(of: entry.entry)
+    if let end = entry.events.last(where: { $0.order.dot == order.dot && $0.kind == .cancelled }) {
+      return end.order.cancelled(market, by: name)
     }
+    guard wasSentBefore else { throw .unknownToCancel }
+    // The cancel that was lost may have done it.
+    guard let end = try? await find([.dot(order.dot)], of: account) else { throw .timeout }
+    guard end.detail.cancelReason == .requested else { throw .unknownToCancel }
+    return end.cancelled(market, by: name)
   }
 
   func cancelOpenOrders(_ call: Call) async throws(APIError) -> JSON {
@@ -180,18 +168,13 @@ extension Gateway {
     let account = try call.signer()
     try refuseReplay(call.parameters)
     let all = CancelAll(account: account, instrument: market.dot)
-    switch await submit(.cancelAll(all), market, within: within, try await session(account)) {
-    case .final(let entry, let wasSentBefore):
-      let ended = entry.events.filter { $0.kind == .cancelled }.map(\.order)
-      // What the one that was lost has cancelled is not known here.
-      if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
-      let name = APINames.name(of: entry.entry)
-      return JSON.array { json in
-        for order in ended.sorted(by: { $0.isOlder(than: $1) }) { json.element(order.cancelled(market, by: name)) }
-      }
-    case .taken: throw .timeout
-    case .failed(let error): throw error
-    }
+    let completion = await submit(.cancelAll(all), market, within: within, try await session(account))
+    let (entry, wasSentBefore) = try completion.finalEntry()
+    let ended = entry.events.filter { $0.kind == .cancelled }.map(\.order)
+    // What the one that was lost has cancelled is not known here.
+    if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
+    let name = APINames.name(of: entry.entry)
+    return .array(ended.sorted { $0.isOlder(than: $1) }.map { $0.cancelled(market, by: name) })
   }
 }
 

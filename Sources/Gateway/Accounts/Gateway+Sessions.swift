@@ -166,8 +166,7 @@ extension RialtoClient {
     do throws(ClientError) {
       return (AccountOrder(try await order(reference)), nil)
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .notFound || isOpen && refusal.code == .busy
-      else { throw error }
+      guard error.refusalCode == .notFound || isOpen && error.refusalCode == .busy else { throw error }
       return (nil, nil)
     }
   }

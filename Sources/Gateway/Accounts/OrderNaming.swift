@@ -34,47 +34,25 @@ struct OrderNaming: Sendable {
 
 /// A cancel as a client asks for it.
 struct CancelRequest: Sendable {
-  enum Restriction: Sendable {
-    case onlyNew, onlyPartiallyFilled
-  }
-
-  var order: OrderNaming
+  let order: OrderNaming
   /// The cancel's own name; nil if its client gives it none.
-  var name: String?
-  var restriction: Restriction?
-  var finalWithinMilliseconds: UInt64
+  let name: String?
+  /// The status that the order must have; nil for any.
+  private let requiredStatus: String?
+  let finalWithinMilliseconds: UInt64
 
-  init(_ parameters: Parameters) throws(APIError) {
-    self.init(
-      order: try OrderNaming(parameters), name: try parameters.cancelName("newClientOrderId"),
-      restriction: try parameters.cancelRestriction(), finalWithinMilliseconds: try parameters.finalWithin())
-  }
-
-  init(order: OrderNaming, name: String?, restriction: Restriction?, finalWithinMilliseconds: UInt64) {
-    self.order = order
-    self.name = name
-    self.restriction = restriction
-    self.finalWithinMilliseconds = finalWithinMilliseconds
+  /// - Parameter isReplacing: whether it is part of a cancel-replace, whose parameters have other names.
+  init(_ parameters: Parameters, isReplacing: Bool = false) throws(APIError) {
+    order =
+      try isReplacing
+      ? OrderNaming(parameters, number: "cancelOrderId", name: "cancelOrigClientOrderId") : OrderNaming(parameters)
+    let nameKey = isReplacing ? "cancelNewClientOrderId" : "newClientOrderId"
+    name = try parameters.clientOrderID(nameKey).isNone ? nil : parameters[nameKey]
+    requiredStatus = try parameters.word(
+      "cancelRestrictions", ["ONLY_NEW": "NEW", "ONLY_PARTIALLY_FILLED": "PARTIALLY_FILLED"])
+    finalWithinMilliseconds = try parameters.finalWithin()
   }
 
   /// Whether an order may be cancelled, as it was last told: it may trade before the cancel comes.
-  func allows(_ order: AccountOrder) -> Bool {
-    switch restriction {
-    case .onlyNew: order.status == "NEW"
-    case .onlyPartiallyFilled: order.status == "PARTIALLY_FILLED"
-    case nil: true
-    }
-  }
-}
-
-extension Parameters {
-  func cancelName(_ name: String) throws(APIError) -> String? {
-    try clientOrderID(name).isNone ? nil : self[name]
-  }
-
-  func cancelRestriction() throws(APIError) -> CancelRequest.Restriction? {
-    try word(
-      "cancelRestrictions", ["ONLY_NEW": .onlyNew, "ONLY_PARTIALLY_FILLED": .onlyPartiallyFilled],
-      else: .invalid("cancelRestrictions"))
-  }
+  func allows(_ order: AccountOrder) -> Bool { requiredStatus == nil || requiredStatus == order.status }
 }

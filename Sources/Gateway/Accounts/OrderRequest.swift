@@ -35,7 +35,7 @@ struct OrderRequest: Sendable {
       "selfTradePreventionMode", APINames.selfTradePreventions, else: .selfTradeMode)
     let clientOrderID = try parameters.clientOrderID("newClientOrderId")
     responseType =
-      try parameters.word("newOrderRespType", APINames.responseTypes, else: .invalid("newOrderRespType"))
+      try parameters.word("newOrderRespType", APINames.responseTypes)
       ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
     finalWithinMilliseconds = try parameters.finalWithin()
     // The request is fresh by the machine's clock, and the cluster's time may be far ahead of that.

@@ -10,6 +10,15 @@ final class Submission: @unchecked Sendable {
     /// It is in the log, and was not final in time.
     case taken(Acceptance)
     case failed(APIError)
+
+    /// - Throws: -1007 if the entry was not final in time; otherwise the reason of the failure.
+    func finalEntry() throws(APIError) -> (AccountEntry, wasSentBefore: Bool) {
+      switch self {
+      case .final(let entry, let wasSentBefore): (entry, wasSentBefore)
+      case .taken: throw .timeout
+      case .failed(let error): throw error
+      }
+    }
   }
 
   let command: Command

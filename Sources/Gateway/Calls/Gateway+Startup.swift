@@ -41,15 +41,3 @@ extension Gateway {
     }
   }
 }
-
-extension JSON {
-  /// The answer of `order/test` with `computeCommissionRates`.
-  static let commissionsOfOrder = JSON.object { json in
-    for name: StaticString in ["standardCommissionForOrder", "specialCommissionForOrder", "taxCommissionForOrder"] {
-      json.literal(name, #"{"maker":"0.00000000","taker":"0.00000000"}"#)
-    }
-    json.member(
-      "discount",
-      .raw(#"{"enabledForAccount":false,"enabledForSymbol":false,"discountAsset":null,"discount":"0.00000000"}"#))
-  }
-}

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Everything that can be asked, whichever way the question comes.
-enum Operation: CaseIterable, Sendable {
+enum Operation: Int, CaseIterable, Sendable {
   case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines, chartKlines
   case averagePrice, ticker24Hours, tickerWindow, tickerTradingDay, tickerPrice, tickerBook
   case tradeFee, systemStatus, delistSchedule, accountStatus, keyRestrictions
@@ -27,69 +27,110 @@ enum Operation: CaseIterable, Sendable {
     }
   }
 
-  /// Method, path and, in the WebSocket API, name.
-  private var place: (method: String, path: String, name: String?) {
-    switch self {
-    case .ping: ("GET", "/api/v3/ping", "ping")
-    case .time: ("GET", "/api/v3/time", "time")
-    case .exchangeInfo: ("GET", "/api/v3/exchangeInfo", "exchangeInfo")
-    case .depth: ("GET", "/api/v3/depth", "depth")
-    case .trades: ("GET", "/api/v3/trades", "trades.recent")
-    case .historicalTrades: ("GET", "/api/v3/historicalTrades", "trades.historical")
-    case .aggregateTrades: ("GET", "/api/v3/aggTrades", "trades.aggregate")
-    case .klines: ("GET", "/api/v3/klines", "klines")
-    case .ticker24Hours: ("GET", "/api/v3/ticker/24hr", "ticker.24hr")
-    case .chartKlines: ("GET", "/api/v3/uiKlines", "uiKlines")
-    case .averagePrice: ("GET", "/api/v3/avgPrice", "avgPrice")
-    case .tickerWindow: ("GET", "/api/v3/ticker", "ticker")
-    case .tickerTradingDay: ("GET", "/api/v3/ticker/tradingDay", "ticker.tradingDay")
-    case .tickerPrice: ("GET", "/api/v3/ticker/price", "ticker.price")
-    case .tickerBook: ("GET", "/api/v3/ticker/bookTicker", "ticker.book")
-    case .tradeFee: ("GET", "/sapi/v1/asset/tradeFee", nil)
-    case .systemStatus: ("GET", "/sapi/v1/system/status", nil)
-    case .delistSchedule: ("GET", "/sapi/v1/spot/delist-schedule", nil)
-    case .accountStatus: ("GET", "/sapi/v1/account/status", nil)
-    case .keyRestrictions: ("GET", "/sapi/v1/account/apiRestrictions", nil)
-    case .placeOrder: ("POST", "/api/v3/order", "order.place")
-    case .testOrder: ("POST", "/api/v3/order/test", "order.test")
-    case .order: ("GET", "/api/v3/order", "order.status")
-    case .cancelOrder: ("DELETE", "/api/v3/order", "order.cancel")
-    case .openOrders: ("GET", "/api/v3/openOrders", "openOrders.status")
-    case .cancelOpenOrders: ("DELETE", "/api/v3/openOrders", "openOrders.cancelAll")
-    case .allOrders: ("GET", "/api/v3/allOrders", "allOrders")
-    case .cancelReplace: ("POST", "/api/v3/order/cancelReplace", "order.cancelReplace")
-    case .amendOrder: ("PUT", "/api/v3/order/amend/keepPriority", "order.amend.keepPriority")
-    case .account: ("GET", "/api/v3/account", "account.status")
-    case .accountTrades: ("GET", "/api/v3/myTrades", "myTrades")
-    case .commission: ("GET", "/api/v3/account/commission", "account.commission")
-    case .orderLimit: ("GET", "/api/v3/rateLimit/order", "account.rateLimits.orders")
-    case .createListenKey: ("POST", "/api/v3/userDataStream", nil)
-    case .renewListenKey: ("PUT", "/api/v3/userDataStream", nil)
-    case .endListenKey: ("DELETE", "/api/v3/userDataStream", nil)
+  private struct Route {
+    /// Libraries add these parameters to requests of any kind.
+    static let common: Set = ["apiKey", "signature", "timestamp", "recvWindow", "returnRateLimits"]
+    static let markets = ["symbol", "symbols", "symbolStatus"]
+    static let rows = ["symbol", "startTime", "endTime", "limit"]
+    static let namedOrder = ["symbol", "orderId", "origClientOrderId"]
+    /// `quoteOrderQty` has a refusal of its own, which libraries know.
+    static let newOrder = [
+      "symbol", "side", "type", "timeInForce", "quantity", "quoteOrderQty", "price", "stopPrice", "icebergQty",
+      "newClientOrderId", "newOrderRespType", "selfTradePreventionMode", "goodTillDate", "finalWithin",
+    ]
+
+    let request: String
+    let name: String?
+    let permission: Permission
+    let parameters: Set<String>
+
+    /// - Parameters:
+    ///   - request: method and path.
+    ///   - name: its name in the WebSocket API, if it has one.
+    init(_ request: String, _ name: String?, _ permission: Permission, _ own: [String] = []) {
+      (self.request, self.name, self.permission, parameters) = (request, name, permission, Self.common.union(own))
     }
   }
 
-  var permission: Permission {
+  private var route: Route {
     switch self {
-    case .ping, .time, .exchangeInfo, .depth, .trades, .historicalTrades, .aggregateTrades, .klines, .ticker24Hours,
-      .tickerPrice, .tickerBook, .chartKlines, .averagePrice, .tickerWindow, .tickerTradingDay, .systemStatus,
-      .delistSchedule:
-      .anybody
-    case .tradeFee, .accountStatus, .keyRestrictions: .read
-    case .createListenKey, .renewListenKey, .endListenKey: .key
-    case .order, .openOrders, .allOrders, .account, .accountTrades, .commission, .orderLimit: .read
-    case .placeOrder, .testOrder, .cancelOrder, .cancelOpenOrders, .cancelReplace, .amendOrder: .trade
+    case .ping: Route("GET /api/v3/ping", "ping", .anybody)
+    case .time: Route("GET /api/v3/time", "time", .anybody)
+    case .exchangeInfo:
+      Route(
+        "GET /api/v3/exchangeInfo", "exchangeInfo", .anybody, Route.markets + ["permissions", "showPermissionSets"])
+    case .depth: Route("GET /api/v3/depth", "depth", .anybody, ["symbol", "symbolStatus", "limit"])
+    case .trades: Route("GET /api/v3/trades", "trades.recent", .anybody, ["symbol", "fromId", "limit"])
+    case .historicalTrades:
+      Route("GET /api/v3/historicalTrades", "trades.historical", .anybody, ["symbol", "fromId", "limit"])
+    case .aggregateTrades: Route("GET /api/v3/aggTrades", "trades.aggregate", .anybody, Route.rows + ["fromId"])
+    case .klines: Route("GET /api/v3/klines", "klines", .anybody, Route.rows + ["interval", "timeZone"])
+    case .ticker24Hours: Route("GET /api/v3/ticker/24hr", "ticker.24hr", .anybody, Route.markets + ["type"])
+    case .chartKlines: Route("GET /api/v3/uiKlines", "uiKlines", .anybody, Route.rows + ["interval", "timeZone"])
+    case .averagePrice: Route("GET /api/v3/avgPrice", "avgPrice", .anybody, ["symbol"])
+    case .tickerWindow: Route("GET /api/v3/ticker", "ticker", .anybody, Route.markets + ["type", "windowSize"])
+    case .tickerTradingDay:
+      Route("GET /api/v3/ticker/tradingDay", "ticker.tradingDay", .anybody, Route.markets + ["type", "timeZone"])
+    case .tickerPrice: Route("GET /api/v3/ticker/price", "ticker.price", .anybody, Route.markets)
+    case .tickerBook: Route("GET /api/v3/ticker/bookTicker", "ticker.book", .anybody, Route.markets)
+    case .tradeFee: Route("GET /sapi/v1/asset/tradeFee", nil, .read, ["symbol"])
+    case .systemStatus: Route("GET /sapi/v1/system/status", nil, .anybody)
+    case .delistSchedule: Route("GET /sapi/v1/spot/delist-schedule", nil, .anybody)
+    case .accountStatus: Route("GET /sapi/v1/account/status", nil, .read)
+    case .keyRestrictions: Route("GET /sapi/v1/account/apiRestrictions", nil, .read)
+    case .placeOrder: Route("POST /api/v3/order", "order.place", .trade, Route.newOrder)
+    case .testOrder: Route("POST /api/v3/order/test", "order.test", .trade, Route.newOrder + ["computeCommissionRates"])
+    case .order: Route("GET /api/v3/order", "order.status", .read, Route.namedOrder)
+    case .cancelOrder:
+      Route(
+        "DELETE /api/v3/order", "order.cancel", .trade,
+        Route.namedOrder + ["newClientOrderId", "cancelRestrictions", "finalWithin"])
+    case .openOrders: Route("GET /api/v3/openOrders", "openOrders.status", .read, ["symbol"])
+    case .cancelOpenOrders:
+      Route("DELETE /api/v3/openOrders", "openOrders.cancelAll", .trade, ["symbol", "finalWithin"])
+    case .allOrders: Route("GET /api/v3/allOrders", "allOrders", .read, Route.rows + ["orderId"])
+    case .cancelReplace:
+      Route(
+        "POST /api/v3/order/cancelReplace", "order.cancelReplace", .trade,
+        Route.newOrder + [
+          "cancelReplaceMode", "cancelOrderId", "cancelOrigClientOrderId", "cancelNewClientOrderId",
+          "cancelRestrictions", "orderRateLimitExceededMode",
+        ])
+    case .amendOrder:
+      Route(
+        "PUT /api/v3/order/amend/keepPriority", "order.amend.keepPriority", .trade,
+        Route.namedOrder + ["newQty", "newClientOrderId", "finalWithin"])
+    case .account: Route("GET /api/v3/account", "account.status", .read, ["omitZeroBalances"])
+    case .accountTrades: Route("GET /api/v3/myTrades", "myTrades", .read, Route.rows + ["orderId", "fromId"])
+    case .commission: Route("GET /api/v3/account/commission", "account.commission", .read, ["symbol"])
+    case .orderLimit: Route("GET /api/v3/rateLimit/order", "account.rateLimits.orders", .read)
+    case .createListenKey: Route("POST /api/v3/userDataStream", nil, .key)
+    case .renewListenKey: Route("PUT /api/v3/userDataStream", nil, .key, ["listenKey"])
+    case .endListenKey: Route("DELETE /api/v3/userDataStream", nil, .key, ["listenKey"])
     }
   }
+
+  private static let routes = allCases.map(\.route)
+  private static let allParameters = Set(routes.flatMap(\.parameters))
+  static let commonParameters = Route.common
 
   /// By method and path: `GET /api/v3/depth`.
-  static let byPath: [String: Operation] = Dictionary(
-    uniqueKeysWithValues: allCases.map { ("\($0.place.method) \($0.place.path)", $0) })
-  /// Those of all operations, whatever their method.
-  static let paths = Set(allCases.map(\.place.path))
-  /// By the name that it has in the WebSocket API.
-  static let byName: [String: Operation] = Dictionary(
-    uniqueKeysWithValues: allCases.compactMap { operation in operation.place.name.map { ($0, operation) } })
+  static let byPath = Dictionary(uniqueKeysWithValues: zip(routes.map(\.request), allCases))
+  /// By name in the WebSocket API.
+  static let byName = Dictionary(uniqueKeysWithValues: allCases.compactMap { one in one.route.name.map { ($0, one) } })
+  /// The paths of all operations, without their methods.
+  static let paths = Set(routes.map { String($0.request.drop { $0 != "/" }) })
+
+  var permission: Permission { Self.routes[rawValue].permission }
+
+  /// Refuses parameters that the operation does not take, so that none is silently ignored.
+  ///
+  /// A read does ignore names that the API does not have at all: clients add them to bypass caches.
+  /// - Throws: -1106 with the name of the first such parameter.
+  func check(_ parameters: Parameters) throws(APIError) {
+    let known = Self.routes[rawValue].parameters
+    try parameters.refuse { !known.contains($0) && (permission == .trade || Self.allParameters.contains($0)) }
+  }
 }
 
 /// A question that may be asked: whoever needed to sign it has.
@@ -98,13 +139,10 @@ struct Call: Sendable {
   var parameters: Parameters
   /// Of signed calls, and those with a key.
   var account: AccountKey?
-  /// When it came, by this machine's clock, in milliseconds since 1970.
-  var receivedMilliseconds: UInt64
 }
 
 /// What an operation answers: JSON text, the same over HTTP and over a socket.
 struct Answer: Sendable {
-  var status = 200
   var json: JSON
   /// New orders of the account in these ten seconds, after one was taken.
   var orderCount: Int?

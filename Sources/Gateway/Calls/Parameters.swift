@@ -71,10 +71,11 @@ struct Parameters: Sendable {
     if let name = names.first(where: isRefused) { throw .superfluous(name) }
   }
 
-  /// A value of a small vocabulary.
-  func word<Value>(_ name: String, _ words: [String: Value], else error: APIError) throws(APIError) -> Value? {
+  /// A value from a fixed set.
+  /// - Throws: `error` for any other value; -1130 by default.
+  func word<Value>(_ name: String, _ words: [String: Value], else error: APIError? = nil) throws(APIError) -> Value? {
     guard let text = self[name] else { return nil }
-    guard let value = words[text] else { throw error }
+    guard let value = words[text] else { throw error ?? .invalid(name) }
     return value
   }
 

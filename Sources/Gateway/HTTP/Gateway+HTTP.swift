@@ -79,8 +79,9 @@ extension Gateway {
         throw Operation.paths.contains(request.path) ? .otherMethod : MissingFeature.refusal(of: request.path)
       }
       unit = try request.timeUnit()
-      let answer = try await self.answer(try call(operation, request))
-      response = HTTPResponse(answer.status, answer.json.converted(to: unit))
+      let (key, parameters) = try caller(request, operation.permission)
+      let answer = try await self.answer(Call(operation: operation, parameters: parameters, account: key))
+      response = HTTPResponse(200, answer.json.converted(to: unit))
       if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = "\(count)" }
     } catch {
       note(error, from: address)
@@ -121,13 +122,6 @@ extension Gateway {
     }
     allowOrigin(of: request, isSigned: isSigned, &response)
     return response
-  }
-
-  private func call(_ operation: Operation, _ request: HTTPRequest) throws(APIError) -> Call {
-    let (key, parameters) = try caller(request, operation.permission)
-    return Call(
-      operation: operation, parameters: parameters, account: key,
-      receivedMilliseconds: NodeClock.machine.nowMilliseconds)
   }
 
   /// Who asks, and with which parameters.

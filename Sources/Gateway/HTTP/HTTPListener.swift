@@ -1,11 +1,8 @@
+import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import RialtoClient
-
-#if canImport(Glibc)
-  import Glibc
-#endif
 
 /// A connection of whatever protocol, as the door sees it.
 protocol ListenerConnection: AnyObject {

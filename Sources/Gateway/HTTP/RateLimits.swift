@@ -31,6 +31,25 @@ struct RateLimits {
     guard orders.count(account) else { throw .tooManyOrders(limit: orders.limit, retryAfter: orders.secondsLeft) }
     return orders[account]
   }
+
+  /// Describes the limit in the API's terms, with how much of it is used unless `count` is nil.
+  func writeRequestLimit(count: Int?, to json: inout JSON) {
+    Self.write("REQUEST_WEIGHT", per: 1, "MINUTE", limit: requests.limit, count: count, to: &json)
+  }
+
+  func writeOrderLimit(count: Int?, to json: inout JSON) {
+    Self.write("ORDERS", per: 10, "SECOND", limit: orders.limit, count: count, to: &json)
+  }
+
+  private static func write(
+    _ type: String, per length: Int, _ unit: String, limit: Int, count: Int?, to json: inout JSON
+  ) {
+    json["rateLimitType"] = type
+    json["interval"] = unit
+    json["intervalNum"] = length
+    json["limit"] = limit
+    if let count { json["count"] = count }
+  }
 }
 
 /// Counts for each key, from 0 in every window of time. Windows follow the clock, as clients expect: one of a minute

@@ -24,7 +24,7 @@ extension Gateway {
 
   /// When an instrument was first traded, in milliseconds; nil if it has not been, and 0 if the node lacks that trade.
   private func firstTrade(of asked: Market) async throws(APIError) -> UInt64? {
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
+    let deadline = ContinuousClock.now + Self.historyTimeout
     let known = try await readCandles(of: asked, until: deadline) { $0.needsSeed ? nil : [$0.firstTrade] }[0]
     if let known { return known == .max ? nil : known }
     return try await trades(of: asked, HistoryWindow(first: 1, count: 1)).first?.stamp.milliseconds
@@ -33,7 +33,7 @@ extension Gateway {
   private func candles(
     of asked: Market, _ grid: CandleGrid, _ periods: ClosedRange<UInt64>, now: UInt64
   ) async throws(APIError) -> [Candle] {
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
+    let deadline = ContinuousClock.now + Self.historyTimeout
     let (part, oldest) = (grid.part, CandleBook.oldestPeriod(of: grid.part, now: now))
     var isOld = part.period(of: grid.opening(of: periods.lowerBound)) < oldest
     // Shorter parts reach less far back, but often to the instrument's first trade.
@@ -114,10 +114,7 @@ extension Market {
   }
 
   fileprivate func event(_ candle: Candle, _ grid: CandleGrid, isOver: Bool, _ now: UInt64) -> JSON {
-    JSON.object { json in
-      json["e"] = "kline"
-      json[time: "E"] = now
-      json["s"] = name
+    JSON.event("kline", at: now, self) { json in
       json.object("k") { json in
         json[time: "t"] = grid.opening(of: candle.period)
         json[time: "T", isClosing: true] = grid.closing(of: candle.period)

@@ -32,9 +32,7 @@ extension Gateway {
 
   /// Lets everything that waits for candles look again.
   func wakeCandleReaders() {
-    let readers = market.candleReaders
-    market.candleReaders = []
-    for reader in readers { reader.resume() }
+    for reader in exchange(&market.candleReaders, with: []) { reader.resume() }
   }
 
   /// Reads one page for each instrument in turn, with one question at a time, which leaves the node time for others.
@@ -92,8 +90,7 @@ extension RialtoClient {
         pages[length] = page
       }
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .unsupported || refusal.code == .wrongAccount
-      else { throw error }
+      guard error.refusalCode == .unsupported || error.refusalCode == .wrongAccount else { throw error }
     }
     return pages
   }

@@ -27,6 +27,7 @@ final class Feed {
 
   /// - Parameter told: what it knows already; 0 for nothing.
   /// - Returns: false if it follows already.
+  @discardableResult
   func add(_ sink: any EventSink, sent: UInt64) -> Bool {
     guard followers[ObjectIdentifier(sink)] == nil else { return false }
     followers[ObjectIdentifier(sink)] = Follower(sink, sent)

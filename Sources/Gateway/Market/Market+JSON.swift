@@ -94,10 +94,7 @@ extension Market {
 extension Market {
   /// All levels that have changed since an update, as they are now.
   func changes(of book: LiveBook, after sent: UInt64, _ now: UInt64) -> JSON {
-    JSON.object { json in
-      json["e"] = "depthUpdate"
-      json[time: "E"] = now
-      json["s"] = name
+    JSON.event("depthUpdate", at: now, self) { json in
       json["U"] = sent + 1
       json["u"] = book.update
       json.array("b") { write(book.bids.levels.lazy.filter { $0.update > sent }, to: &$0) }
@@ -109,18 +106,12 @@ extension Market {
     JSON.object { json in
       json["u"] = book.update
       json["s"] = name
-      json["b"] = price(book.bids.best?.priceTicks ?? 0)
-      json["B"] = quantity(book.bids.best?.quantityLots ?? 0)
-      json["a"] = price(book.asks.best?.priceTicks ?? 0)
-      json["A"] = quantity(book.asks.best?.quantityLots ?? 0)
+      writeBest(of: book, isEvent: true, to: &json)
     }
   }
 
   func event(_ trade: StoredFill, _ now: UInt64) -> JSON {
-    JSON.object { json in
-      json["e"] = "trade"
-      json[time: "E"] = now
-      json["s"] = name
+    JSON.event("trade", at: now, self) { json in
       json["t"] = trade.number
       json["p"] = price(trade.priceTicks)
       json["q"] = quantity(trade.quantityLots)
@@ -131,12 +122,7 @@ extension Market {
   }
 
   func event(_ row: AggregateTrade, _ now: UInt64) -> JSON {
-    JSON.object { json in
-      json["e"] = "aggTrade"
-      json[time: "E"] = now
-      json["s"] = name
-      write(row, to: &json)
-    }
+    JSON.event("aggTrade", at: now, self) { write(row, to: &$0) }
   }
 
   func write(_ row: AggregateTrade, to json: inout JSON) {

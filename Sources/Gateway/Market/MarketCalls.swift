@@ -5,6 +5,13 @@ extension Gateway {
   /// The market that a call's `symbol` names, once instruments are known.
   func market(_ call: Call) async throws(APIError) -> Market { try await market(try call.parameters.text("symbol")) }
 
+  /// The market of an instrument, which may have been defined a moment ago.
+  func market(_ symbol: Symbol) async throws(APIError) -> Market {
+    if market.markets[symbol] == nil { try await synchronizeMarket(withInstruments: true) }
+    guard let known = market.markets[symbol] else { throw .symbol }
+    return known
+  }
+
   private func market(_ name: String) async throws(APIError) -> Market {
     if let known = market.markets[name] { return known }
     // It may have been defined a moment ago.
@@ -57,8 +64,8 @@ extension Gateway {
       json["timezone"] = "UTC"
       json[time: "serverTime"] = NodeClock.machineMilliseconds
       json.array("rateLimits") {
-        $0.element { $0.rateLimit("REQUEST_WEIGHT", 1, "MINUTE", configuration.requestsPerMinute) }
-        $0.element { $0.rateLimit("ORDERS", 10, "SECOND", configuration.ordersPerTenSeconds) }
+        $0.element { limits.writeRequestLimit(count: nil, to: &$0) }
+        $0.element { limits.writeOrderLimit(count: nil, to: &$0) }
       }
       json.array("exchangeFilters") { _ in }
       json.array("symbols") { for description in descriptions { $0.element(description) } }
@@ -87,14 +94,5 @@ extension Parameters {
       throw .invalid("permissions")
     }
     return names.contains("SPOT")
-  }
-}
-
-extension JSON {
-  fileprivate mutating func rateLimit(_ type: String, _ count: Int, _ interval: String, _ limit: Int) {
-    self["rateLimitType"] = type
-    self["interval"] = interval
-    self["intervalNum"] = count
-    self["limit"] = limit
   }
 }

@@ -205,8 +205,7 @@ extension Gateway {
 
   private func synchronizeWaiters() async {
     while !market.waiting.isEmpty {
-      let waiting = market.waiting
-      market.waiting = []
+      let waiting = exchange(&market.waiting, with: [])
       let isReached = await reachNode()
       for continuation in waiting { continuation.resume(returning: isReached) }
       // Each question may cause an update of every book. Numbers of updates must not run ahead of the clock, or they

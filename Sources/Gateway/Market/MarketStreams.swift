@@ -5,7 +5,6 @@ import RialtoClient
 struct MarketFollowers {
   /// By instrument. A stream has few forms of its name, so these lists are short.
   private(set) var feeds: [Dot: [Feed]] = [:]
-  private var bySink: [ObjectIdentifier: [Feed]] = [:]
   /// The start of an aggregate row whose other trades may still come.
   var unfinished: (instrument: Dot, trades: AggregateTrade)?
   /// The second that was told last.
@@ -19,21 +18,15 @@ struct MarketFollowers {
     let known = feeds[stream.instrument]?.first { $0.stream == stream }
     let feed = known ?? Feed(stream)
     if known == nil { feeds[stream.instrument, default: []].append(feed) }
-    if feed.add(sink, sent: sent) { bySink[ObjectIdentifier(sink), default: []].append(feed) }
+    feed.add(sink, sent: sent)
   }
 
-  /// - Parameter stream: nil for all.
-  mutating func remove(_ sink: any EventSink, _ stream: Stream?) {
-    let left = bySink.removeValue(forKey: ObjectIdentifier(sink)) ?? []
-    for feed in left where stream == nil || feed.stream == stream {
-      feed.remove(sink)
-      guard feed.isEmpty else { continue }
-      feeds[feed.stream.instrument]?.removeAll { $0 === feed }
-      if feeds[feed.stream.instrument]?.isEmpty == true { feeds[feed.stream.instrument] = nil }
-    }
-    guard let stream else { return }
-    let rest = left.filter { $0.stream != stream }
-    if !rest.isEmpty { bySink[ObjectIdentifier(sink)] = rest }
+  mutating func remove(_ sink: any EventSink, _ stream: Stream) {
+    guard let feed = feeds[stream.instrument]?.first(where: { $0.stream == stream }) else { return }
+    feed.remove(sink)
+    guard feed.isEmpty else { return }
+    feeds[stream.instrument]?.removeAll { $0 === feed }
+    if feeds[stream.instrument]?.isEmpty == true { feeds[stream.instrument] = nil }
   }
 }
 
@@ -58,14 +51,6 @@ extension Gateway {
     }
     market.followers.add(sink, stream, sent: sent)
   }
-
-  func unfollow(_ stream: Stream, _ sink: any EventSink) { market.followers.remove(sink, stream) }
-
-  /// The socket is gone.
-  func unfollowAll(_ sink: any EventSink) { market.followers.remove(sink, nil) }
-
-  /// The socket takes more again. The next round tells it what was merged meanwhile.
-  func resume(_ sink: any EventSink) {}
 
   // MARK: Rounds
 

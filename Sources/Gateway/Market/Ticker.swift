@@ -28,70 +28,44 @@ struct Ticker {
     return (changeTicks < 0 && thousandths > 0 ? "-" : "") + Increment.decimal(thousandths, times: 1, decimals: 3)
   }
 
-  private var averagePrice: String { market.averagePrice(value: total.value, lots: total.lots) }
-
   /// The answer to a request.
   func json(isMini: Bool) -> JSON {
-    let hasBook = span == .day && !isMini
-    return JSON.object { json in
+    JSON.object { json in
       json["symbol"] = market.name
-      if !isMini {
-        json["priceChange"] = market.price(changeTicks)
-        json["priceChangePercent"] = changePercent
-        json["weightedAvgPrice"] = averagePrice
-      }
-      if hasBook { json["prevClosePrice"] = market.price(beforeTicks) }
-      json["lastPrice"] = market.price(total.closeTicks)
-      if hasBook {
-        json["lastQty"] = market.quantity(total.lastLots)
-        market.writeBest(of: book, to: &json)
-      }
-      json["openPrice"] = market.price(total.openTicks)
-      json["highPrice"] = market.price(total.highTicks)
-      json["lowPrice"] = market.price(total.lowTicks)
-      json["volume"] = market.quantity(total.lots)
-      json["quoteVolume"] = market.money(total.value)
-      json[time: "openTime"] = span.opening(now: now)
-      let end = span.end(now: now)
-      json[time: "closeTime", isClosing: end != nil] = end ?? now
-      json["firstId"] = total.firstID
-      json["lastId"] = total.lastID
-      json["count"] = total.count
+      write(isMini: isMini, isEvent: false, to: &json)
     }
   }
 
-  /// The event of a stream.
   func event(_ kind: Stream.TickerKind) -> JSON {
-    JSON.object { json in
-      json["e"] = kind.eventName
-      json[time: "E"] = now
-      json["s"] = market.name
-      if kind != .mini {
-        json["p"] = market.price(changeTicks)
-        json["P"] = changePercent
-        json["w"] = averagePrice
-      }
-      if kind == .full { json["x"] = market.price(beforeTicks) }
-      json["c"] = market.price(total.closeTicks)
-      if kind == .full {
-        json["Q"] = market.quantity(total.lastLots)
-        json["b"] = market.price(book.bids.best?.priceTicks ?? 0)
-        json["B"] = market.quantity(book.bids.best?.quantityLots ?? 0)
-        json["a"] = market.price(book.asks.best?.priceTicks ?? 0)
-        json["A"] = market.quantity(book.asks.best?.quantityLots ?? 0)
-      }
-      json["o"] = market.price(total.openTicks)
-      json["h"] = market.price(total.highTicks)
-      json["l"] = market.price(total.lowTicks)
-      json["v"] = market.quantity(total.lots)
-      json["q"] = market.money(total.value)
-      if kind == .mini { return }
-      json[time: "O"] = span.opening(now: now)
-      json[time: "C"] = now
-      json["F"] = total.firstID
-      json["L"] = total.lastID
-      json["n"] = total.count
+    JSON.event(kind.eventName, at: now, market) { write(isMini: kind == .mini, isEvent: true, to: &$0) }
+  }
+
+  /// An event has the same members as an answer, under one-letter names.
+  private func write(isMini: Bool, isEvent: Bool, to json: inout JSON) {
+    let hasBook = span == .day && !isMini
+    if !isMini {
+      json[isEvent ? "p" : "priceChange"] = market.price(changeTicks)
+      json[isEvent ? "P" : "priceChangePercent"] = changePercent
+      json[isEvent ? "w" : "weightedAvgPrice"] = market.averagePrice(value: total.value, lots: total.lots)
     }
+    if hasBook { json[isEvent ? "x" : "prevClosePrice"] = market.price(beforeTicks) }
+    json[isEvent ? "c" : "lastPrice"] = market.price(total.closeTicks)
+    if hasBook {
+      json[isEvent ? "Q" : "lastQty"] = market.quantity(total.lastLots)
+      market.writeBest(of: book, isEvent: isEvent, to: &json)
+    }
+    json[isEvent ? "o" : "openPrice"] = market.price(total.openTicks)
+    json[isEvent ? "h" : "highPrice"] = market.price(total.highTicks)
+    json[isEvent ? "l" : "lowPrice"] = market.price(total.lowTicks)
+    json[isEvent ? "v" : "volume"] = market.quantity(total.lots)
+    json[isEvent ? "q" : "quoteVolume"] = market.money(total.value)
+    if isMini, isEvent { return }
+    json[time: isEvent ? "O" : "openTime"] = span.opening(now: now)
+    let end = span.end(now: now)
+    json[time: isEvent ? "C" : "closeTime", isClosing: end != nil] = end ?? now
+    json[isEvent ? "F" : "firstId"] = total.firstID
+    json[isEvent ? "L" : "lastId"] = total.lastID
+    json[isEvent ? "n" : "count"] = total.count
   }
 }
 
@@ -128,10 +102,7 @@ struct AveragePrice {
   }
 
   func event(_ now: UInt64) -> JSON {
-    JSON.object { json in
-      json["e"] = "avgPrice"
-      json[time: "E"] = now
-      json["s"] = market.name
+    JSON.event("avgPrice", at: now, market) { json in
       json["i"] = "\(Self.minutes)m"
       json["w"] = price
       json[time: "T"] = lastMilliseconds
@@ -140,12 +111,12 @@ struct AveragePrice {
 }
 
 extension Market {
-  func writeBest(of book: LiveBook, to json: inout JSON) {
+  func writeBest(of book: LiveBook, isEvent: Bool, to json: inout JSON) {
     let (bid, ask) = (book.bids.best, book.asks.best)
-    json["bidPrice"] = price(bid?.priceTicks ?? 0)
-    json["bidQty"] = quantity(bid?.quantityLots ?? 0)
-    json["askPrice"] = price(ask?.priceTicks ?? 0)
-    json["askQty"] = quantity(ask?.quantityLots ?? 0)
+    json[isEvent ? "b" : "bidPrice"] = price(bid?.priceTicks ?? 0)
+    json[isEvent ? "B" : "bidQty"] = quantity(bid?.quantityLots ?? 0)
+    json[isEvent ? "a" : "askPrice"] = price(ask?.priceTicks ?? 0)
+    json[isEvent ? "A" : "askQty"] = quantity(ask?.quantityLots ?? 0)
   }
 
   /// Money by quantity, with eight decimals, rounded.

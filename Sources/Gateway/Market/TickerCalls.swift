@@ -11,11 +11,11 @@ extension Gateway {
       case .tickerTradingDay: .tradingDay(zoneMinutes: try parameters.zoneMinutes())
       default: .day
       }
-    let isMini = try parameters.word("type", ["FULL": false, "MINI": true], else: .invalid("type")) ?? false
+    let isMini = try parameters.word("type", ["FULL": false, "MINI": true]) ?? false
     let (asked, isOne) = try await markets(call)
     try await synchronizeMarket()
     let now = market.milliseconds
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
+    let deadline = ContinuousClock.now + Self.historyTimeout
     // Start reading for all of them before waiting for the first.
     for one in asked { _ = knownCandles(of: one.dot) { $0.summary(span, now: now) } }
     var tickers: [JSON] = []
@@ -27,7 +27,7 @@ extension Gateway {
       let ticker = Ticker(one, span, summary, market.book(of: one), now)
       tickers.append(ticker.json(isMini: isMini))
     }
-    return .list(tickers, isOne: isOne)
+    return isOne ? tickers[0] : .array(tickers)
   }
 
   /// Adds the first minutes of a long window to its whole hours.
@@ -47,7 +47,7 @@ extension Gateway {
     let asked = try await market(call)
     try await synchronizeMarket()
     let now = market.milliseconds
-    let total = try await readCandles(of: asked, until: .now + .milliseconds(Self.historyTimeoutMilliseconds)) {
+    let total = try await readCandles(of: asked, until: .now + Self.historyTimeout) {
       AveragePrice.total(in: &$0, now: now)
     }
     let last = try await trades(of: asked, HistoryWindow(count: 1)).last
@@ -66,7 +66,7 @@ extension Gateway {
           $0["price"] = one.price(last?.priceTicks ?? 0)
         })
     }
-    return .list(tickers, isOne: isOne)
+    return isOne ? tickers[0] : .array(tickers)
   }
 
   func bookTicker(_ call: Call) async throws(APIError) -> JSON {
@@ -76,16 +76,9 @@ extension Gateway {
       let book = market.book(of: one)
       return JSON.object {
         $0["symbol"] = one.name
-        one.writeBest(of: book, to: &$0)
+        one.writeBest(of: book, isEvent: false, to: &$0)
       }
     }
-    return .list(tickers, isOne: isOne)
-  }
-}
-
-extension JSON {
-  /// Calls that name one instrument get an object, others a list.
-  fileprivate static func list(_ objects: [JSON], isOne: Bool) -> JSON {
-    isOne ? objects[0] : .array { json in for object in objects { json.element(object) } }
+    return isOne ? tickers[0] : .array(tickers)
   }
 }

@@ -3,7 +3,7 @@ import RialtoClient
 /// Trades of everybody.
 extension Gateway {
   /// How long a request waits for what is read from history.
-  static let historyTimeoutMilliseconds: Int64 = 5_000
+  static let historyTimeout = Duration.seconds(5)
 
   /// `trades`, and `historicalTrades`, which is the same.
   func trades(_ call: Call) async throws(APIError) -> JSON {
@@ -55,7 +55,7 @@ extension Gateway {
   func readTrades(
     of asked: Market, _ window: HistoryWindow, _ take: ([StoredFill]) -> Bool
   ) async throws(APIError) {
-    let deadline = ContinuousClock.now + .milliseconds(Self.historyTimeoutMilliseconds)
+    let deadline = ContinuousClock.now + Self.historyTimeout
     var next = window
     next.count = HistoryWindow.countMax
     while true {

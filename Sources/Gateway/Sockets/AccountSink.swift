@@ -2,12 +2,12 @@ import NIOCore
 import OrderBook
 
 /// An account's events on one socket, in the wrapper that its client expects. Belongs to the gateway's event loop.
-final class AccountSink: EventSink, @unchecked Sendable {
+final class AccountSink: @unchecked Sendable {
   let account: AccountID
   private let socket: WebSocket
   private let frame: (SocketEvent) -> ByteBuffer
-  /// Nobody follows it any more.
-  private(set) var isEnded = false
+  /// Whether the subscription has ended.
+  private var isEnded = false
 
   init(_ account: AccountID, _ socket: WebSocket, frame: @escaping (SocketEvent) -> ByteBuffer) {
     self.account = account
@@ -15,20 +15,21 @@ final class AccountSink: EventSink, @unchecked Sendable {
     self.frame = frame
   }
 
-  var isWritable: Bool { socket.isWritable }
   func send(_ event: SocketEvent) { if !isEnded { socket.send(frame(event.converted(to: socket.timeUnit))) } }
+  /// The client missed events that no later one replaces, so it has to reconnect and query what it missed.
   func lose() { socket.close(.goingAway, "events were missed") }
 
-  /// Events come once this returns.
+  /// Delivers `executionReport` and `outboundAccountPosition` events from the moment this returns.
   func begin(_ gateway: isolated Gateway) async throws(APIError) {
-    try await gateway.follow(account, self)
+    // Its events include balances.
+    let session = try await gateway.sessionWithBalances(account)
     // It may have ended while the node was asked.
-    if isEnded { gateway.unfollow(account, self) }
+    if !isEnded { session.follow(self) }
   }
 
   func end(_ gateway: isolated Gateway) {
     if isEnded { return }
     isEnded = true
-    gateway.unfollow(account, self)
+    gateway.accounts.all[account]?.unfollow(self)
   }
 }

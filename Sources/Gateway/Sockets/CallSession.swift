@@ -7,7 +7,6 @@ final class CallSession: SocketSession, @unchecked Sendable {
   /// Requests that are not answered yet. While there are as many, no more are read.
   static let inFlightMax = 256
   static let subscriptionsMax = 100
-  private static let commonParameters: Set = ["apiKey", "signature", "timestamp", "recvWindow", "returnRateLimits"]
 
   private let address: ClientAddress
   private let returnsLimits: Bool
@@ -44,7 +43,6 @@ final class CallSession: SocketSession, @unchecked Sendable {
     _ = end(gateway) { _ in true }
   }
 
-  func resume(_ gateway: isolated Gateway) {}
   func check(_ gateway: isolated Gateway) {}
   func stop(_ notice: JSON) { socket?.send(JSON.object { $0.member("event", notice) }) }
 
@@ -73,7 +71,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       case .array, .string, .number, .boolean: throw .invalid("params")
       }
       guard let method = request["method"]?.text else { throw .missing("method") }
-      (status, result) = try await answer(
+      result = try await answer(
         method.hasPrefix("v3/") ? String(method.dropFirst(3)) : method, signed, &outcome, gateway)
     } catch {
       gateway.note(error, from: address)
@@ -86,10 +84,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       socket?.send(
         JSON.object {
           $0["subscriptionId"] = id
-          $0.object("event") {
-            $0["e"] = "eventStreamTerminated"
-            $0[time: "E"] = gateway.market.milliseconds
-          }
+          $0.member("event", .event("eventStreamTerminated", at: gateway.market.milliseconds))
         })
     }
     inFlight -= 1
@@ -108,41 +103,39 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   private func answer(
     _ method: String, _ signed: SignedParameters, _ outcome: inout Outcome, _ gateway: isolated Gateway
-  ) async throws(APIError) -> (Int, JSON) {
+  ) async throws(APIError) -> JSON {
     if method.hasPrefix("session.") || method.hasPrefix("userDataStream."), Operation.byName[method] == nil {
       let own = method == "userDataStream.unsubscribe" ? ["subscriptionId"] : []
-      try signed.parameters.refuseOthers(than: Self.commonParameters.union(own))
+      try signed.parameters.refuseOthers(than: Operation.commonParameters.union(own))
     }
     switch method {
     case "session.logon":
       let key = try key(signed, for: [], gateway)
       try gateway.refuseReplay(signed.parameters)
       logon = (key, NodeClock.machineMilliseconds)
-      return (200, status(gateway))
-    case "session.status": return (200, status(gateway))
+      return status(gateway)
+    case "session.status": return status(gateway)
     case "session.logout":
       logon = nil
       outcome.ended = end(gateway) { $0.belongsToLogon }
-      return (200, status(gateway))
+      return status(gateway)
     case "userDataStream.subscribe.signature":
-      return (200, try await subscribe(try key(signed, for: .read, gateway), belongsToLogon: false, gateway))
+      return try await subscribe(try key(signed, for: .read, gateway), belongsToLogon: false, gateway)
     case "userDataStream.subscribe":
-      return (200, try await subscribe(try gateway.keys.key(logon?.key.key, for: .read), belongsToLogon: true, gateway))
+      return try await subscribe(try gateway.keys.key(logon?.key.key, for: .read), belongsToLogon: true, gateway)
     case "userDataStream.unsubscribe":
       let id = try signed.parameters.integer("subscriptionId").map { Int($0) }
       if let id, subscriptions[id] == nil { throw .notSubscribed }
       outcome.ended = end(gateway, only: id) { _ in true }
-      return (200, .raw("{}"))
+      return .raw("{}")
     case "session.subscriptions":
-      return (200, JSON.array { for id in subscriptions.keys.sorted() { $0.element { $0["subscriptionId"] = id } } })
+      return JSON.array { for id in subscriptions.keys.sorted() { $0.element { $0["subscriptionId"] = id } } }
     default:
       guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
-      var call = Call(
-        operation: operation, parameters: signed.parameters, receivedMilliseconds: NodeClock.machine.nowMilliseconds)
+      var call = Call(operation: operation, parameters: signed.parameters)
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, gateway) }
       if operation == .placeOrder || operation == .cancelReplace { outcome.trader = call.account?.account }
-      let answer = try await gateway.answer(call)
-      return (answer.status, answer.json)
+      return try await gateway.answer(call).json
     }
   }
 
@@ -169,13 +162,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   private func status(_ gateway: isolated Gateway) -> JSON {
     return JSON.object {
-      if let (key, since) = logon {
-        $0["apiKey"] = key.key
-        $0[time: "authorizedSince"] = since
-      } else {
-        $0["apiKey"] = nil
-        $0["authorizedSince"] = nil
-      }
+      $0["apiKey"] = logon?.key.key
+      if let logon { $0[time: "authorizedSince"] = logon.since } else { $0["authorizedSince"] = nil }
       $0[time: "connectedSince"] = connectedSince
       $0["returnRateLimits"] = returnsLimits
       $0[time: "serverTime"] = NodeClock.machineMilliseconds
@@ -193,12 +181,11 @@ final class CallSession: SocketSession, @unchecked Sendable {
     let id = subscribed
     subscribed += 1
     let sink = AccountSink(key.account, socket) { event in
-      let event = JSON(Array(event.text.readableBytesView))
-      return ByteBuffer(
+      ByteBuffer(
         frame: .text,
         JSON.object {
           $0["subscriptionId"] = id
-          $0.member("event", event)
+          $0.member("event", event.json)
         })
     }
     subscriptions[id] = (sink, belongsToLogon)
@@ -243,22 +230,8 @@ extension Gateway {
 
   fileprivate func rateLimits(of address: ClientAddress, _ trader: AccountID?) -> JSON {
     JSON.array {
-      if let trader {
-        $0.element {
-          $0["rateLimitType"] = "ORDERS"
-          $0["interval"] = "SECOND"
-          $0["intervalNum"] = 10
-          $0["limit"] = configuration.ordersPerTenSeconds
-          $0["count"] = limits.orders(of: trader)
-        }
-      }
-      $0.element {
-        $0["rateLimitType"] = "REQUEST_WEIGHT"
-        $0["interval"] = "MINUTE"
-        $0["intervalNum"] = 1
-        $0["limit"] = configuration.requestsPerMinute
-        $0["count"] = limits.requests(of: address)
-      }
+      if let trader { $0.element { limits.writeOrderLimit(count: limits.orders(of: trader), to: &$0) } }
+      $0.element { limits.writeRequestLimit(count: limits.requests(of: address), to: &$0) }
     }
   }
 }

@@ -7,22 +7,15 @@ protocol EventSink: AnyObject, Sendable {
   /// False while the other side does not read what was written: then events that may be merged wait, others queue.
   var isWritable: Bool { get }
   func send(_ event: SocketEvent)
-  /// Events were missed that no later one makes up for: the client has to connect again, and to ask what it missed.
-  func lose()
-}
-
-extension EventSink {
-  func lose() {}
 }
 
 /// Text for sockets, encoded once for all that follow a stream.
 final class SocketEvent: @unchecked Sendable {
   /// `btcusd@trade`; nil for an account's.
   let stream: String?
-  private let json: JSON
+  let json: JSON
   private lazy var inMicroseconds = SocketEvent(json.converted(to: .microsecond), stream: stream)
-  var text: ByteBuffer { ByteBuffer(bytes: json.utf8) }
-  private(set) lazy var frame = ByteBuffer(frame: .text, text)
+  private(set) lazy var frame = ByteBuffer(frame: .text, json)
   /// As `{"stream":…,"data":…}`.
   private(set) lazy var combinedFrame = stream.map { wrapped(in: $0) } ?? frame
 
@@ -40,6 +33,20 @@ final class SocketEvent: @unchecked Sendable {
         $0["stream"] = stream
         $0.member("data", json)
       })
+  }
+}
+
+extension JSON {
+  /// An event of a stream: its type, when it is sent, its instrument if it has one, and then the members of `body`.
+  static func event(
+    _ type: String, at now: UInt64, _ market: Market? = nil, _ body: (inout JSON) -> Void = { _ in }
+  ) -> JSON {
+    object { json in
+      json["e"] = type
+      json[time: "E"] = now
+      if let market { json["s"] = market.name }
+      body(&json)
+    }
   }
 }
 

@@ -19,10 +19,7 @@ struct ListenKeys {
 
   /// Renews the one that there is already.
   mutating func create(for owner: AccountKey) throws(APIError) -> String {
-    if let name = names[owner.key], self.owner(of: name) != nil {
-      all[name] = (owner, .now() + .minutes(Self.minutes))
-      return name
-    }
+    if let name = names[owner.key], self.owner(of: name) != nil { return renew(name, of: owner) }
     if all.count >= Self.countMax {
       for (name, (owner, _)) in all where self.owner(of: name) == nil { remove(name, of: owner) }
       guard all.count < Self.countMax else { throw .unavailable("Too many listen keys.") }
@@ -30,27 +27,20 @@ struct ListenKeys {
     let characters = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
     let name = String(decoding: (0..<64).map { _ in characters.randomElement()! }, as: UTF8.self)
     if let old = names.updateValue(name, forKey: owner.key) { all[old] = nil }
+    return renew(name, of: owner)
+  }
+
+  @discardableResult
+  fileprivate mutating func renew(_ name: String, of owner: AccountKey) -> String {
     all[name] = (owner, .now() + .minutes(Self.minutes))
     return name
-  }
-
-  /// - Throws: -1125 if the owner has no such key.
-  mutating func renew(_ name: String, of owner: AccountKey) throws(APIError) {
-    guard self.owner(of: name)?.key == owner.key else { throw .listenKey }
-    all[name] = (owner, .now() + .minutes(Self.minutes))
-  }
-
-  /// - Throws: -1125 if the owner has no such key.
-  mutating func end(_ name: String, of owner: AccountKey) throws(APIError) {
-    guard self.owner(of: name)?.key == owner.key else { throw .listenKey }
-    remove(name, of: owner)
   }
 
   mutating func keep(where isValid: (AccountKey) -> Bool) {
     for (name, (owner, _)) in all where !isValid(owner) { remove(name, of: owner) }
   }
 
-  private mutating func remove(_ name: String, of owner: AccountKey) {
+  fileprivate mutating func remove(_ name: String, of owner: AccountKey) {
     all[name] = nil
     if names[owner.key] == name { names[owner.key] = nil }
   }
@@ -65,10 +55,11 @@ extension Gateway {
       return JSON.object { $0["listenKey"] = name }
     }
     let name = try call.parameters.text("listenKey")
+    guard listenKeys.owner(of: name)?.key == owner.key else { throw .listenKey }
     if call.operation == .renewListenKey {
-      try listenKeys.renew(name, of: owner)
+      listenKeys.renew(name, of: owner)
     } else {
-      try listenKeys.end(name, of: owner)
+      listenKeys.remove(name, of: owner)
     }
     return .raw("{}")
   }

@@ -40,12 +40,8 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   func open(_ socket: WebSocket, _ gateway: isolated Gateway) {
     self.socket = socket
-    let names = unknown
-    unknown = []
-    follow(names, gateway)
+    follow(exchange(&unknown, with: []), gateway)
   }
-
-  func resume(_ gateway: isolated Gateway) { gateway.resume(self) }
 
   func check(_ gateway: isolated Gateway) {
     var expired = accounts.keys.filter { gateway.listenKeys.owner(of: $0) == nil }
@@ -57,15 +53,13 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     }
     expire(expired, gateway)
     guard !unknown.isEmpty, marketsSeen != gateway.market.markets.all.count else { return }
-    let names = unknown
-    unknown = []
-    follow(names, gateway)
+    follow(exchange(&unknown, with: []), gateway)
   }
 
   func stop(_ notice: JSON) { send(SocketEvent(notice, stream: "!serverShutdown")) }
 
   func close(_ gateway: isolated Gateway) {
-    gateway.unfollowAll(self)
+    for stream in streams.keys { gateway.market.followers.remove(self, stream) }
     gateway.trust.detach(self)
     for sink in accounts.values { sink.end(gateway) }
     accounts = [:]
@@ -99,11 +93,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private func expire(_ names: [String], _ gateway: isolated Gateway) {
     if names.isEmpty { return }
     for name in names {
-      let event = JSON.object {
-        $0["e"] = "listenKeyExpired"
-        $0[time: "E"] = gateway.market.milliseconds
-        $0["listenKey"] = name
-      }
+      let event = JSON.event("listenKeyExpired", at: gateway.market.milliseconds) { $0["listenKey"] = name }
       send(SocketEvent(event, stream: name))
     }
     unfollow(names, gateway)
@@ -165,23 +155,20 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
         result = .raw(isCombined ? "true" : "false")
       default: throw ControlError("unknown method")
       }
-      socket?.send(
-        JSON.object {
-          $0.member("result", result)
-          $0.member("id", id)
-        })
-      // Clients begin with this answer, and drop what came before it.
+      reply("result", result, id: id)
+      // Clients discard events that arrive before this reply.
       follow(names, gateway)
     } catch {
-      socket?.send(
-        JSON.object {
-          $0.object("error") {
-            $0["code"] = 2
-            $0["msg"] = "Invalid request: \(error.reason)"
-          }
-          $0.member("id", id)
-        })
+      reply("error", APIError(400, 2, "Invalid request: \(error.reason)").json, id: id)
     }
+  }
+
+  private func reply(_ name: StaticString, _ value: JSON, id: JSON) {
+    socket?.send(
+      JSON.object {
+        $0.member(name, value)
+        $0.member("id", id)
+      })
   }
 
   private func unfollow(_ names: [String], _ gateway: isolated Gateway) {
@@ -189,7 +176,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       unknown.remove(name)
       accounts.removeValue(forKey: name)?.end(gateway)
       if let stream = gateway.stream(name), streams.removeValue(forKey: stream) != nil {
-        gateway.unfollow(stream, self)
+        gateway.market.followers.remove(self, stream)
       }
     }
   }

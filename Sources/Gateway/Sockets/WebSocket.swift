@@ -6,8 +6,6 @@ import RialtoClient
 protocol SocketSession: AnyObject, Sendable {
   func open(_ socket: WebSocket, _ gateway: isolated Gateway)
   func take(_ text: [UInt8], _ gateway: isolated Gateway)
-  /// The client takes more again.
-  func resume(_ gateway: isolated Gateway)
   /// Once a second.
   func check(_ gateway: isolated Gateway)
   /// Tells the client that the gateway stops. Nothing follows.
@@ -112,10 +110,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
       write(frame)
     }
     if hadWaiting, isClosing { endOutput() }
-    if isWritable {
-      gateway.assumeIsolated { session.resume($0) }
-      readHeld()
-    }
+    if isWritable { readHeld() }
     context.fireChannelWritabilityChanged()
   }
 
@@ -228,12 +223,7 @@ extension WebSocket: ListenerConnection {
   }
 
   func stop() {
-    let now = gateway.assumeIsolated { $0.market.milliseconds }
-    session.stop(
-      JSON.object {
-        $0["e"] = "serverShutdown"
-        $0[time: "E"] = now
-      })
+    session.stop(.event("serverShutdown", at: gateway.assumeIsolated { $0.market.milliseconds }))
     close(.goingAway)
   }
 }
