@@ -6,7 +6,7 @@ import RialtoClient
 /// Speaks HTTP and WebSocket for a node, as a client of it.
 ///
 /// One event loop does everything, and is the actor's executor: what a channel's handler calls with `assumeIsolated`
-/// costs no hop, and after an `await` on the node's answer work goes on in the same thread.
+/// costs no hop, and work continues on the same thread after an `await` on the node's answer.
 public actor Gateway {
   let configuration: GatewayConfiguration
   private let group: MultiThreadedEventLoopGroup

@@ -7,17 +7,17 @@ public struct GatewayConfiguration: Sendable {
   public var listen: Address
   /// Nodes to ask; of several, the next one is taken when one is lost.
   public var nodes: [Address]
-  /// Who may sign requests; nil takes the demo keys.
+  /// The keys that may sign requests; nil accepts the demo keys.
   public var keys: [AccountKey]?
-  /// With which it connects to its nodes; it must be good for every account.
+  /// The credential for connecting to nodes. It must be valid for every account.
   public var credential: Credential?
   /// With it, clients must speak TLS.
   package var tls: TLSContext?
   /// Pages of other origins that may sign requests.
   public var origins: [String] = []
-  /// Of every asset, what an account begins with.
+  /// An account's initial balance in every asset.
   public var credit: UInt64 = 1_000_000
-  /// Whether an order may cost more than its account has.
+  /// Whether to refuse orders that cost more than their account has.
   public var checksFunds = false
   /// Requests a minute of one address, and new orders in ten seconds of one account.
   public var requestsPerMinute = 1_200_000

@@ -25,20 +25,20 @@ public struct MissingNode: Codable, Hashable, Sendable {
   package var json: JSONLine { JSONLine(["name": name, "address": address.isEmpty ? nil : address]) }
 }
 
-/// What is wrong at a node, as every command, the gateway and the metrics judge it.
+/// A node's problems. The commands, the gateway and the metrics all use these definitions.
 extension NodeStatus {
-  /// A smaller difference between two clocks is not worth a word.
+  /// A smaller difference between two clocks causes no warning.
   package static let clockLeadMillisecondsMax: Int64 = 2_000
 
   /// Why an order could not become final at this node now; nil if it could.
   public var notReadyReason: String? {
     if let obstacle = self.obstacle { return obstacle }
     // Earlier versions give no reason.
-    let waiting = self.awaited.map { "; it waits for \($0)" } ?? ""
+    let waiting = self.awaited.map { "; it is waiting for \($0)" } ?? ""
     if self.isFinalityStopped { return "finality has stopped at this node" + waiting }
     if self.ready { return nil }
-    if !serves || self.health == Self.diskFull { return "this node takes no orders; its health: \(self.health)" }
-    return (self.origin == nil ? "this node is not a member" : "this node takes no orders yet") + waiting
+    if !serves || self.health == Self.diskFull { return "this node is not accepting orders; health: \(self.health)" }
+    return (self.origin == nil ? "this node is not a member" : "this node is not accepting orders yet") + waiting
   }
 
   /// Whether it is meant to make orders final and cannot. An observer is not meant to.
@@ -53,7 +53,7 @@ extension NodeStatus {
     return silent.map { MissingNode(name: $0.name, address: $0.address) } + (self.dropped ?? [])
   }
 
-  /// What lasts and needs a look, although orders become final.
+  /// Lasting problems that need attention, although orders still become final.
   package var warnings: [String] {
     [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader].compactMap(\.self)
   }

@@ -4,7 +4,7 @@
   import Foundation
 #endif
 
-/// What a node says of itself, for people and dashboards; JSON on the wire, so that fields may be added.
+/// A node's status, for people and dashboards; JSON on the wire, so that fields may be added.
 ///
 /// Every field of a part is one of the status, too: `status.finalStamp`. The JSON has no parts.
 @dynamicMemberLookup
@@ -14,7 +14,7 @@ public struct NodeStatus: Codable, Equatable, Sendable {
   public var cluster: Cluster
   public var condition: Condition
 
-  /// `health` of a node that takes no orders and says nothing to other nodes; reads go on.
+  /// `health` of a node that takes no orders and says nothing to other nodes; reads continue.
   public static let diskFull = "disk full"
 
   /// Whether it answers reads.
@@ -71,7 +71,7 @@ public struct NodeStatus: Codable, Equatable, Sendable {
 }
 
 extension NodeStatus {
-  /// Who the node is.
+  /// The node's identity and capabilities.
   public struct Identity: Codable, Equatable, Sendable {
     public var name: String
     /// 64 hexadecimal digits.
@@ -94,7 +94,7 @@ extension NodeStatus {
     public var tellsAccounts: Bool?
   }
 
-  /// What it holds of the logs, and what its book makes of them.
+  /// The entries that it holds, and the state of its book.
   public struct History: Codable, Equatable, Sendable {
     /// Entries held, of all origins.
     public var entries: UInt64
@@ -119,7 +119,7 @@ extension NodeStatus {
     /// Entries wait because their stamps are too far ahead.
     public var quarantined = false
     public var restingOrders: UInt64 = 0
-    /// Entries that were taken back, to be applied again, since the node started.
+    /// Entries that were rolled back, to be applied again, since the node started.
     public var undone: UInt64 = 0
     /// Entries applied to the book, again or not, since the node started.
     public var applications: UInt64 = 0
@@ -134,7 +134,7 @@ extension NodeStatus {
     public var tablesLock: String?
     /// Bytes in SQLite's write-ahead log after the last commit; nil from a node that does not tell them.
     public var walBytes: UInt64?
-    /// That another program's read makes that log grow, and what to do; nil if none does.
+    /// A warning that another program's read makes that log grow, with advice; nil if none does.
     public var longReader: String?
     /// The newest snapshot on disk, and how many final entries it stands for; 0 while there is none.
     public var snapshotNumber: UInt64 = 0
@@ -154,14 +154,14 @@ extension NodeStatus {
     public var isWedged = false
     /// Too few members are heard, and nothing new becomes final.
     public var isFinalityStopped = false
-    /// Without whom it cannot go on, such as `n3 (127.0.0.1:7003)`; nil if nobody is missing.
+    /// The members that it is waiting for, such as `n3 (127.0.0.1:7003)`; nil if nobody is missing.
     public var awaited: String?
     /// Since the node started.
     public var viewChanges: UInt64 = 0
     /// When the view was entered, by this node's clock: microseconds since 1970.
     public var viewEnteredAt: UInt64 = 0
     public var joinMutex = JoinMutexStatus()
-    /// What it has seen of other members and of views, oldest first; the newest 96.
+    /// Changes of members and views, oldest first; the newest 96.
     public var events: [NodeEvent] = []
     /// Times of 20 ms and more in which something waited and nothing became final, oldest first; the newest 64.
     public var pauses: [FinalityPause] = []
@@ -175,7 +175,7 @@ extension NodeStatus {
     public var duplicateBatches: UInt64 = 0
   }
 
-  /// How well it does.
+  /// Its health and performance.
   public struct Condition: Codable, Equatable, Sendable {
     /// Takes orders.
     public var ready = false
@@ -185,12 +185,12 @@ extension NodeStatus {
     public var health = "sound"
     /// Digests with the same entries and another book; anything but 0 is an error.
     public var bookMismatches: UInt64 = 0
-    /// Of the scrubber's present pass over the book, of 1,000; whole passes since the node started; and when the last
+    /// Progress of the scrubber's current pass, in thousandths; whole passes since the node started; and when the last
     /// one ended, in milliseconds since 1970, 0 before the first.
     public var scrubPerMille = 0
     public var scrubPasses: UInt64 = 0
     public var scrubEndedMilliseconds: UInt64 = 0
-    /// What was found to be wrong: of what is kept, how much is open; in all; and the last one, in words.
+    /// Findings: how many of those it keeps are open, how many there have been, and the text of the last one.
     public var findingsOpen = 0
     public var findingsTotal: UInt64 = 0
     public var lastFinding = ""
@@ -199,13 +199,13 @@ extension NodeStatus {
     public var queues = QueueStatus()
     /// Nil from a node that does not measure them.
     public var latencies: NodeLatencies?
-    /// Connections and requests that it has refused for want of a right or over a limit, by reason.
+    /// Connections and requests that it has refused for a missing permission or an exceeded limit, by reason.
     public var refusals: [String: UInt64]?
-    /// Whether it lets in only those who may; nil from a node that knows no such thing.
+    /// Whether it authenticates its peers and clients; nil from an earlier version.
     public var isSecure: Bool?
-    /// What strangers can do, in words, if other hosts reach a node that is not secure.
+    /// A warning for people, if other hosts reach a node that is not secure.
     public var exposure: String?
-    /// Of a secure node: those that were members and are not expelled, so that they may come back. The newest 256.
+    /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.
     public var formerMembers: [FormerMember]?
   }
 }
@@ -221,17 +221,17 @@ public struct FormerMember: Codable, Hashable, Sendable {
 
 /// The join mutex as one member sees it.
 public struct JoinMutexStatus: Codable, Equatable, Sendable {
-  /// Node id, in 64 hexadecimal digits, of whom this member has lent its vote; nil if nobody.
+  /// Node id, in 64 hexadecimal digits, of the node that holds this member's vote; nil if none does.
   public var holder: String?
   /// Its name; nil also for one that has never been a member.
   public var holderName: String?
   public var heldMilliseconds: UInt64 = 0
   /// Leases that made somebody a member, since the cluster began, as all members have them in their views: as many as
-  /// there were joins, if nobody joined without a lease of his own.
+  /// there were joins, if every node joined with its own lease.
   public var grantsTotal: UInt64 = 0
   /// Leases that a majority has granted to this node since it started, as it has counted their votes.
   public var takenTotal: UInt64 = 0
-  /// Of these, those that made it a member.
+  /// How many of these made it a member.
   public var usedTotal: UInt64 = 0
 
   public init(
@@ -247,7 +247,7 @@ public struct JoinMutexStatus: Codable, Equatable, Sendable {
   }
 }
 
-/// What waits in a node, and for what.
+/// The lengths of a node's queues.
 public struct QueueStatus: Codable, Equatable, Sendable {
   /// Entries that are held and not applied yet.
   public var unapplied: UInt64 = 0
@@ -285,7 +285,7 @@ public struct NodeEvent: Codable, Hashable, Sendable {
     case sealed
   }
   public var kind: Kind
-  /// Whom it concerns.
+  /// The member that it concerns.
   public var origin: UInt32?
   /// The name of that member; nil also from a node that does not tell it.
   public var member: String?
@@ -314,7 +314,7 @@ public struct FinalityPause: Codable, Hashable, Sendable {
   }
 }
 
-/// What a node says of its connection to another member.
+/// The state of a node's connection to another member.
 public struct PeerStatus: Codable, Equatable, Sendable {
   public var origin: UInt32
   public var name: String

@@ -1,5 +1,6 @@
 import Foundation
 import Primitives
+import RialtoClient
 import Testing
 
 @testable import Gateway
@@ -24,6 +25,14 @@ struct JsonTests {
     let key = try keys.key(signed.parameters["apiKey"], for: .trade)
     try keys.check(signed.parameters["signature"], of: [signed.payload[...]], by: key)
     #expect(signed.parameters["price"] == "64250.25")
+  }
+
+  @Test func theWriterEscapesQuotesAndControlCharacters() {
+    let json = JSON.object {
+      $0["a"] = "\"\\\n\u{1b}é"
+      $0["b"] = nil
+    }
+    #expect(json.text == #"{"a":"\"\\\u000a\u001bé","b":null}"#)
   }
 
   @Test func numbersAndWordsKeepTheirText() throws {

@@ -11,8 +11,8 @@ struct StatusCommand: AsyncParsableCommand {
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 all were reached, no node is missing, orders become final at every member, and those that hold the \
-      same entries hold the same book; 1 not so; 2 could not (none was reached, or they are of two clusters).
+      Exit codes: 0 if all nodes were reached, none is missing, orders become final at every member, and nodes with \
+      the same entries have the same book; 1 otherwise; 2 if no node was reached, or they belong to two clusters.
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -131,11 +131,12 @@ private struct Survey {
       }
   }
 
-  /// What only some nodes have to say, a line each.
+  /// Warnings about single nodes, a line each.
   var remarks: [String] {
     found.compactMap { node in
       let cut = node.status.cutFrom.sorted(byName: \.self)
-      return cut.isEmpty ? nil : "\(node.status.name) is cut off from \(cut.joined(separator: ", ")) on purpose"
+      return cut.isEmpty
+        ? nil : "\(node.status.name) is cut off from \(cut.joined(separator: ", ")) by an injected fault"
     }
       + found.compactMap { node in
         let open = node.status.findingsOpen
@@ -149,13 +150,13 @@ private struct Survey {
     return warnings + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + answers.missingLines
   }
 
-  /// So many entries the tables may lack without a word: a node answers these from memory.
+  /// A smaller lag of the tables causes no warning: a node answers for these entries from memory.
   private static let tablesLagMax: UInt64 = 30_000
 
   private var lateTables: [String] {
     found.map(\.status).filter { $0.tablesLock != nil || $0.auditLag > Self.tablesLagMax }.map { status in
       "the tables of \(status.name) are \(status.auditLag.counted("entry")) behind"
-        + (status.tablesLock.map { ": \($0)" } ?? "; they catch up when there is time")
+        + (status.tablesLock.map { ": \($0)" } ?? "; they will catch up when the load drops")
     }
   }
 
@@ -163,7 +164,7 @@ private struct Survey {
     let former = found.map(\.status).max { $0.view < $1.view }?.formerMembers ?? []
     guard !former.isEmpty else { return [] }
     return [
-      "former members, which may come back unless they are expelled: "
+      "former members, which can rejoin unless they are expelled: "
         + former.map { "\($0.name) (\($0.id))" }.joined(separator: ", ")
     ]
   }
@@ -174,29 +175,30 @@ private struct Survey {
     return ["\(exposed.map(\.name).joined(separator: ", ")): \(text)"]
   }
 
-  /// Those at which nothing new becomes final.
+  /// The nodes at which finality has stopped.
   var stopped: [String] { found.filter(\.status.isFinalityStopped).map(\.status.name) }
 
-  /// What lets members hear each other again.
+  /// Advice on how to reconnect the members.
   private var remedy: String {
     if found.contains(where: { !$0.status.cutFrom.isEmpty }) { return "`rialto cluster heal` ends the partition" }
     let names = found.map(\.status.name)
     let areAllUp = found.allSatisfy { $0.status.members.allSatisfy(names.contains) }
-    return areAllUp ? "all of them run: check the network between them" : "start what is down"
+    return areAllUp ? "all of them are running: check the network between them" : "start the nodes that are down"
   }
 
   var verdict: String {
     let full = found.filter { $0.status.health == NodeStatus.diskFull }.map(\.status.name)
     if !full.isEmpty {
-      return full.joined(separator: ", ") + ": the disk is full, no orders are taken; free space, then restart the node"
+      return full.joined(separator: ", ")
+        + ": the disk is full and orders are refused; free space, then restart the node"
     }
     let ill = found.filter { !$0.status.serves }.map { "\($0.status.name) is \($0.status.health)" }
-    if !ill.isEmpty { return ill.joined(separator: ", ") + ": it serves nothing; see `rialto findings`" }
+    if !ill.isEmpty { return ill.joined(separator: ", ") + ": it refuses requests; see `rialto findings`" }
     if !agrees { return "DISAGREEMENT: nodes with the same entries have different books" }
     if !stopped.isEmpty {
       let waiting = found.compactMap { node in node.status.awaited.map { "\(node.status.name) waits for \($0)" } }
       return "FINALITY HAS STOPPED at \(stopped.joined(separator: ", ")): "
-        + (waiting.isEmpty ? "too few members are heard" : waiting.joined(separator: "; ") + "; " + remedy)
+        + (waiting.isEmpty ? "too few members are reachable" : waiting.joined(separator: "; ") + "; " + remedy)
     }
     let lacks = [("NOT READY", unready.map(\.name)), ("MISSING", missing.map(\.name))].filter { !$1.isEmpty }
     return (lacks.map { "\($0): \($1.joined(separator: ", "))" } + [comparison]).joined(separator: "; ")
@@ -206,11 +208,11 @@ private struct Survey {
     let tentative = found.map(\.status.tentative).max() ?? 0
     if tentative > 0, Set(found.map(\.status.bookHash)).count > 1 {
       return "up to \(tentative.counted("entry")) \(tentative.are) not final yet; "
-        + "the books cannot be compared, ask again"
+        + "the books cannot be compared yet; try again"
     }
     if found.count == 1 { return isGood ? "one node" : "one node answered" }
-    guard holdSameEntries else { return "not all hold the same entries yet; ask again" }
+    guard holdSameEntries else { return "the nodes do not hold the same entries yet; try again" }
     let silent = answers.failures.isEmpty ? "" : "; \(answers.failures.count) did not answer"
-    return isGood ? "all agree" : "those that were reached agree" + silent
+    return isGood ? "all agree" : "the reachable nodes agree" + silent
   }
 }

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// What this interface calls the properties of orders.
+/// The API's names for the properties of orders.
 enum APINames {
   struct Kind: Hashable, Sendable {
     var type: OrderType
@@ -51,7 +51,7 @@ enum APINames {
     }
   }
 
-  /// What an entry is called to which its client gave no name: `rialto-2-2140`.
+  /// The name of an entry that its client did not name: `rialto-2-2140`.
   static func name(of entry: Dot) -> String { namePrefix + entry.description }
   private static let namePrefix = "rialto-"
 
@@ -78,8 +78,8 @@ extension RejectReason {
     case .clientTimeAhead: .early
     case .wouldTrade: .wouldTrade
     case .unknownOrder, .notOwner, .notOpen: .unknownToCancel
-    case .sealed: .unavailable("The node was cut off before others had the order.")
-    case .instrumentExists, .tooManyInstruments, .unsupported: .unavailable("The book refuses it: \(self).")
+    case .sealed: .unavailable("The node was cut off before it had replicated the order.")
+    case .instrumentExists, .tooManyInstruments, .unsupported: .unavailable("The book rejected it: \(self).")
     }
   }
 }

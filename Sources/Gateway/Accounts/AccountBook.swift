@@ -2,13 +2,13 @@ import RialtoClient
 
 /// An account's open orders and what it has traded, as final events make them.
 ///
-/// It holds as many orders as the account has in the books; `AccountSession.openOrdersMax` bounds those that come through
-/// here.
+/// It holds as many orders as the account has in the books; `AccountSession.openOrdersMax` bounds those that come
+/// through here.
 struct AccountBook: Sendable {
-  /// Trades that wait for the sums of all before them; with more, the sums are given up.
+  /// How many trades may queue while the totals of earlier trades are fetched. Beyond this the fetch fails.
   static let tradesWaitingMax = 100_000
 
-  /// What the account has in one instrument.
+  /// The account's position in one instrument.
   struct Position: Sendable {
     var traded: AccountHolding
     /// Open quantity of sell orders.
@@ -20,14 +20,14 @@ struct AccountBook: Sendable {
   private enum Counting {
     /// Nobody has asked for balances.
     case off
-    /// The sums of all earlier trades are on their way; these have come since they were asked for.
+    /// The totals of earlier trades have been requested; these trades have arrived since.
     case waits([(symbol: Symbol, trade: AccountTrade)])
     case on
   }
 
   private(set) var orders: [Dot: AccountOrder] = [:]
   private var dots: [ClientOrderID: Dot] = [:]
-  /// Of good-till-date orders.
+  /// Expiry times of good-till-date orders.
   private var dates: [Dot: Stamp] = [:]
   private(set) var positions: [Symbol: Position] = [:]
   private var counting = Counting.off
@@ -60,7 +60,7 @@ struct AccountBook: Sendable {
     }
   }
 
-  /// An order is now like this.
+  /// Records an order's new state.
   private mutating func take(_ order: AccountOrder) {
     let id = order.detail.clientOrderID
     let isOpen = !order.detail.status.isTerminal
@@ -89,8 +89,8 @@ struct AccountBook: Sendable {
 
   /// Ends the orders whose date is final, since everything up to `stamp` is.
   ///
-  /// The book drops them with its next entry, which may be long after. `AccountEvent.expired` comes only then, and is
-  /// to be passed over.
+  /// The book drops them with its next entry, which may be long after. `AccountEvent.expired` comes only then, and must
+  /// be ignored.
   mutating func expire(through stamp: Stamp) -> [AccountEvent] {
     let due = dates.filter { $0.value <= stamp }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
     return due.compactMap { dot, date in
@@ -109,7 +109,7 @@ struct AccountBook: Sendable {
   /// Whether `positions` have all trades.
   var isCounted: Bool { if case .on = counting { true } else { false } }
 
-  /// Sums are being asked for: trades from here on may or may not be in them.
+  /// Call this before requesting the totals: they may or may not include the trades that arrive from now on.
   mutating func beginCounting() {
     if case .off = counting { counting = .waits([]) }
   }

@@ -1,7 +1,7 @@
 import RialtoClient
 
 extension AccountOrder {
-  /// An order that was taken and is not final yet. What has become of it may change, so nothing of that is told.
+  /// An accepted order that is not final yet. Its outcome may still change, so it is shown as new.
   init(tentative order: Order, _ acceptance: Acceptance, _ symbol: Symbol) {
     self.init(
       detail: OrderDetail(
@@ -28,7 +28,7 @@ extension AccountOrder {
     self.detail.isWaiting = detail.stopPriceTicks != 0
   }
 
-  /// What it has traded in money. -1 is how this API says that it is not known: the node has the order from a snapshot,
+  /// The value of its fills, or -1, this API's word for "unknown", if the node has the order from a snapshot,
   /// and lacks its earlier fills.
   func filledMoney(_ market: Market) -> String {
     detail.stamp == .zero && detail.filledLots > 0 ? "-1" : market.money(filledValue)
@@ -39,7 +39,7 @@ extension AccountOrder {
     (detail.stamp.milliseconds, dot.orderNumber) < (other.detail.stamp.milliseconds, other.dot.orderNumber)
   }
 
-  /// Whether the same was asked for.
+  /// Whether both orders have the same terms.
   func hasTerms(of other: AccountOrder) -> Bool {
     let (own, its) = (detail, other.detail)
     return (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
@@ -48,7 +48,7 @@ extension AccountOrder {
         == (its.priceTicks, other.originalLots, its.stopPriceTicks, its.displayLots, its.expiry)
   }
 
-  // MARK: Words
+  // MARK: Members
 
   /// `clientOrderId`.
   var name: String {
@@ -79,7 +79,7 @@ extension AccountOrder {
   /// `origQty`: as placed, or as amended last.
   var originalLots: Int64 { detail.quantityLots + preventedLots }
 
-  /// What self-trade prevention took from the order, with what was left when it ended the order.
+  /// The lots that self-trade prevention removed, including the remainder if it ended the order.
   var preventedLotsInAll: Int64 {
     preventedLots + (detail.cancelReason == .selfTrade ? detail.quantityLots - detail.filledLots : 0)
   }
@@ -92,7 +92,7 @@ extension AccountOrder {
 
   // MARK: Objects
 
-  /// As queries tell it.
+  /// The answer to a query for the order.
   func json(_ market: Market) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)
@@ -108,8 +108,8 @@ extension AccountOrder {
     }
   }
 
-  /// The answer to whoever placed it.
-  /// - Parameter trades: those that it made as it came.
+  /// The answer to the request that placed it.
+  /// - Parameter trades: the trades that it made on arrival.
   func placed(_ market: Market, _ type: OrderRequest.ResponseType, _ trades: [AccountTrade]) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)
@@ -128,7 +128,7 @@ extension AccountOrder {
     }
   }
 
-  /// The answer to whoever cancelled it.
+  /// The answer to the request that cancelled it.
   /// - Parameter cancel: the cancel's own name.
   func cancelled(_ market: Market, by cancel: String) -> JSON {
     JSON.object { json in

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// One account at one node: its open orders, and what it has sent that is not final yet.
+/// One account at one node: its open orders, and its commands that are not final yet.
 ///
 /// Belongs to the gateway's event loop. Its connection lives there as well, and calls it directly.
 final class AccountSession: @unchecked Sendable {
@@ -17,20 +17,20 @@ final class AccountSession: @unchecked Sendable {
   private(set) var changed = Stamp.zero
   var lastUsedMilliseconds = AccountSessions.now()
 
-  /// The node enforces the account's orders a second. This copy tells beforehand what it will say.
+  /// The node enforces the account's orders a second. This copy predicts its answer.
   var pace = OrderPace()
   /// The last order of the last list of all its orders.
   var lastListed = Dot.none
 
   // Connection
-  /// Connects it, again and again.
+  /// Connects, and reconnects after a loss.
   var connectionTask: Task<Void, Never>?
   private(set) var client: RialtoClient?
-  /// Number of the connection that counts; what earlier ones still say does not.
+  /// Number of the current connection. Late messages from earlier ones are ignored.
   private(set) var connection = 0
   /// All open orders are known.
   private(set) var isReady = false
-  /// Whether the last connection came so far.
+  /// Whether the last connection became ready.
   private(set) var wasReady = false
   private(set) var isClosed = false
   private var opening: [AccountOrder] = []
@@ -39,18 +39,18 @@ final class AccountSession: @unchecked Sendable {
   private var loss = ClientError.closed
 
   private(set) var followers: [AccountSink] = []
-  /// Are told tentative states of orders, too.
+  /// Streams that also receive the tentative states of orders.
   private(set) var watchers: [EventStream] = []
-  /// Entries that they are told once an instrument is known, and what these are called if they are cancels.
+  /// Entries that are held back until their instrument is known, each with the name it has if it is a cancel.
   var unreported: [(entry: AccountEntry, cancel: String)] = []
 
-  /// Everything up to here is final, and was told before the last tick.
+  /// Everything up to here is final, and was received before the last tick.
   var finalStamp = Stamp.zero
 
-  // Under way
+  // In flight
   /// In the log and not final, by entry.
   private var tentative: [Dot: Submission] = [:]
-  /// Of those, the first order with each client order id. Later ones repeat it.
+  /// The first tentative order with each client order id. Later ones repeat it.
   private var firstTentative: [ClientOrderID: Dot] = [:]
   /// Orders that hold funds back, and that the node has not answered yet.
   private var unanswered: [ObjectIdentifier: Submission] = [:]
@@ -66,14 +66,14 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Connection
 
-  /// Tells `waiter` once the room is ready, or why it will not be.
+  /// Resumes `waiter` when the session is ready, or with the reason why it cannot be.
   func whenReady(_ waiter: CheckedContinuation<APIError?, Never>) {
     if isReady { return waiter.resume(returning: nil) }
     if isClosed { return waiter.resume(returning: .closing) }
     readyWaiters.append(waiter)
   }
 
-  /// Tells `lossWaiter` once the connection is lost.
+  /// Resumes `lossWaiter` when the connection is lost.
   func whenLost(_ lossWaiter: CheckedContinuation<ClientError, Never>) {
     if client == nil { lossWaiter.resume(returning: loss) } else { self.lossWaiter = lossWaiter }
   }
@@ -96,7 +96,7 @@ final class AccountSession: @unchecked Sendable {
     readyWaiters = []
   }
 
-  /// What was not final is sent again: an order's client order id lets it take effect once.
+  /// Queues the commands that were not final, to be sent again. Client order ids keep orders from executing twice.
   func loseConnection(_ error: ClientError) {
     connection += 1
     client = nil
@@ -124,7 +124,7 @@ final class AccountSession: @unchecked Sendable {
 
   private func giveUpUnsent(where isOver: (Submission) -> Bool) {
     for submission in unsent where isOver(submission) {
-      submission.refuse(.unavailable("No node answers."))
+      submission.refuse(.unavailable("No node is reachable."))
     }
     unsent.removeAll { !$0.isAwaited }
   }
@@ -177,7 +177,7 @@ final class AccountSession: @unchecked Sendable {
     }
   }
 
-  /// It is not final in time. Orders stay known, since they may be asked for.
+  /// Stops waiting for an entry that did not become final in time. An order stays listed, since clients may query it.
   func stopWaiting(for dot: Dot) {
     guard let submission = tentative[dot], let acceptance = submission.acceptance else { return }
     submission.end(.taken(acceptance))
@@ -194,7 +194,7 @@ final class AccountSession: @unchecked Sendable {
     for dot in Array(tentative.keys) { stopWaiting(for: dot) }
   }
 
-  // MARK: What the node tells
+  // MARK: Updates from the node
 
   func take(_ result: Result<[UInt8], ClientError>, _ connection: Int) {
     guard connection == self.connection else { return }
@@ -231,7 +231,7 @@ final class AccountSession: @unchecked Sendable {
     submission.end(.final(whole, wasSentBefore: submission.wasSentBefore))
   }
 
-  /// `AccountUpdate` tells all that is final, but for entries that were cut off with their node's log.
+  /// Handles tentative states, and entries that were dropped from a sealed log. `AccountUpdate` brings all the rest.
   func take(_ updates: [OrderUpdate], _ connection: Int) {
     guard connection == self.connection else { return }
     for update in updates {
@@ -277,7 +277,7 @@ final class AccountSession: @unchecked Sendable {
     for follower in followers { follower.send(event) }
   }
 
-  /// They miss something from here on.
+  /// Disconnects all followers, since they would miss events.
   func loseFollowers() {
     unreported = []
     for follower in exchange(&followers, with: []) { follower.lose() }
@@ -295,7 +295,7 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Asking
 
-  /// Those that are not final yet. A repeated order is none of its own.
+  /// Orders that are not final yet, without repeats of other orders.
   var tentativeOrders: [AccountOrder] {
     firstTentative.compactMap { id, dot in book[.client(id)] == nil ? tentative[dot]?.order : nil }
   }
@@ -303,7 +303,7 @@ final class AccountSession: @unchecked Sendable {
   /// Orders from the moment that they are sent until they are final, each once.
   var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
-    // Of several with one id, any may be the one that takes effect.
+    // If several orders share an id, any one of them may take effect.
     return (Array(tentative.values) + unanswered.values + unsent).sorted { $0.hold > $1.hold }.filter { submission in
       submission.clientOrderID.map { book[.client($0)] == nil && seen.insert($0).inserted } ?? false
     }
@@ -318,7 +318,7 @@ final class AccountSession: @unchecked Sendable {
     }
   }
 
-  /// With those that are not final yet; the oldest first.
+  /// Includes orders that are not final yet; oldest first.
   var openOrders: [AccountOrder] { (book.orders.values + tentativeOrders).sorted { $0.isOlder(than: $1) } }
 
   // MARK: Time
@@ -342,6 +342,6 @@ final class AccountSession: @unchecked Sendable {
     return true
   }
 
-  /// Nobody would miss it.
+  /// Whether it can be closed without affecting a client.
   var isIdle: Bool { tentative.isEmpty && unsent.isEmpty && readyWaiters.isEmpty && !isFollowed }
 }

@@ -5,9 +5,9 @@ import RialtoClient
 ///
 /// Belongs to the gateway's event loop.
 final class AccountSessions: @unchecked Sendable {
-  /// Each has a connection. Beyond it the one that has rested longest is closed; if none rests, new ones are refused.
+  /// Each has a connection. At the limit the longest idle one is closed; if none is idle, new ones are refused.
   static let sessionsMax = 512
-  /// After so long without a request a room is closed.
+  /// A session is closed after this long without a request.
   static let idleMillisecondsMax: Int64 = 300_000
   static let tickMilliseconds: Int64 = 250
   /// Waits that end within the same so many milliseconds share a timer.
@@ -24,7 +24,7 @@ final class AccountSessions: @unchecked Sendable {
   private let loop: any EventLoop
   private var ticks: RepeatedTask?
   private var due: [Int64: [(session: AccountSession, entry: Dot)]] = [:]
-  /// The last client order id that was made up. Its upper half tells gateways apart, its lower half counts.
+  /// The last generated client order id. Its upper half tells gateways apart, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
   init(_ loop: any EventLoop, nodes: Int) {
@@ -52,7 +52,7 @@ final class AccountSessions: @unchecked Sendable {
     return assets
   }
 
-  // MARK: Rooms
+  // MARK: Sessions
 
   /// - Throws: `unavailable` if there are too many.
   func add(_ account: AccountID, of gateway: Gateway) throws(APIError) -> AccountSession {
@@ -95,7 +95,7 @@ final class AccountSessions: @unchecked Sendable {
     }
   }
 
-  /// - Returns: a room in which somebody waits although nothing becomes final.
+  /// - Returns: a session in which a request is waiting and nothing becomes final.
   func tick() -> AccountSession? {
     let now = Self.now()
     var stuck: AccountSession?

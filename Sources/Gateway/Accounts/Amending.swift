@@ -8,14 +8,14 @@ extension AccountOrder {
   /// Why its quantity cannot be lowered to so many lots; nil if it can.
   func refusal(ofAmendTo lots: Int64) -> APIError? {
     if detail.status.isTerminal { return .notAmended("Unknown order sent.") }
-    // Without what self-trade prevention took: from an amend on, that does not count any more.
+    // This excludes the lots that self-trade prevention removed: they stop counting with an amend.
     if lots == detail.quantityLots { return .notAmended("The requested action would change no state; rejecting") }
     if lots > detail.quantityLots { return .notAmended("Order amend (quantity increase) is not supported.") }
     if lots <= detail.filledLots { return .notAmended("Unsupported order combination") }
     return nil
   }
 
-  /// The answer to whoever amended it.
+  /// The answer to the request that amended it.
   func amended(_ market: Market, by entry: Dot) -> JSON {
     JSON.object { json in
       json[time: "transactTime"] = changed.milliseconds

@@ -1,12 +1,12 @@
 import RialtoClient
 
-/// What an account has of an asset. Rialto keeps no money: this is bookkeeping over final trades.
+/// An account's balance in one asset. Rialto keeps no money: this is bookkeeping over final trades.
 struct Balance: Sendable {
   let asset: String
   let decimals: Int
-  /// What it began with, and bought, less what it sold.
+  /// The initial credit, plus purchases, minus sales.
   var total: Amount
-  /// What open orders hold back.
+  /// The amount that open orders reserve.
   var locked = Amount.zero
 
   var free: Amount { total - locked }
@@ -24,7 +24,7 @@ struct Assets: Sendable {
   private(set) var decimals: [String: Int] = [:]
   /// Ascending.
   let names: [String]
-  /// Of how many instruments; there are never fewer.
+  /// How many instruments these assets come from. The number never falls.
   let marketCount: Int
 
   init(_ markets: Markets) {
@@ -39,7 +39,7 @@ struct Assets: Sendable {
 
 extension AccountBook {
   /// Balances of these assets, in this order.
-  /// - Parameter credit: what the account began with, of each.
+  /// - Parameter credit: the account's initial balance in each asset.
   func balances(_ names: [String], _ assets: Assets, _ markets: Markets, credit: UInt64) -> [Balance] {
     var balances = names.map { name in
       let decimals = assets.decimals[name] ?? 0

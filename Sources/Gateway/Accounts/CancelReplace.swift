@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// What became of a cancel and of the order that was to take its place.
+/// The results of a cancel and of the order that replaces it.
 struct CancelReplace {
   var cancelled: Result<JSON, APIError>
   /// Nil if it was not attempted.
@@ -49,7 +49,7 @@ extension Gateway {
     let stopsOnFailure = try parameters.word("cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false])
     guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
     let cancel = try CancelRequest(parameters, isReplacing: true)
-    // What is malformed cancels nothing.
+    // Parse the order first, so that a malformed request cancels nothing.
     let order = try orderRequest(call, market)
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     // The new order counts before the cancel is sent, whatever becomes of it.

@@ -5,7 +5,7 @@ extension APIError {
 
   /// - Parameter lack: what history the node lacks.
   static func unknownOrder(because lack: String) -> APIError {
-    APIError(400, -2013, "Order does not exist, as far as is known here: \(lack).")
+    APIError(400, -2013, "Order does not exist, as far as this node knows: \(lack).")
   }
 
   /// A node does not take a command. Nothing has happened.
@@ -35,7 +35,7 @@ extension ClientError {
 }
 
 extension RequestRefusal {
-  /// It is the node's state that keeps it from taking a command, not the command.
+  /// Whether the cause is the node's state rather than the command.
   var mayBeTakenElsewhere: Bool {
     switch code {
     case .notReady, .shuttingDown, .storage, .rebuilding: true

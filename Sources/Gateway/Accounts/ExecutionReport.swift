@@ -5,7 +5,7 @@ struct ExecutionReport: Sendable {
   var event: AccountEvent
   /// When it happened.
   var stamp: Stamp
-  /// What the cancel is called that ended the order, if one did.
+  /// The name of the cancel that ended the order, if one did.
   var cancel: String
   /// Ascends from report to report.
   var number: UInt64

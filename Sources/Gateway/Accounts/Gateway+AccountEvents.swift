@@ -1,9 +1,9 @@
 import RialtoClient
 
-/// What clients are told of their orders and balances as it becomes final.
+/// Events about an account's orders and balances, sent as they become final.
 extension Gateway {
   /// Tells the followers of an account what an entry did to its orders.
-  /// - Parameter cancel: what the entry is called, if it is a cancel.
+  /// - Parameter cancel: the entry's name, if it is a cancel.
   func publish(_ entry: AccountEntry, cancel: String, in session: AccountSession) {
     if session.unreported.isEmpty, knowsMarkets(of: entry) { return report(entry, cancel, in: session) }
     session.unreported.append((entry, cancel))
@@ -14,7 +14,7 @@ extension Gateway {
     entry.events.allSatisfy { market.markets[$0.order.detail.symbol] != nil }
   }
 
-  /// An instrument was defined a moment ago. What comes until it is known waits, so that everything keeps its order.
+  /// An instrument was defined a moment ago. Entries queue until it is known here, so that they stay in order.
   private func reportBacklog(in session: AccountSession) async {
     try? await synchronizeMarket(withInstruments: true)
     for (entry, cancel) in exchange(&session.unreported, with: []) {

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Balances, and what an account has done.
+/// Balances and history of accounts.
 extension Gateway {
   // MARK: Balances
 
@@ -39,7 +39,7 @@ extension Gateway {
     return session.book.balances(names ?? assets.names, assets, market.markets, credit: configuration.credit)
   }
 
-  /// The room of an account, once the sums of its trades are known.
+  /// An account's session, once the totals of its trades are known.
   func sessionWithBalances(_ account: AccountID) async throws(APIError) -> AccountSession {
     while true {
       let session = try await session(account)
@@ -50,7 +50,7 @@ extension Gateway {
         let (holdings, last) = try await client.holdings()
         return (holdings, last, try await client.instruments())
       }
-      // What a new connection has told was not counted.
+      // After a reconnect the counting has to start again.
       guard session.connection == connection else { continue }
       let symbols = Dictionary(instruments.map { ($0.dot, $0.instrument.symbol) }) { first, _ in first }
       let sums = holdings.compactMap { holding in
@@ -67,7 +67,7 @@ extension Gateway {
     let market = try await self.market(call)
     let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
     let window = try await byTime(asked, of: account)
-    // First, so that one that becomes final meanwhile is not lost between the two.
+    // Read these before the final orders, or an order that becomes final in between would be in neither list.
     let tentative = try await session(account).tentativeOrders.filter {
       $0.detail.symbol == market.instrument.symbol && $0.dot.orderNumber >= window.first
         && $0.detail.stamp >= window.start ?? Stamp(milliseconds: window.since)
@@ -83,7 +83,7 @@ extension Gateway {
       }
     }
     let known = Set(final.map(\.dot))
-    // A repeated order is none of its own.
+    // A repeat is not a separate order.
     let orders =
       final.filter { $0.detail.rejectReason != .repeated }
       + tentative.filter { !known.contains($0.dot) }.sorted { $0.isOlder(than: $1) }

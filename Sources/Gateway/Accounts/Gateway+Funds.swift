@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// What an open order holds back: a sell order lots, a buy order price × lots.
+/// The funds that an open order reserves: lots for a sell order, price × lots for a buy order.
 typealias Hold = (lots: UInt128, value: UInt128)
 
 /// `--check-funds`: one gateway refuses orders that cost more than their account has.

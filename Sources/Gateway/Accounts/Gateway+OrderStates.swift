@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Orders as they are tentatively, for clients that can cope with a result that is taken back.
+/// Tentative states of orders, for clients that can handle a rollback.
 extension Gateway {
   /// `GET /rialto/v1/orders/ID`.
   func bothStates(of id: Substring, _ account: AccountID, _ parameters: Parameters) async throws(APIError) -> JSON {
@@ -42,8 +42,8 @@ extension Gateway {
     }
   }
 
-  /// Tells those who watch an account what an entry has made of each order, without the steps in between: they may have
-  /// seen the last one already, as tentative.
+  /// Sends watchers each order's state after an entry. It skips the steps in between, since watchers may already have
+  /// seen the last state as tentative.
   func notifyWatchers(of session: AccountSession, _ entry: AccountEntry) {
     guard !session.watchers.isEmpty else { return }
     var seen: Set<Dot> = []
@@ -51,7 +51,7 @@ extension Gateway {
     for order in last.reversed() where order.detail.rejectReason != .repeated { notifyWatchers(of: session, order) }
   }
 
-  /// Tells them what an order is now.
+  /// Sends watchers an order's current state.
   func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
     guard !session.watchers.isEmpty, let market = market.markets[order.detail.symbol] else { return }
     let event = ServerEvent(

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// Placing orders, cancelling them, and looking at them.
+/// Placing, cancelling and querying orders.
 extension Gateway {
   // MARK: Placing
 
@@ -19,7 +19,7 @@ extension Gateway {
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
     var request = try OrderRequest(
       call.parameters, market, account: try call.signer(), nowMilliseconds: self.market.milliseconds)
-    // Whoever has recorded the request and sends it again, to whichever node, only repeats the order.
+    // Derive the id from the signature, so that replaying the request at any node cannot place a second order.
     if request.order.clientOrderID.isNone, let signature = signature(call.parameters) {
       request.order.clientOrderID = ClientOrderID(signature.word0 | 1 << 63)
     }
@@ -95,8 +95,8 @@ extension Gateway {
     return session[.client(id)]
   }
 
-  /// What an order has become by its own entry, and its trades there; of one that repeats another one, that other one
-  /// as it is now.
+  /// An order's state after its own entry, and the trades of that entry. For a repeat, the current state of the
+  /// original order.
   private func placed(
     by entry: AccountEntry, _ account: AccountID
   ) async throws(APIError) -> (AccountOrder, [AccountTrade]) {
@@ -115,7 +115,7 @@ extension Gateway {
     return first
   }
 
-  // MARK: Looking
+  // MARK: Queries
 
   func order(_ call: Call) async throws(APIError) -> JSON {
     let market = try await self.market(call)
@@ -171,7 +171,7 @@ extension Gateway {
     let completion = await submit(.cancelAll(all), market, within: within, try await session(account))
     let (entry, wasSentBefore) = try completion.finalEntry()
     let ended = entry.events.filter { $0.kind == .cancelled }.map(\.order)
-    // What the one that was lost has cancelled is not known here.
+    // An earlier attempt whose answer was lost may have cancelled them.
     if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
     let name = APINames.name(of: entry.entry)
     return .array(ended.sorted { $0.isOlder(than: $1) }.map { $0.cancelled(market, by: name) })
@@ -179,7 +179,7 @@ extension Gateway {
 }
 
 extension Call {
-  /// Whose key has signed it.
+  /// The account whose key signed the call.
   func signer() throws(APIError) -> AccountID {
     guard let account else { throw .noKey }
     return account.account

@@ -1,15 +1,15 @@
 import NIOCore
 import RialtoClient
 
-/// Connections in the names of accounts.
+/// Connections to the node, one for each account.
 extension Gateway {
   /// Between two rounds over all nodes.
   private static let pauseMilliseconds: Int64 = 200
-  /// How long an order is looked for that nobody here has heard of: another node may just have taken it.
+  /// How long to keep searching for an unknown order: another node may just have taken it.
   private static let searchMilliseconds: Int64 = 250
   private static let searchPauseMilliseconds: Int64 = 25
 
-  /// The room of an account, connected.
+  /// An account's session, once it is connected.
   func session(_ account: AccountID) async throws(APIError) -> AccountSession {
     let session = if let known = accounts.all[account] { known } else { try open(account) }
     session.lastUsedMilliseconds = AccountSessions.now()
@@ -102,7 +102,7 @@ extension Gateway {
     }
   }
 
-  /// An order of an account as it is final; one that is not, as if nothing had become of it.
+  /// Finds an order in its final state. An order that is not final yet is shown as new.
   /// - Parameters:
   ///   - references: its possible names, the likeliest first.
   ///   - isOpen: only an open order is of use, so history that is behind or lacking does not matter.

@@ -18,8 +18,8 @@ struct OrderNaming: Sendable {
     dot = order.map { Dot(orderNumber: $0) ?? .none }
   }
 
-  /// What it may stand for. A name such as `rialto-2-2140` is a client's own id first, and only then the name of an
-  /// order without one.
+  /// The orders that it may refer to. A name such as `rialto-2-2140` is a client's own id first, and only then the name
+  /// of an order without one.
   var references: [OrderReference] {
     if let dot { return dot.isNone ? [] : [.dot(dot)] }
     guard let name else { return [] }
@@ -53,6 +53,6 @@ struct CancelRequest: Sendable {
     finalWithinMilliseconds = try parameters.finalWithin()
   }
 
-  /// Whether an order may be cancelled, as it was last told: it may trade before the cancel comes.
+  /// Whether an order may be cancelled, judging by its last known state: it may trade before the cancel comes.
   func allows(_ order: AccountOrder) -> Bool { requiredStatus == nil || requiredStatus == order.status }
 }

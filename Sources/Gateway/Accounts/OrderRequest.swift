@@ -12,7 +12,7 @@ struct OrderRequest: Sendable {
   var finalWithinMilliseconds: UInt64
 
   /// - Parameter now: the node's time, in milliseconds since 1970.
-  /// - Throws: the first flaw that shows without a look at the book: first of all parameters, then of the grid.
+  /// - Throws: the first error that needs no book to find: parameter errors first, then tick and lot errors.
   init(
     _ parameters: Parameters, _ market: Market, account: AccountID, nowMilliseconds now: UInt64
   ) throws(APIError) {

@@ -1,11 +1,11 @@
 import RialtoClient
 
-/// A command on its way through the log, and who waits for what comes of it.
+/// A command on its way through the log, and the request that waits for its result.
 ///
 /// Belongs to the gateway's event loop.
 final class Submission: @unchecked Sendable {
   enum Completion: Sendable {
-    /// What its entry did is final. If it was sent before, an earlier entry may have done it.
+    /// Its entry is final. If it was sent before, an earlier entry may have done it.
     case final(AccountEntry, wasSentBefore: Bool)
     /// It is in the log, and was not final in time.
     case taken(Acceptance)
@@ -22,13 +22,13 @@ final class Submission: @unchecked Sendable {
   }
 
   let command: Command
-  /// Of the instrument that it is about.
+  /// The instrument that it concerns.
   let symbol: Symbol
-  /// What its client calls a cancel; nil if it has no name.
+  /// The client's name for a cancel, if it gave one.
   let name: String?
   /// By `AccountSessions.now()`.
   let deadlineMilliseconds: Int64
-  /// What an order holds back until it is final, if funds are checked.
+  /// The funds that an order reserves until it is final, if funds are checked.
   var hold: Hold = (0, 0)
   private var waiter: CheckedContinuation<Completion, Never>?
   var acceptance: Acceptance?
@@ -36,7 +36,7 @@ final class Submission: @unchecked Sendable {
   var wasSentBefore = false
   /// How many nodes refused it because of the state that they were in.
   var refusals = 0
-  /// What was told of its entry so far, if that comes in parts.
+  /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []
 
   init(
@@ -52,7 +52,7 @@ final class Submission: @unchecked Sendable {
 
   var isAwaited: Bool { waiter != nil }
 
-  /// The first fate counts.
+  /// Only the first call has an effect.
   func end(_ completion: Completion) {
     waiter?.resume(returning: completion)
     waiter = nil

@@ -6,7 +6,7 @@ struct Form {
   private(set) var flags: [String] = []
   /// Hexadecimal digits, as they were sent.
   private(set) var signature: String?
-  /// What the signature covers: the text as it was sent, without the signature's pair and the `&` that joined it.
+  /// The signed bytes: the text as it was sent, without the signature's pair and the `&` that joined it.
   private(set) var signed: [ArraySlice<UInt8>]
   /// Name of the first value that cannot be decoded.
   private(set) var malformed: String?
@@ -72,7 +72,7 @@ extension String {
 }
 
 extension UInt8 {
-  /// What this character is worth as a hexadecimal digit of either case.
+  /// This character's value as a hexadecimal digit of either case.
   var hexadecimalDigit: UInt8? {
     switch self {
     case 48...57: self - 48

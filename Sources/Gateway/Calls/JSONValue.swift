@@ -33,7 +33,7 @@ struct JSONValue: Hashable, Sendable {
     return members.first { $0.name == name }?.value
   }
 
-  /// What a string says; of anything else the text as it was written.
+  /// A string's decoded content; for any other value, its source text.
   var text: String {
     if case .string(let text) = content { text } else { String(decoding: source, as: UTF8.self) }
   }

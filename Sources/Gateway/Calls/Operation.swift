@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Everything that can be asked, whichever way the question comes.
+/// The operations of the API, over HTTP or a WebSocket.
 enum Operation: Int, CaseIterable, Sendable {
   case ping, time, exchangeInfo, depth, trades, historicalTrades, aggregateTrades, klines, chartKlines
   case averagePrice, ticker24Hours, tickerWindow, tickerTradingDay, tickerPrice, tickerBook
@@ -17,7 +17,7 @@ enum Operation: Int, CaseIterable, Sendable {
     case read
     case trade
 
-    /// What a key must be good for.
+    /// The scopes that a key needs.
     var scopes: AccountKey.Scopes {
       switch self {
       case .anybody: []
@@ -133,15 +133,15 @@ enum Operation: Int, CaseIterable, Sendable {
   }
 }
 
-/// A question that may be asked: whoever needed to sign it has.
+/// A request whose key and signature have been checked.
 struct Call: Sendable {
   var operation: Operation
   var parameters: Parameters
-  /// Of signed calls, and those with a key.
+  /// Nil if the operation needs no key.
   var account: AccountKey?
 }
 
-/// What an operation answers: JSON text, the same over HTTP and over a socket.
+/// An operation's result: JSON text, the same over HTTP and over a socket.
 struct Answer: Sendable {
   var json: JSON
   /// New orders of the account in these ten seconds, after one was taken.

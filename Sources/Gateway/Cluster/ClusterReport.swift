@@ -2,7 +2,7 @@ import RialtoClient
 
 /// All nodes of a cluster at one moment, and whether they agree.
 package struct ClusterReport: Sendable {
-  /// What one node has answered.
+  /// One node's answers.
   package struct Reading: Sendable {
     package var status: NodeStatus
     /// The newest ones, ascending; none while its book is rebuilt.
@@ -90,7 +90,7 @@ package struct ClusterReport: Sendable {
     agrees && nodes.allSatisfy { !$0.isMissing && $0.reading?.status.isOutOfService == false }
   }
 
-  /// What is wrong and what to do, a sentence each; the worst first.
+  /// Problems and their remedies, a sentence each; the worst first.
   package var remarks: [String] {
     let statuses = nodes.compactMap(\.reading?.status)
     let down = nodes.filter { $0.isMissing && $0.reading?.status.isObserver != false }.map {
@@ -106,7 +106,7 @@ package struct ClusterReport: Sendable {
 
   private var answers: Bool { nodes.contains { $0.reading != nil } }
 
-  /// Of all nodes, oldest first.
+  /// The findings of all nodes, oldest first.
   package var findings: [(node: String, finding: NodeFinding)] {
     nodes.flatMap { node in (node.reading?.findings ?? []).map { (node: node.name, finding: $0) } }
       .sorted { $0.finding.noticedAt < $1.finding.noticedAt }

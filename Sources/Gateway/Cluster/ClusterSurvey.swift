@@ -2,9 +2,9 @@ import RialtoClient
 
 /// Asks all nodes of a cluster how they are, whenever somebody looks. It finds them through those that it is given.
 ///
-/// Each node answers at its own pace: a node that hangs delays neither the picture nor the questions to the others.
+/// Each node answers at its own pace: a node that hangs delays neither the report nor the questions to the others.
 package actor ClusterSurvey {
-  /// A node that takes longer to connect or to answer is unreachable. No picture shows an older answer.
+  /// A node that takes longer to connect or to answer is unreachable. No report shows an older answer.
   static let timeoutMilliseconds: Int64 = 1_500
   /// How long a look waits for a new answer when it has a recent one.
   private static let graceMilliseconds = 100
@@ -135,7 +135,7 @@ package actor ClusterSurvey {
   /// One for each name.
   private func nodes(_ local: [DemoNode]) -> [ClusterReport.Node] {
     var nodes: [ClusterReport.Node] = []
-    // What answers counts first, then the newest address.
+    // Prefer an address that answers, then the newest one.
     for target in targets.filter({ $0.reading != nil }) + targets.reversed() {
       let name = target.name ?? target.address.description
       guard !nodes.contains(where: { $0.name == name }), !hasLeft(target.name) else { continue }

@@ -18,7 +18,7 @@ struct ServerEvent {
 final class EventStream: @unchecked Sendable {
   private let channel: any Channel
   let wantsCluster: Bool
-  /// Number of the picture of the cluster that it was sent last.
+  /// Number of the last cluster report that was sent to it.
   var lastReport = 0
 
   init(_ channel: any Channel, wantsCluster: Bool) {

@@ -1,7 +1,7 @@
 import NIOHTTP1
 import RialtoClient
 
-/// `/rialto/v1`: what the API that clients know has no words for.
+/// `/rialto/v1`: Rialto's own routes, which the trading API lacks.
 extension Gateway {
   static let ownPrefix = "/rialto/v1/"
   /// Demo actions that may run at a time; each is a process.
@@ -47,7 +47,7 @@ extension Gateway {
     }
   }
 
-  /// Asks the node that tells the market.
+  /// Queries the node that supplies market data.
   func askNode<Value: Sendable>(
     _ question: (RialtoClient) async throws(ClientError) -> Value
   ) async throws(APIError) -> Value {
@@ -131,7 +131,7 @@ extension APIError {
 
   /// - Parameter before: the newest checkpoint before the one that was asked for.
   static func noCheckpoint(before: UInt64?) -> APIError {
-    let hint = before.map { "the one before it is \($0)" } ?? "it keeps no earlier one"
+    let hint = before.map { "the nearest earlier one is \($0)" } ?? "it has no earlier one either"
     return APIError(404, -1130, "This node has no such checkpoint; \(hint).")
   }
 

@@ -1,7 +1,7 @@
 import NIOHTTP1
 import RialtoClient
 
-/// Streams of `/rialto/v1/events`, and what they were told last.
+/// Streams of `/rialto/v1/events`, and the last status that was sent to them.
 struct EventSubscribers {
   var streams: [EventStream] = []
   /// Ask the node and the cluster, while there are streams that want it.
@@ -11,7 +11,7 @@ struct EventSubscribers {
   var status: ServerEvent?
 }
 
-/// What has changed at a node from one look to the next.
+/// Finds the changes at a node between two polls.
 struct NodeChanges {
   private var view: UInt64?
   private var checkpoint: UInt64?

@@ -56,7 +56,7 @@ extension Gateway {
 
   private static func advice(for origin: String) -> String {
     "A page of the origin \(origin.clipped(utf8Max: 300)) may not sign requests. Start the gateway with --http-origin "
-      + "and that origin, or let the proxy pass on the header Host."
+      + "and that origin, or make the proxy forward the Host header."
   }
 
   /// - Returns: nil if the request comes from no browser, from the gateway's own page, or from a known origin.

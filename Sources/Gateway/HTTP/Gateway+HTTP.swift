@@ -2,7 +2,7 @@ import NIOCore
 import NIOHTTP1
 import RialtoClient
 
-/// What is answered over HTTP, and to whom.
+/// Routing and authentication of HTTP requests.
 extension Gateway {
   /// Libraries ask for other markets, too, unless they are told not to.
   private static let otherMarkets: [String: JSON] = [
@@ -19,11 +19,11 @@ extension Gateway {
   func restrictDemoKeys(listeningOn address: SocketAddress) {
     guard keys.takesDemoKeys else { return }
     if address.isLoopback {
-      logger.info("the gateway takes demo keys: demo-N, its own secret, signs for account N")
+      logger.info("the gateway accepts demo keys: demo-N signs for account N, with the key itself as the secret")
     } else {
       keys = KeyRing([])
       logger.warning(
-        "the gateway refuses signed requests: demo keys work on loopback only. Start it with a file of keys"
+        "the gateway refuses signed requests: demo keys work on loopback only. Start it with a key file"
       )
     }
   }
@@ -57,7 +57,7 @@ extension Gateway {
     return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
   }
 
-  /// Refuses what was not read as a call. Its path may be unknown, so the weight is always told.
+  /// Refuses a request that did not become a call. Its path may be unknown, so the weight header is always set.
   func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
     note(error, from: address)
     var response = HTTPResponse(error)
@@ -92,7 +92,7 @@ extension Gateway {
     return response
   }
 
-  /// What is not of the API that clients know.
+  /// Answers paths outside the trading API: Rialto's own routes, the page and the metrics.
   private func respondOutsideAPI(_ request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
     var response: HTTPResponse
     var isSigned = false
@@ -124,9 +124,9 @@ extension Gateway {
     return response
   }
 
-  /// Who asks, and with which parameters.
+  /// Authenticates a request and parses its parameters.
   /// - Returns: no key if anybody may ask.
-  /// - Throws: what is wrong first with key, signature and time.
+  /// - Throws: the first error in key, signature and time, in that order.
   func caller(
     _ request: HTTPRequest, _ permission: Operation.Permission
   ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {

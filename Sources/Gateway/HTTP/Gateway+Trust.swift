@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// What a gateway remembers of who has used which key, and of what it has refused.
+/// The sockets that use each key, the signatures that were spent, and the counts of refusals.
 struct GatewayTrust {
   /// With more signatures that may not come again, further such requests are refused.
   private static let signaturesMax = 100_000
@@ -35,7 +35,7 @@ struct GatewayTrust {
     if !keys.contains(where: { $0.account == key.account }) {
       if let limit = limits[key.account]?.sockets, socketCounts[key.account, default: 0] >= limit {
         throw .refused(
-          RequestRefusal(.busy, limitOf: key.account, "\(limit.counted("socket")); come again when one is closed"))
+          RequestRefusal(.busy, limitOf: key.account, "\(limit.counted("socket")); close one and retry"))
       }
       socketCounts[key.account, default: 0] += 1
     }
@@ -57,7 +57,9 @@ struct GatewayTrust {
 
   fileprivate mutating func spend(_ signature: Hash256) throws(APIError) {
     guard signatures[signature] == nil else { throw .signature }
-    guard signatures.count < Self.signaturesMax else { throw .unavailable("Too many such requests.") }
+    guard signatures.count < Self.signaturesMax else {
+      throw .unavailable("Too many recent logon and cancel-all requests.")
+    }
     signatures[signature] = .now() + .milliseconds(Self.signatureMilliseconds)
   }
 
@@ -105,7 +107,7 @@ extension Gateway {
     if !keys.takesDemoKeys { try trust.attach(key, to: socket, close: close) }
   }
 
-  /// Of a request that was signed with a secret key.
+  /// The signature of a request; nil with demo keys.
   func signature(_ parameters: Parameters) -> Hash256? {
     keys.takesDemoKeys ? nil : parameters["signature"].flatMap { Hash256(hex: $0) }
   }
@@ -116,7 +118,7 @@ extension Gateway {
     if let signature = signature(parameters) { try trust.spend(signature) }
   }
 
-  /// Counts an error, if it is for want of a right or over a limit.
+  /// Counts an error, if its cause is a missing permission or an exceeded limit.
   func note(_ error: APIError, from address: ClientAddress) {
     if let reason = APIError.reasons[error.code] { trust.refusals.count(reason, from: address.description) }
   }

@@ -1,7 +1,7 @@
 import COpenSSL
 import NIOHTTP1
 
-/// Which connections become WebSockets, and what is said there.
+/// Upgrades of connections to WebSockets.
 extension Gateway {
   static let socketVersion = "13"
 
@@ -60,7 +60,7 @@ extension Gateway {
 
 extension APIError {
   static let noUpgrade = APIError(
-    400, unknownPath.code, "This path is a WebSocket. A proxy must pass on the headers Upgrade and Connection.")
+    400, unknownPath.code, "This path is a WebSocket. A proxy must forward the Upgrade and Connection headers.")
 }
 
 extension [UInt8] {

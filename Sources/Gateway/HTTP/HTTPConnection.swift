@@ -29,13 +29,13 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     case streaming
     /// The system has not taken all of the last answer yet. Can transition to: `ending`.
     case draining
-    /// The last answer is written. What still comes is dropped until the client closes, since closing first would
+    /// The last answer is written. Further input is dropped until the client closes, since closing first would
     /// reset the connection, and the client might lose the answer.
     case ending
   }
   private enum Arrival {
     case request(HTTPRequest)
-    /// What cannot be read; nothing after it can.
+    /// Unreadable input, after which nothing more can be parsed.
     case refusal(APIError)
   }
 

@@ -4,21 +4,21 @@ import NIOHTTP1
 import NIOPosix
 import RialtoClient
 
-/// A connection of whatever protocol, as the door sees it.
+/// A connection of any protocol, as the listener sees it.
 protocol ListenerConnection: AnyObject {
   /// Once a second: ends what has been silent for too long.
   func check(_ now: NIODeadline)
-  /// What it keeps for a slow client besides what its channel has.
+  /// Bytes queued for a slow client, in addition to those in its channel.
   var waitingBytes: Int { get }
   /// The gateway stops: says so if the protocol can, finishes what is under way, and closes.
   func stop()
 }
 
-/// Takes connections and watches over them. Belongs to the gateway's event loop.
+/// Accepts and supervises connections. Belongs to the gateway's event loop.
 final class HTTPListener: @unchecked Sendable {
   /// Further ones are closed as they come. A node beside the gateway needs files, too.
   private let connectionsMax = min(16_384, HTTPListener.filesMax / 2)
-  /// What may wait for clients that do not read, of all connections. Beyond it those with most of it are closed.
+  /// The limit on bytes queued for all slow clients together. Beyond it the connections with the most are closed.
   static let waitingBytesMax = 512 * 1024 * 1024
   /// How long answers that are under way may take when the gateway stops.
   static let stoppingSeconds: Int64 = 3
@@ -45,7 +45,7 @@ final class HTTPListener: @unchecked Sendable {
     return Int(clamping: limit.rlim_cur)
   }
 
-  /// - Returns: the door, and where it listens.
+  /// - Returns: the listener, and where it listens.
   /// - Throws: `GatewayError`.
   static func open(_ address: Address, for gateway: Gateway) async throws -> (HTTPListener, Address) {
     let listener = HTTPListener(gateway)
@@ -63,7 +63,7 @@ final class HTTPListener: @unchecked Sendable {
         }
         .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
         .childChannelOption(.allowRemoteHalfClosure, value: true)
-        // What a connection at rest holds, and what a client can make us read ahead.
+        // Bounds the memory of an idle connection, and how far a client can make us read ahead.
         .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 4_096))
         .childChannelOption(.maxMessagesPerRead, value: 1)
         .childChannelOption(.writeBufferWaterMark, value: .init(low: 8 * 1024, high: 32 * 1024))
@@ -111,7 +111,7 @@ final class HTTPListener: @unchecked Sendable {
     channel.closeFuture.whenComplete { _ in self.connections[id] = nil }
   }
 
-  /// From now on it is this one that the channel belongs to.
+  /// Makes `connection` the owner of the channel.
   func watch(_ channel: any Channel, _ connection: any ListenerConnection) {
     connections[ObjectIdentifier(channel)] = (channel, connection)
   }
@@ -135,6 +135,6 @@ final class HTTPListener: @unchecked Sendable {
 }
 
 extension Channel {
-  /// What was written, and the other side has not taken.
+  /// Bytes that were written and not yet sent.
   var waitingBytes: Int { (try? syncOptions?.getOption(.bufferedWritableBytes)) ?? 0 }
 }

@@ -2,7 +2,7 @@ import NIOCore
 import OrderBook
 import RialtoClient
 
-/// What clients have used of their limits.
+/// Counts requests and orders against their limits.
 struct RateLimits {
   private var requests: WindowCounter<ClientAddress>
   private var orders: WindowCounter<AccountID>
@@ -93,7 +93,7 @@ struct WindowCounter<Key: Hashable> {
   var secondsLeft: Int { Int(seconds - Self.nowSeconds % seconds) }
 }
 
-/// Whom requests are counted for: an IPv4 address, or the network of an IPv6 address, of which its user has them all.
+/// The unit that requests are counted for: an IPv4 address, or an IPv6 /64 network, which one user holds entirely.
 struct ClientAddress: Hashable, Sendable, CustomStringConvertible {
   private let network: UInt64
 

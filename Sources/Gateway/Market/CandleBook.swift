@@ -13,7 +13,7 @@ struct CandleBook: Sendable {
   private struct Edge {
     let minute: UInt64
     var candles: [Candle] = []
-    /// What to ask for next; nil if it is complete.
+    /// The next page to request; nil if it is complete.
     var window: HistoryWindow?
     /// The node cannot give its trades, so it counts as a whole.
     var isLacking = false

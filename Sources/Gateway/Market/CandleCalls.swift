@@ -92,7 +92,7 @@ extension Gateway {
     }
   }
 
-  /// To a client that reads slowly.
+  /// How many missed candles a slow client is sent.
   private static let candlesSentMax: UInt64 = 100
 }
 

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// The connection that tells the gateway of the market.
+/// The connection that supplies market data.
 extension Gateway {
   /// How long a request waits for a node before it is refused.
   static let nodeTimeoutMilliseconds: Int64 = 2_000
@@ -87,7 +87,7 @@ extension Gateway {
     try await catchUp()
   }
 
-  // MARK: What it tells
+  // MARK: Updates from the node
 
   private func take(_ event: MarketEvent) {
     let symbol: Symbol

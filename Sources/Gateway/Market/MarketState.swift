@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// What a gateway knows of the market, and the connection that tells it.
+/// The gateway's copy of the market, and the connection that supplies it.
 struct MarketState {
   /// Nil while the gateway looks for a node that answers.
   var client: RialtoClient?
@@ -14,7 +14,7 @@ struct MarketState {
   var timer: RepeatedTask?
 
   private(set) var markets = Markets()
-  /// What `exchangeInfo` says of each instrument, in the order of `markets`.
+  /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
   private(set) var descriptions: [JSON] = []
   var books: [Symbol: LiveBook] = [:]
   /// The highest number of an update in any book.

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Trades of everybody.
+/// Public trades.
 extension Gateway {
   /// How long a request waits for what is read from history.
   static let historyTimeout = Duration.seconds(5)

@@ -5,7 +5,7 @@ const timelineMillisecondsMin = 60_000;
 const timelineMillisecondsMax = 15 * 60_000;
 const findingTones = { repaired: "good", outlived: "good", noticed: "warn", rebuilding: "warn" };
 const eventSentences = {
-  suspected: ({ member }) => `${member} is silent and suspected`,
+  suspected: ({ member }) => `${member} is not responding and is suspected`,
   heard_again: ({ member }) => `${member} answers again`,
   gave_up: ({ member }) => `Gave up waiting for ${member ?? "a member"}`,
   wedged: () => "A view change began",
@@ -13,7 +13,7 @@ const eventSentences = {
   added: ({ member, view }) => `${member} joined in view ${view}`,
   removed: ({ member, view }) => `${member} was removed in view ${view}`,
   joined: () => `${cluster.node} became a member`,
-  sealed: () => `${cluster.node} stopped being a member`,
+  sealed: () => `${cluster.node} is no longer a member`,
 };
 
 /** The newest `cluster` event. */
@@ -143,7 +143,7 @@ async function runDemoAction(button) {
 function drawHistory() {
   const time = milliseconds => element("small", "", formatTime(milliseconds));
   const newest = list => list.slice(-historyShown).reverse();
-  show(byId("witness"), `as ${cluster.node} saw them`);
+  show(byId("event-source"), `as seen by ${cluster.node}`);
   showList(byId("events"), newest(cluster.events), event => [event.at_ms, event.kind, event.member], event =>
     element("li", "", time(event.at_ms), element("span", "", eventSentences[event.kind]?.(event) ?? event.kind)));
   showList(byId("findings"), newest(cluster.findings), finding => [finding.node, finding.number, finding.noticed_ms],

@@ -28,7 +28,7 @@ let marketTrouble = "";
 
 async function loadInstruments() {
   const info = await request("api/v3/exchangeInfo").catch(() => null);
-  marketTrouble = info ? "" : "The node does not show its market now. See its state under Cluster.";
+  marketTrouble = info ? "" : "Market data is unavailable on this node. See its state under Cluster.";
   if (!info) return;
   // The answer's travel time makes this clock slightly late, which is the side that the node tolerates.
   clockOffsetMilliseconds = info.serverTime - Date.now();

@@ -51,7 +51,7 @@ function explain({ code, message }) {
   if (message.includes("newClientOrderId")) return "A client id may have at most 36 bytes.";
   if (message.includes("Duplicate")) return "Another order has this client id.";
   return {
-    1007: "The node took the request, but it is not final yet.",
+    1007: "The node accepted the request, but it is not final yet.",
     1022: "The secret does not match this API key.",
     1100: "Price and quantity must be decimal numbers, such as 0.5.",
     2011: "The order has already ended.",

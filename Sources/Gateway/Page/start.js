@@ -84,7 +84,7 @@ function drawConnection() {
   if (isGone) {
     const others = cluster?.members.filter(member => member.http && member.name !== node && member.state === "up");
     const age = heardAt ? ` The data below is from ${formatTime(heardAt)}.` : "";
-    parts = [element("b", "", `${node} is gone.`), `${age} This page reconnects by itself.`];
+    parts = [element("b", "", `${node} is gone.`), `${age} This page reconnects automatically.`];
     if (others?.length) parts.push(cluster.demo ? " Heal the cluster from another node:" : " Other nodes:");
     for (const member of others ?? []) {
       parts.push(" ", Object.assign(element("a", "", member.name), { href: pageOf(member) }));

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// What is said on `/ws-api/v3`: requests and their answers, and events of accounts. Belongs to the gateway's event
+/// The protocol of `/ws-api/v3`: requests and their answers, and events of accounts. Belongs to the gateway's event
 /// loop.
 final class CallSession: SocketSession, @unchecked Sendable {
   /// Requests that are not answered yet. While there are as many, no more are read.
@@ -18,7 +18,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var subscribed = 0
   private var inFlight = 0
 
-  /// What a request leaves for its answer, whether it succeeds or not.
+  /// Side effects of a request that its answer reports, whether it succeeds or not.
   private struct Outcome {
     /// The account whose new orders the request counts against.
     var trader: AccountID?

@@ -2,7 +2,7 @@ import NIOCore
 import NIOWebSocket
 import RialtoClient
 
-/// A WebSocket, as whoever has events for it sees it. Belongs to the gateway's event loop.
+/// A WebSocket, as the market's feeds see it. Belongs to the gateway's event loop.
 protocol EventSink: AnyObject, Sendable {
   /// False while the other side does not read what was written: then events that may be merged wait, others queue.
   var isWritable: Bool { get }

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// Names by which older clients follow an account's events: whoever knows one may.
+/// Names by which older clients follow an account's events: knowing the name is enough.
 struct ListenKeys {
   static let minutes: Int64 = 60
   /// Nobody gets a new one beyond these, until some have ended.
@@ -47,7 +47,7 @@ struct ListenKeys {
 }
 
 extension Gateway {
-  /// Creates, renews or ends the listen key of whoever asks.
+  /// Creates, renews or ends the caller's listen key.
   func listenKey(_ call: Call) throws(APIError) -> JSON {
     guard let owner = call.account else { throw .noKey }
     if call.operation == .createListenKey {

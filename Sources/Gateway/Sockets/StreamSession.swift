@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// What is said on `/ws` and `/stream`: events of the streams that the client names. Belongs to the gateway's event
+/// The protocol of `/ws` and `/stream`: events of the streams that the client names. Belongs to the gateway's event
 /// loop.
 final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   static let streamsMax = 1_024
@@ -13,7 +13,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private let address: ClientAddress
   private var socket: WebSocket?
   private var isCombined: Bool
-  /// What the client calls them, and their place in its order.
+  /// The client's name for each stream, and the order in which it subscribed.
   private var streams: [Stream: (name: String, place: Int)] = [:]
   private var places = 0
   /// Names that are no stream. Some may become one, when their instrument is defined, or known after a start.
@@ -108,7 +108,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       try gateway.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
     } catch {
       gateway.note(error, from: address)
-      return socket.close(.unknown(1013), "the account has all the sockets that it may have")
+      return socket.close(.unknown(1013), "the account has reached its socket limit")
     }
     let sink = AccountSink(owner.account, socket) { [weak self] event in
       self?.isCombined == true ? event.wrapped(in: name) : event.frame
@@ -203,7 +203,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 }
 
 extension Gateway {
-  /// A client that cannot be told its account's events has to come again.
+  /// Closes the socket if the account's events cannot be delivered, so that the client reconnects.
   fileprivate func begin(_ sink: AccountSink, on socket: WebSocket) {
     Task {
       do throws(APIError) {

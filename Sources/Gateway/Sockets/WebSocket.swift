@@ -2,7 +2,7 @@ import NIOCore
 import NIOWebSocket
 import RialtoClient
 
-/// What is said over a socket. Belongs to the gateway's event loop.
+/// The protocol that runs over a socket. Belongs to the gateway's event loop.
 protocol SocketSession: AnyObject, Sendable {
   func open(_ socket: WebSocket, _ gateway: isolated Gateway)
   func take(_ text: [UInt8], _ gateway: isolated Gateway)
@@ -20,7 +20,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
   typealias OutboundOut = ByteBuffer
 
   static let messageBytesMax = 64 * 1024
-  /// What may wait for a client that does not read; with more the socket closes.
+  /// The limit on bytes queued for a slow client. Beyond it the socket closes.
   static let waitingBytesMax = 16 * 1024 * 1024
   static let pingSeconds: Int64 = 20
   static let silenceSeconds: Int64 = 60
@@ -89,7 +89,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     waitingBytes = 0
   }
 
-  /// What is written in one turn of the event loop goes out together.
+  /// Frames written in one turn of the event loop are flushed together.
   private func write(_ frame: ByteBuffer) {
     guard let context else { return }
     context.write(Self.wrapOutboundOut(frame), promise: nil)
