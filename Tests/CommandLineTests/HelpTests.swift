@@ -12,6 +12,12 @@ import Testing
     #expect(helps.flatMap(\.faults) == [])
   }
 
+  @Test func commandsAreGroupedByAudience() {
+    #expect(Rialto.configuration.subcommands.count == 26 && Rialto.configuration.ungroupedSubcommands.isEmpty)
+    let headings = Rialto.helpMessage(columns: 80).split(separator: "\n").filter { $0.hasSuffix(" SUBCOMMANDS:") }
+    #expect(headings.map { $0.prefix { $0 != " " } } == ["DEMO", "TRADER", "OPERATOR", "TROUBLESHOOTING", "DEVELOPER"])
+  }
+
   // MARK: Names of commands
 
   @Test(
