@@ -1,8 +1,8 @@
 import OrderBook
 
 /// A number as a file writes it, exactly: `digits` times ten to the power of `exponent`.
-struct FlowNumber: Equatable {
-  enum Flaw: Error {
+package struct FlowNumber: Equatable {
+  package enum Flaw: Error {
     case malformed
     /// It lies between two counts.
     case offGrid
@@ -29,7 +29,7 @@ struct FlowNumber: Equatable {
   /// Whether programs that round a number to a few digits write it like this. It is exact if it has all its digits.
   private var mayBeRounded = false
 
-  init(isNegative: Bool = false, digits: UInt128, exponent: Int) {
+  package init(isNegative: Bool = false, digits: UInt128, exponent: Int) {
     self.isNegative = isNegative
     self.digits = digits
     self.exponent = exponent
@@ -86,7 +86,7 @@ struct FlowNumber: Equatable {
 
   /// How many increments it is, or how many ones.
   /// - Returns: a magnitude of at most `FlowFile.integerMax`.
-  func count(of increment: Increment?) throws(Flaw) -> Int64 {
+  package func count(of increment: Increment?) throws(Flaw) -> Int64 {
     if digits == 0 { return 0 }
     var value = digits
     var shift = exponent + Int(increment?.scale ?? 0)
