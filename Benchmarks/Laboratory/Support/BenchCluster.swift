@@ -19,19 +19,11 @@ enum BenchCluster {
   static func cleaningUp<Value: Sendable>(
     _ work: @escaping @Sendable () async throws -> Value, finally cleanUp: () async -> Void
   ) async throws -> Value {
-    let interruption = Interruption()
-    let signals = StopSignals { _ in interruption.interrupt() }
-    let task = Task { try await work() }
-    interruption.onInterrupt { task.cancel() }
-    let result = await task.result
-    await cleanUp()
-    signals.cancel()
-    if interruption.isInterrupted {
-      Output.note("interrupted; everything that was started has been ended")
-      throw ExitCode.notGood
-    }
     do {
-      return try result.get()
+      return try await StopSignals.cancelling(work) { isInterrupted in
+        await cleanUp()
+        if isInterrupted { Output.note("interrupted; everything that was started has been ended") }
+      }
     } catch let failure as BenchFailure {
       Output.errorLine(failure)
       throw ExitCode.notGood

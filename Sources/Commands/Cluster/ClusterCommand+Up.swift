@@ -40,16 +40,16 @@ extension ClusterCommand {
       let directory = place.directory
       try directory.claim(making: true)
       let idle = Mutex<[String]>([])
-      let failed = try await Interruption.cancelling {
-        try await Self.start(idle.withLock { $0 }, directory)
-      } cleanUp: {
-        let ended = try await directory.stop(idle.withLock { $0 })
-        Output.note("interrupted; ended \(ClusterCommand.nodes(ended.count)) that it had started")
-      } prepare: {
+      let failed = try await StopSignals.cancelling {
         let names = try settle(directory).filter { directory.node($0).running == nil }
         idle.withLock { $0 = names }
         try directory.set(http: !isWithoutHTTP)
         ScratchPlace.warnIfInMemory(directory.path)
+        return try await Self.start(names, directory)
+      } cleanUp: { isInterrupted in
+        guard isInterrupted else { return }
+        let ended = try await directory.stop(idle.withLock { $0 })
+        Output.note("interrupted; ended \(ClusterCommand.nodes(ended.count)) that it had started")
       }
       let running = try directory.running()
       tell(running, failed, directory)

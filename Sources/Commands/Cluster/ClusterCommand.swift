@@ -149,10 +149,11 @@ extension ClusterCommand {
 
     func run() async throws {
       let directory = try place.claimed([name])
-      let process = try await Interruption.cancelling {
+      let process = try await StopSignals.cancelling {
         _ = try await directory.stop([name])
         return try await directory.start(name, attached: false)
-      } cleanUp: {
+      } cleanUp: { isInterrupted in
+        guard isInterrupted else { return }
         _ = try await directory.stop([name])
         Output.note("interrupted; \(name) does not run")
       }

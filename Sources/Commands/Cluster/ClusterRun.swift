@@ -1,4 +1,3 @@
-import ArgumentParser
 import EventLog
 import Flow
 import Foundation
@@ -31,39 +30,26 @@ struct ClusterRun {
     if options.seed == nil { Output.note("seed \(seed)") }
     let cluster = LocalCluster(directory: directory)
     try directory.claim(making: true)
-    let interruption = Interruption()
-    let signals = StopSignals { _ in interruption.interrupt() }
-    do {
+    return try await StopSignals.cancelling {
       try directory.create(.init(nodes: options.nodes, fanout: options.fanout, seed: seed, logLevel: options.logLevel))
       try directory.set(http: !options.isWithoutHTTP)
-      try await interruption.cancels { [options] in try await cluster.startAll(options.nodes) }
+      try await cluster.startAll(options.nodes)
       for name in cluster.names { Output.note("\(name) listens on \(cluster.process(name)?.places ?? "")") }
       if let http = cluster.process(cluster.names[0])?.http { Output.note("watch it live: http://\(http)/") }
       // Others may kill, pause and cut off nodes while orders come.
       directory.release()
-      let source = content.map { FlowSource($0.operations) } ?? FlowSource(randomFlow(seed))
+      let random = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: options.mix))
+      let source = content.map { FlowSource($0.operations) } ?? FlowSource(random)
       let instrument = try (content?.units ?? FlowUnits()).instrument(parseSymbol(Instruments.defaultSymbol))
-      let summary = try await trade(source, instrument, cluster, interruption, seed: seed)
+      return try await trade(source, instrument, cluster, seed: seed)
+    } cleanUp: { isInterrupted in
       await cluster.end(removing: options.dir == nil)
-      signals.cancel()
-      return summary
-    } catch {
-      await cluster.end(removing: options.dir == nil)
-      signals.cancel()
-      if interruption.isInterrupted {
-        Output.note("interrupted; every node has been ended")
-        throw ExitCode.notGood
-      }
-      throw error
+      if isInterrupted { Output.note("interrupted; every node has been ended") }
     }
   }
 
-  private func randomFlow(_ seed: UInt64) -> RandomFlow {
-    RandomFlow(seed: seed, configuration: RandomFlow.Configuration(firstID: 1, mix: options.mix))
-  }
-
   private func trade(
-    _ source: FlowSource, _ instrument: Instrument, _ cluster: LocalCluster, _ interruption: Interruption, seed: UInt64
+    _ source: FlowSource, _ instrument: Instrument, _ cluster: LocalCluster, seed: UInt64
   ) async throws -> ClusterSummary {
     var nodes: [FlowNode] = []
     for account in try NodeConnector.checked(source.accounts(besides: Self.account)) {
@@ -82,11 +68,10 @@ struct ClusterRun {
     settings.onNotice = { Output.note($0) }
     if options.chaos != nil { settings.onAccepted = { acknowledged.add($0, $1) } }
     let driver = FlowDriver(nodes: nodes, settings: settings)
-    interruption.onInterrupt { driver.stop() }
     let table = ClusterTable(cluster: cluster)
     // Connected now: the time until all agree must not include that of connecting.
     let watchers = try await cluster.connectAll(account: Self.account)
-    let watcher = Task { await table.watch(driver) }
+    let watcher = Task { await table.watch() }
     let chaos = options.chaos == nil ? nil : Task { try await disturb(cluster) }
     let limit = options.flow == "random" ? (options.seconds ?? Self.secondsDefault) : options.seconds
     let timer = Task {
@@ -94,16 +79,18 @@ struct ClusterRun {
       try await Task.sleep(for: .seconds(limit))
       driver.stop()
     }
-    let report = await driver.run(source)
+    // The driver runs in a task of its own: after Ctrl-C it stops cleanly instead of being cancelled.
+    let flow = Task { await driver.run(source) }
+    let report = await withTaskCancellationHandler(operation: { await flow.value }, onCancel: driver.stop)
     timer.cancel()
     chaos?.cancel()
     let kills = try await chaos?.value ?? 0
     watcher.cancel()
-    if interruption.isInterrupted { throw CommandError("interrupted") }
+    try Task.checkCancellation()
     // A node that was killed has another address by now.
     let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
     let judges = areThere ? watchers : try await cluster.connectAll(account: Self.account)
-    var summary = try await interruption.cancels { try await agree(judges, report, table) }
+    var summary = try await agree(judges, report, table)
     summary.report = await driver.verdicts(on: summary.report)
     summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
     summary.seed = seed

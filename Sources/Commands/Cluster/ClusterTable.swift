@@ -6,7 +6,7 @@ struct ClusterTable: Sendable {
   let cluster: LocalCluster
 
   /// Until it is cancelled. Uses connections of its own, so that it never waits behind the flow.
-  func watch(_ driver: FlowDriver) async {
+  func watch() async {
     let start = ContinuousClock.now
     var second = 0
     while true {

@@ -1,4 +1,3 @@
-import ArgumentParser
 import Flow
 import Foundation
 import RialtoClient
@@ -92,61 +91,6 @@ package final class LocalCluster: Sendable {
     // Those that somebody else has added or restarted meanwhile, from the page for example.
     if !running.isEmpty, let names = try? directory.settings().names { _ = try? await directory.stop(names) }
     if removing { try? FileManager.default.removeItem(atPath: directory.path) }
-  }
-}
-
-/// Remembers that the user pressed Ctrl-C, and tells whoever has to stop for it.
-package final class Interruption: Sendable {
-  private struct State {
-    var isInterrupted = false
-    var handler: (@Sendable () -> Void)?
-  }
-  private let state = Mutex(State())
-
-  package init() {}
-
-  package var isInterrupted: Bool { state.withLock { $0.isInterrupted } }
-
-  package func interrupt() {
-    let handler = state.withLock { state in
-      state.isInterrupted = true
-      return state.handler
-    }
-    handler?()
-  }
-
-  package func onInterrupt(_ handler: @escaping @Sendable () -> Void) {
-    let isLate = state.withLock { state in
-      state.handler = handler
-      return state.isInterrupted
-    }
-    if isLate { handler() }
-  }
-
-  package func cancels<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) async throws -> Value {
-    let task = Task { try await work() }
-    onInterrupt { task.cancel() }
-    return try await task.value
-  }
-
-  /// Runs `work`. The first signal that would end this process cancels it instead.
-  /// - Parameters:
-  ///   - prepare: runs first, and to its end: a signal that comes meanwhile cancels `work`.
-  ///   - cleanUp: for what it has left behind, if it was cancelled.
-  /// - Throws: `ExitCode.notGood` then; else what `work` throws.
-  package static func cancelling<Value: Sendable>(
-    _ work: @escaping @Sendable () async throws -> Value, cleanUp: () async throws -> Void,
-    prepare: () throws -> Void = {}
-  ) async throws -> Value {
-    let interruption = Interruption()
-    let signals = StopSignals { _ in interruption.interrupt() }
-    defer { signals.cancel() }
-    try prepare()
-    let result: Result<Value, any Error>
-    do { result = .success(try await interruption.cancels(work)) } catch { result = .failure(error) }
-    guard interruption.isInterrupted else { return try result.get() }
-    try await cleanUp()
-    throw ExitCode.notGood
   }
 }
 

@@ -1,3 +1,4 @@
+import ArgumentParser
 import Foundation
 import Synchronization
 
@@ -31,6 +32,28 @@ package final class StopSignals: @unchecked Sendable {
   }
 
   package func cancel() { for source in sources { source.cancel() } }
+
+  /// Runs `work`. The first signal that would end this process cancels it instead.
+  /// - Parameter cleanUp: runs afterwards in every case, and is not cancelled.
+  /// - Throws: `ExitCode.notGood` after a signal; otherwise the error of `work`.
+  package static func cancelling<Value: Sendable>(
+    _ work: @escaping @Sendable () async throws -> Value, cleanUp: (_ isInterrupted: Bool) async throws -> Void
+  ) async throws -> Value {
+    let running = Mutex<Task<Value, any Error>?>(nil)
+    // Under the lock, so that an early signal finds the task.
+    let (signals, task) = running.withLock { task in
+      let signals = StopSignals { _ in running.withLock { $0?.cancel() } }
+      let started = Task { try await work() }
+      task = started
+      return (signals, started)
+    }
+    defer { signals.cancel() }
+    let result = await task.result
+    let isInterrupted = task.isCancelled
+    try await cleanUp(isInterrupted)
+    if isInterrupted { throw ExitCode.notGood }
+    return try result.get()
+  }
 
   // MARK: Children
 
