@@ -33,7 +33,7 @@ struct LiveDiffTests {
       finalEntries: 0, finalVector: .zero, checkpoint: nil, attestedByMajority: 0, logBegins: .zero, fills: 0,
       snapshots: [], tables: OrderKey(stamp: .zero, origin: OriginIndex(0)), health: "")
     var report = DiffReport(
-      divergence: Divergence(left: overview, right: overview), left: "n1", right: "n2", text: HistoryText([]),
+      divergence: Divergence(left: overview, right: overview), left: "n1", right: "n2", text: EntryText([]),
       milliseconds: 1)
     report.note([("n1", finding)])
     return report
@@ -64,7 +64,7 @@ struct LiveDiffTests {
       divergence.entry = Divergence.EntryDifference(
         dot: Dot("1-30")!, author: "n2", entries: Divergence.Pair(nil, nil), batches: Divergence.Pair(nil, nil))
       change(&divergence)
-      report = DiffReport(divergence: divergence, left: "n1", right: "n2", text: HistoryText([]), milliseconds: 1)
+      report = DiffReport(divergence: divergence, left: "n1", right: "n2", text: EntryText([]), milliseconds: 1)
       return truth.disagreement(during: report, victim: "n1")
     }
     #expect(said { _ in } == nil)

@@ -100,7 +100,7 @@ import Testing
 
       // Who cannot ask for what is missing does not say that they are equal.
       let alone = try await DivergenceSearch.run(
-        try Self.file(cluster, "n3"), node, signatures: SignatureCheck.shared)
+        try Self.file(cluster, "n3"), node, signatures: NodeFile.signatures)
       #expect(alone.verdict == .divergent || alone.verdict == .undetermined)
     }
   }

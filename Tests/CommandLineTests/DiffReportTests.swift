@@ -18,7 +18,7 @@ struct DiffReportTests {
   }
 
   private static func report(_ divergence: Divergence) -> DiffReport {
-    DiffReport(divergence: divergence, left: "n1", right: "n2", text: HistoryText([]), milliseconds: 1)
+    DiffReport(divergence: divergence, left: "n1", right: "n2", text: EntryText([]), milliseconds: 1)
   }
 
   private static func fill(_ lots: Int64) -> StoredFill {

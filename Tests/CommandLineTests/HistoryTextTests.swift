@@ -1,3 +1,4 @@
+import Inspect
 import Primitives
 import Testing
 
@@ -8,9 +9,9 @@ import Testing
 struct HistoryTextTests {
   /// Whoever pastes a time finds what it was shown for.
   @Test func timesAreThoseOfTheirStamps() {
-    #expect(HistoryText.time(Stamp(milliseconds: 1_797_706_233_074)) == "2026-12-19T18:50:33.074Z")
+    #expect(EntryText.time(Stamp(milliseconds: 1_797_706_233_074)) == "2026-12-19T18:50:33.074Z")
     for milliseconds in 1_797_706_233_000...1_797_706_233_999 as ClosedRange<UInt64> {
-      guard case .keys(let keys)? = HistoryPosition(HistoryText.time(Stamp(milliseconds: milliseconds))) else {
+      guard case .keys(let keys)? = HistoryPosition(EntryText.time(Stamp(milliseconds: milliseconds))) else {
         Issue.record("\(milliseconds) has no time that can be given")
         continue
       }

@@ -1,3 +1,4 @@
+import Inspect
 import OrderBook
 import Primitives
 import RialtoClient
@@ -80,14 +81,14 @@ struct OrderPlaceTests {
   func expiries(text: String, milliseconds: UInt64) throws {
     let order = try order("sell 1.5 --price 1 --tif gtd --expire \(text)")
     #expect(order.expiry == Stamp(milliseconds: milliseconds))
-    #expect(Expiry(Expiry.text(order.expiry)) == .at(milliseconds: milliseconds))
+    #expect(Expiry(EntryText.time(order.expiry)) == .at(milliseconds: milliseconds))
   }
 
   @Test func whatHasPassedIsRefused() throws {
     let error = #expect(throws: CommandError.self) { try order("sell 1 --price 1 --expire 2026-11-20T00:00:00Z") }
     #expect(
       error?.message
-        == "expire: 2026-11-20T00:00:00.000Z has passed; it is \(Expiry.text(Stamp(milliseconds: Self.now)))")
+        == "expire: 2026-11-20T00:00:00.000Z has passed; it is \(EntryText.time(Stamp(milliseconds: Self.now)))")
     #expect(error?.advice?.contains("30s") == true)
   }
 

@@ -178,7 +178,7 @@ struct DiffMeasurement {
     let left = try DirectorySource(try NodeFile(history.directory), label: "left")
     let right = try DirectorySource(try NodeFile(copy), label: "right")
     let start = ContinuousClock.now
-    let found = try await DivergenceSearch.run(left, right, signatures: SignatureCheck.shared)
+    let found = try await DivergenceSearch.run(left, right, signatures: NodeFile.signatures)
     let milliseconds = (ContinuousClock.now - start) / .milliseconds(1)
     let wrong = fault.disagreement(with: found).map {
       DiffBenchReport.Wrong(kind: kind.rawValue, seed: seed, done: fault.text, found: $0)

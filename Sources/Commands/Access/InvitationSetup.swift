@@ -32,10 +32,9 @@ enum InvitationSetup {
 
   /// Overwrites it where `ps` reads this process's arguments.
   private static func hideArgument(_ secret: String) {
+    // The 48th and 49th fields of /proc/PID/stat bound the arguments.
+    let fields = ProcessTable.fields(getpid()).dropFirst(45).prefix(2).compactMap { UInt($0) }
     guard secret.utf8.count > Invitation.prefix.utf8.count,
-      let text = try? Files.readText("/proc/self/stat"), let end = text.lastIndex(of: ")"),
-      // After the name: from the third field on. The 48th and 49th bound the arguments.
-      case let fields = text[end...].split(separator: " ").dropFirst(46).prefix(2).compactMap({ UInt($0) }),
       fields.count == 2, fields[1] > fields[0], let start = UnsafeMutablePointer<UInt8>(bitPattern: fields[0])
     else { return }
     let arguments = UnsafeMutableBufferPointer(start: start, count: Int(fields[1] - fields[0]))

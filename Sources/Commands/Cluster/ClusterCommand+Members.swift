@@ -29,7 +29,8 @@ extension ClusterCommand {
         try directory.remove(name)
         throw error
       }
-      let status = try await ClusterCommand.waitForMembership(process.address)
+      let status = try await ClusterCommand.waitForMembership(
+        RunningNode(name: name, address: process.address, pid: process.pid))
       let took = (ContinuousClock.now - started).microseconds / 1_000
       Output.result(
         "\(name) listens on \(process.places), a member of view \(status.view) after \(took) ms: "
@@ -127,9 +128,8 @@ extension ClusterCommand {
     }
   }
 
-  private static func waitForMembership(_ address: String) async throws -> NodeStatus {
-    guard let address = Address(address) else { throw CommandError("'\(address)' is no address") }
-    let client = try await NodeConnector.connect(to: address)
+  private static func waitForMembership(_ node: RunningNode) async throws -> NodeStatus {
+    let client = try await node.connect()
     let member = try await poll(seconds: 15) { () -> NodeStatus? in
       let status = try await client.status()
       return status.origin != nil && status.ready ? status : nil

@@ -49,7 +49,7 @@ extension ClusterCommand {
       } cleanUp: { isInterrupted in
         guard isInterrupted else { return }
         let ended = try await directory.stop(idle.withLock { $0 })
-        Output.note("interrupted; ended \(ClusterCommand.nodes(ended.count)) that it had started")
+        Output.note("interrupted; ended \(ended.count.counted("node")) that it had started")
       }
       let running = try directory.running()
       tell(running, failed, directory)
@@ -108,7 +108,7 @@ extension ClusterCommand {
       let lacking = failed.isEmpty ? "" : "; not running: \(failed.map(\.name).joined(separator: ", "))"
       let addresses = running.map(\.address).joined(separator: ",")
       Output.result(
-        "\(ClusterCommand.nodes(running.count)) \(verb) in \(directory.path)\(lacking). "
+        "\(running.count.counted("node")) \(verb) in \(directory.path)\(lacking). "
           + "Next: rialto flow random --to \(addresses)")
     }
   }

@@ -170,7 +170,7 @@ extension ClusterCommand {
     func run() async throws {
       let directory = try place.claimed()
       let names = remove ? directory.nodesOnDisk() : try directory.settings().names
-      let ended = "\(ClusterCommand.nodes(try await directory.stop(names).count)) ended"
+      let ended = "\(try await directory.stop(names).count.counted("node")) ended"
       if !remove {
         Output.result("\(ended); their files stay in \(directory.path)")
       } else if try directory.removeAll() {
@@ -180,8 +180,6 @@ extension ClusterCommand {
       }
     }
   }
-
-  static func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
 
   static func waitForEnd(_ pid: Int32, seconds: Int) async throws {
     guard let process = ProcessIdentity(pid) else { return }

@@ -27,7 +27,7 @@ enum ProcessTable {
   fileprivate static let startField = 19
 
   /// Of `/proc/PID/stat`, from the state on: what stands before it may hold anything.
-  fileprivate static func fields(_ pid: Int32) -> [Substring] {
+  static func fields(_ pid: Int32) -> [Substring] {
     guard let data = FileManager.default.contents(atPath: "/proc/\(pid)/stat") else { return [] }
     let text = String(decoding: data, as: UTF8.self)
     guard let end = text.lastIndex(of: ")") else { return [] }

@@ -76,7 +76,7 @@ struct FlowCommand: AsyncParsableCommand {
       if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
     }
     if let rate, rate > 1_000_000_000 { throw ValidationError("--rate must be at most 1,000,000,000.") }
-    if !configuration(seed: 0).isValid {
+    if !configuration.isValid {
       let least = RandomFlow.Configuration.midPriceTicksMin
       throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix all.")
     }
@@ -94,7 +94,7 @@ struct FlowCommand: AsyncParsableCommand {
 
   private var isRandom: Bool { flow == "random" }
 
-  private func configuration(seed: UInt64) -> RandomFlow.Configuration {
+  private var configuration: RandomFlow.Configuration {
     var configuration = RandomFlow.Configuration(firstID: firstID ?? 1, mix: mix)
     if mix == .all { configuration.firstAccount = account }
     if let mid { configuration.midPriceTicks = mid }
@@ -103,10 +103,9 @@ struct FlowCommand: AsyncParsableCommand {
 
   /// - Parameter firstIDDefault: of a random flow, unless the user names one.
   private func randomSource(firstIDDefault: UInt64) -> FlowSource {
-    var generator = SystemRandomNumberGenerator()
-    let seed = seed ?? generator.next() >> 32
+    let seed = seed ?? UInt64.random(in: 0..<1 << 32)
     if self.seed == nil { Output.note("seed \(seed)") }
-    var configuration = configuration(seed: seed)
+    var configuration = configuration
     configuration.firstID = firstID ?? firstIDDefault
     return FlowSource(RandomFlow(seed: seed, configuration: configuration), count: count)
   }

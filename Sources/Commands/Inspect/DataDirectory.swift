@@ -70,7 +70,7 @@ enum HistoryPosition: Hashable {
       self = .keys(key...key)
     } else if let stamp = Stamp(argument: text) {
       self = Self.all(from: stamp, through: stamp)
-    } else if let milliseconds = HistoryText.milliseconds(text) {
+    } else if let milliseconds = EntryText.milliseconds(text) {
       self = Self.all(
         from: Stamp(milliseconds: milliseconds), through: Stamp(milliseconds: milliseconds, counter: .max))
     } else {

@@ -131,14 +131,14 @@ package struct Comparison {
       await directory.follow { held in try await node.log(after: held) }
     }
     let start = ContinuousClock.now
-    let divergence = try await DivergenceSearch.run(left, right, signatures: SignatureCheck.shared, options: options)
+    let divergence = try await DivergenceSearch.run(left, right, signatures: NodeFile.signatures, options: options)
     let milliseconds = Int((ContinuousClock.now - start) / .milliseconds(1))
     let found = try await findings(left) + findings(right)
     let damaged = try await damaged(found, divergence)
     var instruments: [NamedInstrument] = []
     if case .instruments(let named) = try await left.ask(.instruments) { instruments = named }
     var report = DiffReport(
-      divergence: divergence, left: left.label, right: right.label, text: HistoryText(instruments),
+      divergence: divergence, left: left.label, right: right.label, text: EntryText(instruments),
       milliseconds: milliseconds)
     report.note(found, damaged, before: before)
     return report
@@ -164,7 +164,7 @@ package struct Comparison {
         func checked(_ batch: StoredBatch?) -> Divergence.CheckedBatch? {
           batch.map {
             Divergence.CheckedBatch(
-              checking: $0, of: dot.origin, cluster: divergence.left.cluster, SignatureCheck.shared)
+              checking: $0, of: dot.origin, cluster: divergence.left.cluster, NodeFile.signatures)
           }
         }
         damaged.append(
@@ -174,5 +174,3 @@ package struct Comparison {
     return damaged
   }
 }
-
-package enum SignatureCheck { package static var shared: any Signatures { NodeFile.signatures } }

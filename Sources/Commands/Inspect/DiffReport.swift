@@ -25,14 +25,14 @@ package struct DiffReport {
   package private(set) var divergence: Divergence
   package let left: String
   package let right: String
-  package let text: HistoryText
+  package let text: EntryText
   package let milliseconds: Int
   package private(set) var findings: [(node: String, finding: NodeFinding)] = []
   private var damaged: [Damaged] = []
   /// What was mended before the two were compared: a difference that is there now is another one.
   private var past: [(node: String, number: UInt64)] = []
 
-  init(divergence: Divergence, left: String, right: String, text: HistoryText, milliseconds: Int) {
+  init(divergence: Divergence, left: String, right: String, text: EntryText, milliseconds: Int) {
     self.divergence = divergence
     self.left = left
     self.right = right
@@ -143,7 +143,7 @@ package struct DiffReport {
     var parts = [name.padded(max(left.count, right.count) + 2)]
     parts.append(overview.isRunning ? "running," : "directory,")
     parts.append("view \(overview.view), \(overview.finalEntries.counted("final entry")) up to")
-    parts.append(HistoryText.time(overview.finalStamp) + ",")
+    parts.append(EntryText.time(overview.finalStamp) + ",")
     parts.append("checkpoint \(overview.checkpoint.map { "\($0.number)" } ?? "none")")
     return parts.joined(separator: " ")
   }
@@ -154,7 +154,7 @@ package struct DiffReport {
       return "no checkpoint \(isBefore ? "before it " : "")that both keep"
     }
     return
-      "checkpoint \(agreed.number) (\(HistoryText.time(Checkpoint.boundary(agreed.number)))), "
+      "checkpoint \(agreed.number) (\(EntryText.time(Checkpoint.boundary(agreed.number)))), "
       + "\(agreed.hash.description.prefix(16))"
   }
 
@@ -167,14 +167,14 @@ package struct DiffReport {
     if one.fillsHash != other.fillsHash || one.fills != other.fills { parts.append("fills") }
     if one.bookHash != other.bookHash { parts.append("book") }
     let what = parts.isEmpty ? "the history before it" : parts.joined(separator: ", ")
-    return "checkpoint \(one.number) (\(HistoryText.time(Checkpoint.boundary(one.number)))): \(what)"
+    return "checkpoint \(one.number) (\(EntryText.time(Checkpoint.boundary(one.number)))): \(what)"
   }
 
   private func entryLines(_ difference: Divergence.EntryDifference) -> [String] {
     var lines = section("first entry", "\(difference.dot) of \(difference.author)")
     let texts = text.texts(difference.entries.left, difference.entries.right)
     func line(_ text: String?, _ entry: Entry?, _ batch: Divergence.CheckedBatch?) -> String? {
-      if let text, let entry { return "\(text), \(HistoryText.time(entry.stamp))" }
+      if let text, let entry { return "\(text), \(EntryText.time(entry.stamp))" }
       return batch?.unreadableText
     }
     lines += pair(
@@ -246,12 +246,7 @@ package struct DiffReport {
       : !batch.isLinked ? "not what its hash was made of" : batch.isSigned ? "signed" : "not what was signed"
     return
       "\(stored.firstSequence)…\(stored.lastSequence), hash \(stored.hash.description.prefix(16)), "
-      + "signature \(stored.sealed.signature.bytes.prefix(8).map { format2($0) }.joined()): \(state)"
-  }
-
-  private func format2(_ byte: UInt8) -> String {
-    let digits = String(byte, radix: 16)
-    return digits.count == 1 ? "0" + digits : digits
+      + "signature \(Array(stored.sealed.signature.bytes.prefix(8)).hex): \(state)"
   }
 
   private func fillLines(_ difference: Divergence.FillDifference) -> [String] {

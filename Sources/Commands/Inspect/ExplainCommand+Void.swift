@@ -58,19 +58,19 @@ extension ExplainCommand {
   }
 
   /// It stands in no log any more.
-  func tell(_ past: VoidHistory, _ text: HistoryText) {
+  func tell(_ past: VoidHistory, _ text: EntryText) {
     Output.result(
       asJSON: json,
       JSONLine(["order": past.dot.description, "status": past.reason, "before": Self.json(past, text)]),
       Self.lines(past, text))
   }
 
-  static func lines(_ past: VoidHistory, _ text: HistoryText) -> [String] {
+  static func lines(_ past: VoidHistory, _ text: EntryText) -> [String] {
     var lines = ["order \(past.dot)   \(past.entry.map(text.text) ?? "void")"]
     let author = past.author.isEmpty ? "its node" : past.author
     if let entry = past.entry {
       lines.append(
-        "entered        at \(author), stamped \(HistoryText.time(entry.stamp)) (\(entry.stamp)), "
+        "entered        at \(author), stamped \(EntryText.time(entry.stamp)) (\(entry.stamp)), "
           + (past.isSigned ? "signed by \(author), checked" : "NOT what \(author) has signed"))
     }
     let view = past.view.map { "since view \($0)" } ?? "since an earlier view"
@@ -81,7 +81,7 @@ extension ExplainCommand {
     return lines
   }
 
-  static func json(_ past: VoidHistory, _ text: HistoryText) -> JSONLine {
+  static func json(_ past: VoidHistory, _ text: EntryText) -> JSONLine {
     JSONLine([
       "order": past.dot.description, "entry": past.entry.map(text.text),
       "entered_at": past.author.isEmpty ? nil : past.author, "log_ends": past.end, "void_since_view": past.view,
@@ -95,7 +95,7 @@ extension ExplainCommand.VoidHistory {
     view = [view, told.view].compactMap { $0 }.min()
     again = again ?? told.again
     guard entry == nil, let stored = told.batch else { return }
-    let batch = Divergence.CheckedBatch(checking: stored, of: dot.origin, cluster: cluster, SignatureCheck.shared)
+    let batch = Divergence.CheckedBatch(checking: stored, of: dot.origin, cluster: cluster, NodeFile.signatures)
     author = stored.name
     entry = batch.entry(at: dot.sequence)
     isSigned = batch.isSigned

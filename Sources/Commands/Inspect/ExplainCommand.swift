@@ -56,8 +56,8 @@ struct ExplainCommand: AsyncParsableCommand {
     guard case .overview(let overview) = state, case .batch(var stored) = place
     else { throw CommandError("\(client.welcome.nodeName) does not say where it has the order") }
     let fork = try await fork(source, dot, overview.cluster)
-    var text = HistoryText([])
-    if case .instruments(let named) = try await source.ask(.instruments) { text = HistoryText(named) }
+    var text = EntryText([])
+    if case .instruments(let named) = try await source.ask(.instruments) { text = EntryText(named) }
     var past: VoidHistory?
     var now = dot
     if stored == nil, fork == nil, let found = try await self.past(of: dot, source, overview) {
@@ -75,7 +75,7 @@ struct ExplainCommand: AsyncParsableCommand {
         advice: "it may be on its way, or be part of a snapshot; ask another node")
     }
     let batch = Divergence.CheckedBatch(
-      checking: stored, of: now.origin, cluster: overview.cluster, SignatureCheck.shared)
+      checking: stored, of: now.origin, cluster: overview.cluster, NodeFile.signatures)
     guard let entry = batch.entry(at: now.sequence) else {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
@@ -95,12 +95,12 @@ struct ExplainCommand: AsyncParsableCommand {
       dot.sequence >= log.sequence,
       case .batch(let kept) = try await source.ask(.batch(log.origin, sequence: log.sequence))
     else { return nil }
-    let fork = Divergence.Fork(log, left: kept?.hash, right: nil, cluster: cluster, SignatureCheck.shared)
+    let fork = Divergence.Fork(log, left: kept?.hash, right: nil, cluster: cluster, NodeFile.signatures)
     return fork.isProven ? fork : nil
   }
 
   /// The order is only in a version of its log that does not count.
-  private func tellVoid(_ dot: Dot, _ fork: Divergence.Fork, _ text: HistoryText) {
+  private func tellVoid(_ dot: Dot, _ fork: Divergence.Fork, _ text: EntryText) {
     var lines = ["order \(dot)   is in no log any more: void"] + Self.lines(fork, dot, text)
     if let end = fork.log.end, dot.sequence > end { lines.append("then           \(VoidHistory.notAgain)") }
     Output.result(
@@ -108,7 +108,7 @@ struct ExplainCommand: AsyncParsableCommand {
       JSONLine(["order": dot.description, "status": "void", "signed_twice": Self.json(fork, dot, text)]), lines)
   }
 
-  private static func lines(_ fork: Divergence.Fork, _ dot: Dot, _ text: HistoryText) -> [String] {
+  private static func lines(_ fork: Divergence.Fork, _ dot: Dot, _ text: EntryText) -> [String] {
     let author = fork.first.batch.name
     var lines = [
       "equivocation   \(author) (member \(fork.log.origin)) has signed two versions of its log from "
@@ -128,7 +128,7 @@ struct ExplainCommand: AsyncParsableCommand {
     return lines
   }
 
-  private static func json(_ fork: Divergence.Fork, _ dot: Dot, _ text: HistoryText) -> JSONLine {
+  private static func json(_ fork: Divergence.Fork, _ dot: Dot, _ text: EntryText) -> JSONLine {
     let versions = [(Divergence.Fork.Kept.first, fork.first), (.second, fork.second)]
     return JSONLine([
       "author": fork.first.batch.name,
@@ -149,12 +149,7 @@ struct ExplainCommand: AsyncParsableCommand {
         "'\(order)' is neither a dot nor a client order id",
         advice: "a dot is origin-sequence, an id has at most \(Limits.clientOrderIDBytesMax) bytes")
     }
-    do throws(ClientError) {
-      return try await client.order(.client(id)).dot
-    } catch {
-      if case .requestRefused(let refusal) = error, refusal.code == .notFound { return nil }
-      throw error
-    }
+    return try await ask(for: .client(id), at: client).order?.dot
   }
 
   private func traces(_ source: NodeSource, _ dot: Dot, _ stamp: Stamp) async throws -> [EntryTrace] {
@@ -185,7 +180,7 @@ struct ExplainCommand: AsyncParsableCommand {
   // MARK: Telling
 
   private static func time(_ milliseconds: UInt64) -> String {
-    HistoryText.time(Stamp(milliseconds: milliseconds))
+    EntryText.time(Stamp(milliseconds: milliseconds))
   }
 
   private static func source(_ trace: EntryTrace, author: String) -> String {
@@ -194,12 +189,12 @@ struct ExplainCommand: AsyncParsableCommand {
     return trace.name == author ? "a client" : "a node that follows"
   }
 
-  private static func lines(_ lifecycle: Lifecycle, _ text: HistoryText) -> [String] {
+  private static func lines(_ lifecycle: Lifecycle, _ text: EntryText) -> [String] {
     let stored = lifecycle.batch.batch
     var lines = lifecycle.past.map { Self.lines($0, text) + [""] } ?? []
     lines.append("order \(lifecycle.dot)   \(text.text(lifecycle.entry))")
     lines.append(
-      "entered        at \(stored.name), stamped \(HistoryText.time(lifecycle.entry.stamp)) (\(lifecycle.entry.stamp))")
+      "entered        at \(stored.name), stamped \(EntryText.time(lifecycle.entry.stamp)) (\(lifecycle.entry.stamp))")
     let state = lifecycle.batch.isSigned ? "signed by \(stored.name), checked" : "NOT what \(stored.name) has signed"
     let hash = stored.hash.description.prefix(16)
     lines.append("batch          \(stored.firstSequence)…\(stored.lastSequence), hash \(hash), \(state)")
@@ -234,13 +229,13 @@ struct ExplainCommand: AsyncParsableCommand {
       return lines
     }
     lines.append(
-      "now            \(statusText(fate)); changed last by \(fate.changedBy), \(HistoryText.time(fate.changedStamp))")
-    if fate.triggeredStamp != .zero { lines.append("triggered      \(HistoryText.time(fate.triggeredStamp))") }
+      "now            \(statusText(fate)); changed last by \(fate.changedBy), \(EntryText.time(fate.changedStamp))")
+    if fate.triggeredStamp != .zero { lines.append("triggered      \(EntryText.time(fate.triggeredStamp))") }
     for attested in fate.fills {
       lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
       lines.append(
         "               "
-          + (attested.attestation.map { "published as \($0), \(HistoryText.time(attested.attestedStamp))" }
+          + (attested.attestation.map { "published as \($0), \(EntryText.time(attested.attestedStamp))" }
             ?? "not published yet, or not kept any more"))
     }
     if fate.fillsTotal > UInt64(fate.fills.count) {
@@ -251,17 +246,14 @@ struct ExplainCommand: AsyncParsableCommand {
 
   private static func statusText(_ fate: OrderOutcome) -> String {
     switch fate.status {
-    case .pending: "pending"
-    case .open: "open"
+    case .pending, .open, .filled, .expired: "\(fate.status)"
     case .partiallyFilled: "partially filled"
-    case .filled: "filled"
     case .cancelled: "cancelled\(CancelReason(rawValue: fate.reason).map { " (\($0))" } ?? "")"
-    case .expired: "expired"
     case .rejected: "rejected\(RejectReason(rawValue: fate.reason).map { " (\($0))" } ?? "")"
     }
   }
 
-  private static func json(_ lifecycle: Lifecycle, _ text: HistoryText) -> JSONLine {
+  private static func json(_ lifecycle: Lifecycle, _ text: EntryText) -> JSONLine {
     let stored = lifecycle.batch.batch
     let batch = JSONLine([
       "first": stored.firstSequence, "last": stored.lastSequence, "hash": stored.hash.description,

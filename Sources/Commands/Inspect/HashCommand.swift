@@ -90,7 +90,7 @@ struct HashCommand: AsyncParsableCommand {
       let short = { (hash: Hash256?) in hash.map { String($0.description.prefix(8)) } ?? "-" }
       let checkpoint = row.checkpoint
       table.add([
-        row.overview.name, "\(row.overview.view)", HistoryText.time(row.overview.finalStamp).prefix(19) + "Z",
+        row.overview.name, "\(row.overview.view)", EntryText.time(row.overview.finalStamp).prefix(19) + "Z",
         checkpoint.map { "\($0.number)" } ?? "-", short(checkpoint?.hash), short(checkpoint?.logHash),
         short(checkpoint?.bookHash), short(checkpoint?.fillsHash), row.lagMilliseconds.grouped, row.mark,
       ])

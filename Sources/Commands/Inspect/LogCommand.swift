@@ -106,17 +106,14 @@ struct LogCommand: AsyncParsableCommand {
         origin: OriginIndex(UInt32(place)), next: (place < status.logBase.count ? status.logBase[place] : 0) + 1,
         through: status.vector[place])
     }
-    while true {
+    var wantsMore = true
+    while wantsMore {
       for index in logs.indices { try await logs[index].fill(client) }
       let waiting = logs.indices.filter { !logs[$0].batches.isEmpty }
       guard let least = waiting.min(by: { logs[$0].batches[0].firstKey < logs[$1].batches[0].firstKey }) else { break }
-      let batch = logs[least].batches.removeFirst()
-      guard try printer.take(batch, wholeBatches: batches) else {
-        try printer.out.flush()
-        return await client.close()
-      }
+      wantsMore = try printer.take(logs[least].batches.removeFirst(), wholeBatches: batches)
     }
-    try printer.finish()
+    if wantsMore { try printer.finish() }
     try printer.out.flush()
     await client.close()
   }
@@ -250,15 +247,6 @@ private struct LogPrinter {
     try out.write(line.text)
   }
 
-  private static func word(_ type: OrderType) -> String {
-    switch type {
-    case .limit: "limit"
-    case .market: "market"
-    case .stop: "stop"
-    case .stopLimit: "stop-limit"
-    }
-  }
-
   private func named(_ payload: Payload) -> Dot? {
     switch payload {
     case .fill(let fill): return instrument(fill.maker) ?? instrument(fill.taker)
@@ -273,7 +261,8 @@ private struct LogPrinter {
     switch payload {
     case .command(.order(let order)):
       return [
-        "symbol": text.symbol(order.instrument), "side": order.side.word, "type": Self.word(order.type),
+        "symbol": text.symbol(order.instrument), "side": order.side.word,
+        "type": order.type == .stopLimit ? "stop-limit" : "\(order.type)",
         "price": text.price(order.priceTicks, of: order.instrument),
         "quantity": text.quantity(order.quantityLots, of: order.instrument), "account": order.account.value,
         "client_order_id": order.clientOrderID.isNone ? nil : order.clientOrderID.description,

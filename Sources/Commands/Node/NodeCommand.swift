@@ -191,12 +191,11 @@ struct NodeCommand: AsyncParsableCommand {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")
     }
     logger[metadataKey: "node"] = "\(own)"
-    var generator = SystemRandomNumberGenerator()
     var configuration = NodeConfiguration(
       genesis: members, name: own, key: secret, dataDirectory: data,
       listen: listen ?? Address(host: isFar ? "0.0.0.0" : "127.0.0.1", port: 0),
       peers: peers + addresses.filter { !peers.contains($0) },
-      seed: seed ?? UInt64.random(in: 0 ... .max, using: &generator), logger: logger)
+      seed: seed ?? UInt64.random(in: 0 ... .max), logger: logger)
     // Containers have their data in directories of one name: nobody has chosen that.
     let other = own + "-" + secret.publicKey.description.prefix(4)
     if listed == nil, name == nil, other.utf8.count <= Limits.nameBytesMax { configuration.otherName = other }

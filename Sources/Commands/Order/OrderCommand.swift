@@ -1,4 +1,5 @@
 import ArgumentParser
+import Inspect
 import RialtoClient
 
 struct OrderCommand: AsyncParsableCommand {
@@ -271,7 +272,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       "stop": order.stopPriceTicks == 0 ? nil : instrument.price(order.stopPriceTicks), "waiting": order.isWaiting,
       "quantity": instrument.quantity(order.quantityLots),
       "display": order.displayLots == 0 ? nil : instrument.quantity(order.displayLots),
-      "expires": order.expiry == .zero ? nil : Expiry.text(order.expiry), "post_only": order.postOnly,
+      "expires": order.expiry == .zero ? nil : EntryText.time(order.expiry), "post_only": order.postOnly,
       "stp": order.selfTradePrevention.word, "open": instrument.quantity(order.openNow),
       "filled": instrument.quantity(order.filledLots), "status": "\(order.status)", "reason": reason(order),
       "final": order.isFinal, "fills": fillLines(order.fills, instrument), "fills_omitted": order.fillsOmitted,
@@ -302,7 +303,7 @@ struct OrderShowCommand: AsyncParsableCommand {
   static func terms(_ order: OrderDetail, _ instrument: Instrument?) -> [String] {
     var terms = ["\(price(order, instrument) ?? "market") \(order.timeInForce.word)"]
     if order.stopPriceTicks != 0 { terms.append("stop \(instrument.price(order.stopPriceTicks))") }
-    if order.expiry != .zero { terms.append("until \(Expiry.text(order.expiry))") }
+    if order.expiry != .zero { terms.append("until \(EntryText.time(order.expiry))") }
     if order.displayLots != 0 { terms.append("shows \(instrument.quantity(order.displayLots))") }
     if order.postOnly { terms.append("post-only") }
     if order.selfTradePrevention != .none {

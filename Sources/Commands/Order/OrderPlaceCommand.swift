@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import Inspect
 import RialtoClient
 
 struct OrderPlaceCommand: AsyncParsableCommand {
@@ -187,7 +188,7 @@ enum Expiry: Hashable {
   init?(_ text: String) {
     if let span = TimeSpan(argument: text) {
       self = .after(milliseconds: span.milliseconds)
-    } else if let milliseconds = HistoryText.milliseconds(text) {
+    } else if let milliseconds = EntryText.milliseconds(text) {
       self = .at(milliseconds: milliseconds)
     } else {
       return nil
@@ -202,15 +203,13 @@ enum Expiry: Hashable {
     case .at(let milliseconds):
       let stamp = Stamp(milliseconds: milliseconds)
       guard milliseconds > nowMilliseconds else {
-        let now = Self.text(Stamp(milliseconds: nowMilliseconds))
+        let now = EntryText.time(Stamp(milliseconds: nowMilliseconds))
         throw CommandError(
-          "expire: \(Self.text(stamp)) has passed; it is \(now)", advice: "give a later time, or a duration such as 30s"
+          "expire: \(EntryText.time(stamp)) has passed; it is \(now)",
+          advice: "give a later time, or a duration such as 30s"
         )
       }
       return stamp
     }
   }
-
-  /// A stamp's time, to the millisecond.
-  static func text(_ stamp: Stamp) -> String { HistoryText.time(stamp) }
 }

@@ -85,21 +85,17 @@ struct Submission {
       try? await Task.sleep(for: .milliseconds(milliseconds))
       told.yield(nil)
     }
-    isCutOff = true
+    defer {
+      reader.cancel()
+      clock.cancel()
+    }
     for await word in words {
-      guard let word else {
-        isCutOff = false
-        break
-      }
+      guard let word else { return }
       fills = fills.prefix(Int(clamping: word.fillsStanding)) + word.newFills
       update = word
-      if wait == nil ? word.state != .pending : word.flags.contains(.final) {
-        isCutOff = false
-        break
-      }
+      if wait == nil ? word.state != .pending : word.flags.contains(.final) { return }
     }
-    reader.cancel()
-    clock.cancel()
+    isCutOff = true
   }
 
   var isFinal: Bool { update?.flags.contains(.final) ?? false }
@@ -146,7 +142,7 @@ struct Submission {
     JSONLine([
       "id": dot.description, "stamp": stamp.description,
       "state": update.map { "\($0.state)" } ?? "\(EntryState.pending)", "reason": reasonWord,
-      "repeats": repeated?.description, "final": update?.flags.contains(.final) ?? false,
+      "repeats": repeated?.description, "final": isFinal,
     ])
   }
 }

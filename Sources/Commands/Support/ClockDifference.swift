@@ -1,3 +1,4 @@
+import Inspect
 import RialtoClient
 
 /// What to say where two clocks differ and that matters.
@@ -24,7 +25,7 @@ enum ClockDifference {
       return words("the clock that stamped the order's id", aheadMilliseconds: ahead)
         + ": set it, then send the order again"
     case .invalidExpiry where order.expiry != .zero:
-      return "the order was to leave at \(Expiry.text(order.expiry)); its node took it at \(Expiry.text(stamp))"
+      return "the order was to leave at \(EntryText.time(order.expiry)); its node took it at \(EntryText.time(stamp))"
     default: return nil
     }
   }

@@ -12,9 +12,7 @@ extension ExitCode {
   package static let notGood = ExitCode(1)
   /// Could not be done.
   package static let couldNot = ExitCode(2)
-}
 
-extension ExitCode {
   /// Says on stderr what is not good.
   static func notGood(_ message: String, advice: String? = nil) -> ExitCode {
     Output.errorLine(CommandError(message, advice: advice))

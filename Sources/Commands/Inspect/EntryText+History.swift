@@ -5,8 +5,6 @@ import OrderBook
 import Primitives
 
 /// Entries, fills, orders and levels as people read them, with the instruments' own decimals.
-package typealias HistoryText = EntryText
-
 extension EntryText {
   package init(_ named: [NamedInstrument]) {
     self.init(names: [], instruments: named.map { ($0.dot, $0.instrument) })
