@@ -20,7 +20,7 @@ extension LaboratoryCommand {
 enum LaboratoryCommands {
   struct Bench: LaboratoryCommand {
     static let configuration = CommandConfiguration(
-      commandName: "bench", abstract: "Measure parts of Rialto on this machine (runs rialto-lab).")
+      commandName: "bench", abstract: "Benchmark parts of Rialto on this machine (runs rialto-lab).")
     @Argument(parsing: .captureForPassthrough) var arguments: [String] = []
   }
 

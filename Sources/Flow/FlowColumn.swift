@@ -5,7 +5,7 @@ public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   case side
   case price
   case quantity = "qty"
-  /// Whose order it is: an integer; empty leaves it to whoever applies the flow.
+  /// The order's account, an integer; an empty field leaves the choice to the caller.
   case account
   /// `GTC`, `IOC`, `FOK` or `GTD`; empty is what `op` stands for.
   case timeInForce = "tif"

@@ -13,7 +13,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The operations would need so many bytes of memory.
     case tooLarge(bytes: Int)
     case missingField
-    /// The line goes on after its last column; `count` is how many columns the header has.
+    /// The line continues after its last column; `count` is how many columns the header has.
     case excessField(columns: Int)
     case openQuote
     /// Something stands between a closing quote and the next separator.
@@ -21,7 +21,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case invalid(expected: String)
     /// The field is a decimal, and prices and quantities are counts.
     case decimal
-    /// The field cannot be used as it is; the text goes on after it.
+    /// The field cannot be used as it is; the message continues with this text.
     case conflict(String)
   }
 
@@ -52,17 +52,17 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case .foreign(let form): "the file is \(form)"
     case .empty: "the file is empty; it must start with a header such as \(FlowFile.header)"
     case .noHeader: "the file has no header: the first line must name the columns, such as \(FlowFile.header)"
-    case .repeatedColumn: "stands in the header twice; keep one"
+    case .repeatedColumn: "appears in the header twice; keep one"
     case .missingColumns(let missing):
-      "the header lacks \(missing.map { "'\($0.rawValue)'" }.joined(separator: ", ")); needed are \(FlowFile.header)"
-    case .secondInstrument(let first): "'\(value)' is another instrument than '\(first)' above, and a flow has one book"
+      "the header lacks \(missing.map { "'\($0.rawValue)'" }.joined(separator: ", ")); it needs \(FlowFile.header)"
+    case .secondInstrument(let first): "'\(value)' differs from '\(first)' above; a flow has only one instrument"
     case .tooLarge(let bytes): "the file needs \(bytes) bytes of memory"
     case .missingField: "the line ends before this column; write an empty field where a column does not apply"
-    case .excessField(let columns): "'\(value)' stands after the last of \(columns) columns; name it or remove it"
+    case .excessField(let columns): "'\(value)' comes after the last of \(columns) columns; name it or remove it"
     case .openQuote: "the quote before '\(value)' is never closed; close it, or remove it"
     case .textAfterQuote: "'\(value)' follows a closing quote; write a quote within quotes twice"
     case .invalid(let expected): value.isEmpty ? "is empty; expected \(expected)" : "'\(value)' is not \(expected)"
-    case .decimal: "'\(value)' is no whole number; prices are in ticks, quantities in lots"
+    case .decimal: "'\(value)' is not a whole number; prices are in ticks, quantities in lots"
     case .conflict(let text): "'\(value)' \(text)"
     }
   }

@@ -117,7 +117,7 @@ struct FlowHeader {
   var notes: [String] {
     var notes: [String] = []
     if linesAbove > 0 {
-      notes.append("passed over \(linesAbove.counted("line")) above the header")
+      notes.append("skipped \(linesAbove.counted("line")) above the header")
     }
     let unknown = columns.indices.filter { columns[$0] == nil }
     if !unknown.isEmpty {
@@ -125,7 +125,7 @@ struct FlowHeader {
         .map { names[$0].isEmpty ? "column \($0 + 1), which has no name" : "'\(names[$0])'" }
         .joined(separator: ", ")
       let more = unknown.count > Self.listedMax ? " and \(unknown.count - Self.listedMax) more" : ""
-      notes.append("passed over columns that are not known: \(listed)\(more)")
+      notes.append("skipped unknown columns: \(listed)\(more)")
     }
     return notes
   }

@@ -94,7 +94,7 @@ struct FlowNumbers {
     }
     if let mark = number.mark, mark != habit {
       if habit != nil {
-        throw failure(.conflict("has another decimal mark than line \(habitLine); write all numbers in one way"))
+        throw failure(.conflict("uses a different decimal mark from line \(habitLine); use the same one throughout"))
       }
       if let doubt, doubt.mark != mark { throw doubt.error }
       habit = mark
@@ -127,7 +127,7 @@ struct FlowNumbers {
   }
 
   private static let doubtText =
-    "has decimals or thousands, and nothing in the file tells which; write it without a thousands separator, or with "
+    "has a mark that could separate decimals or thousands; write it without a thousands separator, or with "
     + "another number of decimals"
 
   private static func problem(

@@ -59,6 +59,6 @@ public enum FlowText {
     (Array("ARROW1".utf8), "an Arrow file; save the table as CSV"),
     (Array("8=FIX".utf8), "a log of FIX messages; write a table with a header, as CSV"),
     (Array("PAR1".utf8), "a Parquet file; save the table as CSV"),
-    (Array("SQLite format 3".utf8), "a database; a node's history is replayed from its directory"),
+    (Array("SQLite format 3".utf8), "a database; to replay a node's history, give its directory"),
   ]
 }

@@ -33,7 +33,7 @@ struct LobsterReader {
   init(_ rows: FlowRows, units: FlowUnits?) throws(FlowFileError) {
     guard let (first, fields) = LobsterFile.firstRow(rows) else {
       let list = LobsterFile.columns.joined(separator: ", ")
-      throw FlowFileError(line: 1, column: nil, .foreign("no message file of LOBSTER: its columns are \(list)"))
+      throw FlowFileError(line: 1, column: nil, .foreign("not a LOBSTER message file, whose columns are \(list)"))
     }
     var rows = rows
     rows.separator = first.separator
@@ -52,11 +52,11 @@ struct LobsterReader {
       parts.append(passedOver[type].counted(noun))
     }
     var notes = ["LOBSTER messages: each execution is replayed as an incoming order of the other side"]
-    if !parts.isEmpty { notes.append("passed over \(parts.joined(separator: ", "))") }
+    if !parts.isEmpty { notes.append("skipped \(parts.joined(separator: ", "))") }
     if !earlier.isEmpty {
       notes.append("orders without a submission in the file, placed when their ids were given out: \(earlier.count)")
     }
-    if columnCount > LobsterFile.columns.count { notes.append("passed over the columns after the sixth") }
+    if columnCount > LobsterFile.columns.count { notes.append("skipped the columns after the sixth") }
     return notes
   }
 
@@ -139,7 +139,7 @@ struct LobsterReader {
     } catch {
       throw FlowFileError(
         line: rows.line, column: LobsterFile.columns[column], value: rows.text(fields[column]),
-        .conflict("is not a number of \(increment.decimal(Int64(1)))"))
+        .conflict("is not a multiple of \(increment.decimal(Int64(1)))"))
     }
   }
 

@@ -112,7 +112,8 @@ import Wire
   }
 
   @Test(arguments: [
-    (["--advertise", "0.0.0.0:7001"], "leads nowhere"), (["--advertise", "[::]:7001"], "leads nowhere"),
+    (["--advertise", "0.0.0.0:7001"], "is a wildcard address"),
+    (["--advertise", "[::]:7001"], "is a wildcard address"),
     (["--listen", "::1:7001"], "in brackets"), (["--peer", "127.0.0.1:0"], "has no port"),
     (["--peer", "n1"], "not of the form host:port"),
   ])

@@ -16,12 +16,12 @@ import Wire
       #expect(try await cluster.run("partition", "n1,n2/n3").code == 0)
       let order = try await third.accepted(.limit(instrument.dot, .buy, 7, 1)).dot
       let refused = try await cluster.run("remove", "n3")
-      #expect(refused.code == 1 && refused.errors.contains("nobody has let n3 go"), "\(refused.errors)")
+      #expect(refused.code == 1 && refused.errors.contains("n3 could not leave"), "\(refused.errors)")
       #expect(try cluster.names() == ["n1", "n2", "n3"])
 
       // As it is advised.
       let healed = try await cluster.run("heal")
-      #expect(healed.code == 0 && healed.output.contains("every node hears every other"), "\(healed.output)")
+      #expect(healed.code == 0 && healed.output.contains("all nodes are connected"), "\(healed.output)")
       #expect(try await cluster.connect("n3").status().ready)
       #expect(try await cluster.connect("n1").order(.dot(order)).status == .open)
       let removed = try await cluster.run("remove", "n3")
@@ -35,7 +35,7 @@ import Wire
     try await BackgroundCluster.with(nodes: 3) { cluster in
       #expect(try await cluster.run("partition", "n1/n2/n3").code == 0)
       let refused = try await cluster.run("remove", "n3")
-      #expect(refused.code == 1 && refused.errors.contains("nobody has let n3 go"), "\(refused.errors)")
+      #expect(refused.code == 1 && refused.errors.contains("n3 could not leave"), "\(refused.errors)")
       #expect(try cluster.names() == ["n1", "n2", "n3"])
     }
   }

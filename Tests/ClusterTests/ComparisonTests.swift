@@ -111,7 +111,7 @@ import Testing
       let (one, other) = (try await Self.source(cluster, "n1"), try await Self.source(cluster, "n2"))
       await one.client.close()
       let error = await #expect(throws: CommandError.self) { try await Comparison(one, other).report() }
-      #expect(error?.message == "n1 ended the connection while it was compared")
+      #expect(error?.message == "n1 closed the connection during the comparison")
       #expect(error?.advice?.contains("try again") == true)
     }
   }

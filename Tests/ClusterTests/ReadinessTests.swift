@@ -98,12 +98,12 @@ import Testing
         let to = nodes.map(\.description).joined(separator: ",")
         for command in [["status"], ["hash"], ["findings"], ["flow", "random", "--count", "9"]] {
           let run = try await rialto(command + ["--to", to])
-          #expect(run.code == 2 && run.errors.contains("are nodes of two clusters"), "\(run)")
+          #expect(run.code == 2 && run.errors.contains("belong to different clusters"), "\(run)")
         }
         // These do not wait for a slow node.
         for command in ["book", "top"] {
           try await eventually("\(command) refuses") {
-            try await rialto(command, "--to", to).errors.contains("two clusters")
+            try await rialto(command, "--to", to).errors.contains("different clusters")
           }
         }
         let front = try await Front(nodes)

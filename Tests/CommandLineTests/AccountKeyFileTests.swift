@@ -37,8 +37,8 @@ final class AccountKeyFileTests {
 
   @Test(arguments: [
     ("bot hidden", "line 2: 2 words"), ("bot hidden read", "line 2: 3 words"),
-    ("bot 7 hidden read", "line 2: the third word is no account number"),
-    ("bot x -7 read", "line 2: the third word is no account number"),
+    ("bot 7 hidden read", "line 2: the third word is not an account number"),
+    ("bot x -7 read", "line 2: the third word is not an account number"),
     ("bot x 7 hidden", "line 2: something after the account"), ("bøt x 7 read", "line 2: the key has characters"),
     ("bot x 7 read\nbot hidden 8 read", "line 3: the same key as on line 2"), ("bot hidden 7 orders=1", "no scope"),
     ("bot hidden 7 read open=0", "open= needs a number"),

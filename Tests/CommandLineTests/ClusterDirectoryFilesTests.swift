@@ -39,7 +39,7 @@ struct ClusterDirectoryFilesTests {
     #expect {
       try self.directory.settings()
     } throws: { error in
-      "\(error)".contains("not complete") && "\(error)".contains("--dir '\(self.directory.path)'")
+      "\(error)".contains("is incomplete") && "\(error)".contains("--dir '\(self.directory.path)'")
     }
     try directory.create(settings)
     #expect(try directory.settings() == settings)
@@ -90,7 +90,7 @@ struct ClusterDirectoryFilesTests {
     let up = try await shell("cd '\(root)' && \"$0\" cluster up --dir x --nodes 1")
     #expect(up.code == 0 && up.output.hasPrefix("1 node runs in x."), "\(up.errors)")
     let down = try await shell("cd '\(root)' && \"$0\" cluster down --remove --dir x")
-    #expect(down.code == 0 && down.output == "1 node ended, x removed\n", "\(down.errors)")
+    #expect(down.code == 0 && down.output == "1 node stopped, x removed\n", "\(down.errors)")
   }
 
   @Test func aFileIsNoDirectory() throws {
@@ -99,7 +99,7 @@ struct ClusterDirectoryFilesTests {
       let refused = #expect(throws: CommandError.self) {
         try ClusterDirectory(path: path).create(self.settings)
       }
-      #expect(refused?.message == "\(path) cannot be made: Not a directory")
+      #expect(refused?.message == "cannot create \(path): Not a directory")
     }
     let absent = #expect(throws: CommandError.self) { try ClusterDirectory(path: self.root + "/none").claim() }
     #expect(absent?.message == "there is no cluster in \(root)/none")

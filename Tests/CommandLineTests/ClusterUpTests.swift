@@ -49,7 +49,7 @@ import Testing
       #expect(try background.directory.running().map(\.name) == ["n1", "n2"])
       try await eventually("all agree") { try await background.run("status").code == 0 }
       let down = try await background.run("down")
-      #expect(down.output.hasPrefix("2 nodes ended"), "\(down.output)\(down.errors)")
+      #expect(down.output.hasPrefix("2 nodes stopped"), "\(down.output)\(down.errors)")
       #expect(used(background.directory).isEmpty)
     }
   }
@@ -110,12 +110,12 @@ import Testing
       #expect(try directory.running().map(\.name) == ["n2"])
       for command in ["kill", "pause", "resume"] {
         let refused = try await background.run(command, "n1")
-        #expect(refused.code == 2 && refused.errors.contains("n1 does not run"), "\(refused.errors)")
+        #expect(refused.code == 2 && refused.errors.contains("n1 is not running"), "\(refused.errors)")
       }
-      #expect(try await background.run("down").output.hasPrefix("1 node ended"))
+      #expect(try await background.run("down").output.hasPrefix("1 node stopped"))
       let up = try await background.run("up")
       #expect(up.code == 0 && up.output.hasPrefix("2 nodes run"), "\(up.errors)")
-      #expect(try await background.run("down").output.hasPrefix("2 nodes ended"))
+      #expect(try await background.run("down").output.hasPrefix("2 nodes stopped"))
       #expect(stranger.isRunning)
     }
   }

@@ -41,9 +41,9 @@ struct DiffReportTests {
     divergence.fill = Divergence.FillDifference(
       number: 3, fills: Divergence.Pair(Self.fill(5), cause == .missing ? nil : Self.fill(6)))
     let advice = Self.advice(divergence)
-    #expect(advice.contains("the table fills of \(cause == .missing ? "n2" : "one of the two") is wrong"))
+    #expect(advice.contains("the fills table of \(cause == .missing ? "n2" : "one of the two") is wrong"))
     #expect(!advice.contains("the log of") && advice.contains("rialto verify DIR --repair") == !isRunning)
-    #expect(advice.contains("by itself") == isRunning)
+    #expect(advice.contains("within seconds") == isRunning)
   }
 
   /// No repair puts back the end of a log; the node itself has it sent again.

@@ -61,7 +61,7 @@ import Testing
   }
 
   @Test(arguments: [
-    (["node", "--data", "none", "--check-funds"], "need --http"),
+    (["node", "--data", "none", "--check-funds"], "require --http"),
     (["gateway", "--http", "8080", "--to", "127.0.0.1:1"], "--http 8080 is not of the form host:port"),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--keys", "/none"], "cannot read /none"),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--http-origin", "example.org"], "https://host"),

@@ -18,11 +18,11 @@ struct OutputPathTests {
     ("replay soft.csv --events hard.csv", "the input"), ("replay - --stops f.csv < f.csv", "the input, stdin"),
     ("replay f.csv --trades - >> f.csv", "the input"), ("flow f.csv --out soft.csv", "the input"),
     ("replay f.csv --trades n1/a.csv --book node/a.csv", "the same file"),
-    ("replay f.csv --trades node/node.sqlite", "a file of a node"),
-    ("replay n1 --book n1/node.sqlite-wal", "a file of a node"),
-    ("flow random --out secret", "a file of a node"), ("flow random --out n1/journal/1", "a file of a node"),
-    ("flow random --out n1/genesis.json", "a file of a node"),
-    ("genesis --member \(member) --out n1/key", "a file of a node"),
+    ("replay f.csv --trades node/node.sqlite", "a node's file"),
+    ("replay n1 --book n1/node.sqlite-wal", "a node's file"),
+    ("flow random --out secret", "a node's file"), ("flow random --out n1/journal/1", "a node's file"),
+    ("flow random --out n1/genesis.json", "a node's file"),
+    ("genesis --member \(member) --out n1/key", "a node's file"),
   ])
   func refused(line: String, reason: String) async throws {
     let directory = try TemporaryDirectory()

@@ -46,11 +46,11 @@ struct PartitionTests {
     }
     let first = status("n1", view: 3, hears: ["n2"])
     #expect(HealProgress.obstacle(among: [first, status("n2", view: 3, hears: ["n1"])]) == nil)
-    #expect(HealProgress.obstacle(among: [first, status("n2", view: 2, hears: [])]) == "n2 has not joined again yet")
+    #expect(HealProgress.obstacle(among: [first, status("n2", view: 2, hears: [])]) == "n2 has not rejoined yet")
     #expect(HealProgress.obstacle(among: [first, status("n2", view: 3, hears: [])]) == "n2 is not connected to n1")
     var busy = status("n2", view: 3, hears: ["n1"])
     busy.ready = false
-    #expect(HealProgress.obstacle(among: [first, busy]) == "n2 takes no orders yet")
+    #expect(HealProgress.obstacle(among: [first, busy]) == "n2 accepts no orders yet")
   }
 
   @Test func stampsAreReadAsTheyArePrinted() {

@@ -14,7 +14,7 @@ import Testing
     for number in 0..<count { queue.add("\(number) \(padding)") }
     #expect(queue.dropped > 0)
     var bytes = Data()
-    while !String(decoding: bytes.suffix(20), as: UTF8.self).hasSuffix("in time\n") {
+    while !String(decoding: bytes.suffix(20), as: UTF8.self).hasSuffix("too slow\n") {
       bytes += pipe.fileHandleForReading.availableData
     }
     let lines = bytes.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0.prefix(40), as: UTF8.self) }

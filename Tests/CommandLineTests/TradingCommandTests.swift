@@ -70,17 +70,17 @@ struct TradingCommandTests {
       #expect(bad.code == 1)
       #expect(
         bad.output.hasPrefix(
-          "3 taken, of them 3 rejected: invalidPrice 1, invalidQuantity 1, unknownOrder 1 ("), "\(bad)")
+          "3 taken; of these, 3 rejected: invalidPrice 1, invalidQuantity 1, unknownOrder 1 ("), "\(bad)")
 
       let good = try await flow("L,1,S,101,5\n")
       #expect(good.code == 0 && good.output.hasPrefix("1 accepted in "), "\(good)")
       let same = try await flow("L,1,S,101,5\n")
-      #expect(same.code == 1 && same.output.hasPrefix("1 taken, of them 1 repeated ("), "\(same)")
+      #expect(same.code == 1 && same.output.hasPrefix("1 taken; of these, 1 repeated ("), "\(same)")
       let other = try await flow("L,1,S,107,5\n")
-      #expect(other.code == 1 && other.output.hasPrefix("1 taken, of them 1 rejected: duplicateID 1 ("), "\(other)")
+      #expect(other.code == 1 && other.output.hasPrefix("1 taken; of these, 1 rejected: duplicateID 1 ("), "\(other)")
       // The order of a flow before this one; and one that the book has never taken.
       let cancels = try await flow("C,1,,,\nL,2,S,0,5\nC,2,,,\nL,3,S,7,5\n")
-      #expect(cancels.output.hasPrefix("4 taken, of them 2 rejected: invalidPrice 1, unknownOrder 1 ("), "\(cancels)")
+      #expect(cancels.output.hasPrefix("4 taken; of these, 2 rejected: invalidPrice 1, unknownOrder 1 ("), "\(cancels)")
 
       let json = try await rialto("flow", file, "--to", node, "--json").json()
       #expect(json["taken"] as? Int == 4 && json["accepted"] as? Int == 0 && json["repeated"] as? Int == 1)

@@ -143,7 +143,7 @@ struct FlowColumnTests {
         == FlowFileError(line: 1, column: "stop", value: "stop", .repeatedColumn))
     let missing = try #require(failure("op,id,side,price,stop\n"))
     #expect(missing == FlowFileError(line: 1, column: nil, .missingColumns([.quantity])))
-    #expect(missing.description.hasSuffix("needed are op,id,side,price,qty"))
+    #expect(missing.description.hasSuffix("it needs op,id,side,price,qty"))
     #expect(
       failure(wholeHeader + "L,1,B,1,1,7\n") == FlowFileError(line: 2, column: "tif", .missingField))
     #expect(

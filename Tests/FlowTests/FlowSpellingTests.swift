@@ -59,7 +59,7 @@ struct FlowSpellingTests {
   @Test("unknown columns are named once")
   func unknownColumns() throws {
     let content = try FlowFile.read(Array("op,id,colour,side,price,qty,,x\nC,1,red,,,,,\n".utf8))
-    #expect(content.notes == ["passed over columns that are not known: 'colour', column 7, which has no name, 'x'"])
+    #expect(content.notes == ["skipped unknown columns: 'colour', column 7, which has no name, 'x'"])
     #expect(withoutLines(content.operations) == [FlowOperation(.cancel, id: 1)])
     #expect(try FlowFile.read(Array(header.utf8)).notes.isEmpty)
   }
@@ -186,7 +186,7 @@ struct FlowDecimalTests {
     let decimal = try #require(failure(Array((header + "L,1,B,236.47,20\n").utf8)))
     #expect(
       decimal.description
-        == "2: column 'price': '236.47' is no whole number; prices are in ticks, quantities in lots")
+        == "2: column 'price': '236.47' is not a whole number; prices are in ticks, quantities in lots")
     #expect(failure(Array((header + "L,1,B,46116860184273879.05,1\n").utf8), units: cents)?.column == "price")
     #expect(failure(Array((header + "L,1,B,1e9999,1\n").utf8), units: cents)?.column == "price")
   }

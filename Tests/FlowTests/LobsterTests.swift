@@ -46,7 +46,7 @@ struct LobsterTests {
     #expect(
       content.notes == [
         "LOBSTER messages: each execution is replayed as an incoming order of the other side",
-        "passed over 1 hidden execution, 1 cross, 1 trading halt message",
+        "skipped 1 hidden execution, 1 cross, 1 trading halt message",
         "orders without a submission in the file, placed when their ids were given out: 1",
       ])
   }

@@ -4,19 +4,20 @@ import Server
 
 struct AccountCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "account", abstract: "Add, list and remove the keys of accounts.",
+    commandName: "account", abstract: "Add, list and remove account keys.",
     discussion: """
-      The keys are in one file, which nodes and gateways take with --keys. They read it again within a second when it \
-      changes, and close the connections of keys that are gone. Every host needs its copy.
+      All keys are in one file, which nodes and gateways load with --keys. They reload it within a second of a change \
+      and close the connections of removed keys. Every host needs a copy.
 
-      A line has a key, its secret, an account, scopes and limits. `#` begins a comment.
+      Each line has a key, its secret, an account, scopes and limits. `#` begins a comment.
 
         bot-3f9a1c… 5c1e07… 7 read trade orders=100 open=1000 sockets=4
 
-      `read` sees the account's orders, `trade` places and cancels them. `admin` does both for every account, and may \
-      define instruments, read the log, invite and expel.
+      `read` shows the account's orders; `trade` places and cancels them. `admin` does both for every account, and may \
+      also define instruments, read the log, invite and expel.
 
-      Commands connect with the key in the file that RIALTO_KEY_FILE names: one such line, or a node's own key.
+      Commands connect with the key in the file that RIALTO_KEY_FILE names. It holds one such line, or a node's own \
+      key.
 
       Examples:
         rialto account add bot --account 7 --keys keys --out bot.key
@@ -25,30 +26,31 @@ struct AccountCommand: ParsableCommand {
     subcommands: [Add.self, List.self, Remove.self])
 
   struct Common: ParsableArguments {
-    @Option(help: ArgumentHelp("The file of keys.", valueName: "file")) var keys: String
+    @Option(help: ArgumentHelp("The account key file.", valueName: "file")) var keys: String
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
   }
 
   struct Add: ParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "add", abstract: "Make a key and its secret, and add them to the file.",
+      commandName: "add", abstract: "Create a key and its secret, and add them to the file.",
       discussion: """
-        Limits are those of the account, at each node by itself. If its keys name several, the lowest one counts. A \
-        new key gets the account's limits unless you give others. To lift a limit, delete it from the file.
+        Limits apply to the account, and each node enforces them separately. If the account's keys have different \
+        limits, the lowest applies. A new key inherits the account's limits unless you give others. To lift a limit, \
+        delete it from the file.
 
         Example:
           rialto account add bot --account 7 --orders-per-second 100 --keys keys
         """)
 
-    @Argument(help: "What the key is for. The key is this label, followed by random digits.")
+    @Argument(help: "A name for the key's purpose. The key is this label plus random digits.")
     var label: String
-    @Option(help: "The account for which it acts.") var account: UInt64
-    @Option(help: "Any of read, trade and admin, with commas between them.") var scopes = "read,trade"
-    @Option(help: "New orders a second. (default: the account's limit, if any)") var ordersPerSecond: Int?
+    @Option(help: "The account that the key acts for.") var account: UInt64
+    @Option(help: "Any of read, trade and admin, separated by commas.") var scopes = "read,trade"
+    @Option(help: "New orders per second. (default: the account's limit, if any)") var ordersPerSecond: Int?
     @Option(help: "Orders that rest in the book. (default: the account's limit, if any)") var openOrders: Int?
     @Option(help: "Connections and WebSockets. (default: the account's limit, if any)") var sockets: Int?
-    @Option(help: "Written behind the key.") var comment: String?
-    @Option(help: ArgumentHelp("Write the key to this new file for its user, and print no secret.", valueName: "file"))
+    @Option(help: "A comment for the key's line in the file.") var comment: String?
+    @Option(help: ArgumentHelp("Write the key to this new file instead of printing its secret.", valueName: "file"))
     var out: String?
     @OptionGroup var common: Common
 
@@ -72,7 +74,7 @@ struct AccountCommand: ParsableCommand {
         limits: AccountLimits(ordersPerSecond: ordersPerSecond, openOrders: openOrders, sockets: sockets))
       for word in scopes.lowercased().split(separator: ",", omittingEmptySubsequences: false) {
         guard let scope = AccountKey.Scopes(word: word) else {
-          throw CommandError("--scopes \(scopes) has something else than read, trade and admin")
+          throw CommandError("--scopes \(scopes) may contain only read, trade and admin")
         }
         key.scopes.formUnion(scope)
       }
@@ -85,14 +87,14 @@ struct AccountCommand: ParsableCommand {
       var line = key.json
       if out == nil { line.add("secret", secret) }
       Output.note(
-        "\(common.keys): a key for account \(account) is added" + (out.map { "; its user needs \($0)" } ?? ""))
+        "\(common.keys): added a key for account \(account)" + (out.map { "; its user needs \($0)" } ?? ""))
       Output.result(asJSON: common.json, line, ["key     " + key.key] + (out == nil ? ["secret  " + secret] : []))
     }
   }
 
   struct List: ParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "list", abstract: "Show the keys in the file, without their secrets.",
+      commandName: "list", abstract: "List the keys in the file, without their secrets.",
       discussion: """
         Example:
           rialto account list --keys keys
@@ -115,28 +117,28 @@ struct AccountCommand: ParsableCommand {
 
   struct Remove: ParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "remove", abstract: "Take a key out of the file. The account's orders and limits stay.",
+      commandName: "remove", abstract: "Remove a key from the file. The account's orders and limits stay.",
       discussion: """
         Example:
           rialto account remove bot --keys keys
         """)
 
-    @Argument(help: "The key, or its label if only one has that.") var key: String
+    @Argument(help: "The key, or its label if that is unique.") var key: String
     @OptionGroup var common: Common
 
     func run() throws {
-      // No file is made for this.
+      // Fail here, so that `edit` does not create the file.
       _ = try AccountKeyFile.load(common.keys)
       try AccountKeyFile.edit(common.keys) { lines, keys in
         let found = keys.first { $0.key == key }.map { [$0] } ?? keys.filter { $0.label == key }
         guard found.count == 1 else {
           throw CommandError(
             "\(common.keys) has \(found.isEmpty ? "no such key" : "\(found.count) keys with that label")",
-            advice: "Give one of those that `rialto account list` shows.")
+            advice: "Give a key that `rialto account list` shows.")
         }
         AccountKeyFile.remove(found[0], from: &lines, keys)
       }
-      Output.result(asJSON: common.json, JSONLine(["removed": true]), ["the key is removed from \(common.keys)"])
+      Output.result(asJSON: common.json, JSONLine(["removed": true]), ["removed the key from \(common.keys)"])
     }
   }
 }

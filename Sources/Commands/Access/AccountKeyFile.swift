@@ -2,7 +2,7 @@ import Glibc
 import RialtoClient
 import Server
 
-/// Who may connect and sign requests: on each line a key, its secret, an account, its scopes and the account's limits.
+/// The keys that may connect and sign requests. A line has a key, its secret, an account, scopes and limits.
 ///
 /// ```
 /// # key        secret            account  scopes
@@ -20,7 +20,7 @@ enum AccountKeyFile {
     guard !SecretFile.isExposed(path) else {
       throw CommandError(
         "other users can read the keys in \(path)",
-        advice: "Keep them to yourself: chmod 600 \(path.quotedForShell), or mount the file with the mode 0440")
+        advice: "Make the file private: chmod 600 \(path.quotedForShell), or mount the file with the mode 0440")
     }
     return try Files.readText(path)
   }
@@ -33,16 +33,16 @@ enum AccountKeyFile {
       if words.isEmpty { continue }
       // Messages repeat nothing of the line: whatever is out of place in it may be a secret.
       func flaw(_ text: String) -> CommandError { CommandError("\(path), line \(index + 1): \(text)", advice: form) }
-      guard words.count >= 4 else { throw flaw("\(words.count) words, and at least 4 are needed") }
+      guard words.count >= 4 else { throw flaw("\(words.count) words, but at least 4 are needed") }
       let name = String(words[0])
       guard name.utf8.count <= AccountKey.nameBytesMax else {
         throw flaw("the key has more than \(AccountKey.nameBytesMax) characters")
       }
       guard name.utf8.allSatisfy({ (33...126).contains($0) }) else {
-        throw flaw("the key has characters that no HTTP header can carry")
+        throw flaw("the key has characters that are invalid in an HTTP header")
       }
       if let first = lines.updateValue(index + 1, forKey: name) { throw flaw("the same key as on line \(first)") }
-      guard let account = UInt64(words[2]) else { throw flaw("the third word is no account number") }
+      guard let account = UInt64(words[2]) else { throw flaw("the third word is not an account number") }
       var key = AccountKey(key: name, secret: Array(words[1].utf8), account: AccountID(account), scopes: [])
       for word in words[3...].joined(separator: ",").lowercased().split(separator: ",") {
         let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -118,7 +118,7 @@ enum AccountKeyFile {
     // Root may change the file of a service.
     guard (before.st_uid, before.st_gid) == (geteuid(), getegid()) || chown(path, before.st_uid, before.st_gid) == 0
     else {
-      throw Files.failure("cannot give \(path) back to its owner")
+      throw Files.failure("cannot restore the owner of \(path)")
     }
   }
 }

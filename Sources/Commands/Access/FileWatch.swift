@@ -15,9 +15,9 @@ enum FileWatch {
         guard now != seen else { continue }
         do {
           try await read()
-          if seen != nil { logger.notice("\(paths[0]) has changed, and is in force") }
+          if seen != nil { logger.notice("\(paths[0]) changed and was reloaded") }
         } catch {
-          logger.error("what was read before stays in force: \(error)")
+          logger.error("reload failed; the previous content stays in use: \(error)")
         }
         seen = now
       }

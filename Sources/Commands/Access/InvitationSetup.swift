@@ -12,8 +12,8 @@ enum InvitationSetup {
     // The message does not repeat it: most of it may be right, and a secret.
     guard let invitation = Invitation(line: isLine ? text : try Files.readText(text)) else {
       throw CommandError(
-        "--join is neither a whole invitation nor a file with one",
-        advice: "Copy all that `rialto invite` prints, from \(Invitation.prefix) to the end.")
+        "--join is neither a complete invitation nor a file with one",
+        advice: "Copy the whole line that `rialto invite` prints, from \(Invitation.prefix) to the end.")
     }
     return invitation
   }

@@ -8,7 +8,7 @@ struct MemberOptions: ParsableArguments {
   var data: String?
   @Option(
     help: ArgumentHelp(
-      "Or the address of a member; RIALTO_KEY_FILE names a key with the scope admin.", valueName: "host:port"))
+      "Address of a member, instead of --data; RIALTO_KEY_FILE must name an admin key.", valueName: "host:port"))
   var to: AddressList?
 
   func validate() throws {
@@ -21,7 +21,7 @@ struct MemberOptions: ParsableArguments {
     }
     let files = NodeDirectory(path: data)
     guard let address = files.running.flatMap({ Address($0.address) }) else {
-      throw CommandError("no node runs in \(data)", advice: "Start it, or name another member.")
+      throw CommandError("no node is running in \(data)", advice: "Start it, or name another member.")
     }
     let key = try KeyFile.load(files.keyPath)
     return try await RialtoClient.connect(
@@ -37,18 +37,18 @@ struct MemberOptions: ParsableArguments {
 
 struct InviteCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "invite", abstract: "Print the line with which a new node joins.",
+    commandName: "invite", abstract: "Print an invitation that lets a new node join.",
     discussion: """
-      The line holds the cluster, its members' keys and addresses, and a secret that lets one node join under this \
-      name. Any member checks it. Pass it on as you would a password.
+      The invitation is one line. It holds the cluster id, the members' keys and addresses, and a secret that admits \
+      one node under this name. Any member can check it. Treat it like a password.
 
       Example:
         rialto invite --name n4 --expires 1h --data n1    # at a member
         rialto node --data n4 --join rialto1:…            # on the new machine
       """)
 
-  @Option(help: "Of the new node.") var name: String
-  @Option(help: "For how long it is good, such as 10m, 1h or 7d. The node must have joined by then.") var expires = "1h"
+  @Option(help: "Name of the new node.") var name: String
+  @Option(help: "Time within which the node must join, such as 10m, 1h or 7d.") var expires = "1h"
   @OptionGroup var member: MemberOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -56,12 +56,12 @@ struct InviteCommand: AsyncParsableCommand {
 
   func run() async throws {
     guard let time = TimeSpan(argument: expires), time.milliseconds <= MemberRequest.millisecondsMax else {
-      throw CommandError("--expires \(expires) is no time such as 10m, 1h or 7d, of at most ten years")
+      throw CommandError("--expires \(expires) must be a duration such as 10m, 1h or 7d, at most ten years")
     }
     let invitation = try await Invitation(name: name, milliseconds: time.milliseconds, from: try await member.connect())
     let introduction = invitation.introduction
     Output.note(
-      "good for \(expires) and one node; on its machine: rialto node --data \(name.quotedForShell) --join LINE")
+      "valid for \(expires) and one node; on its machine, run: rialto node --data \(name.quotedForShell) --join LINE")
     if introduction.addresses.allSatisfy({ HostReach(host: $0.host) == .sameHost }) {
       Output.note("the members listen on loopback: only a node on this host can reach them")
     }
@@ -76,12 +76,12 @@ struct InviteCommand: AsyncParsableCommand {
 
 struct ExpelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "expel", abstract: "Throw a node out of a secure cluster, for good.",
+    commandName: "expel", abstract: "Ban a node from a secure cluster permanently.",
     discussion: """
-      The members stop talking to it and continue without it. Its key is never let in again, and its \
-      invitations are void. What was final stays. A member that is down learns of it when it is back.
+      The members disconnect the node and continue without it. Its key is never admitted again, and its invitations \
+      become void. Final entries stay. A member that is down learns of the ban when it returns.
 
-      The node had the file of keys: replace those, too.
+      The node had a copy of the account keys, so replace those too.
 
       Example:
         rialto expel n4 --data n1
@@ -89,7 +89,7 @@ struct ExpelCommand: AsyncParsableCommand {
 
   private static let secondsMax = 20
 
-  @Argument(help: "A name, for all nodes that ever had it; or the id of one former member. `rialto status` shows both.")
+  @Argument(help: "A name (bans every node that ever had it), or a former member's id. See `rialto status`.")
   var name: String
   @OptionGroup var member: MemberOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -106,7 +106,7 @@ struct ExpelCommand: AsyncParsableCommand {
     guard let members else {
       throw ExitCode.notGood(
         "\(name) is expelled, but after \(Self.secondsMax) s the members have not agreed on a view without it",
-        advice: "See whether a majority of them is connected: rialto status --cluster")
+        advice: "Check that a majority is connected: rialto status --cluster")
     }
     Output.result(
       asJSON: json, JSONLine(["expelled": name, "members": members]),

@@ -6,11 +6,11 @@ import Server
 struct KeyCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "key",
-    abstract: "Make a node's secret key and its store's token, and print what the member list says of them.",
+    abstract: "Create a node's secret key and store token, and print them for `rialto genesis`.",
     discussion: """
-      The key is who the node is; the token is which disk it has. A node that starts with another store than the one \
-      that the token was drawn for has lost its data: it joins as a new member, and nobody mistakes it for the old \
-      one.
+      The key identifies the node; the token identifies its store. Only the public key is printed. A node that starts \
+      with a store that does not match its token has lost its data, so it joins as a new member and is never mistaken \
+      for the old one.
 
       Example:
         rialto key n1          # makes n1/key and n1/token, prints public key:token
@@ -19,7 +19,7 @@ struct KeyCommand: ParsableCommand {
   @Argument(help: "The node's data directory.") var data: String
 
   func validate() throws {
-    guard !data.isEmpty else { throw ValidationError("The data directory has no name.") }
+    guard !data.isEmpty else { throw ValidationError("The path of the data directory is empty.") }
   }
 
   func run() throws {
@@ -34,7 +34,7 @@ struct GenesisCommand: ParsableCommand {
     commandName: "genesis",
     abstract: "Write a cluster's member list; every node needs a copy.",
     discussion: """
-      It names the first members; others join later and need a copy, too.
+      The list names the founding members. Nodes that join later need a copy too.
 
       Example:
         rialto genesis --member n1=$(rialto key n1) --member n2=$(rialto key n2) \\
@@ -54,7 +54,7 @@ struct GenesisCommand: ParsableCommand {
       else {
         throw CommandError(
           "--member \(text) is not of the form name=public key:token (64 and 16 hexadecimal digits)",
-          advice: "`rialto key DIRECTORY` prints the latter two.")
+          advice: "`rialto key DIRECTORY` prints public key:token.")
       }
       return Genesis.Member(publicKey: key, name: String(parts[0]), token: token)
     }

@@ -6,30 +6,28 @@ extension ClusterCommand {
   struct Corrupt: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "corrupt",
-      abstract: "Damage a running node of a background cluster on purpose.",
+      abstract: "Inject corruption into a running node of a background cluster.",
       discussion: """
         Kinds:
-          bitflip-book   one bit of an order's open or filled quantity in the
-                         memory of the node, or of a level's sum
-          bitflip-log    one bit of a batch that is stored in its file
-          drop-entry     the row of a stored batch is deleted
-          alter-entry    an order in a stored batch gets another price or
-                         quantity, and the batch its new hash: it looks
-                         right, but nobody signed it
-          equivocate     the next batch with a limit order that the node takes
-                         goes out in two versions, both signed
-          skip-fill      the next final fill is left out of everything that
-                         the node derives from it
-          bad-sector     rows that lie side by side in the file, 8 without
-                         --run, are altered or deleted, of whatever log
-          lost-page      a page of the file is overwritten with zeros
+          bitflip-book   flip one bit in memory: of an order's open or filled
+                         quantity, or of a level's total
+          bitflip-log    flip one bit of a stored batch
+          drop-entry     delete the row of a stored batch
+          alter-entry    change an order's price or quantity in a stored batch
+                         and update the hash, so that only the signature is wrong
+          equivocate     sign and send two versions of the next batch that has
+                         a limit order
+          skip-fill      leave the next final fill out of all derived data
+          bad-sector     alter or delete adjacent rows of the file, of any log
+                         (8 rows without --run)
+          lost-page      overwrite a page of the file with zeros
 
-        With --run, bitflip-log, drop-entry and alter-entry damage so many batches that follow each other in one log, \
-        bad-sector so many rows, and lost-page so many pages.
+        --run sets how much is corrupted: consecutive batches of one log for bitflip-log, drop-entry and alter-entry, \
+        rows for bad-sector, pages for lost-page.
 
-        What was done is printed. The node finds it by itself: look with `rialto findings`. With --keep it leaves \
-        everything as it is for so long first, to look at with `rialto diff`, and with `rialto diff --deep` at what is \
-        damaged in its file (bitflip-log, drop-entry, alter-entry). Any node that is not of a demo cluster refuses.
+        The command prints what it did. The node detects the corruption by itself; see `rialto findings`. --keep \
+        delays the repair, so that you can look first with `rialto diff`, or with `rialto diff --deep` for corruption \
+        in the file (bitflip-log, drop-entry, alter-entry). Only nodes of a demo cluster accept this command.
 
         Examples:
           rialto cluster corrupt n2 --kind bitflip-book --seed 7
@@ -38,13 +36,13 @@ extension ClusterCommand {
           rialto cluster corrupt n2 --kind lost-page
           rialto cluster corrupt n2 --kind skip-fill --json
 
-        Exit codes: 0 done; 1 there is nothing to damage; 2 could not.
+        Exit codes: 0 done; 1 there is nothing to corrupt; 2 error.
         """)
     @Argument(help: "Name of the node.") var name: String
-    @Option(help: "What to do.") var kind: CorruptionKind
-    @Option(help: "How many neighbours in the file are damaged.") var run: Int?
-    @Option(help: "Decides what exactly is damaged; without it, a new one that is printed.") var seed: UInt64?
-    @Option(help: "Let the node look after itself only after this, such as 30s; ten minutes at most.")
+    @Option(help: "Kind of corruption.") var kind: CorruptionKind
+    @Option(help: "How many adjacent batches, rows or pages to corrupt.") var run: Int?
+    @Option(help: "Seed that picks the target; if omitted, one is chosen and printed.") var seed: UInt64?
+    @Option(help: "Delay the node's repair by this long, such as 30s; ten minutes at most.")
     var keep: TimeSpan?
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -66,7 +64,7 @@ extension ClusterCommand {
     func run() async throws {
       try place.directory.knows(name)
       guard let node = place.directory.node(name).running else {
-        throw CommandError("\(name) does not run", advice: "Start it with `rialto cluster restart \(name)`.")
+        throw CommandError("\(name) is not running", advice: "Start it with `rialto cluster restart \(name)`.")
       }
       let seed = seed ?? UInt64.random(in: 1...999_999)
       let client = try await node.connect()
@@ -90,12 +88,12 @@ extension ClusterCommand {
   }
 }
 
-/// What a person calls damage on purpose: to one thing, or to neighbours in the file.
+/// A value of `--kind`: corruption of one item, or of adjacent items in the file.
 package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgument {
   case one(Corruption)
   case neighbours(LogCorruption)
 
-  /// Neighbours of the kinds that one batch can have, too, go by the same name.
+  /// A kind that exists for one batch and for adjacent batches has one name.
   package static let allCases: [CorruptionKind] =
     Corruption.allCases.map { .one($0) } + [.neighbours(.badSector), .neighbours(.lostPage)]
 
@@ -113,7 +111,7 @@ package enum CorruptionKind: Hashable, Sendable, CaseIterable, ExpressibleByArgu
     }
   }
 
-  /// The same to several neighbours; nil for what is not in the file.
+  /// The same corruption for several adjacent items; nil if it does not affect the file.
   package var ofNeighbours: LogCorruption? {
     switch self {
     case .one(let kind): LogCorruption.allCases.first { $0.name == kind.name }

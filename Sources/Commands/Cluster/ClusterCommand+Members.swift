@@ -6,10 +6,10 @@ import Workloads
 extension ClusterCommand {
   struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "add", abstract: "Start one more node of a background cluster; it joins as a member.",
+      commandName: "add", abstract: "Add a node to a background cluster.",
       discussion: """
-        It fetches what the others hold, takes the join mutex, and is a member one view change later. Nobody waits for \
-        it: orders are taken all the while.
+        The node fetches the history, takes the join mutex, and becomes a member one view change later. The cluster \
+        accepts orders the whole time.
 
         Example:
           rialto cluster add n4
@@ -40,13 +40,12 @@ extension ClusterCommand {
 
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "remove", abstract: "Let a node leave a background cluster, and end it; its files stay.",
+      commandName: "remove", abstract: "Remove a node from a background cluster and stop it; its files stay.",
       discussion: """
-        It leaves as `rialto leave` makes it: what it took becomes final first, and nobody waits for a timeout. Then a \
-        node that stays is asked whether it holds all that the other one took. The last node cannot be removed.
+        The node leaves as with `rialto leave`: its orders become final first, and no timeout is needed. The command \
+        then checks that a remaining node holds all those orders. The last node cannot be removed.
 
-        Exit codes: 0 it has left; 1 it was not let go and runs on as a member, or has orders that nobody else has; 2 \
-        could not.
+        Exit codes: 0 it has left; 1 it is still a member, or has orders that no other node has; 2 error.
         """)
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption
@@ -63,8 +62,8 @@ extension ClusterCommand {
         let client = try await ClusterCommand.answering(running)
         if let refusal = try await LeaveRequest.leave(client) {
           throw ExitCode.notGood(
-            "nobody has let \(name) go: \(refusal.text)",
-            advice: "`rialto cluster status --dir \(directory.path)` shows who runs.")
+            "\(name) could not leave: \(refusal.text)",
+            advice: "`rialto cluster status --dir \(directory.path)` shows the running nodes.")
         }
         try await ClusterCommand.waitForEnd(running.pid, seconds: 10)
       }
@@ -80,10 +79,10 @@ extension ClusterCommand {
 
   struct Pause: ParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "pause", abstract: "Let a node of a background cluster stand still, as a stopped process does.",
+      commandName: "pause", abstract: "Pause a node of a background cluster with SIGSTOP.",
       discussion: """
-        The others notice after about 1.5 s of silence and continue without it; once resumed it finds out, and \
-        comes back as a new member.
+        The others notice after about 1.5 s of silence and continue without it. Once resumed, the node finds out and \
+        rejoins as a new member.
         """)
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption
@@ -99,7 +98,7 @@ extension ClusterCommand {
   struct Resume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "resume", abstract: "Resume a paused node.",
-      discussion: "It is told of a partition that was made or ended meanwhile.")
+      discussion: "The node learns of any partition that began or ended while it was paused.")
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption
 
@@ -112,7 +111,7 @@ extension ClusterCommand {
 
   private static func signal(_ name: String, _ place: DirectoryOption, _ signal: Int32) throws -> RunningNode {
     try place.directory.knows(name)
-    guard let running = place.directory.node(name).running else { throw CommandError("\(name) does not run") }
+    guard let running = place.directory.node(name).running else { throw CommandError("\(name) is not running") }
     guard kill(running.pid, signal) == 0 else { throw CommandError("process \(running.pid) cannot be signalled") }
     return running
   }
@@ -137,6 +136,7 @@ extension ClusterCommand {
     await client.close()
     if let member { return member }
     throw CommandError(
-      "the node runs but is no member after 15 s", advice: "Does a majority run? `rialto cluster status` shows it.")
+      "the node is running but has not joined after 15 s",
+      advice: "Check with `rialto cluster status` that a majority is running.")
   }
 }

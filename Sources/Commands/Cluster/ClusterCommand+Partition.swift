@@ -7,27 +7,26 @@ extension ClusterCommand {
   struct Partition: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "partition",
-      abstract: "Cut the nodes of a background cluster into groups that do not hear each other.",
+      abstract: "Split a background cluster into groups that cannot reach each other.",
       discussion: """
-        Groups are separated by slashes; nodes that are not named hear everybody. With --one-way there are two groups, \
-        and what the first one says to the second is lost. Who hears nothing gives a connection up after two seconds, \
-        as it would on a real network; until then the other direction works.
+        Slashes separate the groups. Nodes in no group can reach all others. With --one-way there are two groups, and \
+        only messages from the first to the second are lost. A node drops a silent connection after two seconds, as on \
+        a real network; until then the other direction works.
 
-        It replaces an earlier partition and lasts until `rialto cluster heal`. Every node keeps to it by itself, and \
-        one that is restarted does not know of it any more: it stays cut off from those who do. With --one-way only \
-        the second group keeps to it. A node that is paused is told when `rialto cluster resume` resumes it; the \
-        others keep to it at once.
+        The partition replaces an earlier one and lasts until `rialto cluster heal`. Each node enforces it by itself \
+        (with --one-way, only the second group does). A restarted node forgets it, but stays cut off from the nodes \
+        that still enforce it. A paused node learns of it at `rialto cluster resume`.
 
         Examples:
           rialto cluster partition n1,n2/n3
           rialto cluster partition n1/n2 --one-way
           rialto cluster heal
 
-        Exit codes: 0 every node that runs has it, or will when it is resumed; 2 could not.
+        Exit codes: 0 every running node enforces it, or will once resumed; 2 error.
         """)
-    @Argument(help: ArgumentHelp("Names with commas between them, groups with slashes.", valueName: "n1,n2/n3"))
+    @Argument(help: ArgumentHelp("Node names separated by commas, groups by slashes.", valueName: "n1,n2/n3"))
     var groups: String
-    @Flag(help: "Only what the first group says to the second is lost.") var oneWay = false
+    @Flag(help: "Lose only the messages from the first group to the second.") var oneWay = false
     @OptionGroup var place: DirectoryOption
 
     func run() async throws {
@@ -47,11 +46,11 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "heal", abstract: "End the partition of a background cluster.",
       discussion: """
-        Waits until the nodes that run are connected and new entries become final, \(HealProgress.secondsMax) seconds at \
-        most. A node that the others had given up joins again meanwhile, and sends again what it had taken. A paused \
-        node is told when `rialto cluster resume` resumes it.
+        Waits up to \(HealProgress.secondsMax) seconds until the running nodes are connected and new entries become \
+        final. Meanwhile, a node that the others had dropped rejoins and resubmits its orders. A paused node learns of \
+        the change at `rialto cluster resume`.
 
-        Exit codes: 0 every node that runs knows, or will when it is resumed; 2 could not.
+        Exit codes: 0 every running node has ended the partition, or will once resumed; 2 error.
         """)
     @OptionGroup var place: DirectoryOption
 
@@ -64,7 +63,7 @@ extension ClusterCommand {
           "the partition is over, but after \(HealProgress.secondsMax) s \(obstacle); "
             + "see `rialto cluster status\(place.directory.option)`")
       } else {
-        Output.result("every node hears every other, and new entries become final")
+        Output.result("all nodes are connected, and new entries become final")
       }
       for node in nodes { await node.client.close() }
       ClusterCommand.tell(ofPaused: paused)
@@ -89,7 +88,7 @@ extension ClusterCommand {
       }
     }
     for node in running {
-      // What somebody missed before does not count any more.
+      // This plan replaces any that a node missed earlier.
       try note(paused.contains(node) ? plan : nil, missedBy: node, directory)
     }
     for (name, client) in nodes { try await client.inject(.links(try directory.cuts(of: name, in: plan))) }
@@ -100,7 +99,7 @@ extension ClusterCommand {
     for name in names { Output.result("\(name) is paused: `rialto cluster resume \(name)` will tell it") }
   }
 
-  /// Tells a node that goes on of the partition that was made or ended meanwhile.
+  /// Tells a resumed node about a partition that began or ended while it was paused.
   static func tellMissedPartition(_ node: RunningNode, _ directory: ClusterDirectory) async throws {
     guard let plan = node.missedPartition else { return }
     try directory.claim()
@@ -110,7 +109,7 @@ extension ClusterCommand {
       await client.close()
     } catch {
       throw CommandError(
-        "\(node.name) is resumed, and could not be told who is cut off from whom: \(error)",
+        "\(node.name) was resumed, but could not be told about the partition: \(error)",
         advice: "Try again with `rialto cluster resume \(node.name)`.")
     }
     try note(nil, missedBy: node, directory)
@@ -145,7 +144,7 @@ struct PartitionPlan: Codable, Hashable {
     }
     let advice = "Write groups of names, such as n1,n2/n3."
     guard groups.count >= 2, !groups.joined().contains("") else {
-      throw CommandError("'\(text)' is no partition", advice: advice)
+      throw CommandError("'\(text)' is not a valid partition", advice: advice)
     }
     var seen: [String] = []
     for name in groups.joined() {
@@ -153,7 +152,7 @@ struct PartitionPlan: Codable, Hashable {
       seen.append(name)
     }
     guard !isOneWay || groups.count == 2 else {
-      throw CommandError("--one-way is between two groups, and \(groups.count) were given", advice: advice)
+      throw CommandError("--one-way needs two groups, but \(groups.count) were given", advice: advice)
     }
     return groups
   }

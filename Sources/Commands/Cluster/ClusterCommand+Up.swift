@@ -7,25 +7,25 @@ extension ClusterCommand {
   struct Up: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "up",
-      abstract: "Start a cluster in the background, in a directory; an earlier one there continues from its files.",
+      abstract: "Start a cluster in the background, or restart the one in its directory.",
       discussion: """
-        On another port of this host, each node serves a live page, metrics, and HTTP and WebSocket with demo keys.
+        Each node also serves a live page, metrics, and HTTP and WebSocket with demo keys, on a second local port.
 
-        A node that does not start is named, and the others run. One command at a time makes or changes a cluster; the \
-        next one waits for it.
+        If a node fails to start, it is reported and the others keep running. Only one command at a time changes a \
+        cluster; the next one waits.
 
         Examples:
           rialto cluster up --nodes 3
           rialto cluster status
           rialto cluster down
 
-        Exit codes: 0 all nodes run; 1 some do not, or the command was interrupted and has ended those that it had \
-        started; 2 could not.
+        Exit codes: 0 all nodes are running; 1 some are not, or the command was interrupted and stopped the nodes it \
+        had started; 2 error.
         """)
     @Option(help: "Nodes of a new cluster. (default: 3)") var nodes: Int?
     @Option(help: "In a new cluster, peers that a new batch is offered to. (default: 3)") var fanout: Int?
-    @Option(help: "In a new cluster, least level that nodes log to their files. (default: info)") var logLevel: String?
-    @Flag(name: .customLong("no-http"), help: "Start nodes that answer neither HTTP nor WebSocket.")
+    @Option(help: "In a new cluster, lowest level that nodes log to their files. (default: info)") var logLevel: String?
+    @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")
     var isWithoutHTTP = false
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -49,7 +49,7 @@ extension ClusterCommand {
       } cleanUp: { isInterrupted in
         guard isInterrupted else { return }
         let ended = try await directory.stop(idle.withLock { $0 })
-        Output.note("interrupted; ended \(ended.count.counted("node")) that it had started")
+        Output.note("interrupted; stopped \(ended.count.counted("node")) that it had started")
       }
       let running = try directory.running()
       tell(running, failed, directory)
@@ -103,7 +103,7 @@ extension ClusterCommand {
           "failed": failed.map { failure in JSONLine(["name": failure.name, "error": failure.error]) },
         ])
       }
-      guard !running.isEmpty else { return Output.result("no node of \(directory.path) runs") }
+      guard !running.isEmpty else { return Output.result("no node of \(directory.path) is running") }
       let verb = running.count == 1 ? "runs" : "run"
       let lacking = failed.isEmpty ? "" : "; not running: \(failed.map(\.name).joined(separator: ", "))"
       let addresses = running.map(\.address).joined(separator: ",")

@@ -6,7 +6,7 @@ import RialtoClient
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",
-    abstract: "Run a cluster of local processes: for a demonstration, a test, an experiment.",
+    abstract: "Run a cluster of local processes, for demos and experiments.",
     subcommands: [
       Run.self, Up.self, Status.self, Add.self, Remove.self, Pause.self, Resume.self, Partition.self, Heal.self,
       Corrupt.self,
@@ -21,15 +21,15 @@ extension ClusterCommand {
   struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "run",
-      abstract: "Start nodes, trade, wait until all agree, print the summary, end everything.",
+      abstract: "Start nodes, trade, wait until they agree, print a summary and stop them.",
       discussion: """
-        The flow goes to all nodes in turn: 'random' (for --seconds), or a CSV file as 'rialto replay' reads it, to \
-        its end. Without --rate, as fast as answers come, up to 1,000 unanswered at each node. A table shows each \
-        second what every node holds.
+        The flow is 'random' (it runs for --seconds) or a CSV file in the format of 'rialto replay' (it runs to the \
+        end). Operations go to the nodes in turn. Without --rate they go as fast as the nodes answer, with up to 1,000 \
+        in flight per node. Every second, a table shows what each node holds.
 
-        At the end all nodes must have the same book, and the same newest checkpoint, whose hash speaks for all orders \
-        and fills. With a file, --chaos, --dir or --tables their tables of what became of each order are compared \
-        instead; after a busy run these take longer than the run.
+        At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
+        fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \
+        run, writing these takes longer than the run itself.
 
         Examples:
           rialto cluster run --nodes 3 --seconds 20
@@ -39,29 +39,29 @@ extension ClusterCommand {
           rialto cluster run --nodes 3 --chaos kill
 
         Exit codes: 0 all nodes hold the same book (and, with --chaos, every acknowledged order); 1 they do not, or \
-        the run was interrupted; 2 could not.
+        the run was interrupted; 2 error.
         """)
 
     @Option(help: "Nodes to run.") var nodes = 3
-    @Option(help: "Time of a random flow, in seconds.") var seconds: Int?
+    @Option(help: "Duration of a random flow, in seconds.") var seconds: Int?
     @Option(help: "'random', or a CSV file of operations.") var flow = "random"
-    @Option(help: "Which orders the random flow has: basic, or all there are, of four accounts.")
+    @Option(help: "Order types of the random flow: basic, or all (from four accounts).")
     var mix: RandomFlow.Mix = .basic
-    @Option(help: "Operations per second to all nodes together; without it, as fast as answers come.") var rate: Int?
+    @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
     @Option(help: "Peers that a new batch is offered to.") var fanout = 3
-    @Option(help: "Seed of the flow and of the nodes; without it, a new one that is printed.") var seed: UInt64?
+    @Option(help: "Seed of the flow and of the nodes; if omitted, one is chosen and printed.") var seed: UInt64?
     @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
     var causal = false
     @Option(help: "'kill' kills and restarts each node in turn while the flow runs.") var chaos: String?
     @Option(
-      help: "Directory for the nodes' files, kept; without it, one in TMPDIR or /var/tmp that is removed.",
+      help: "Keep the nodes' files in this directory. (default: a temporary one in TMPDIR or /var/tmp)",
       transform: DirectoryOption.plain)
     var dir: String?
-    @Flag(name: .customLong("no-http"), help: "Start nodes that answer neither HTTP nor WebSocket.")
+    @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")
     var isWithoutHTTP = false
-    @Flag(help: "Wait until the nodes' tables of orders and fills are complete, and compare these.") var tables = false
-    @Option(help: "Least level that nodes log to their files.") var logLevel = "warning"
-    @OptionGroup(title: "Files of operations") var flowFile: FlowFileOptions
+    @Flag(help: "Wait until the nodes' tables of orders and fills are complete, and compare them.") var tables = false
+    @Option(help: "Lowest level that nodes log to their files.") var logLevel = "warning"
+    @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func validate() throws {
@@ -74,7 +74,7 @@ extension ClusterCommand {
       guard chaos == nil || chaos == "kill" else { throw ValidationError("--chaos must be 'kill'.") }
       if flow == "random" { try flowFile.checkUnused() }
       if mix != .basic, flow != "random" {
-        throw ValidationError("--mix is for a random flow; a file says what it has.")
+        throw ValidationError("--mix applies only to a random flow.")
       }
       if chaos != nil, nodes < 2 { throw ValidationError("--chaos kill needs at least two nodes.") }
     }
@@ -133,7 +133,7 @@ extension ClusterCommand {
 
     func run() async throws {
       guard let process = try place.claimed([name]).node(name).process else {
-        throw CommandError("\(name) does not run")
+        throw CommandError("\(name) is not running")
       }
       try process.signal(SIGKILL)
       try await ClusterCommand.waitForEnd(process.pid, seconds: 5)
@@ -143,7 +143,7 @@ extension ClusterCommand {
 
   struct Restart: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "restart", abstract: "Start a node of a background cluster, after ending it if it runs.")
+      commandName: "restart", abstract: "Start a node of a background cluster, stopping it first if it is running.")
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption
 
@@ -155,7 +155,7 @@ extension ClusterCommand {
       } cleanUp: { isInterrupted in
         guard isInterrupted else { return }
         _ = try await directory.stop([name])
-        Output.note("interrupted; \(name) does not run")
+        Output.note("interrupted; \(name) is not running")
       }
       Output.result("\(name) listens on \(process.places)")
     }
@@ -163,20 +163,20 @@ extension ClusterCommand {
 
   struct Down: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "down", abstract: "End a background cluster; its files stay unless told otherwise.")
+      commandName: "down", abstract: "Stop a background cluster; its files stay unless you give --remove.")
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Remove the directory, too.") var remove = false
 
     func run() async throws {
       let directory = try place.claimed()
       let names = remove ? directory.nodesOnDisk() : try directory.settings().names
-      let ended = "\(try await directory.stop(names).count.counted("node")) ended"
+      let ended = "\(try await directory.stop(names).count.counted("node")) stopped"
       if !remove {
         Output.result("\(ended); their files stay in \(directory.path)")
       } else if try directory.removeAll() {
         Output.result("\(ended), \(directory.path) removed")
       } else {
-        Output.result("\(ended), their files removed; \(directory.path) stays, since there are others in it")
+        Output.result("\(ended), their files removed; \(directory.path) stays because it holds other files")
       }
     }
   }
@@ -184,7 +184,7 @@ extension ClusterCommand {
   static func waitForEnd(_ pid: Int32, seconds: Int) async throws {
     guard let process = ProcessIdentity(pid) else { return }
     if try await poll(seconds: seconds, { process.isAlive ? nil : true }) != nil { return }
-    throw CommandError("process \(pid) does not end", advice: "End it with kill -9 \(pid).")
+    throw CommandError("process \(pid) did not exit", advice: "End it with kill -9 \(pid).")
   }
 }
 
@@ -192,7 +192,7 @@ extension RunningNode {
   var json: JSONLine { JSONLine(["name": name, "address": address, "pid": pid, "http": http]) }
 
   func connect() async throws -> RialtoClient {
-    guard let address = Address(address) else { throw CommandError("'\(address)' is no address") }
+    guard let address = Address(address) else { throw CommandError("'\(address)' is not a valid address") }
     return try await NodeConnector.connect(to: address)
   }
 }

@@ -44,7 +44,7 @@ struct ClusterControls: DemoCluster {
 
   private func others(than name: String) throws -> String {
     let others = try directory.settings().names.filter { $0 != name }
-    guard !others.isEmpty else { throw CommandError("\(name) is the only node: there is nobody to cut it off from") }
+    guard !others.isEmpty else { throw CommandError("\(name) is the only node, so it cannot be cut off") }
     return others.joined(separator: ",")
   }
 

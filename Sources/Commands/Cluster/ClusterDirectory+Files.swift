@@ -2,7 +2,7 @@ import Foundation
 import Membership
 import Server
 
-/// How the directory of a cluster comes and goes. Either may be interrupted: then the next command ends it.
+/// Creates and removes a cluster's directory. If either is interrupted, the next command completes it.
 extension ClusterDirectory {
   /// What `settings.json` is called from the moment on that its cluster is being removed.
   private var removedPath: String { path + "/removed.json" }
@@ -12,7 +12,7 @@ extension ClusterDirectory {
   package func create(_ settings: Settings) throws {
     try exclusively(making: true) {
       guard !exists(settingsPath) else {
-        throw CommandError("\(path) holds a cluster already", advice: "Name another --dir, or remove it.")
+        throw CommandError("\(path) already holds a cluster", advice: "Name another --dir, or remove it.")
       }
       if exists(removedPath) { try removeFiles() }
       try expectNoOtherCluster()
@@ -25,7 +25,7 @@ extension ClusterDirectory {
             token: try TokenFile.loadOrCreate(node(name).path)))
       }
       try AtomicFile.write(GenesisFile.encode(Genesis(members: members)), to: genesisPath)
-      // Last: whoever finds them finds all the rest.
+      // The settings come last, so their presence shows that the directory is complete.
       try write(settings)
     }
   }
@@ -54,7 +54,7 @@ extension ClusterDirectory {
       let members = try GenesisFile.load(genesisPath).members.map(\.name)
       var settings = Settings(nodes: members.count, fanout: 3, seed: 0, logLevel: "info")
       settings.names = members.filter { exists(node($0).keyPath) }.sorted(byName: \.self)
-      Output.note("\(settingsPath) was damaged; it has been made again from the member list, with default settings")
+      Output.note("\(settingsPath) was damaged; it was rebuilt from the member list, with default settings")
       try write(settings)
       return settings
     }
@@ -94,7 +94,7 @@ extension ClusterDirectory {
     }
   }
 
-  /// Puts around the directory of one member, which is there, what it takes to start it. It knows of no other one.
+  /// Adds the files needed to start an existing member directory, as a cluster that lists only this node.
   package func adopt(_ name: String, key seed: [UInt8], genesis: Genesis) throws {
     try KeyFile.create(node(name).keyPath, seed: seed)
     try AtomicFile.write(GenesisFile.encode(genesis), to: genesisPath)

@@ -3,7 +3,7 @@ import NIOCore
 import RialtoClient
 
 extension ClusterDirectory {
-  /// What a node has to end by itself before it is killed. It loses nothing by that: what it has confirmed is on disk.
+  /// Time for a node to exit before it is killed. Killing loses nothing: acknowledged entries are on disk.
   private static let endSeconds = 10
 
   /// Starts one node and waits until it listens.
@@ -42,9 +42,9 @@ extension ClusterDirectory {
   ) async throws -> NodeProcess {
     let settings = try settings()
     let files = node(name)
-    // A lost one is made anew: the node joins again.
+    // If the directory was lost, create it again: the node then rejoins.
     try make(files.path)
-    // Of an earlier process: its number may come again.
+    // Remove the record of an earlier process, whose pid may be reused.
     if !files.isInUse { files.removeRunning() }
     // Any one address would do; those of the others that run are all given, since some may be about to stop.
     let peers = try running().filter { $0.name != name }.map(\.address)
@@ -82,7 +82,7 @@ extension ClusterDirectory {
     for name in names.sorted(byName: \.self) {
       let node = node(name)
       if try await node.runningSoon() == nil, node.isInUse {
-        Output.note("\(name) does not listen, but another process has its files")
+        Output.note("\(name) is not listening, but another process has its files open")
       }
       guard let process = node.process else { continue }
       try process.signal(SIGINT)
@@ -91,10 +91,10 @@ extension ClusterDirectory {
     let deadline = ContinuousClock.now + .seconds(Self.endSeconds)
     for (name, process) in ending {
       while process.isAlive {
-        // One that stands still would not hear it.
+        // A paused process would not handle the signal.
         if ProcessTable.isStopped(process.pid) { try process.signal(SIGCONT) }
         if ContinuousClock.now > deadline {
-          Output.note("\(name) did not end within \(Self.endSeconds) s and is killed")
+          Output.note("\(name) did not exit within \(Self.endSeconds) s; killing it")
           try process.signal(SIGKILL)
           try await ClusterCommand.waitForEnd(process.pid, seconds: Self.endSeconds)
         }

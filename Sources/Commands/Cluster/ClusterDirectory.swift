@@ -13,7 +13,7 @@ import Synchronization
 /// ```
 package struct ClusterDirectory {
   package struct Settings: Codable, Hashable {
-    /// Of the members that it began with.
+    /// The number of founding members.
     package var nodes: Int
     package var fanout: Int
     package var seed: UInt64
@@ -85,7 +85,7 @@ package struct ClusterDirectory {
         throw nothingThere
       }
     } onWait: { other in
-      Output.note("\(other) is at work in \(path): waiting for it")
+      Output.note("\(other) is changing \(path): waiting for it")
     }
   }
 
@@ -93,7 +93,7 @@ package struct ClusterDirectory {
 
   package func make(_ directory: String) throws {
     guard SecretFile.makeDirectory(directory) else {
-      throw Files.failure("\(directory) cannot be made", advice: "Choose another place with --dir.")
+      throw Files.failure("cannot create \(directory)", advice: "Choose another --dir.")
     }
   }
 
@@ -117,12 +117,12 @@ package struct ClusterDirectory {
     let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") }
     guard isPlain, (1...Limits.nameBytesMax).contains(name.utf8.count) else {
       throw CommandError(
-        "'\(name)' is no name for a node", advice: "Use 1 to \(Limits.nameBytesMax) letters, digits, - and _.")
+        "'\(name)' is not a valid node name", advice: "Use 1 to \(Limits.nameBytesMax) letters, digits, - and _.")
     }
     try claim()
     try change { settings in
       guard !settings.names.contains(name) else {
-        throw CommandError("the cluster in \(path) has a node '\(name)' already", advice: "Choose another name.")
+        throw CommandError("the cluster in \(path) already has a node '\(name)'", advice: "Choose another name.")
       }
       try make(node(name).path)
       settings.names.append(name)
@@ -138,18 +138,18 @@ package struct ClusterDirectory {
     try change { $0.httpAddresses = ($0.httpAddresses ?? [:]).merging([name: address]) { $1 } }
   }
 
-  /// Whether somebody is left to let a node go, and to hold what it took; keeps other commands out if so.
+  /// Locks the cluster, and checks that another node can release this one and keep its orders.
   package func mayRemove(_ name: String) throws {
     try claim()
     try knows(name)
     guard try settings().names.count > 1 else {
       throw CommandError(
-        "\(name) is the last node of the cluster in \(path): nobody would have its orders",
-        advice: "End the cluster with `rialto cluster down\(option)`; with --remove its files go, too.")
+        "\(name) is the last node of the cluster in \(path): its orders would be lost",
+        advice: "Stop the cluster with `rialto cluster down\(option)`; --remove also deletes its files.")
     }
     guard try running().contains(where: { $0.name != name }) else {
       throw CommandError(
-        "no other node of \(path) runs: nobody can let \(name) go",
+        "no other node of \(path) is running, so \(name) cannot leave",
         advice: "Start them with `rialto cluster up\(option)`.")
     }
   }
@@ -162,7 +162,7 @@ package struct ClusterDirectory {
   }
 
   package var nothingRuns: CommandError {
-    CommandError("no node of \(path) runs", advice: "Start them with `rialto cluster up\(option)`.")
+    CommandError("no node of \(path) is running", advice: "Start them with `rialto cluster up\(option)`.")
   }
 
   private var nothingThere: CommandError {
@@ -171,7 +171,7 @@ package struct ClusterDirectory {
     }
     if exists(settingsPath) || exists(lockPath) {
       return CommandError(
-        "the cluster in \(path) is not complete: a command that made or removed it was interrupted",
+        "the cluster in \(path) is incomplete: a command that created or removed it was interrupted",
         advice: "Complete it with `rialto cluster up\(option)`, or remove it with "
           + "`rialto cluster down --remove\(option)`.")
     }

@@ -7,7 +7,7 @@ import Storage
 import Workloads
 
 struct ClusterRun {
-  /// Of operations that name none, and of whoever looks on. An account is known at every node, so that any of them may
+  /// The default account of operations and status requests. Every node knows an account, so any node may
   /// cancel any of its orders.
   static let account = AccountID(1)
   static let secondsDefault = 30
@@ -44,7 +44,7 @@ struct ClusterRun {
       return try await trade(source, instrument, cluster, seed: seed)
     } cleanUp: { isInterrupted in
       await cluster.end(removing: options.dir == nil)
-      if isInterrupted { Output.note("interrupted; every node has been ended") }
+      if isInterrupted { Output.note("interrupted; all nodes have been stopped") }
     }
   }
 
@@ -97,7 +97,7 @@ struct ClusterRun {
     summary.kills = kills
     let stores = try cluster.names.map { try Store.openReadOnly(directory: cluster.directory.node($0).path) }
     defer { for store in stores { store.close() } }
-    // Logs have no holes: who holds an origin's newest acknowledged entry holds all of that origin.
+    // Logs have no holes: a node with an origin's newest acknowledged entry has all earlier ones.
     for dot in report.total.acknowledged {
       let lacking = summary.statuses.count {
         $0.vector.count <= dot.origin.int || $0.vector[dot.origin.int] < dot.sequence
@@ -207,8 +207,8 @@ struct ClusterRun {
     }
   }
 
-  /// The hash of all trades is that of the audit tables, which orders have kept waiting. That takes as long as it
-  /// takes, as long as it goes on, unless there is a limit.
+  /// The trades hash comes from the audit tables, which lag under load. Waits for as long as they make progress,
+  /// or at most `secondsMax`.
   private func waitForTables(
     _ clients: [RialtoClient], _ before: [NodeStatus], secondsMax: Int?
   ) async throws -> [NodeStatus] {
@@ -226,7 +226,7 @@ struct ClusterRun {
       if lag < least { (least, deadline) = (lag, now + .seconds(Self.agreementSecondsMax)) }
       guard now < (isAtRest ? end ?? deadline : deadline) else { return statuses }
       if now >= nextNote, lag > 0 {
-        Output.note("the nodes write down what orders and fills became: \(lag.grouped) entries to go")
+        Output.note("the nodes are writing their order history: \(lag.grouped) entries to go")
         nextNote = now + .seconds(5)
       }
       try await Task.sleep(for: .milliseconds(50))
@@ -242,7 +242,7 @@ struct ClusterRun {
       return try await ask(client)
     } catch ClientError.connectionLost {
       throw CommandError(
-        "\(client.welcome.nodeName) went away while the nodes were compared",
+        "\(client.welcome.nodeName) disconnected while the nodes were being compared",
         advice: "Keep the nodes' files with --dir: their logs say why.")
     }
   }

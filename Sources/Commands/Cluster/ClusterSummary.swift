@@ -61,19 +61,19 @@ struct ClusterSummary {
     let latency = report.total.latency
     Output.result(
       "\(report.total.accepted.grouped) operations accepted in \(report.duration.short) "
-        + "(\(report.acceptedPerSecond.short)/s, of them \(ordersPerSecond.short)/s orders); "
+        + "(\(report.acceptedPerSecond.short)/s, including \(ordersPerSecond.short)/s orders); "
         + "accepted after \(latency.percentile(permille: 500).short) (p50), "
         + "\(latency.percentile(permille: 990).short) (p99)")
-    if report.failures > 0 { Output.result("of them \(report.total.rejections.text)") }
+    if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
     report.workload.lines.forEach(Output.result)
     if kills > 0 {
       Output.result(
         "\(kills) kills; acknowledged entries missing anywhere: \(missing) (all checked by log length, "
           + "\(lookedUp.grouped) by content)"
-          + (void > 0 ? "; \(void) of them void, as their node had been sealed before others had them" : ""))
+          + (void > 0 ? "; \(void) are void because their node was sealed before it had replicated them" : ""))
     }
     if report.total.unknown > 0 {
-      Output.result("\(report.total.unknown.grouped) operations were never answered: their fate is not known")
+      Output.result("\(report.total.unknown.grouped) operations were never answered: their outcome is unknown")
     }
     if let refusal = report.total.firstRefusal {
       Output.result("refused: \(report.total.refused.grouped); the first: \(refusal)")
@@ -84,7 +84,7 @@ struct ClusterSummary {
           + "\(first.fills.grouped) fills \(fillsHash(first).prefix(16))…, \(convergence.short) after the last order")
     } else if convergence != nil, auditLag > 0 {
       Output.result(
-        "all hold the same book, but \(auditLag.grouped) entries are not in the audit tables, and these stand still: "
+        "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled audit tables: "
           + "keep the files with --dir and look at `rialto status`")
     } else {
       Output.result("the nodes do NOT agree; keep their files with --dir and look at `rialto status`")

@@ -1,7 +1,7 @@
 import RialtoClient
 
-/// Nodes that hear each other again after a partition. They need a moment to connect, to agree on their members, and to
-/// send again what a node had taken that was given up.
+/// Follows nodes after a partition has ended. They need a moment to reconnect, to agree on a view, and to
+/// resubmit the orders of a node that was dropped.
 struct HealProgress {
   typealias Node = (name: String, client: RialtoClient)
 
@@ -51,11 +51,11 @@ struct HealProgress {
     for status in statuses {
       let others = statuses.map(\.name).filter { $0 != status.name }
       let unheard = others.filter { name in !status.peers.contains { $0.name == name && $0.connected } }
-      if status.view < view || status.origin == nil { return "\(status.name) has not joined again yet" }
+      if status.view < view || status.origin == nil { return "\(status.name) has not rejoined yet" }
       if let awaited = status.awaited { return "\(status.name) waits for \(awaited)" }
       if !unheard.isEmpty { return "\(status.name) is not connected to \(unheard.joined(separator: ", "))" }
-      if status.isWedged { return "the members are being changed" }
-      if !status.ready { return "\(status.name) takes no orders yet" }
+      if status.isWedged { return "a view change is in progress" }
+      if !status.ready { return "\(status.name) accepts no orders yet" }
     }
     return nil
   }

@@ -69,7 +69,7 @@ package final class LocalCluster: Sendable {
     return clients
   }
 
-  /// A node that does not get ready says why to whoever gives it an order.
+  /// Returns even if the node never gets ready: it then gives the reason when it refuses an order.
   func connectWhenReady(_ name: String, account: AccountID) async throws -> RialtoClient {
     let client = try await connect(name, account: account)
     _ = try await poll(seconds: 20) { try await client.status().ready ? true : nil }
@@ -80,7 +80,7 @@ package final class LocalCluster: Sendable {
     let running = processes.withLock { $0.map(\.process) }
     for process in running {
       process.kill(SIGINT)
-      // One that stands still would not hear it.
+      // A paused process would not handle the signal.
       process.kill(SIGCONT)
     }
     for process in running {

@@ -1,6 +1,6 @@
 import Foundation
 
-/// One process. Its number alone may be another's later; with the time of its start it never is.
+/// Identifies one process by pid and start time, because a pid alone may be reused.
 struct ProcessIdentity: Hashable {
   let pid: Int32
   /// In clock ticks since the machine started.
@@ -26,7 +26,7 @@ struct ProcessIdentity: Hashable {
 enum ProcessTable {
   fileprivate static let startField = 19
 
-  /// Of `/proc/PID/stat`, from the state on: what stands before it may hold anything.
+  /// The fields of `/proc/PID/stat` from the state on. The name before them may contain any character.
   static func fields(_ pid: Int32) -> [Substring] {
     guard let data = FileManager.default.contents(atPath: "/proc/\(pid)/stat") else { return [] }
     let text = String(decoding: data, as: UTF8.self)
@@ -34,7 +34,7 @@ enum ProcessTable {
     return text[text.index(after: end)...].split(separator: " ")
   }
 
-  /// Whether it stands still, as SIGSTOP makes it.
+  /// Whether SIGSTOP has paused the process.
   static func isStopped(_ pid: Int32) -> Bool { fields(pid).first == "T" }
 
   /// Whether a process has a file open; nil if this user may not know.

@@ -5,13 +5,13 @@ import RialtoClient
 import Server
 import Storage
 
-/// Whether a node of a background cluster that has ended may be forgotten: the others have to be in a view without it,
-/// and to hold every order that it took.
+/// Checks that a stopped node of a background cluster may be forgotten: the others must be in a view without it,
+/// and must hold every order that it accepted.
 ///
 /// A node that asks to leave is not always let go: it may be cut off, or there may be no majority. Then what it
 /// accepted last is on its disk and nowhere else.
 struct RemovalCheck {
-  /// For the others to be without it. Whom they have not let go, they seal in two to three seconds.
+  /// How long to wait for a view without the node. If it could not leave, the others seal it in two to three seconds.
   private static let waitSeconds = 5
   private static let answerMilliseconds: Int64 = 1_000
 
@@ -29,12 +29,12 @@ struct RemovalCheck {
     if let held = try await others({ await held(of: origin, by: $0) }) {
       guard let lost = try order(of: origin, after: held, in: file) else { return nil }
       return CommandError(
-        "\(name) was sealed before it had left, and order \(lost) is on its disk alone",
+        "\(name) was sealed before it had left, and order \(lost) is only on its disk",
         advice: "Its files stay, and it was not removed. " + again)
     }
     return CommandError(
-      "nobody has let \(name) go: it has ended, and is a member all the same",
-      advice: "Its files stay, and it was not removed. Is a majority running, and not cut off from each other? "
+      "\(name) could not leave: it exited but is still a member",
+      advice: "Its files stay, and it was not removed. Is a majority running and connected? "
         + "`rialto cluster status --dir \(directory.path)` shows it. " + again)
   }
 
@@ -54,12 +54,12 @@ struct RemovalCheck {
     let isGone = try await others { await status(of: $0)?.members.contains(name) == false ? true : nil }
     if isGone != nil { return nil }
     return CommandError(
-      "\(name) is a member still, and its files are gone",
-      advice: "More than half of the members have to run: then they continue without it in some seconds, and it can be "
-        + "removed. `rialto cluster status\(directory.option)` shows who runs.")
+      "\(name) is still a member, but its files are gone",
+      advice: "A majority of the members must be running. They drop it within seconds, and then it can be "
+        + "removed. `rialto cluster status\(directory.option)` shows the running nodes.")
   }
 
-  /// What the first of the other nodes says that has an answer; nil if none has one in time.
+  /// The first answer from another node; nil if none comes in time.
   private func others<Value>(_ ask: (RunningNode) async throws -> Value?) async throws -> Value? {
     try await poll(seconds: Self.waitSeconds, everyMilliseconds: 50) {
       for node in try directory.running() where node.name != name {
@@ -82,13 +82,13 @@ struct RemovalCheck {
 
   private var again: String {
     "If there is a partition, end it with `rialto cluster heal --dir \(directory.path)`; then start it with "
-      + "`rialto cluster restart \(name) --dir \(directory.path)`: it sends again what the others lack, and can be "
+      + "`rialto cluster restart \(name) --dir \(directory.path)`: it resubmits what the others lack, and can then be "
       + "removed."
   }
 
-  /// How much of an origin's log a node holds whose view is without it; nil of any other.
+  /// How much of the origin's log `node` holds; nil while its view still includes the origin.
   private func held(of origin: OriginIndex, by node: RunningNode) async -> UInt64? {
-    // Who does not know that origin yet is in a view before it.
+    // A node that does not know the origin yet is still in an earlier view.
     guard let status = await status(of: node), origin.int < status.vector.count, status.origin != nil,
       !status.peers.contains(where: { $0.origin == origin.value })
     else { return nil }

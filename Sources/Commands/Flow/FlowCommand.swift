@@ -8,7 +8,7 @@ extension RandomFlow.Mix: ExpressibleByArgument {}
 struct FlowCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "flow",
-    abstract: "Sends an order flow to running nodes, or writes a random one to a file.",
+    abstract: "Send an order flow to running nodes, or write a random one to a file.",
     discussion: """
       FLOW is 'random' or a CSV file as 'rialto replay' reads it. A random flow looks like a market: a random-walk mid \
       price with bursts, sizes with a heavy tail, about 45 % cancels; the same --seed gives the same flow. With --mix \
@@ -37,7 +37,7 @@ struct FlowCommand: AsyncParsableCommand {
         rialto flow random --mix all --seconds 10 --to 127.0.0.1:7001
 
       Exit codes: 0 everything was accepted; 1 something was rejected, refused or not sent, or its outcome is unknown; \
-      2 could not (no node, malformed file).
+      2 error (no node, malformed file).
       """)
 
   @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
@@ -61,7 +61,7 @@ struct FlowCommand: AsyncParsableCommand {
   var firstID: UInt64?
   @Option(help: ArgumentHelp("Write the flow to this CSV file (- for stdout) and do not send it.", valueName: "file"))
   var out: String?
-  @OptionGroup(title: "Files of operations") var flowFile: FlowFileOptions
+  @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   /// Operations that a written random flow has unless told otherwise.

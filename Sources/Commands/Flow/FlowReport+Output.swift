@@ -46,7 +46,7 @@ extension FlowReport {
   private var sum: String {
     let rate = "\(acceptedPerSecond.short)/s"
     guard total.rejections.total > 0 else { return "\(total.accepted.grouped) accepted in \(duration.short): \(rate)" }
-    return "\(total.accepted.grouped) taken, of them \(total.rejections.text) (\(duration.short), \(rate))"
+    return "\(total.accepted.grouped) taken; of these, \(total.rejections.text) (\(duration.short), \(rate))"
   }
 
   private var line: JSONLine {

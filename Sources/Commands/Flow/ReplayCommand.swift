@@ -7,7 +7,7 @@ import Workloads
 struct ReplayCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "replay",
-    abstract: "Runs an order flow, or a node's history up to some point, through one matching engine.",
+    abstract: "Run an order flow, or a node's history, through one matching engine.",
     discussion: """
       FILE is CSV with a header and at least the columns op,id,side,price,qty, in any order; - reads stdin. It may \
       come from a spreadsheet, and be packed with gzip. Operations:
@@ -65,7 +65,7 @@ struct ReplayCommand: ParsableCommand {
         rialto replay prices-in-dollars.csv --tick 0.01 --lot 0.00000001
         rialto flow random --mix all --count 5000 --out - | rialto replay -
 
-      Exit codes: 0 done; 2 could not (no such file, malformed file, too little memory, output that cannot be \
+      Exit codes: 0 done; 2 error (no such file, malformed file, too little memory, output that cannot be \
       written).
       """)
 
@@ -80,7 +80,7 @@ struct ReplayCommand: ParsableCommand {
   var until: String?
   @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?
-  @OptionGroup(title: "Files of operations") var flowFile: FlowFileOptions
+  @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   func run() throws {

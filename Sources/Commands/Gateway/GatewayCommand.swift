@@ -7,26 +7,27 @@ import Server
 struct GatewayCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "gateway",
-    abstract: "Answer HTTP and WebSocket in front of one node or several.",
+    abstract: "Serve HTTP and WebSocket in front of one or more nodes.",
     discussion: """
-      A gateway is a client of its nodes. It uses one of them, and moves to another when orders do not become final \
-      there. It keeps to the cluster of the first node that answers. A node can run a gateway of its own instead: \
-      `rialto node --http`. If the nodes ask for a key, RIALTO_KEY_FILE names a file with one of the scope admin.
+      A gateway is a client of its nodes. It uses one at a time, and switches to another when orders stop becoming \
+      final there. It stays with the cluster of the first node that answers. If the nodes require a key, \
+      RIALTO_KEY_FILE must name a file with an admin key. To run a gateway inside a node instead, use `rialto node \
+      --http`.
 
-      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it, after the answers that are under way. After `nohup` it ignores \
-      SIGHUP.
+      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once pending requests are answered. Under `nohup` it \
+      ignores SIGHUP.
 
       Examples:
         rialto gateway --http 127.0.0.1:8080 --to 127.0.0.1:7001
         rialto gateway --http 0.0.0.0:8080 --keys keys --to n1:7001,n2:7001
       """)
 
-  @Option(help: ArgumentHelp("Where to listen; port 0 lets the system pick.", valueName: "host:port")) var http: String
-  @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("Where to listen; port 0 means any free port.", valueName: "host:port")) var http: String
+  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList
   @OptionGroup var access: AccessOptions
   @OptionGroup var options: GatewayOptions
-  @Option(help: "Least level that is logged, on stderr: trace, debug, info, notice, warning, error or critical.")
+  @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
   @Flag(help: "Print one line of JSON on stdout once the gateway listens.") var json = false
 
@@ -41,7 +42,7 @@ struct GatewayCommand: AsyncParsableCommand {
     guard key?.isAdmin ?? !access.secure else {
       throw CommandError(
         "this gateway needs a key with the scope admin for its nodes",
-        advice: "Make one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
+        advice: "Create one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
     ConnectionLimits.raiseFilesMax()
     let open = try await RunningGateway(configuration)
@@ -71,6 +72,6 @@ extension Address {
     let isBare = text.count { $0 == ":" } > 1 && !text.contains("[")
     throw CommandError(
       "\(option) \(text) is not of the form host:port",
-      advice: isBare ? "An IPv6 address stands in brackets: [::1]:7001." : nil)
+      advice: isBare ? "Put an IPv6 address in brackets: [::1]:7001." : nil)
   }
 }

@@ -4,15 +4,15 @@ import Logging
 import RialtoClient
 import Server
 
-/// Who may come: the same options for a node and a gateway.
+/// Access control options, shared by nodes and gateways.
 struct AccessOptions: ParsableArguments {
-  @Flag(help: "Need TLS from everybody, keys from clients, and invitations from new nodes. A node remembers it.")
+  @Flag(help: "Require TLS everywhere, keys from clients and invitations from new nodes. A node remembers this.")
   var secure = false
   @Option(
     help: ArgumentHelp(
       """
-      Keys of accounts, from `rialto account add`; read again when the file changes. (default: demo keys over HTTP, \
-      while only this host can connect)
+      Account keys from `rialto account add`; reloaded when the file changes. (default: demo keys over HTTP, \
+      if only this host can connect)
       """, valueName: "file"))
   var keys: String?
 
@@ -25,7 +25,7 @@ struct AccessOptions: ParsableArguments {
 struct GatewayOptions: ParsableArguments, Sendable {
   @Option(
     help: ArgumentHelp(
-      "Serve HTTPS with this certificate and those of its authorities, in PEM; read again when it changes.",
+      "Serve HTTPS with this certificate chain, in PEM; reloaded when it changes.",
       valueName: "file"))
   var tlsCert: String?
   @Option(help: ArgumentHelp("The certificate's key, in PEM and without a passphrase.", valueName: "file"))
@@ -36,14 +36,16 @@ struct GatewayOptions: ParsableArguments, Sendable {
     transform: Self.origin)
   var origins: [String] = []
   @Flag(help: "Refuse orders that cost more than their account has.") var checkFunds = false
-  @Option(help: "What every account begins with, of each asset. (default: 1000000)") var credit: UInt64?
+  @Option(help: "Starting balance of every account, in each asset. (default: 1000000)") var credit: UInt64?
   @Option(help: "Requests that one client address may send in a minute. (default: 1200000)")
   var requestsPerMinute: Int?
   @Option(help: "New orders that one account may place in ten seconds. (default: 1000000)")
   var ordersPerTenSeconds: Int?
 
   func validate() throws {
-    guard (tlsCert == nil) == (tlsKey == nil) else { throw ValidationError("--tls-cert and --tls-key go together") }
+    guard (tlsCert == nil) == (tlsKey == nil) else {
+      throw ValidationError("--tls-cert and --tls-key must be given together")
+    }
     guard requestsPerMinute ?? 1 > 0, ordersPerTenSeconds ?? 1 > 0 else {
       throw ValidationError("--requests-per-minute and --orders-per-ten-seconds must be at least 1")
     }
@@ -89,13 +91,13 @@ struct GatewayOptions: ParsableArguments, Sendable {
     let listen = try Address.listening(listen, option: "--http")
     var configuration = GatewayConfiguration(listen: listen, nodes: nodes, logger: logger)
     let isLocal = HostReach(host: listen.host) == .sameHost
-    // Whoever can connect could trade with demo keys.
+    // Any client that can connect could trade with demo keys.
     configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (isLocal && !access.secure ? nil : [])
     configuration.tls = try tls()
     if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
     guard !access.secure || isLocal || configuration.tls != nil else {
       throw CommandError(
-        "--http \(listen) would serve other hosts without TLS, which a secure cluster does not",
+        "--http \(listen) would serve other hosts without TLS, which a secure cluster forbids",
         advice: "Give --tls-cert and --tls-key, or listen on 127.0.0.1 behind a proxy.")
     }
     configuration.origins = origins
@@ -135,9 +137,9 @@ struct RunningGateway {
     Output.note("HTTP and WebSocket: \(scheme)://\(listening)\(here)")
     Output.note("live page: \(scheme)://\(address)/, metrics: \(scheme)://\(address)/metrics")
     if keys == nil {
-      Output.note("demo keys are accepted: demo-7, which is its own secret, trades for account 7; end that with --keys")
+      Output.note("demo keys are accepted: key demo-7 with secret demo-7 trades for account 7; --keys turns them off")
     } else if keys?.isEmpty == true {
-      Output.note("no key is accepted: clients only see the market; add one with `rialto account add`, and give --keys")
+      Output.note("no key is accepted, so clients see only market data; add one with `rialto account add` and --keys")
     } else if scheme == "http", HostReach(host: listening.host) != .sameHost {
       Output.note("without --tls-cert, anybody on the network can read orders and balances, and replay requests")
     }
@@ -148,7 +150,7 @@ extension Logger {
   /// Logs to stderr.
   static func standardError(_ option: String) throws -> Logger {
     guard let level = Logger.Level(rawValue: option) else {
-      throw CommandError("--log-level \(option) is none of trace, debug, info, notice, warning, error, critical")
+      throw CommandError("--log-level \(option) is not one of trace, debug, info, notice, warning, error, critical")
     }
     var logger = Logger(label: "rialto", factory: { OutputLogHandler(label: $0) })
     logger.logLevel = level

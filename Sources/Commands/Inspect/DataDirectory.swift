@@ -26,33 +26,33 @@ enum DataDirectory {
   /// - Parameter warns: says so if the newest commits may be missing.
   static func open(_ directory: String, genesis given: String?, warns: Bool = true) throws -> NodeFile {
     guard isDirectory(directory) else {
-      throw CommandError("\(directory) is no directory", advice: "give the data directory of a node")
+      throw CommandError("\(directory) is not a directory", advice: "give the data directory of a node")
     }
     let file = try NodeFile(directory, genesis: try genesis(given, near: directory))
     guard file.decision != nil else {
       throw CommandError(
-        "\(directory): nothing says who its members are", advice: "Give the cluster's member list with --genesis.")
+        "\(directory): the cluster's members are unknown", advice: "Give the cluster's member list with --genesis.")
     }
     if warns, let fault = file.store.journalFault { Output.note("\(fault)") }
     for origin in warns ? file.earlyOrigins : [] {
-      Output.note("origin \(origin) is in no view that this file knows yet: its entries are left out")
+      Output.note("origin \(origin) is not yet in any view of this file; its entries are skipped")
     }
     return file
   }
 }
 
 extension ScratchPlace {
-  /// Says so where a disk is none.
+  /// Warns if the path is on a file system in memory.
   package static func warnIfInMemory(_ path: String) {
     guard isInMemory(path) else { return }
     Output.note("\(path) is in memory (tmpfs): syncs cost nothing there, and a restart of the machine empties it")
   }
 }
 
-/// A place in a history: `final`, a stamp, stamp and origin, an entry, or a time.
+/// A position in a log: `final`, a stamp, stamp and origin, an entry, or a time.
 enum HistoryPosition: Hashable {
   case final
-  /// Those that it means: a time has many stamps, and a stamp many origins.
+  /// A range of keys, because a time has many stamps, and a stamp many origins.
   case keys(ClosedRange<OrderKey>)
   case entry(Dot)
 

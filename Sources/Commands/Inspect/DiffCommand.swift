@@ -5,32 +5,33 @@ import RialtoClient
 struct DiffCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "diff",
-    abstract: "Finds the first thing in which replicas differ: checkpoint, entry or fill, level, order.",
+    abstract: "Find the first difference between replicas: checkpoint, entry, fill, level or order.",
     discussion: """
-      A and B are addresses of running nodes or data directories. With --cluster, A is one node of a cluster, and \
-      every other one is compared with it.
+      A and B are addresses of running nodes, or data directories. With --cluster, A is one node, and every other node \
+      of its cluster is compared with it.
 
-      Only what is final on both sides is compared: that one is behind, or has entries that are not final yet, is no \
-      divergence.
+      Only history that is final on both sides is compared. A replica that lags, or has tentative entries, has not \
+      diverged.
 
-      Causes: missing, extra, altered, equivocation, same log, different book. Of a running node it is told as well \
-      what it has found by itself, and what became of it; of a log that was signed twice both versions are shown.
+      The report names one cause: missing, extra, altered, equivocation, or "same log, different book". For a running \
+      node it also lists the node's own findings and their state. For a log that was signed twice it shows both \
+      versions.
 
       Examples:
         rialto diff 127.0.0.1:7001 127.0.0.1:7002
         rialto diff 127.0.0.1:7001 --cluster
         rialto diff data/n1 backup/n1 --json
 
-      Exit codes: 0 equal; 1 divergent; 2 could not tell, also if with --cluster a member was not reached and no other \
-      one differs.
+      Exit codes: 0 equal; 1 divergent; 2 undetermined, which includes --cluster if a member was unreachable and no \
+      other differs.
       """)
 
   @Argument(help: ArgumentHelp("Addresses of nodes, or data directories.", valueName: "A B")) var replicas: [String]
   @Flag(help: "Compare every node of the cluster with the first.") var cluster = false
   @Flag(
     help: """
-      Work everything out from what is stored: finds what a running node has not \
-      noticed yet, and takes longer the longer the history is.
+      Recompute everything from stored data. Finds corruption that a running node has not \
+      noticed yet; the time grows with the history.
       """)
   var deep = false
   @Option(help: "Member list of the cluster, if a directory has none and its view never changed.") var genesis: String?
@@ -77,7 +78,7 @@ struct DiffCommand: AsyncParsableCommand {
   ) async throws -> (found: [any ReplicaSource], missing: [Missing]) {
     guard cluster else { return ([try await names[1].open(genesis: genesis)], []) }
     guard let node = first as? NodeSource else {
-      throw CommandError("--cluster asks a running node for the others", advice: "name one by its address")
+      throw CommandError("--cluster needs a running node to find the others", advice: "name one by its address")
     }
     var others: [any ReplicaSource] = []
     var missing: [Missing] = []
@@ -118,11 +119,11 @@ package struct Comparison {
     self.isDeep = isDeep
   }
 
-  /// - Throws: `CommandError` if a node ends the connection, as one does that begins anew from its log.
+  /// - Throws: `CommandError` if a node ends the connection, as it does when it rebuilds from its log.
   package func report() async throws -> DiffReport {
     var options = DivergenceSearch.Options()
     options.isDeep = isDeep
-    // What is damaged in an old part of a log, a search from the newest checkpoint on would not come across.
+    // A search from the newest checkpoint would miss damage in an older part of a log.
     let before = try await findings(left) + findings(right)
     options.suspects = before.filter { $0.finding.isOpen && $0.finding.isOfLog }.compactMap { Dot($0.finding.entry) }
     // A directory is behind a node that runs: what came since is applied to its book for the comparison.

@@ -3,7 +3,7 @@ import Inspect
 import RialtoClient
 
 package struct DiffReport {
-  /// Of each node, the newest ones.
+  /// How many of each node's newest findings are shown.
   static let findingsMax = 3
 
   /// A batch of a node's log that it has found to be damaged, and fetched again.
@@ -29,7 +29,7 @@ package struct DiffReport {
   package let milliseconds: Int
   package private(set) var findings: [(node: String, finding: NodeFinding)] = []
   private var damaged: [Damaged] = []
-  /// What was mended before the two were compared: a difference that is there now is another one.
+  /// Findings that were repaired before the comparison, and so cannot explain a present difference.
   private var past: [(node: String, number: UInt64)] = []
 
   init(divergence: Divergence, left: String, right: String, text: EntryText, milliseconds: Int) {
@@ -40,7 +40,7 @@ package struct DiffReport {
     self.milliseconds = milliseconds
   }
 
-  /// What the two have found by themselves. One that is not done with it is not equal to anybody.
+  /// Adds the nodes' own findings. A node with an open finding never counts as equal.
   /// - Parameter before: the same, from before they were compared.
   mutating func note(
     _ found: [(node: String, finding: NodeFinding)], _ damaged: [Damaged] = [],
@@ -63,7 +63,7 @@ package struct DiffReport {
 
   package var lines: [String] {
     var lines = [side(left, divergence.left), side(right, divergence.right), ""]
-    lines += section("alike up to", agreedText)
+    lines += section("equal up to", agreedText)
     if let differing = divergence.differing { lines += section("differs at", checkpointText(differing)) }
     if let entry = divergence.entry { lines += entryLines(entry) }
     if let fill = divergence.fill { lines += fillLines(fill) }
@@ -184,7 +184,7 @@ package struct DiffReport {
     lines += pair(batchText(difference.batches.left), batchText(difference.batches.right))
     if !difference.otherOrigins.isEmpty {
       let names = difference.otherOrigins.prefix(8).map { "\($0)" }.joined(separator: ", ")
-      lines += section("", "something else differs in the logs of the origins \(names)")
+      lines += section("", "the logs of origins \(names) differ too")
     }
     return lines
   }
@@ -215,15 +215,15 @@ package struct DiffReport {
     }
     let end = fork.log.end.map { end in
       end < fork.log.sequence
-        ? "a view has ended that log before it, at \(fork.log.origin)-\(end): neither version counts"
+        ? "a view ended that log earlier, at \(fork.log.origin)-\(end): neither version counts"
         : "a view has ended that log at \(fork.log.origin)-\(end): one version counts, the other is void"
     }
     lines += section(
       "what was done",
-      end ?? "nothing of that log is acknowledged from there on, until a view without \(author) ends it")
+      end ?? "no later entry of that log is acknowledged; a view without \(author) will end it")
     if divergence.verdict == .equal {
       lines += section(
-        "what to do", "find out why \(author) signed twice (two processes with one key, or a disk that was set back)")
+        "what to do", "find out why \(author) signed twice (two processes with one key, or a restored disk)")
     }
     return lines
   }
@@ -243,7 +243,7 @@ package struct DiffReport {
     let state =
       batch.unreadable != nil
       ? "damaged"
-      : !batch.isLinked ? "not what its hash was made of" : batch.isSigned ? "signed" : "not what was signed"
+      : !batch.isLinked ? "does not match its hash" : batch.isSigned ? "signed" : "not what was signed"
     return
       "\(stored.firstSequence)…\(stored.lastSequence), hash \(stored.hash.description.prefix(16)), "
       + "signature \(Array(stored.sealed.signature.bytes.prefix(8)).hex): \(state)"
@@ -274,7 +274,7 @@ package struct DiffReport {
     if difference.otherOrders > 0 || difference.otherLevels > 0 {
       lines += section(
         "",
-        "besides it \(difference.otherOrders.counted("order")) of this level and "
+        "also different: \(difference.otherOrders.counted("order")) of this level and "
           + difference.otherLevels.counted("other level"))
     }
     return lines
@@ -310,7 +310,7 @@ package struct DiffReport {
     case .equal: return nil
     case .undetermined:
       return divergence.left.cluster == divergence.right.cluster
-        ? "compare again, both while they run or both when they are stopped; rialto verify DIR judges a directory alone"
+        ? "compare again with both running or both stopped; rialto verify DIR checks one directory"
         : "name two replicas of one cluster"
     case .divergent: break
     }
@@ -321,7 +321,7 @@ package struct DiffReport {
     let whose = culprit ?? ""
     switch divergence.cause {
     case .missing where culprit != nil && !isCulpritRunning:
-      // No repair restores the end of a log: the file cannot say what else the node had vouched for there.
+      // No repair restores the end of a log: the file cannot say what else the node had acknowledged there.
       return """
         the log of \(whose) is wrong. Start its node: it fetches what it lacks. Entries that are missing before the
         end of a log can also be restored while the node is stopped:
@@ -330,37 +330,37 @@ package struct DiffReport {
     case .missing, .altered, .extra:
       guard culprit != nil else { return nil }
       return """
-        the log of \(whose) is wrong. A running node fetches what it lacks again; repair a stopped one by:
+        the log of \(whose) is wrong. A running node fetches the correct entries; repair a stopped one with:
         rialto verify DIR --repair --from HOST:PORT
         """
     case .equivocation:
       let named = findings.compactMap { $0.finding.isOpen ? $0.finding.member : nil }.last
       let author = culprit ?? named?.printable ?? "the author"
       return """
-        \(author) has signed two histories. Running nodes decide on one of them, and continue without \(author)
+        \(author) has signed two histories. Running nodes pick one of them and continue without \(author)
         under that name: compare again in a few seconds. Find out why it signed twice (two processes with one key,
-        or a disk that was restored from a backup). Of stopped nodes, keep both files and give \(author) a new key
+        or a disk that was restored from a backup). For stopped nodes, keep both files and give \(author) a new key
         """
     case .sameLog where culprit == nil:
       return """
         compare both with a third node (rialto diff --cluster). The one that differs from the majority rebuilds its
-        book by itself while it runs; repair a stopped one by: rialto verify DIR --repair
+        book by itself while it runs; repair a stopped one with: rialto verify DIR --repair
         """
     case .sameLog:
       return isCulpritRunning
-        ? "\(whose) finds it by itself within seconds, serves nothing from then on, and rebuilds its book"
-        : "the log of \(whose) is right, but its book or tables are not. Repair them by:\nrialto verify DIR --repair"
+        ? "\(whose) detects it within seconds, stops serving and rebuilds its book"
+        : "the log of \(whose) is right, but its book or tables are not. Repair them with:\nrialto verify DIR --repair"
     case .onlyLag, nil: return nil
     }
   }
 
   private var fillAdvice: String {
     let culprit = culprit?.printable
-    let whose = "the table fills of \(culprit ?? "one of the two") is wrong, their logs are alike."
+    let whose = "the fills table of \(culprit ?? "one of the two") is wrong; the logs are equal."
     return isCulpritRunning
-      ? "\(whose) \(culprit ?? "That one") finds it\nby itself within seconds, "
-        + "serves nothing from then on, and rebuilds it"
-      : "\(whose) Rebuild it by:\nrialto verify DIR --repair"
+      ? "\(whose) \(culprit ?? "That one") detects it\nwithin seconds, "
+        + "stops serving and rebuilds it"
+      : "\(whose) Rebuild it with:\nrialto verify DIR --repair"
   }
 }
 

@@ -3,9 +3,9 @@ import Inspect
 import Primitives
 import RialtoClient
 
-/// Orders that were cut off with the end of their node's log: void there, and sent again or rejected.
+/// Orders that a view change cut off their node's log. They are void there, and were resubmitted or rejected.
 extension ExplainCommand {
-  /// What the nodes together know of such an entry.
+  /// The nodes' combined knowledge of a void entry.
   struct VoidHistory {
     var dot: Dot
     var author = ""
@@ -41,7 +41,7 @@ extension ExplainCommand {
     }
   }
 
-  /// Asks one node, and then the others for what it does not know: what was cut off, its author alone may have had.
+  /// Asks one node, then its peers for the rest: only the author may have had the entry.
   /// - Returns: nil if no log was ended before it.
   func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> VoidHistory? {
     guard case .past(let told?) = try await source.ask(.past(dot)) else { return nil }
@@ -75,7 +75,7 @@ extension ExplainCommand {
     }
     let view = past.view.map { "since view \($0)" } ?? "since an earlier view"
     lines.append(
-      "void           \(view): it has ended the log of \(author) (member \(past.dot.origin)) at "
+      "void           \(view), which ended the log of \(author) (member \(past.dot.origin)) at "
         + "\(Dot(origin: past.dot.origin, sequence: past.end))")
     lines.append("then           " + (past.again.map { "sent again as \($0), which counts" } ?? past.reason ?? ""))
     return lines

@@ -6,28 +6,28 @@ import RialtoClient
 struct ExplainCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "explain",
-    abstract: "Tells the life of an order: where it entered, who brought it to whom, when it was final, its fills.",
+    abstract: "Trace an order: where it entered, how it spread, when it became final, and its fills.",
     discussion: """
-      ORDER is the order's dot (2-1234), or its client order id with --account. Every node of the cluster that can be \
-      reached is asked when the order came to it; nodes remember that for an hour, and not over a restart.
+      ORDER is an order id (2-1234), or a client order id with --account. Every reachable node is asked when it \
+      received the order. Nodes remember this for an hour, and forget it at a restart.
 
-      An order that a view has cut off with the end of its node's log is told of with both its entries: the one that \
-      is void, and the one as which its node has sent it again; or why it was rejected.
+      If a view change cut the order off its node's log, the report shows the void entry, followed by the resubmitted \
+      entry or the reason for the rejection.
 
       Examples:
         rialto explain 2-1234 --to 127.0.0.1:7001
         rialto explain my-order-7 --account 3 --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 told; 1 no such order; 2 could not (no node was reached).
+      Exit codes: 0 shown; 1 no such order; 2 error (no node answered).
       """)
 
-  @Argument(help: "Dot of the order, or its client order id.") var order: String
+  @Argument(help: "Order id, or client order id.") var order: String
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions
 
   func validate() throws {
     guard !order.isEmpty else {
-      throw ValidationError("ORDER is empty: give an order's dot, such as 2-1234, or its client order id")
+      throw ValidationError("ORDER is empty: give an order id, such as 2-1234, or a client order id")
     }
   }
 
@@ -35,11 +35,11 @@ struct ExplainCommand: AsyncParsableCommand {
     var dot: Dot
     var batch: Divergence.CheckedBatch
     var entry: Entry
-    var fate: OrderOutcome?
+    var outcome: OrderOutcome?
     var traces: [EntryTrace] = []
     /// If its author has signed the log twice, at the order or before it.
     var fork: Divergence.Fork?
-    /// If it stood in a log before that was ended before it.
+    /// Set if the order was first in a log that a view change cut off.
     var past: VoidHistory?
   }
 
@@ -54,7 +54,7 @@ struct ExplainCommand: AsyncParsableCommand {
     )
     if case .unavailable(let reason) = place { throw CommandError(reason) }
     guard case .overview(let overview) = state, case .batch(var stored) = place
-    else { throw CommandError("\(client.welcome.nodeName) does not say where it has the order") }
+    else { throw CommandError("\(client.welcome.nodeName) did not return the order's batch") }
     let fork = try await fork(source, dot, overview.cluster)
     var text = EntryText([])
     if case .instruments(let named) = try await source.ask(.instruments) { text = EntryText(named) }
@@ -80,7 +80,7 @@ struct ExplainCommand: AsyncParsableCommand {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
     var lifecycle = Lifecycle(dot: now, batch: batch, entry: entry)
-    if case .fate(let fate) = try await source.ask(.fate(now)) { lifecycle.fate = fate }
+    if case .fate(let outcome) = try await source.ask(.fate(now)) { lifecycle.outcome = outcome }
     lifecycle.traces = try await traces(source, now, entry.stamp)
     lifecycle.fork = fork
     if past == nil, case .command(.order(let order)) = entry.payload, !order.firstDot.isNone {
@@ -146,8 +146,8 @@ struct ExplainCommand: AsyncParsableCommand {
     if let dot = Dot(order) { return dot }
     guard let id = ClientOrderID(order) else {
       throw CommandError(
-        "'\(order)' is neither a dot nor a client order id",
-        advice: "a dot is origin-sequence, an id has at most \(Limits.clientOrderIDBytesMax) bytes")
+        "'\(order)' is neither an order id nor a client order id",
+        advice: "an order id is origin-sequence; a client order id has at most \(Limits.clientOrderIDBytesMax) bytes")
     }
     return try await ask(for: .client(id), at: client).order?.dot
   }
@@ -186,7 +186,7 @@ struct ExplainCommand: AsyncParsableCommand {
   private static func source(_ trace: EntryTrace, author: String) -> String {
     guard trace.source.isEmpty, trace.arrivedMilliseconds != nil else { return trace.source }
     // No register names a node that only follows.
-    return trace.name == author ? "a client" : "a node that follows"
+    return trace.name == author ? "a client" : "an observer"
   }
 
   private static func lines(_ lifecycle: Lifecycle, _ text: EntryText) -> [String] {
@@ -206,14 +206,14 @@ struct ExplainCommand: AsyncParsableCommand {
     for trace in lifecycle.traces {
       let taken = trace.rollbacks.isEmpty ? "-" : "\(trace.rollbacks.count)×"
       table.add([
-        trace.name, trace.arrivedMilliseconds.map(time) ?? (trace.isHeld ? "not known any more" : "not yet"),
+        trace.name, trace.arrivedMilliseconds.map(time) ?? (trace.isHeld ? "forgotten" : "not yet"),
         source(trace, author: stored.name),
         trace.isFinal ? trace.finalMilliseconds.map(time) ?? "yes" : "tentative", taken,
       ])
     }
     lines += table.lines
     if lifecycle.traces.contains(where: { $0.isHeld && $0.arrivedMilliseconds == nil }) {
-      lines.append("               (nodes remember that for an hour, and not over a restart)")
+      lines.append("               (nodes remember arrival times for an hour, and forget them at a restart)")
     }
     for trace in lifecycle.traces {
       for rollback in trace.rollbacks {
@@ -223,33 +223,36 @@ struct ExplainCommand: AsyncParsableCommand {
       }
     }
     lines.append("")
-    guard let fate = lifecycle.fate else {
+    guard let outcome = lifecycle.outcome else {
       let isOrder = if case .command(.order) = lifecycle.entry.payload { true } else { false }
-      lines.append(isOrder ? "not final yet: nothing is in the tables" : "not an order: the tables have no fate of it")
+      lines.append(
+        isOrder ? "not final yet: nothing is in the tables" : "not an order, so the tables have no status for it")
       return lines
     }
     lines.append(
-      "now            \(statusText(fate)); changed last by \(fate.changedBy), \(EntryText.time(fate.changedStamp))")
-    if fate.triggeredStamp != .zero { lines.append("triggered      \(EntryText.time(fate.triggeredStamp))") }
-    for attested in fate.fills {
+      "now            \(statusText(outcome)); last changed by \(outcome.changedBy), "
+        + EntryText.time(outcome.changedStamp)
+    )
+    if outcome.triggeredStamp != .zero { lines.append("triggered      \(EntryText.time(outcome.triggeredStamp))") }
+    for attested in outcome.fills {
       lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
       lines.append(
         "               "
           + (attested.attestation.map { "published as \($0), \(EntryText.time(attested.attestedStamp))" }
-            ?? "not published yet, or not kept any more"))
+            ?? "not published yet, or no longer kept"))
     }
-    if fate.fillsTotal > UInt64(fate.fills.count) {
-      lines.append("               and \((fate.fillsTotal - UInt64(fate.fills.count)).grouped) more")
+    if outcome.fillsTotal > UInt64(outcome.fills.count) {
+      lines.append("               and \((outcome.fillsTotal - UInt64(outcome.fills.count)).grouped) more")
     }
     return lines
   }
 
-  private static func statusText(_ fate: OrderOutcome) -> String {
-    switch fate.status {
-    case .pending, .open, .filled, .expired: "\(fate.status)"
+  private static func statusText(_ outcome: OrderOutcome) -> String {
+    switch outcome.status {
+    case .pending, .open, .filled, .expired: "\(outcome.status)"
     case .partiallyFilled: "partially filled"
-    case .cancelled: "cancelled\(CancelReason(rawValue: fate.reason).map { " (\($0))" } ?? "")"
-    case .rejected: "rejected\(RejectReason(rawValue: fate.reason).map { " (\($0))" } ?? "")"
+    case .cancelled: "cancelled\(CancelReason(rawValue: outcome.reason).map { " (\($0))" } ?? "")"
+    case .rejected: "rejected\(RejectReason(rawValue: outcome.reason).map { " (\($0))" } ?? "")"
     }
   }
 
@@ -263,12 +266,12 @@ struct ExplainCommand: AsyncParsableCommand {
       "order": lifecycle.dot.description, "entry": text.text(lifecycle.entry), "entered_at": stored.name,
       "stamp": lifecycle.entry.stamp.description, "batch": batch, "before": lifecycle.past.map { json($0, text) },
       "signed_twice": lifecycle.fork.map { json($0, lifecycle.dot, text) }, "nodes": lifecycle.traces.map(json),
-      "status": lifecycle.fate.map(statusText),
+      "status": lifecycle.outcome.map(statusText),
     ])
-    guard let fate = lifecycle.fate else { return line }
+    guard let outcome = lifecycle.outcome else { return line }
     line.add(present: [
-      "open_lots": fate.openLots, "filled_lots": fate.filledLots, "fills_total": fate.fillsTotal,
-      "fills": fate.fills.map(json),
+      "open_lots": outcome.openLots, "filled_lots": outcome.filledLots, "fills_total": outcome.fillsTotal,
+      "fills": outcome.fills.map(json),
     ])
     return line
   }

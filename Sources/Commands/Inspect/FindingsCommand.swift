@@ -3,15 +3,15 @@ import RialtoClient
 
 struct FindingsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "findings", abstract: "Shows what nodes have found to be wrong, and what became of it.",
+    commandName: "findings", abstract: "Show the corruption that nodes have detected, and whether it is repaired.",
     discussion: """
-      With --cluster, every node that the given ones know of is asked, too.
+      With --cluster, all peers of the given nodes are asked too.
 
       Examples:
         rialto findings --to 127.0.0.1:7001
         rialto findings --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 nothing is open; 1 something is, or a node was not reached; 2 could not (none was reached).
+      Exit codes: 0 no finding is open; 1 a finding is open, or a node was unreachable; 2 error (no node answered).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -70,6 +70,6 @@ extension NodeFinding {
     return "\(side.symbol) \(side.side) \(side.price), open \(side.openLots) lots, filled \(side.filledLots) lots"
   }
 
-  /// Of the stored log, not of the book.
+  /// Whether the finding concerns the stored log rather than the book.
   var isOfLog: Bool { cause == "log_damage" }
 }

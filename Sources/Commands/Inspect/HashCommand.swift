@@ -6,18 +6,19 @@ import RialtoClient
 struct HashCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "hash",
-    abstract: "Shows the hashes of log, book and fills at the newest checkpoint that all nodes have.",
+    abstract: "Compare the hashes of log, book and fills across nodes.",
     discussion: """
-      The hashes are those of the newest checkpoint that every asked node has closed, so they can be compared while \
-      orders come. `chain` is of the checkpoint and all before it; `log` and `fills` are of its one second, and `book` \
-      of the book at its end. A node that differs from most is marked ✗, one that does not have the checkpoint -; \
-      `rialto diff` says in what.
+      The hashes come from the newest checkpoint that all asked nodes have closed, so they are comparable under load. \
+      `chain` covers this checkpoint and all earlier ones, `log` and `fills` cover its one second, and `book` is the \
+      book at its end. ✗ marks a node that differs from the majority, and - a node that lacks the checkpoint. \
+      `rialto diff` finds the difference.
 
       Examples:
         rialto hash --cluster --to 127.0.0.1:7001
         rialto hash --to 127.0.0.1:7001,127.0.0.1:7002 --json
 
-      Exit codes: 0 all were reached and agree; 1 not so; 2 could not (none was reached, or they are of two clusters).
+      Exit codes: 0 all nodes answered and agree; 1 otherwise; 2 error (no node answered, or they belong to two \
+      clusters).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -106,9 +107,9 @@ struct HashCommand: AsyncParsableCommand {
       let names = unsound.map { "\($0.overview.name) is \($0.health)" }
       return "✗ \(names.joined(separator: ", ")) and serves nothing: see rialto findings"
     }
-    if common == 0 { return "no checkpoint that all have yet" }
+    if common == 0 { return "no common checkpoint yet" }
     if !wrong.isEmpty {
-      return "✗ \(wrong.joined(separator: ", ")) differs from most at checkpoint \(common): see rialto diff"
+      return "✗ \(wrong.joined(separator: ", ")) differs from the majority at checkpoint \(common): see rialto diff"
     }
     if !lacking.isEmpty {
       return "\(lacking.joined(separator: ", ")) does not have checkpoint \(common): see rialto diff"

@@ -6,11 +6,11 @@ import RialtoClient
 struct LogCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "log",
-    abstract: "Prints the entries of a node's log in key order.",
+    abstract: "Print the entries of a node's log in key order.",
     discussion: """
-      PLACE is a node's data directory, whether the node runs or not, or the address of a running node. Columns: key \
-      (stamp@origin), entry, its author, what it says. A place in the log is 'final', a stamp (1795287243123.4), \
-      stamp@origin, an entry (2-1841) or a time (2026-11-21T22:19:07Z); both ends are included.
+      PLACE is the data directory of a running or stopped node, or the address of a running one. The columns are key \
+      (stamp@origin), entry, author and content. --from and --to are inclusive, and take 'final', a stamp \
+      (1795287243123.4), stamp@origin, an entry (2-1841) or a time (2026-11-21T22:19:07Z).
 
       Examples:
         rialto log n1 --limit 20
@@ -18,24 +18,24 @@ struct LogCommand: AsyncParsableCommand {
         rialto log 127.0.0.1:7001 --batches
         rialto log n1 --json | head
 
-      Exit codes: 0 printed; 1 printed, but a part is damaged; 2 could not.
+      Exit codes: 0 printed; 1 printed, but part of the log is damaged; 2 error.
       """)
 
   @Argument(help: "Data directory of a node, or host:port of a running one.", completion: .directory) var place: String
-  @Option(help: ArgumentHelp("First entry.", valueName: "place")) var from: String?
-  @Option(help: ArgumentHelp("Last entry.", valueName: "place")) var to: String?
-  @Option(help: "Only the log of this origin: its place in the register, or a name, which means its newest.")
+  @Option(help: ArgumentHelp("First entry.", valueName: "position")) var from: String?
+  @Option(help: ArgumentHelp("Last entry.", valueName: "position")) var to: String?
+  @Option(help: "Only the log of this origin: its index, or a node's name (its newest origin).")
   var origin: String?
-  @Option(help: "At most so many lines.") var limit: Int?
+  @Option(help: "Print at most this many lines.") var limit: Int?
   @Flag(help: "Print batches rather than entries.") var batches = false
   @Option(help: "Member list of the cluster. (default: genesis.json in the directory or above it)") var genesis: String?
-  @Flag(help: "Print one JSON object a line.") var json = false
+  @Flag(help: "Print one JSON object per line.") var json = false
 
   func validate() throws {
     guard limit ?? 1 >= 1 else { throw ValidationError("--limit must be at least 1.") }
     for (name, text) in [("--from", from), ("--to", to)] {
       guard let text, HistoryPosition(text) == nil else { continue }
-      throw ValidationError("\(name) \(text) is no place in a log: \(HistoryPosition.advice).")
+      throw ValidationError("\(name) \(text) is not a position in a log: \(HistoryPosition.advice).")
     }
   }
 
@@ -123,9 +123,9 @@ struct LogCommand: AsyncParsableCommand {
     throw CommandError("--from \(from) comes after --to \(to): nothing lies between them", advice: "swap them")
   }
 
-  private static let originAdvice = "give a member's name, or its place in the register, from 0 on"
+  private static let originAdvice = "give a member's name, or an origin's index, counted from 0"
 
-  /// Who has written which log, by place in the register; empty if that is not known.
+  /// The author of each log, by origin index; an empty name if it is unknown.
   private func names(_ source: NodeSource, _ status: NodeStatus) async throws -> [String] {
     var names = Array(repeating: "", count: status.vector.count)
     for (origin, name) in [(status.origin, status.name)] + status.peers.map({ (Optional($0.origin), $0.name) }) {

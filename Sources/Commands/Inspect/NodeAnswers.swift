@@ -24,13 +24,13 @@ struct NodeAnswers<Row> {
       .max { $0.status.view < $1.status.view }
     return missing.map { node in
       if nodes.contains(where: { $0.status.name == node.name && $0.status.isObserver != true }) {
-        return "\(node.name) runs, but the others have dropped it; it joins again once it reaches them"
+        return "\(node.name) runs, but the others have dropped it; it rejoins once it reaches them"
       }
       let place = node.address.isEmpty ? "" : " (\(node.address))"
       guard let member, !member.status.members.contains(node.name) else {
         return "\(node.name)\(place) is down or cut off: start it, or repair the network"
       }
-      return "\(node.name)\(place) is down or cut off: start it, or, if it is gone for good, run `rialto leave "
+      return "\(node.name)\(place) is down or cut off: start it, or, if it will never return, run `rialto leave "
         + "\(node.name.quotedForShell) --to \(member.address)`"
     }
   }

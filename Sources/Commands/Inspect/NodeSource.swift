@@ -57,12 +57,12 @@ package struct NodeSource: ReplicaSource {
     }
   }
 
-  /// Who ends a connection in the middle of a comparison has a reason that will pass.
+  /// Treats a disconnect during a comparison as transient.
   private func explained(_ error: ClientError) -> any Error {
     switch error {
     case .connectionLost, .goodbye, .closed, .timedOut:
       CommandError(
-        "\(label) ended the connection while it was compared",
+        "\(label) closed the connection during the comparison",
         advice: "A node does that while it rebuilds its book or tables: try again in a second.")
     case .connectFailed, .connectTimedOut, .refused, .requestRefused, .void, .protocolViolation, .tooManyWaiting,
       .cancelled:
@@ -92,7 +92,7 @@ enum SourceName: Hashable {
     case .directory(let path):
       guard access(path, F_OK) == 0 || errno != ENOENT else {
         throw CommandError(
-          "there is no directory \(path)",
+          "there is not a directory \(path)",
           advice: "name a running node by its address (host:port), or a stopped one by its data directory")
       }
       return try DirectorySource(
@@ -113,7 +113,7 @@ extension RialtoClient {
       for batch in batches {
         let header = try BatchHeader(canonicalBytes: batch.bytes)
         guard header.lastSequence >= next else {
-          throw CommandError("the batches of \(welcome.nodeName) do not ascend")
+          throw CommandError("the batches of \(welcome.nodeName) are out of order")
         }
         next = header.lastSequence + 1
         try body(batch.sealed)

@@ -11,35 +11,34 @@ import Workloads
 struct VerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify",
-    abstract: "Checks a node's file: log, signatures, checkpoints, snapshots and derived tables.",
+    abstract: "Check a node's file: log, signatures, checkpoints, snapshots and derived tables.",
     discussion: """
-      DIR is a node's data directory. Nothing in it is changed, and its node may run. Every batch is checked by itself \
-      and in its chain; then the history is derived again from the log, and held against what the file says of it. The \
-      derived tables are rewritten beside it, into a temporary directory as large as they are.
+      DIR is a node's data directory. The check changes nothing in it, so the node may be running. It verifies every \
+      batch and its hash chain, replays the log, and compares the result with the file. It rebuilds the derived tables \
+      in a temporary directory, which needs as much space as they do.
 
-      With --repair the node must not run. Batches that are damaged or missing are fetched from running nodes; they \
-      are believed only if the chain and their author's signature say that they are right. What was there is kept \
-      aside, in the table void_log. Derived tables are rewritten, damaged snapshots dropped. Then all is checked \
-      again. A file with damaged pages is rewritten from what can be read; it stays beside the new one, as \
-      node.sqlite.damaged.
+      --repair needs a stopped node. It fetches damaged or missing batches from running nodes, and accepts them only \
+      if the hash chain and the author's signature match. Replaced rows are kept in the table void_log. It then \
+      rebuilds the derived tables, drops damaged snapshots and checks everything again. A file with damaged pages is \
+      rewritten from its readable parts; the old file stays as node.sqlite.damaged.
 
       Examples:
         rialto verify n1
         rialto verify n1 --json
         rialto verify n1 --repair --from 127.0.0.1:7002,127.0.0.1:7003
 
-      Exit codes: 0 sound (with --repair: sound now); 1 damaged; 2 could not tell.
+      Exit codes: 0 sound (with --repair: sound now); 1 damaged; 2 undetermined.
       """)
 
   @Argument(help: "Data directory of a node.", completion: .directory) var directory: String
   @Option(help: "Member list of the cluster. (default: genesis.json in DIR or above it)") var genesis: String?
-  @Flag(help: "Repair what can be repaired; the node must not run.") var repair = false
+  @Flag(help: "Repair the file where possible; the node must be stopped.") var repair = false
   @Option(
     help: ArgumentHelp(
-      "With --repair: running nodes, several with commas between them. (default: those of the background cluster that "
+      "With --repair: running nodes, separated by commas. (default: those of the background cluster that "
         + "DIR is in)", valueName: "host:port"))
   var from: AddressList?
-  @Option(help: "Damages of a kind that are listed; all are counted.") var list = 20
+  @Option(help: "Maximum number of problems to list per kind; all are counted.") var list = 20
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   func validate() throws {
@@ -64,7 +63,7 @@ struct VerifyCommand: AsyncParsableCommand {
         (file, report) = try look(options)
         file?.store.close()
       }
-      if let cluster = file?.cluster, !report.isSound { done += try await mend(report, of: cluster, options) }
+      if let cluster = file?.cluster, !report.isSound { done += try await repairFile(report, of: cluster, options) }
       (file, report) = try look(options)
       if !json {
         Output.result("")
@@ -77,7 +76,7 @@ struct VerifyCommand: AsyncParsableCommand {
     if !report.isSound { throw ExitCode.notGood }
   }
 
-  /// Whose file it is, by what lies beside it: its own word may be lost.
+  /// The file's owner according to the key and member list beside it. The file's own record may be lost.
   private func owner(_ genesis: Genesis?) -> StoreIdentity? {
     guard let genesis, let key = try? KeyFile.load(directory + "/key") else { return nil }
     return StoreIdentity(cluster: genesis.clusterID, node: key.publicKey.nodeID)
@@ -113,7 +112,7 @@ struct VerifyCommand: AsyncParsableCommand {
     return ((try? cluster.running()) ?? []).compactMap { Address($0.address) }
   }
 
-  private func mend(
+  private func repairFile(
     _ report: VerificationReport, of cluster: Hash256, _ options: Verification.Options
   ) async throws -> [String] {
     var repair = try Repair(directory, genesis: try DataDirectory.genesis(genesis, near: directory))
@@ -127,7 +126,7 @@ struct VerifyCommand: AsyncParsableCommand {
         do {
           try await client.eachBatch(of: origin, from: first, through: last) { found.append($0) }
         } catch {
-          Output.note("\(address) does not help with origin \(origin), \(first)–\(last): \(error)")
+          Output.note("\(address) did not supply origin \(origin), \(first)–\(last): \(error)")
         }
         if !found.isEmpty { answers.append((address.description, found)) }
       }
@@ -176,8 +175,8 @@ struct VerifyCommand: AsyncParsableCommand {
     let log = [counts.batches.counted("batch"), counts.entries.counted("entry"), counts.bytes.byteText]
     table.add(["log", log.joined(separator: ", ")])
     table.add(["signatures", counts.signatures.grouped])
-    if counts.setAside > 0 { table.add(["kept aside", counts.setAside.counted("batch")]) }
-    table.add(["derived again", "\(counts.replayed.counted("entry")), \(counts.fills.counted("fill"))"])
+    if counts.setAside > 0 { table.add(["set aside", counts.setAside.counted("batch")]) }
+    table.add(["replayed", "\(counts.replayed.counted("entry")), \(counts.fills.counted("fill"))"])
     table.add(["checkpoints", "\(counts.checkpoints.grouped), \(counts.attestations.counted("attestation"))"])
     table.add(["snapshots", counts.snapshots.grouped])
     table.add(["table rows", counts.rows.grouped])
@@ -193,12 +192,12 @@ struct VerifyCommand: AsyncParsableCommand {
 
   private func advice(_ report: VerificationReport) -> String {
     if report.entriesLost > 0 {
-      return "to mend it, start its node: the log has lost \(report.entriesLost.counted("entry")) at its end, and "
-        + "other nodes send them again"
+      return "to repair it, start its node: the log has lost \(report.entriesLost.counted("entry")) at its end, and "
+        + "other nodes will resend them"
     }
     // Only what follows from the log can be rebuilt from this file alone.
     let from = report.damages.contains { $0.origin != nil || $0.kind == .pages } ? " --from HOST:PORT" : ""
-    return "to mend it, while its node is stopped: rialto verify \(directory) --repair\(from)"
+    return "to repair it, stop its node and run: rialto verify \(directory) --repair\(from)"
   }
 
   private func line(

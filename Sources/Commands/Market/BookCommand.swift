@@ -3,7 +3,7 @@ import RialtoClient
 
 struct BookCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "book", abstract: "Shows the best levels of an instrument's book.",
+    commandName: "book", abstract: "Show the best levels of an instrument's book.",
     discussion: """
       Examples:
         rialto book --to 127.0.0.1:7001
@@ -11,13 +11,13 @@ struct BookCommand: AsyncParsableCommand {
         rialto book --final --to 127.0.0.1:7001
         rialto book --at-least 1795287243123.4 --wait 2s --to 127.0.0.1:7001
 
-      Without --final or --at-least it is the book as the node has it now: its newest orders are tentative.
+      Without --final or --at-least, this is the node's current book, whose newest orders are tentative.
 
-      Exit codes: 0 shown; 2 could not.
+      Exit codes: 0 shown; 2 error.
       """)
 
-  @Argument(help: "Instrument; may be left out if there is only one.") var symbol: String?
-  @Option(help: "Levels a side.") var depth = 10
+  @Argument(help: "Instrument; optional if there is only one.") var symbol: String?
+  @Option(help: "Levels per side.") var depth = 10
   @OptionGroup var read: ReadOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions

@@ -3,12 +3,12 @@ import RialtoClient
 
 struct InstrumentCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "instrument", abstract: "Define an instrument, or list those that are defined.",
+    commandName: "instrument", abstract: "Define or list instruments.",
     subcommands: [Define.self, List.self])
 
   struct Define: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "define", abstract: "Define an instrument; the first definition of a symbol stays.",
+      commandName: "define", abstract: "Define an instrument; the first definition of a symbol wins.",
       discussion: "Example:\n  rialto instrument define ETH-USD --tick 0.01 --lot 0.0001 --to 127.0.0.1:7001")
     @Argument(help: "1 to 16 of A-Z 0-9 - . _ /") var symbol: String
     @Option(help: "Size of one price step, in the quote currency.") var tick = "0.01"
@@ -25,7 +25,7 @@ struct InstrumentCommand: AsyncParsableCommand {
       await client.close()
       Output.result(json ? record.json.text : record.line)
       if record.instrument != wanted {
-        Output.note("\(wanted.symbol) was defined before, otherwise; that stays")
+        Output.note("\(wanted.symbol) is already defined differently; the first definition stays")
         throw ExitCode.notGood
       }
     }

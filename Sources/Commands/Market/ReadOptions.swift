@@ -12,11 +12,11 @@ extension Stamp: ExpressibleByArgument {
 }
 
 struct ReadOptions: ParsableArguments {
-  @Flag(help: "Show only what is final: no node will ever take it back.") var final = false
-  @Flag(help: "Show what is applied, also what may still be rolled back.") var tentative = false
+  @Flag(help: "Show only final state, which is never rolled back.") var final = false
+  @Flag(help: "Show the current state, which may still be rolled back.") var tentative = false
   @Option(
     help: ArgumentHelp(
-      "Show what is final, once everything up to this stamp is; 'place --json' prints the stamp of an order.",
+      "Wait until this stamp is final, then show final state; 'place --json' prints an order's stamp.",
       valueName: "stamp"))
   var atLeast: Stamp?
   @Option(help: ArgumentHelp("With --at-least: how long to wait for it.", valueName: "time"), transform: TimeSpan.wait)
@@ -53,8 +53,9 @@ extension TimeSpan {
     if let span = TimeSpan(argument: text) { return span }
     let (number, unit) = (text.prefix { $0.isNumber }, text.drop { $0.isNumber })
     if !number.isEmpty, number.allSatisfy({ $0 == "0" }), ["", "ms", "s", "m", "h", "d"].contains(unit) {
-      throw ValidationError("Nobody waits for no time: leave the option out, or give a time such as 500ms or 2s.")
+      throw ValidationError(
+        "The wait must be above zero: leave the option out, or give a duration such as 500ms or 2s.")
     }
-    throw ValidationError("'\(text)' is no time: give a number and a unit, such as 500ms, 2s or 1m.")
+    throw ValidationError("'\(text)' is not a duration: give a number and a unit, such as 500ms, 2s or 1m.")
   }
 }

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// What to say where a symbol is missing or misspelt: a few names, however many instruments there are.
+/// Advice for a missing or misspelt symbol: a few names, however many instruments there are.
 enum SymbolAdvice {
   /// So many instruments are all named.
   private static let listedMax = 6

@@ -3,20 +3,20 @@ import RialtoClient
 
 struct TradesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "trades", abstract: "Shows the newest trades, the newest first.",
+    commandName: "trades", abstract: "Show recent trades, newest first.",
     discussion: """
       Examples:
         rialto trades --to 127.0.0.1:7001
         rialto trades BTC-USD --count 100 --to 127.0.0.1:7001 --json
         rialto trades --tentative --to 127.0.0.1:7001
 
-      Without --tentative they are final.
+      Without --tentative, only final trades are shown.
 
-      Exit codes: 0 shown; 2 could not.
+      Exit codes: 0 shown; 2 error.
       """)
 
   @Argument(help: "Instrument; all if left out.") var symbol: String?
-  @Option(help: "How many.") var count = 20
+  @Option(help: "Number of trades to show.") var count = 20
   @OptionGroup var read: ReadOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions

@@ -5,12 +5,12 @@ import Gossip
 package struct GossipOptions: ParsableArguments {
   package init() {}
 
-  @Option(help: "Links that a node chooses to pass batches on over; where it covers the members, authors push to all.")
+  @Option(help: "Peers that a node forwards batches to; if that covers all members, authors push to all.")
   package var fanout = 3
-  @Option(help: "Milliseconds between two digests with a random peer.") package var roundMilliseconds: UInt64 = 100
-  @Option(help: "Milliseconds that payloads wait for others to the same peer; 0 sends each at once.")
+  @Option(help: "Milliseconds between digest exchanges with a random peer.") package var roundMilliseconds: UInt64 = 100
+  @Option(help: "Milliseconds to collect payloads for one peer; 0 sends each at once.")
   package var pushMilliseconds: UInt64 = 0
-  @Option(help: "Milliseconds that announcements wait for others to the same peer.")
+  @Option(help: "Milliseconds to collect announcements for one peer.")
   package var announceMilliseconds: UInt64 = 50
 
   package func validate() throws {

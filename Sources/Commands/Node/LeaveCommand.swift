@@ -4,25 +4,25 @@ import Server
 
 struct LeaveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "leave", abstract: "Make a node leave its cluster, and end it; its files stay.",
+    commandName: "leave", abstract: "Remove a node from its cluster and stop it; its files stay.",
     discussion: """
-      A node that is only stopped stays a member: the others keep its place, and it takes it again when it is back. \
-      This command gives the place up. What the node took becomes final first, then the others continue without it. \
-      Started again, it joins as a new member.
+      A node that is only stopped stays a member, and resumes its place when it returns. This command ends the \
+      membership. The node's orders become final first; then the others continue without it. If you start it again, it \
+      joins as a new member.
 
-      A node that is down cannot ask for itself, and `rialto status` names it as missing. If it is gone for good, give \
-      its name and the address of any member.
+      A node that is down cannot leave by itself, and `rialto status` lists it as missing. If it will never return, \
+      give its name and the address of any member.
 
       Examples:
         rialto leave --to 127.0.0.1:7003
         rialto leave n3 --to 127.0.0.1:7001
 
-      Exit codes: 0 it has left; 1 it was not let go and stays a member; 2 could not.
+      Exit codes: 0 it has left; 1 the cluster did not release it, so it stays a member; 2 error.
       """)
 
-  @Argument(help: "Name of a node that is down for good. (default: the node at --to leaves)") var name: String?
+  @Argument(help: "Name of a node that is permanently down. (default: the node at --to leaves)") var name: String?
   @Option(
-    help: ArgumentHelp("Address of the node that is to leave; with a name, of any member.", valueName: "host:port"))
+    help: ArgumentHelp("Address of the leaving node or, with a name, of any member.", valueName: "host:port"))
   var to: String
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -63,8 +63,8 @@ package enum LeaveRequest {
       if refusal.code == .notReady { return refusal }
       guard refusal.code == .unsupported else { throw error }
       throw CommandError(
-        "\(client.welcome.nodeName) runs an earlier version, which keeps no record of nodes that left",
-        advice: "Ask a member that is upgraded.")
+        "\(client.welcome.nodeName) runs an earlier version, which does not record that a node has left",
+        advice: "Ask an upgraded member.")
     }
   }
 

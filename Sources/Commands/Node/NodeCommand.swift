@@ -8,20 +8,20 @@ import Server
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "node",
-    abstract: "Run one node: listen, join its cluster, take orders.",
+    abstract: "Run one node: listen, join its cluster and accept orders.",
     discussion: """
-      A node needs the member list of its cluster (`rialto genesis`), its own key (made at the first start) and, \
-      unless it is the only one, the address of any other member; it finds the rest by itself. One that is not in the \
-      list joins as a new member, under the name that --name gives it. With the line that `rialto invite` prints, \
-      --join is all that a new node needs, and a secure cluster takes no other.
+      A node needs its cluster's member list (`rialto genesis`), its own key (created at the first start) and, unless \
+      it is alone, the address of one other member; it discovers the rest. A node that is not in the list joins as a \
+      new member, named by --name. With an invitation from `rialto invite`, a new node needs only --join. A secure \
+      cluster admits new nodes by invitation only.
 
-      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop it at once. It stays a member: the others continue without it after \
-      half a second or so, and it takes its place again when it is back. After `nohup` it ignores SIGHUP. A service \
-      manager that asks for it (`Type=notify`) is told when the node listens and has read its log.
+      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the node at once. It stays a member: the others continue without it \
+      after about half a second, and it resumes its place when it returns. Under `nohup` it ignores SIGHUP. With \
+      systemd's `Type=notify` it reports ready once it listens and has read its log.
 
-      A node that listens on all addresses of its host (0.0.0.0 or [::]) tells each of the others the one under which \
-      that sees it. Where they have to dial something else, say so with --advertise: behind a router, or a port that a \
-      container maps.
+      A node that listens on all addresses (0.0.0.0 or [::]) advertises to each peer the address at which that peer \
+      sees it. If peers must dial another address, for example behind a router or a container's port mapping, give \
+      --advertise.
 
       Examples:
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001
@@ -35,48 +35,49 @@ struct NodeCommand: AsyncParsableCommand {
 
   @Option(help: "Directory of the node's file, key and log.") var data: String
   @Option(help: "Member list of the cluster. (default: genesis.json in the data directory)") var genesis: String?
-  @Option(help: "The node's secret key; made if there is none. (default: key in the data directory)") var key: String?
+  @Option(help: "The node's secret key; created if missing. (default: key in the data directory)") var key: String?
   @Option(
     help: """
-      Under which to join, if the member list does not name this node. (default: the directory's name, and a part of \
-      the key if another member has that)
+      Name to join under, if this node is not in the member list. (default: the directory's name, plus part of \
+      the key if that name is taken)
       """)
   var name: String?
-  @Flag(help: "Only follow: hold everything, serve reads, never become a member.") var observe = false
+  @Flag(help: "Run as an observer: replicate everything and serve reads, but never become a member.") var observe =
+    false
   @Option(
     help: """
-      Where to listen, on all addresses of a name; port 0 lets the system pick. (default: 127.0.0.1:0, or 0.0.0.0:0 if \
-      it was invited by other hosts)
+      Where to listen; a host name means all its addresses, port 0 any free port. (default: 127.0.0.1:0, or \
+      0.0.0.0:0 if invited from another host)
       """)
   var listen: String?
   @Option(
     help: ArgumentHelp(
-      "The line from `rialto invite`, a file with it, or - for stdin. Later starts do not need it.", valueName: "line"))
+      "An invitation from `rialto invite`, a file with one, or - for stdin. Needed only once.", valueName: "line"))
   var join: String?
   @OptionGroup var access: AccessOptions
-  @Option(help: "What others should dial, if it is not an address of this host.") var advertise: String?
+  @Option(help: "Address that peers should dial, if it is not an address of this host.") var advertise: String?
   @Option(
     name: .customLong("peer"),
-    help: "Address of another member; may be repeated, one is enough. All addresses of a name are tried.")
+    help: "Address of another member; one is enough, more may be given. All addresses of a host name are tried.")
   var peers: [String] = []
   @Option(
     help: ArgumentHelp(
-      "Serve the live page, metrics, HTTP and WebSocket there; port 0 lets the system pick.", valueName: "host:port"))
+      "Serve the live page, metrics, HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
   var http: String?
   @OptionGroup(title: "HTTP and WebSocket") var gateway: GatewayOptions
   @OptionGroup var gossip: GossipOptions
-  @Option(name: .customLong("snapshot"), help: "Time from one snapshot to the next; the same for all nodes.")
+  @Option(name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.")
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
-  @Option(help: "Time in which the whole book in memory is checked against its hashes; 0s for never.")
+  @Option(help: "Time for one full check of the book in memory against its hashes.")
   var scrubInterval = TimeSpan(milliseconds: 10_000)
-  @Option(help: "Entries of each origin to keep below the older of two snapshots. (default: all)") var retain: UInt64?
+  @Option(help: "Entries per origin to keep from before the older of two snapshots. (default: all)") var retain: UInt64?
   @Option(help: "Join from a snapshot rather than fetch more entries than this.") var joinEntries: UInt64 = 10_000_000
-  @Option(help: "Least level that is logged, on stderr: trace, debug, info, notice, warning, error or critical.")
+  @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
-  @Option(help: "Seed of the node's random choices. (default: drawn)") var seed: UInt64?
+  @Option(help: "Seed of the node's random choices. (default: random)") var seed: UInt64?
   @OptionGroup var trading: SelfTradingOptions
   @Flag(help: "Print one line of JSON on stdout once the node listens.") var json = false
-  @Flag(help: "Part of a cluster to try things with: takes injected faults, such as partitions, from any client.")
+  @Flag(help: "Run as a demo node, which accepts injected faults, such as partitions, from any client.")
   var demo = false
   /// The directory of the local cluster that has started this node, for the buttons of its page.
   @Option(help: .hidden) var clusterDir: String?
@@ -94,7 +95,7 @@ struct NodeCommand: AsyncParsableCommand {
       throw ValidationError("--snapshot must be whole seconds, such as 60s")
     }
     guard http != nil || gateway.isEmpty else {
-      throw ValidationError("the options for HTTP and WebSocket need --http")
+      throw ValidationError("the HTTP and WebSocket options require --http")
     }
   }
 
@@ -173,7 +174,7 @@ struct NodeCommand: AsyncParsableCommand {
       try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
     } catch {
       throw CommandError(
-        "the data directory \(data) cannot be made: \(error.localizedDescription)", advice: "Choose another --data.")
+        "cannot create the data directory \(data): \(error.localizedDescription)", advice: "Choose another --data.")
     }
     let files = NodeDirectory(path: data)
     let members = try invitation?.introduction.genesis ?? GenesisFile.load(genesis ?? files.genesisPath)
@@ -212,7 +213,7 @@ struct NodeCommand: AsyncParsableCommand {
     configuration.scrubMicroseconds = scrubInterval.milliseconds * 1_000
     configuration.retainedEntries = retain
     if dieAt != nil, !demo {
-      throw CommandError("--die-at is for nodes of a cluster to try things with: --demo")
+      throw CommandError("--die-at requires --demo")
     }
     configuration.diesAt = dieAt
     gossip.apply(to: &configuration.gossip)
@@ -220,8 +221,8 @@ struct NodeCommand: AsyncParsableCommand {
       let address = try Address.listening(advertise, option: "--advertise")
       guard HostReach(host: address.host) != .nowhere else {
         throw CommandError(
-          "--advertise \(advertise) leads nowhere: one listens on such an address, and nobody can dial it",
-          advice: "Give the address under which other hosts reach this one.")
+          "--advertise \(advertise) is a wildcard address, which peers cannot dial",
+          advice: "Give the address at which other hosts reach this one.")
       }
       configuration.advertise = address
     }
@@ -231,7 +232,7 @@ struct NodeCommand: AsyncParsableCommand {
   private static func dialable(_ text: String, of option: String) throws -> Address {
     let address = try Address.listening(text, option: option)
     guard address.port > 0 else {
-      throw CommandError("\(option) \(text) has no port", advice: "Give the one on which that node listens.")
+      throw CommandError("\(option) \(text) has no port", advice: "Give the port that the node listens on.")
     }
     return address
   }
@@ -264,7 +265,8 @@ struct NodeCommand: AsyncParsableCommand {
 }
 
 struct SelfTradingOptions: ParsableArguments {
-  @Option(help: "Trade by itself and print each order and fill; 'random' is the only flow.") var flow: String?
+  @Option(help: "Place orders automatically and print each order and fill; 'random' is the only flow.") var flow:
+    String?
   @Option(help: "With --flow: time between two orders, such as 5s or 200ms.") var every = TimeSpan(milliseconds: 5_000)
   @Option(help: "With --flow: the instrument to trade; defined if the cluster has none of that name.")
   var symbol = "BTC-USD"
@@ -296,7 +298,7 @@ package struct TimeSpan: ExpressibleByArgument, Hashable, CustomStringConvertibl
   package var defaultValueDescription: String { description }
 }
 
-/// Notices that whoever started this process is gone: its end of stdin is closed.
+/// Detects that the parent process has exited: its end of stdin closes.
 enum StdinWatch {
   static func onEnd(_ body: @escaping @Sendable () -> Void) {
     Thread.detachNewThread {

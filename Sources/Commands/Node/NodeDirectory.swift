@@ -8,7 +8,7 @@ package struct RunningNode: Codable, Hashable {
   package var pid: Int32
   /// Where it answers HTTP and WebSocket; nil if it does not.
   package var http: String?
-  /// Was made or ended while the process stood still: it is told when it is resumed.
+  /// A partition that began or ended while the process was paused. It is delivered on resume.
   var missedPartition: PartitionPlan?
 }
 
@@ -32,7 +32,7 @@ package struct NodeDirectory {
 
   package func removeRunning() { try? FileManager.default.removeItem(atPath: runningPath) }
 
-  /// Of the process that runs now; nil if there is none.
+  /// The record of the running process; nil if there is none.
   ///
   /// The file may be older than that process, and its number somebody else's by now; a copy of the directory names the
   /// node of the original. What counts is whether the process has this directory's lock open.
@@ -53,7 +53,7 @@ package struct NodeDirectory {
   /// Whether any process works on the node's files: one that does not listen yet, too.
   package var isInUse: Bool { Store.isInUse(directory: path) }
 
-  /// Of the process that runs now, after it has begun to listen.
+  /// The record of the running process, once it listens.
   ///
   /// A command that was killed may have started it a moment ago.
   package func runningSoon() async throws -> RunningNode? {

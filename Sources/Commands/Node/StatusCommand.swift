@@ -3,16 +3,16 @@ import RialtoClient
 
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "status", abstract: "Shows the state of nodes, and whether they agree.",
+    commandName: "status", abstract: "Show the state of nodes, and whether they agree.",
     discussion: """
-      With --cluster, every node that the given ones know of is asked, too.
+      With --cluster, all peers of the given nodes are asked too.
 
       Examples:
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 if all nodes were reached, none is missing, orders become final at every member, and nodes with \
-      the same entries have the same book; 1 otherwise; 2 if no node was reached, or they belong to two clusters.
+      Exit codes: 0 all nodes answered, none is missing, orders become final at every member, and nodes with the same \
+      entries have the same book; 1 otherwise; 2 error (no node answered, or they belong to two clusters).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false

@@ -3,19 +3,19 @@ import RialtoClient
 
 struct OrderAmendCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "amend", abstract: "Changes the price or the quantity of an order.",
+    commandName: "amend", abstract: "Change the price or the quantity of an order.",
     discussion: """
-      The quantity is the new total, with what has traded. An order that only gets smaller keeps its place in the \
-      queue; any other change takes it to the end of one, and it may trade. With no more than has traded it is \
-      cancelled.
+      The quantity is the new total, including the filled part. An order that only shrinks keeps its place in the \
+      queue. After any other change it moves to the back of a queue, and may trade. If the new total does not exceed \
+      the filled part, the order is cancelled.
 
       Examples:
         rialto order amend 2-1841 --quantity 0.4 --to 127.0.0.1:7001
         rialto order amend --client-id my-order-7 --price 64100 \\
           --to 127.0.0.1:7001
 
-      Exit codes: 0 changed; 1 rejected (it had ended, or is not known) or refused, or not final in time with \
-      --wait-final; 2 could not.
+      Exit codes: 0 amended; 1 rejected (the order had ended, or is unknown), refused, or not final in time with \
+      --wait-final; 2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
@@ -52,18 +52,19 @@ struct OrderAmendCommand: AsyncParsableCommand {
 
 struct OrderCancelAllCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cancel-all", abstract: "Takes all orders of the account out of the book.",
+    commandName: "cancel-all", abstract: "Cancel all orders of the account.",
     discussion: """
-      Also stops that wait. Orders that other nodes take at the same time may come after it and stay.
+      Waiting stops are cancelled too. Orders that other nodes accept at the same moment may rank later, and then \
+      stay.
 
       Examples:
         rialto order cancel-all --to 127.0.0.1:7001
         rialto order cancel-all BTC-USD --account 7 --to 127.0.0.1:7001
 
-      Exit codes: 0 done; 1 refused, or not final in time with --wait-final; 2 could not.
+      Exit codes: 0 done; 1 refused, or not final in time with --wait-final; 2 error.
       """)
 
-  @Argument(help: "Only in this instrument.") var symbol: String?
+  @Argument(help: "Cancel only the orders in this instrument.") var symbol: String?
   @OptionGroup var submission: SubmissionOptions
 
   func run() async throws {

@@ -4,7 +4,7 @@ import RialtoClient
 
 struct OrderCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "order", abstract: "Places, changes, cancels and shows orders.",
+    commandName: "order", abstract: "Place, amend, cancel and show orders.",
     subcommands: [
       OrderPlaceCommand.self, OrderCancelCommand.self, OrderAmendCommand.self, OrderCancelAllCommand.self,
       OrderShowCommand.self,
@@ -43,8 +43,8 @@ extension TimeInForce: ExpressibleByArgument {
   private var meaning: String {
     switch self {
     case .goodTillCancel: "rests until it is filled or cancelled"
-    case .immediateOrCancel: "what does not trade at once is cancelled"
-    case .fillOrKill: "trades whole at once, or not at all"
+    case .immediateOrCancel: "any part that does not trade at once is cancelled"
+    case .fillOrKill: "fills completely at once, or not at all"
     case .goodTillDate: "rests until --expire at the latest"
     }
   }
@@ -111,14 +111,15 @@ struct OrderReferenceOptions: ParsableArguments {
     case (nil, let id?):
       return .client(try parseClientID(id))
     case (_?, _?):
-      throw CommandError("an order id and --client-id were given", advice: "name the order by one of them")
+      throw CommandError("both an order id and --client-id were given", advice: "name the order by one of them")
     }
   }
 }
 
 func parseClientID(_ text: String) throws -> ClientOrderID {
   guard let id = ClientOrderID(text), !id.isNone else {
-    throw CommandError("'\(text)' is no client order id", advice: "use 1 to \(Limits.clientOrderIDBytesMax) bytes")
+    throw CommandError(
+      "'\(text)' is not a valid client order id", advice: "use 1 to \(Limits.clientOrderIDBytesMax) bytes")
   }
   return id
 }
@@ -127,22 +128,22 @@ func parseClientID(_ text: String) throws -> ClientOrderID {
 
 struct OrderCancelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cancel", abstract: "Takes an order out of the book.",
+    commandName: "cancel", abstract: "Cancel an order.",
     discussion: """
-      Only the account that placed an order may cancel it. A cancel may overtake its order on the way to a node. So a \
-      node also takes the cancel of an order id that it does not know, and cancels the order if it arrives. Of a \
-      client order id it does so with --in-advance only: another order may get that id.
+      Only the account that placed an order may cancel it. A cancel can reach a node before its order does. So a node \
+      accepts a cancel for an unknown order id, and cancels the order when it arrives. For an unknown client order id \
+      this needs --in-advance, because a later order may reuse the id.
 
       Examples:
         rialto order cancel 2-1841 --to 127.0.0.1:7001
         rialto order cancel --client-id my-order-7 --to 127.0.0.1:7001
 
-      Exit codes: 0 cancelled, or not known yet and cancelled if it arrives; 1 rejected (it had ended) or refused, no \
-      order with this client order id, or not final in time with --wait-final; 2 could not.
+      Exit codes: 0 cancelled, or will be cancelled on arrival; 1 rejected (the order had ended), refused, unknown \
+      client order id, or not final in time with --wait-final; 2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
-  @Flag(help: "Also if the node does not know the client order id yet: the order is cancelled if it arrives.")
+  @Flag(help: "If the client order id is still unknown, cancel the order when it arrives.")
   var inAdvance = false
   @OptionGroup var submission: SubmissionOptions
 
@@ -151,7 +152,7 @@ struct OrderCancelCommand: AsyncParsableCommand {
     let client = try await submission.nodes.connectToAny()
     var answer = try await ask(for: reference, at: client)
     if answer.order == nil, !inAdvance, case .client = reference {
-      // An id may be used for another order: nothing is to wait for that one.
+      // A later order may reuse the id, so leave no cancel waiting for it.
       throw answer.explained()
     }
     // With its stamp, so that the cancel comes after the order everywhere.
@@ -177,7 +178,7 @@ struct OrderAnswer {
   var order: OrderDetail?
   var text = ""
 
-  func explained() -> ExitCode { .notGood("\(text); see --account, or ask the node that took it") }
+  func explained() -> ExitCode { .notGood("\(text); check --account, or ask the node that accepted it") }
 }
 
 func ask(
@@ -195,7 +196,7 @@ func ask(
 
 struct OrderShowCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Shows an order with its fills, or all open orders of the account.",
+    commandName: "show", abstract: "Show an order with its fills, or all open orders of the account.",
     discussion: """
       Examples:
         rialto order show 2-1841 --to 127.0.0.1:7001
@@ -203,7 +204,7 @@ struct OrderShowCommand: AsyncParsableCommand {
         rialto order show --to 127.0.0.1:7001
         rialto order show 2-1841 --at-least 1795287243123.4 --to 127.0.0.1:7002
 
-      Exit codes: 0 shown; 1 there is no such order; 2 could not.
+      Exit codes: 0 shown; 1 no such order; 2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions

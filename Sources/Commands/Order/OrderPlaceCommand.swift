@@ -5,15 +5,15 @@ import RialtoClient
 
 struct OrderPlaceCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "place", abstract: "Places an order and tells what became of it at once.",
+    commandName: "place", abstract: "Place an order and print its immediate result.",
     discussion: """
-      Prices and quantities are decimals on the instrument's grid; nothing is rounded.
+      Prices and quantities are decimals and must be multiples of the instrument's tick and lot; nothing is rounded.
 
-      A --stop waits, unseen, until a trade reaches its price: then it enters as a market order (--market) or with its \
-      limit price (--price). --display shows only that much of the quantity at a time. --expire takes a duration \
-      (500ms, 30s, 5m, 12h, 7d), which counts from when the node takes the order, or a time (2026-11-21T18:00:00Z) by \
-      the cluster's clocks. --post-only is rejected if it would trade at once. --stp says what happens when it would \
-      trade with an order of the same account.
+      A --stop order stays hidden until a trade reaches its stop price. It then enters as a market order (--market) or \
+      a limit order (--price). --display shows only part of the quantity at a time. --expire takes a duration (500ms, \
+      30s, 5m, 12h, 7d), counted from when the node accepts the order, or a time (2026-11-21T18:00:00Z) on the \
+      cluster's clock. A --post-only order is rejected if it would trade at once. --stp decides what happens if the \
+      order would trade with another order of the same account.
 
       Examples:
         rialto order place buy 0.5 BTC-USD --price 64250.25 --to 127.0.0.1:7001
@@ -27,24 +27,25 @@ struct OrderPlaceCommand: AsyncParsableCommand {
         rialto order place buy 1 --price 64000 --wait-final 2s \\
           --to 127.0.0.1:7001
 
-      What is told is tentative unless it says final: an order with an earlier place in the total order may still come \
-      from another node. --wait-final waits until nothing can change it any more.
+      The result is tentative unless it says final: an order that ranks earlier in the total order may still arrive \
+      from another node. --wait-final waits until the result can no longer change.
 
-      Exit codes: 0 taken; 1 rejected or refused, or not final in time with --wait-final; 2 could not.
+      Exit codes: 0 accepted; 1 rejected, refused, or not final in time with --wait-final; 2 error.
       """)
 
   @Argument(help: "buy or sell.") var side: Side
   @Argument(help: "How much, in units of the base currency.") var quantity: String
-  @Argument(help: "Instrument; may be left out if there is only one.") var symbol: String?
+  @Argument(help: "Instrument; optional if there is only one.") var symbol: String?
   @Option(help: "Limit price, in units of the quote currency.") var price: String?
-  @Flag(help: "A market order; what the book cannot give is cancelled.") var market = false
-  @Option(help: "Wait until a trade reaches this price.") var stop: String?
+  @Flag(help: "Place a market order; any unfilled part is cancelled.") var market = false
+  @Option(help: "Stop price: wait until a trade reaches it.") var stop: String?
   @Option(help: "Time in force. (default: gtc; ioc with --market; gtd with --expire)") var tif: TimeInForce?
-  @Option(help: ArgumentHelp("When the order leaves by itself.", valueName: "duration or time")) var expire: String?
-  @Option(help: "Show only so much of the quantity at a time.") var display: String?
+  @Option(help: ArgumentHelp("When the order expires.", valueName: "duration or time")) var expire: String?
+  @Option(help: "Iceberg order: show at most this quantity at a time.") var display: String?
   @Flag(help: "Reject the order if it would trade at once.") var postOnly = false
-  @Option(help: "When it would trade with an order of the same account. (default: none)") var stp: SelfTradePrevention?
-  @Option(help: "Your own id for the order; it takes effect once, however often it is sent.") var clientID: String?
+  @Option(help: "Self-trade prevention mode. (default: none)") var stp: SelfTradePrevention?
+  @Option(help: "Your own id for the order; the order takes effect once, however often it is sent.") var clientID:
+    String?
   @OptionGroup var submission: SubmissionOptions
 
   func validate() throws {
@@ -62,14 +63,14 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     if let flaw { throw ValidationError(flaw) }
   }
 
-  /// What holds if `--tif` is left out.
+  /// `--tif`, or its default for this kind of order.
   private var timeInForce: TimeInForce {
     if let tif { return tif }
     if expire != nil { return .goodTillDate }
     return market && stop == nil ? .immediateOrCancel : .goodTillCancel
   }
 
-  /// What does not go together, and what to do about it: the book would reject it with less advice.
+  /// The message for an invalid combination of options. The book would reject it with less advice.
   private var flaw: String? {
     let rests = timeInForce == .goodTillCancel || timeInForce == .goodTillDate
     if market, stop == nil, rests {
@@ -93,14 +94,14 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     // This machine's clock may show anything.
     let clock = expire == nil && id.isNone ? NodeClock.machine : try await client.clock()
     if case .at? = expire.flatMap({ Expiry($0) }), let difference = ClockDifference.words(clock) {
-      Output.note("\(difference); --expire goes by the cluster's")
+      Output.note("\(difference); --expire uses the cluster's clock")
     }
     let now = clock.nowMilliseconds
     var order = try order(record, account: client.account, nowMilliseconds: now)
     order.clientOrderID = id
     if !id.isNone {
       order.clientTimeMilliseconds = now
-      // Sent again, it is the same order: it leaves when it would have left. Of an older one the id is free.
+      // A retry must keep the first order's expiry to count as the same order. An old order's id is free again.
       if case .after? = expire.flatMap({ Expiry($0) }),
         let first = (try? await ask(for: .client(id), at: client))?.order, first.expiry != .zero,
         first.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > order.clientTimeMilliseconds
@@ -176,7 +177,7 @@ struct OrderPlaceCommand: AsyncParsableCommand {
   }
 }
 
-/// When an order leaves by itself, as people write it.
+/// When an order expires, as given on the command line.
 enum Expiry: Hashable {
   case after(milliseconds: UInt64)
   case at(milliseconds: UInt64)

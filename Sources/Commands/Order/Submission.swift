@@ -10,10 +10,10 @@ func fillLines(_ fills: [OrderFill], _ instrument: Instrument?) -> [JSONLine] {
   }
 }
 
-/// Of commands that submit something: to whom, how long to wait, and how to tell what became of it.
+/// Options of the commands that submit an entry: the nodes, how long to wait, and the output format.
 struct SubmissionOptions: ParsableArguments {
   @Option(
-    help: ArgumentHelp("Wait so long, such as 2s, for it to become final.", valueName: "time"),
+    help: ArgumentHelp("Wait up to this long, such as 2s, for the result to become final.", valueName: "time"),
     transform: TimeSpan.wait)
   var waitFinal: TimeSpan?
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -39,11 +39,11 @@ struct SubmissionOptions: ParsableArguments {
   }
 }
 
-/// What a node answered to one command, and what it said of it right after, or until it was final.
+/// A node's answer to one command, with the updates that followed it.
 struct Submission {
   var dot: Dot
   var stamp: Stamp
-  /// The first word beyond pending, or the last one before the wait was over; nil if none came in time.
+  /// The first update beyond pending, or the last one before the wait ended; nil if none came in time.
   var update: OrderUpdate?
   var fills: [OrderFill] = []
   /// The connection ended before enough was said.
@@ -53,7 +53,7 @@ struct Submission {
 
   private static let updateMillisecondsMax = 2_000
 
-  /// - Parameter wait: how long to wait for a final word; nil is content with the first one.
+  /// - Parameter wait: how long to wait for a final update; with nil, the first update is enough.
   static func submit(
     _ command: Command, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
   ) async throws -> Submission {
@@ -100,7 +100,7 @@ struct Submission {
 
   var isFinal: Bool { update?.flags.contains(.final) ?? false }
 
-  /// Whether somebody waited in vain for a final word.
+  /// Whether the wait for a final update timed out.
   func isLate(_ wait: TimeSpan?) -> Bool { wait != nil && !isFinal }
 
   var finalityWord: String { isFinal ? "final" : "tentative" }
@@ -109,13 +109,13 @@ struct Submission {
     guard let wait, isLate(wait) else { return }
     if isCutOff {
       Output.errorLine(
-        "the connection to the node was lost while waiting: the order is taken and may become final; "
+        "the connection to the node was lost while waiting: the order was accepted and may become final; "
           + "ask any node for it with `rialto order show`")
       return
     }
     Output.errorLine(
-      "not final after \(wait): it is taken and may become final later; "
-        + "see `rialto status` whether a majority of the members is connected")
+      "not final after \(wait): it was accepted and may become final later; "
+        + "check with `rialto status` that a majority of the members is connected")
   }
 
   /// The order that this one only repeats: same client order id, same content.

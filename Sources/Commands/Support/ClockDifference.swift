@@ -1,9 +1,9 @@
 import Inspect
 import RialtoClient
 
-/// What to say where two clocks differ and that matters.
+/// Messages about clock skew.
 enum ClockDifference {
-  /// Less than this nobody minds.
+  /// Smaller differences are not reported.
   private static let millisecondsMin: UInt64 = 1_000
 
   /// Nil if this machine's clock shows what the cluster's do.
@@ -23,9 +23,9 @@ enum ClockDifference {
     case .stale, .clientTimeAhead:
       let ahead = Int64(clamping: order.clientTimeMilliseconds) - Int64(stamp.milliseconds)
       return words("the clock that stamped the order's id", aheadMilliseconds: ahead)
-        + ": set it, then send the order again"
+        + ": correct it, then send the order again"
     case .invalidExpiry where order.expiry != .zero:
-      return "the order was to leave at \(EntryText.time(order.expiry)); its node took it at \(EntryText.time(stamp))"
+      return "it expired at \(EntryText.time(order.expiry)); its node received it at \(EntryText.time(stamp))"
     default: return nil
     }
   }

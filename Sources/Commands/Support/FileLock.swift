@@ -34,7 +34,7 @@ final class FileLock: @unchecked Sendable {
         hasWaited = true
         if let secondsMax, start.duration(to: .now) > .seconds(secondsMax) {
           throw CommandError(
-            "\(owner) has kept \(path) locked for \(secondsMax) s", advice: "Try again when it has ended.")
+            "\(owner) has kept \(path) locked for \(secondsMax) s", advice: "Retry when that process has finished.")
         }
         usleep(Self.askAgainMicroseconds)
       }
@@ -68,6 +68,6 @@ final class FileLock: @unchecked Sendable {
   }
 
   private static func failure(_ path: String) -> CommandError {
-    Files.failure("\(path) cannot be locked", advice: "Choose a directory that you may write to.")
+    Files.failure("\(path) cannot be locked", advice: "Choose a writable directory.")
   }
 }

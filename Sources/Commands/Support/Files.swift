@@ -142,7 +142,7 @@ package final class AtomicFile {
       if exists, descriptor >= 0 { fchmod(descriptor, status.st_mode & 0o777) }
     }
     guard descriptor >= 0 else {
-      throw Files.failure("cannot write \(path)", advice: "give a path in a folder that exists and may be written")
+      throw Files.failure("cannot write \(path)", advice: "give a path in an existing, writable folder")
     }
   }
 

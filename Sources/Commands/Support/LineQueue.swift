@@ -71,7 +71,8 @@ final class LineQueue: @unchecked Sendable {
       if code != 0 { droppedInAll += 1 }
       // The note stands where the lines are missing.
       guard droppedUntold > 0, byteCount <= Self.bytesMax / 2 else { return }
-      append(Array("warning: \(droppedUntold.counted("line")) dropped here: nothing read this output in time\n".utf8))
+      append(
+        Array("warning: \(droppedUntold.counted("line")) dropped here: the reader of this output was too slow\n".utf8))
       droppedUntold = 0
     }
   }

@@ -21,9 +21,9 @@ package struct AddressList: ExpressibleByArgument {
 package struct NodeOptions: ParsableArguments {
   package init() {}
 
-  @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   package var to: AddressList
-  @Option(help: "Account in whose name orders are placed and asked for; with RIALTO_KEY_FILE, that of its key.")
+  @Option(help: "Account to act for; with RIALTO_KEY_FILE, the key's account.")
   package var account = NodeConnector.ownAccount.value
 
   /// Connects to the first node that answers.
@@ -98,14 +98,14 @@ package enum NodeConnector {
     else { return }
     let names = [first, other].map { "\($0.client.welcome.nodeName) (\($0.address))" }
     throw CommandError(
-      "\(names[0]) and \(names[1]) are nodes of two clusters", advice: "give --to the nodes of one cluster only")
+      "\(names[0]) and \(names[1]) belong to different clusters", advice: "give --to the nodes of one cluster only")
   }
 
   /// Whether a flow has not too many accounts: each needs a connection to each node.
   package static func checked(_ accounts: [AccountID]) throws -> [AccountID] {
     guard accounts.count <= FlowDriver.accountsMax else {
       throw CommandError(
-        "the flow has \(accounts.count.grouped) accounts, and \(FlowDriver.accountsMax) may be sent at once",
+        "the flow has \(accounts.count.grouped) accounts, but the limit is \(FlowDriver.accountsMax)",
         advice: "split the file by account, or try it with `rialto replay`")
     }
     return accounts
@@ -196,7 +196,7 @@ package enum Instruments {
         return refusal?.code.isPassing == true ? nil : true
       }
       if let refusal {
-        throw CommandError("\(first.welcome.nodeName) does not define \(instrument.symbol): \(refusal)")
+        throw CommandError("\(first.welcome.nodeName) refused to define \(instrument.symbol): \(refusal)")
       }
     }
     // Two clients may define one symbol at once; the first in key order stays, so wait until all name the same.
@@ -207,7 +207,7 @@ package enum Instruments {
     if let agreed { return agreed }
     throw CommandError(
       "the nodes do not agree on \(instrument.symbol) after \(agreementSecondsMax) s",
-      advice: "see whether they are connected to each other: rialto status --cluster")
+      advice: "check that they are connected: rialto status --cluster")
   }
 
   private static func listings(of symbol: Symbol, at clients: [RialtoClient]) async throws -> [InstrumentRecord?] {
@@ -218,7 +218,7 @@ package enum Instruments {
     return found
   }
 
-  /// What is defined where nothing is: a tick of 0.01 and a lot of 0.00000001.
+  /// The default definition: a tick of 0.01 and a lot of 0.00000001.
   package static func standard(_ symbol: Symbol) throws -> Instrument {
     guard let tick = Increment(mantissa: 1, scale: 2), let lot = Increment(mantissa: 1, scale: 8) else {
       throw CommandError("the standard tick and lot are not valid")

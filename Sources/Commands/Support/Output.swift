@@ -54,7 +54,7 @@ package enum Output {
   /// How long a process that ends waits for the reader of each queue.
   private static let flushSeconds = 1.0
 
-  /// From here on no line waits for its reader: a node or a gateway must go on when nothing reads its log.
+  /// Makes output non-blocking from now on: a node or gateway must keep running when nothing reads its log.
   static func stopWaitingForReaders() {
     queues.withLock { $0 = $0 ?? (LineQueue(STDOUT_FILENO) { noteLostResult($0) }, LineQueue(STDERR_FILENO)) }
   }
@@ -62,7 +62,7 @@ package enum Output {
   /// Lines that were lost since `stopWaitingForReaders`.
   static var droppedLines: UInt64 { queues.withLock { $0.map { $0.results.dropped + $0.notes.dropped } ?? 0 } }
 
-  /// One line on stdout, at once. If it cannot be written, the command goes on, and ends with `ExitCode.couldNot`.
+  /// One line on stdout, at once. If it cannot be written, the command continues, and ends with `ExitCode.couldNot`.
   package static func result(_ line: String) { verbatim(line.printable) }
 
   /// As `result`, without escaping: for text that has colours or several lines, and that the caller has made safe.
@@ -129,7 +129,7 @@ package enum Output {
   }
 }
 
-/// What `work` throws is explained on stderr and becomes an exit code, as what a command's `run` throws does.
+/// Prints an error of `work` on stderr and turns it into an exit code, like an error of a command's `run`.
 package func explaining(_ work: () throws -> Void) throws {
   do { try work() } catch { throw ExitCode(explaining: error) }
 }

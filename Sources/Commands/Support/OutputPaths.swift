@@ -38,7 +38,7 @@ package enum OutputPaths {
         throw CommandError("\(other.option) and \(option) name the same file", advice: advice)
       }
       if belongsToNode(place.path), !(writesMemberList && place.path.hasSuffix("/" + memberList)) {
-        throw CommandError("\(option) \(path) would overwrite a file of a node, \(place.path)", advice: advice)
+        throw CommandError("\(option) \(path) would overwrite a node's file, \(place.path)", advice: advice)
       }
       written.append((option, place))
     }

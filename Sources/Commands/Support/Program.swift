@@ -3,7 +3,7 @@ import Foundation
 /// The project's two programs. Each starts the other.
 package enum Program: String {
   case rialto
-  /// Simulations, benchmarks, faults on purpose: what nobody needs who runs a node.
+  /// Simulations, benchmarks and injected faults, which operators do not need.
   case laboratory = "rialto-lab"
 
   /// This process's command line, for messages.
@@ -14,7 +14,7 @@ package enum Program: String {
   /// Where this process's program is.
   package static func ownPath() throws -> String {
     guard let path = Bundle.main.executablePath else {
-      throw CommandError("the path of this program cannot be found", advice: "Is /proc mounted?")
+      throw CommandError("cannot find the path of this program", advice: "Is /proc mounted?")
     }
     return path
   }
@@ -27,7 +27,7 @@ package enum Program: String {
     if FileManager.default.isExecutableFile(atPath: String(beside)) { return String(beside) }
     guard let path = Self.onPath(rawValue) else {
       throw CommandError(
-        "there is no program \(rawValue), neither beside \(own) nor on the PATH",
+        "cannot find the program \(rawValue) beside \(own) or on the PATH",
         advice: "In a checkout of Rialto, build it with: Scripts/build \(rawValue)")
     }
     return path

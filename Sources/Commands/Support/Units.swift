@@ -2,7 +2,7 @@ import RialtoClient
 
 /// Prices and quantities as people write them.
 ///
-/// Of an instrument that is not known they are ticks and lots, and say so: a number alone would pass for a price.
+/// For an unknown instrument they are ticks and lots, and say so: a number alone would pass for a price.
 extension Instrument? {
   package func price(_ ticks: Int64) -> String { self?.tick.decimal(ticks) ?? "\(ticks) ticks" }
   package func quantity(_ lots: Int64) -> String { self?.lot.decimal(lots) ?? "\(lots) lots" }

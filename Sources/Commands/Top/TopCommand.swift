@@ -7,34 +7,34 @@ import Workloads
 
 struct TopCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "top", abstract: "Watch a cluster and its market in the terminal, live.",
+    commandName: "top", abstract: "Watch a cluster and its market live in the terminal.",
     discussion: """
-      Shows every node with its lag of finality and its book hash as a colour, the book and the trades of one \
-      instrument, and what has happened to members and books. Without --to it watches the local cluster of `rialto \
-      cluster up`. When a node goes away, it continues with the others.
+      Shows every node with its finality lag and a colour for its book hash, the book and trades of one instrument, \
+      and recent cluster events. Without --to it watches the local cluster of `rialto cluster up`. If a node fails, it \
+      continues with the others.
 
       Keys: q quits; Tab and the arrow keys change the instrument. NO_COLOR turns colours off. Without a terminal it \
-      prints one picture, as with --once.
+      prints one screen, as with --once.
 
       Examples:
         rialto top
         rialto top ETH-USD --to 10.0.0.1:7001
         rialto top --once
 
-      Exit codes: 0 ended by you; with --once or --json, 0 if all nodes answer, are ready and agree, and 1 if not; 2 \
-      no node answered at the start, or they are of two clusters.
+      Exit codes: 0 you quit; with --once or --json, 0 if all nodes answer, are ready and agree, and 1 if not; 2 no \
+      node answered at the start, or they belong to two clusters.
       """)
 
   private static let frameMilliseconds = 500
 
   @Argument(help: "Instrument to begin with. (default: the first)") var symbol: String?
-  @Option(help: ArgumentHelp("Address of a node; several with commas between them.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList?
   @OptionGroup var place: ClusterCommand.DirectoryOption
-  @Flag(help: "Print one picture and end.") var once = false
-  @Flag(help: "Print the nodes as one JSON object on one line, and end.") var json = false
+  @Flag(help: "Print one screen and exit.") var once = false
+  @Flag(help: "Print the nodes as one JSON object on one line, and exit.") var json = false
 
-  /// What the person at the terminal has asked for.
+  /// The keys pressed so far.
   private final class UserInput: Sendable {
     let steps = Atomic(0)
     let isOver = Atomic(false)
@@ -56,7 +56,7 @@ struct TopCommand: AsyncParsableCommand {
       guard let to else { throw place.directory.nothingRuns }
       throw CommandError(
         "no node answers at \(to.addresses.map(\.description).joined(separator: ", "))",
-        advice: "Give the address that a node listens on for commands, not that of its page.")
+        advice: "Give a node's --listen address, not its HTTP address.")
     }
     if let symbol = self.symbol {
       _ = try await Instruments.find(symbol, at: try await NodeConnector.connect(to: address))

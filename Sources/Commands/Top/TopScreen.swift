@@ -93,7 +93,7 @@ struct TopScreen {
     if status.isFinalityStopped { return StyledText("no finality", .red) }
     if status.isOutOfService { return StyledText("not ready", .red) }
     if node.verdict == .behind { return StyledText("behind", .yellow) }
-    if !node.isMember { return StyledText("no member", .yellow) }
+    if !node.isMember { return StyledText("not a member", .yellow) }
     return StyledText(node.verdict == .agrees ? "agrees" : "up", .green)
   }
 
@@ -124,7 +124,7 @@ struct TopScreen {
     case .removed where isReplaced: nil
     case .added: "\(member) joined, in view \(event.view)"
     case .removed: "\(member) is out of the cluster, in view \(event.view)"
-    case .sealed: "the others went on without \(member)"
+    case .sealed: "the others continued without \(member)"
     case .gaveUp, .wedged, .entered, .joined: nil
     }
   }
