@@ -42,7 +42,7 @@ extension BuiltHistory {
     return Twin(twist: twist, directory: directory, key: keys[1], entry: entry, fill: kept.leftOut)
   }
 
-  /// Alters an order in the first batch that has one, and links the rest of its log anew; signatures stay.
+  /// Alters an order in the first batch that has one, and relinks the rest of its log. Signatures stay unchanged.
   private func altered(from start: Int, _ generator: inout SeededGenerator) throws -> ([Batch], Dot?) {
     var all = batches
     let sha = SHA256()

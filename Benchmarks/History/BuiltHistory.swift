@@ -25,7 +25,8 @@ public struct BuiltHistory: Sendable {
     /// Members publish fills and attest checkpoints. Without that nobody who runs on a history can be told that another
     /// one was meant.
     public var isPublished = true
-    /// Two of the three attest nothing for so many seconds, and then everything from the beginning, as who joins does.
+    /// Two of the three members attest nothing for this many seconds and then attest everything, as a joining node
+    /// does.
     public var lateSeconds: UInt64 = 0
 
     public init(
@@ -63,10 +64,10 @@ public struct BuiltHistory: Sendable {
     HashChain.start(cluster: cluster, origin: genesis.register[origin]!.origin, SHA256())
   }
 
-  /// Of the members' keys, in no order.
+  /// The seeds of the members' keys, in no particular order.
   private static let seeds = (1...3).map { [UInt8](repeating: UInt8($0), count: 32) }
 
-  /// Of a member's key, as a key file has it.
+  /// The seed of a member's key, as a key file stores it.
   public static func seed(of key: Ed25519) -> [UInt8]? {
     seeds.first { Ed25519(seed: $0)?.publicKey == key.publicKey }
   }
@@ -88,7 +89,7 @@ public struct BuiltHistory: Sendable {
     (checkpoints, fills) = (kept.checkpoints, kept.fills)
   }
 
-  /// What a replica derived.
+  /// The state that a replica derived.
   struct Kept {
     var checkpoints: CheckpointList
     var fills: UInt64

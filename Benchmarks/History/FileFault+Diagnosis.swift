@@ -4,7 +4,7 @@ import OrderBook
 import Primitives
 
 extension FileFault {
-  /// What a comparison should have said of this fault, with the damaged copy on the right, and did not.
+  /// Lists what a comparison got wrong about this fault. The damaged copy is on the right.
   /// - Returns: nil if it named the place and the cause.
   public func disagreement(with found: Divergence) -> String? {
     let second = stamp.map { Checkpoint.number(closing: $0) }

@@ -19,7 +19,7 @@ public struct FileFault: Hashable, Sendable {
     case mixedRun = "mixed-run"
     /// An entry is another one, and the chain was rebuilt over it; signatures are as they were.
     case alterEntry = "alter-entry"
-    /// As `alterEntry`, signed anew by the author's key.
+    /// Like `alterEntry`, but signed again with the author's key.
     case equivocate = "equivocate"
     /// A bit of what stands beside a batch's bytes: hash, signature, first stamp or last sequence.
     case bitflipColumn = "bitflip-column"
@@ -32,16 +32,16 @@ public struct FileFault: Hashable, Sendable {
   }
 
   public var kind: Kind
-  /// Of the batch concerned.
+  /// The affected batch.
   public var origin: OriginIndex?
   public var first: UInt64?
   public var last: UInt64?
-  /// Of the entry concerned; an order.
+  /// The affected entry, which is an order.
   public var entry: Dot?
   public var stamp: Stamp?
   public var order: Dot?
   public var fill: UInt64?
-  /// Of the snapshot or checkpoint concerned.
+  /// The number of the affected snapshot or checkpoint.
   public var number: UInt64?
   public var before: String?
   public var after: String?

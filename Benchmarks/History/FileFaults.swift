@@ -62,7 +62,7 @@ public struct FileFaults {
   private mutating func choose(
     _ accepts: (OriginIndex, _ isLast: Bool) -> Bool = { _, _ in true }
   ) throws -> LogRow {
-    // What is not final may be there in two versions for a while, and no file can say which is right.
+    // A batch that is not final may exist in two versions for a while, and no file can tell which is right.
     let final = Checkpoint.lastStamp(max(1, try store.checkpoints().last?.number ?? 1))
     let places = try store.batchPlaces()
     let fitting = places.indices.filter { index in
@@ -180,7 +180,7 @@ public struct FileFaults {
     return try alter(.equivocate, key: key)
   }
 
-  /// Alters an order, and makes the chain anew from there to the end of its log.
+  /// Alters an order, and relinks the chain from there to the end of its log.
   private mutating func alter(_ kind: FileFault.Kind, key: Ed25519?) throws -> FileFault {
     let owner = key.flatMap { file.decision?.value.register.index(of: $0.publicKey) }
     for _ in 0..<1_000 {
@@ -208,7 +208,7 @@ public struct FileFaults {
       let dot = Dot(origin: origin, sequence: batch.firstSequence + UInt64(place))
       var fault = fault(
         kind, row,
-        "entry \(dot) was \(was) and is \(now); \(rows.count) batches were linked anew"
+        "entry \(dot) was \(was) and is \(now); \(rows.count) batches were relinked"
           + (key == nil ? "" : " and signed by their author"))
       (fault.entry, fault.order, fault.stamp) = (dot, dot, batch.entries[place].stamp)
       (fault.before, fault.after) = (was, now)
@@ -217,7 +217,7 @@ public struct FileFaults {
     throw Inconclusive("there is no order to alter")
   }
 
-  // MARK: What follows from it
+  // MARK: Derived data
 
   private mutating func flipBook() throws -> FileFault {
     guard let info = store.snapshots.last else { throw Inconclusive("there is no snapshot to damage") }
@@ -247,7 +247,7 @@ public struct FileFaults {
         text:
           "order \(order.dot) in snapshot \(info.number) has \(after.openLots) open lots instead of \(order.openLots)")
     }
-    throw Inconclusive("no order of the newest snapshot could be damaged so that it can be read still")
+    throw Inconclusive("no order of the newest snapshot could be damaged and stay readable")
   }
 
   /// Where a snapshot has the open lots of an order; see `EngineFormat`.
@@ -333,7 +333,7 @@ public struct FileFaults {
         """)
       return FileFault(
         kind: .swapFills, stamp: min(one.stamp, other.stamp), fill: number,
-        text: "the fills \(number) and \(number + 1) stand in each other's place")
+        text: "the fills \(number) and \(number + 1) are swapped")
     }
     throw Inconclusive("all fills are alike")
   }

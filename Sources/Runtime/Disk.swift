@@ -3,10 +3,10 @@ import Gossip
 import Primitives
 import Replica
 
-/// What one commit writes: all of it, or nothing.
+/// The changes of one atomic commit.
 package struct DiskWrite: Sendable {
   package var batches: [Batch] = []
-  /// After the batches: here logs end for ever. What is stored beyond is kept aside.
+  /// Logs that are sealed after the batches are written. Rows beyond the end are set aside.
   package var ends: [(origin: OriginIndex, sequence: UInt64)] = []
   package var records: [(key: String, value: [UInt8])] = []
   package var checkpoints: CheckpointList?
@@ -23,7 +23,7 @@ package enum DiskProgress: Sendable {
   case failed
 }
 
-/// What a node keeps: logs, records, snapshots, and the history that follows from them.
+/// A node's storage: logs, records, snapshots, and the history derived from them.
 ///
 /// At a start, errors end the start. While a node runs, the disk deals with its own errors: an answer of nil or false
 /// says only that something was not done.
@@ -54,7 +54,7 @@ package protocol Disk: AnyObject {
     own: OriginIndex?, from bases: [LogBase], chainStart: (OriginIndex) -> Hash256,
     willCut: ([LogDamage]) throws -> Void, _ body: (Batch) throws -> Void
   ) throws -> RecoveryReport
-  /// What of a void tail is kept aside, if it is what was written.
+  /// The intact batches of a void tail.
   func voidBatches(
     of origin: OriginIndex, from first: UInt64, through last: UInt64, chainStart: Hash256
   ) throws
@@ -75,13 +75,13 @@ package protocol Disk: AnyObject {
   func soundBatches(_ range: LogRange, chainStart: Hash256, bytesMax: Int) -> [SealedBatch]
   /// Reads the log beside other work, a batch at a time.
   func reader(from bases: [LogBase], chainStart: @escaping (OriginIndex) -> Hash256) throws -> Reader
-  /// Goes on with a scrub of the stored log; nil if it cannot be read now.
+  /// Continues a scrub of the stored log; nil if the log cannot be read now.
   /// - Parameter end: up to where a log is known to be stored.
   func scrub(
     _ scrubber: inout LogScrubber, start: (OriginIndex) -> Head, end: (OriginIndex) -> Head?,
     isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
   ) -> [LogHole]?
-  /// Puts batches where a part of the log is damaged, if they fill it.
+  /// Stores batches in a hole of the log, if they fill it.
   func repair(_ hole: LogHole, _ batches: [Batch]) -> Bool?
   /// Lets a log begin after a hole that nobody can fill, if a snapshot stands for what is below.
   func beginLog(after hole: LogHole) -> Bool?

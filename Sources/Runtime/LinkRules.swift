@@ -1,4 +1,4 @@
-/// What nodes agree on about the connections between them, sockets or simulated ones.
+/// The rules for connections between nodes, real or simulated.
 package enum LinkRules {
   /// A link on which nothing came for this long is half-open; members say something every 200 ms.
   package static let silenceMicroseconds: UInt64 = 2_000_000

@@ -19,8 +19,8 @@ extension ReplicaConfiguration {
 }
 
 extension ViewRecords {
-  /// What a disk says of views. A new one gets its token and the first view, which whoever looks at the file later may
-  /// not know.
+  /// Loads the view records. A new disk gets its token and the first view, so that tools can read the file without the
+  /// member list.
   /// - Parameter firstToken: for a new disk: the one that the member list names, or one that no other store ever had.
   package static func load(
     from disk: some Disk, genesis: Genesis, publicKey: PublicKey, firstToken: () throws -> StoreToken

@@ -3,7 +3,7 @@ import Gossip
 import Primitives
 import Replica
 
-/// The stored log, besides what is written to it: served to peers, read again, checked and mended.
+/// Serves the stored log to peers, reads it for rebuilds, scrubs it and repairs it.
 extension Runtime {
   // MARK: Serving
 
@@ -30,7 +30,7 @@ extension Runtime {
 
   // MARK: Reading it a second time
 
-  /// Gives the replica the next piece of its log, which it makes its book of again.
+  /// Gives the replica the next piece of its log for a rebuild.
   package func read(_ reading: LogReading) { input(.logRead(piece(reading))) }
 
   private func piece(_ reading: LogReading) -> LogPiece {
@@ -73,12 +73,12 @@ extension Runtime {
     return nil
   }
 
-  // MARK: Checking and mending
+  // MARK: Scrubbing and repair
 
-  /// Holds some of the stored log against its chain, if it is time.
+  /// Scrubs a slice of the stored log, if one is due.
   /// - Parameters:
-  ///   - bytesMax: about so much, a batch at least.
-  ///   - microseconds: one pass over the book takes as long; in that time the log is gone over at most five times.
+  ///   - bytesMax: roughly how much to read; at least one batch is read.
+  ///   - passMicroseconds: the time of one pass over the book. The log is scrubbed at most five times in that time.
   package func scrubLog(bytesMax: Int, passMicroseconds: UInt64) {
     let now = host.now()
     guard !isCommitting, !replica.isPaused(at: now) else { return }
@@ -118,7 +118,7 @@ struct ScrubPace {
   private var lastSlice: UInt64 = 0
   /// The present pass began then, or the next one may.
   private var passStart: UInt64 = 0
-  /// In the present pass. What it had passed before may be damaged as well: the next one does not wait.
+  /// Damage was found in this pass. Earlier rows may be damaged too, so the next pass starts at once.
   var hasFoundDamage = false
 
   mutating func isDue(_ now: UInt64, isUrgent: Bool) -> Bool {

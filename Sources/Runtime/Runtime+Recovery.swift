@@ -10,13 +10,13 @@ extension Runtime {
 
   /// Starts the replica from the newest good snapshot and reads the log above it.
   ///
-  /// What was final before is final at once: everything that the history has, and everything below the newest
-  /// checkpoint that was stored, for that was written with or after its entries. The history may be far behind. If the
-  /// log has lost anything that the history knows, or is damaged, it is read a second time, and nothing is final then
-  /// that a lost entry may belong before: else the entry would be refused when peers send it again.
+  /// Entries that were final before are final at once: those in the history, and those below the newest stored
+  /// checkpoint, which was written with or after its entries. The history may be far behind. If the log is damaged or
+  /// lacks entries that the history has, it is read a second time. Nothing that a lost entry could precede is final
+  /// then, or the entry would be refused when peers resend it.
   ///
-  /// Whoever has lost entries is not the member any more that has vouched for them, and joins again under a new name.
-  /// A sole member has nobody to fetch from: damage to its own log is an error, and a person must decide.
+  /// A node that has lost acknowledged entries is no longer the member that acknowledged them, and rejoins as a new
+  /// origin. A sole member has no peer to fetch from: damage to its own log is an error that an operator must resolve.
   /// - Returns: what was lost, for `begin`.
   package func recover(_ original: ReplicaConfiguration) throws -> [LogHole] {
     var settings = original
@@ -112,8 +112,8 @@ extension Runtime {
     let report = try host.disk.recover(
       own: isSole ? value.members[0].origin : nil, from: snapshot?.bases ?? [], chainStart: chainStart,
       willCut: { damages in
-        // The next start may come before all is fetched again. It sees no damage any more, and would take everything up
-        // to the newest checkpoint for final. Of an origin that no view here knows, nothing was vouched for.
+        // The node may restart before it has fetched everything. It would then see no damage, and treat everything up
+        // to the newest checkpoint as final. Nothing was acknowledged for an origin that no stored view knows.
         if damages.contains(where: { $0.origin.int < starts.count }) { try replaceToken(&settings) }
         try host.disk.keep([], removing: [RecordKey.checkpoint])
       }
@@ -130,7 +130,7 @@ extension Runtime {
     return report
   }
 
-  /// The disk has lost what this node vouched for: with a new token it is somebody else.
+  /// Acknowledged entries are missing from disk. With a new token the node rejoins as a new origin.
   private func replaceToken(_ settings: inout ReplicaConfiguration) throws {
     let token = ViewRecord.store(host.newToken())
     try host.disk.keep([(token.key.rawValue, token.bytes)], removing: [RecordKey.checkpoint])

@@ -9,7 +9,7 @@ extension Runtime {
   private static var piecesAtOnce: Int { 4 }
   private static var compactionMicroseconds: UInt64 { 250_000 }
 
-  /// Goes on with the snapshot that is to be written, and drops entries that nobody needs to restart.
+  /// Writes more of the pending snapshot, and drops entries that no restart needs.
   package func keepSnapshots() {
     guard !isCommitting else { return }
     writeSnapshot()
@@ -28,7 +28,7 @@ extension Runtime {
       if host.disk.write(snapshot, pieces: written..<end) { snapshotUnderWay?.pieces = end }
       return
     }
-    // What it stands for is on disk before it.
+    // The entries that the snapshot covers must be on disk first.
     let isStored = snapshot.bases.enumerated().allSatisfy { place, base in
       host.disk.end(of: OriginIndex(UInt32(place))) >= base.head.sequence
     }

@@ -3,7 +3,7 @@ import Gossip
 import Primitives
 import Replica
 
-/// Does what a replica wants done: commits, links, serving, snapshots, and the way back from a disk.
+/// Carries out a replica's effects: commits, links, serving peers, snapshots, and recovery from disk.
 ///
 /// The server runs it over a file, sockets and the system's clock; the simulator over virtual ones. So what is
 /// simulated is what ships. A host gives inputs as they come, and ends the turn when there are no more for the moment;
@@ -20,11 +20,11 @@ package final class Runtime<Machine: Host> {
   let sha = SHA256()
 
   // Effects
-  /// What is to be carried out, and how much of it is.
+  /// The queue of effects, and the index of the next one.
   var effects: [Effect] = []
   private var next = 0
   private var gate = CommitGate()
-  /// What the next commit writes.
+  /// The contents of the next commit.
   private var write = DiskWrite()
   /// A commit that takes its time: nothing else is done meanwhile.
   private var underWay: CommitNumber?
@@ -68,8 +68,8 @@ package final class Runtime<Machine: Host> {
     carryOut()
   }
 
-  /// Carries out effects in order. What a commit leads to joins the end of the queue, so this goes on until nothing is
-  /// left to do, or the disk is at work.
+  /// Carries out effects in order. Effects that follow from a commit join the end of the queue, so this runs until the
+  /// queue is empty or the disk is busy.
   private func carryOut() {
     while next < effects.count, !isCommitting, host.isRunning {
       let effect = effects[next]
@@ -126,7 +126,7 @@ package final class Runtime<Machine: Host> {
   package var uncommitted: Int { gate.count }
 
   private func commit(_ number: CommitNumber) {
-    // What waits for no commit, or for an earlier one, need not wait for this sync.
+    // Messages that do not depend on this commit need not wait for its sync.
     host.flush()
     let whole = write
     write = DiskWrite()
@@ -149,7 +149,7 @@ package final class Runtime<Machine: Host> {
     replica.step(.committed(number), now: host.now(), &effects)
   }
 
-  /// Nothing that waits is ever written or said.
+  /// Discards all pending effects and writes.
   package func dropEverything() {
     effects.removeAll()
     next = 0

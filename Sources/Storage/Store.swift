@@ -3,11 +3,11 @@ import EventLog
 import Foundation
 import Primitives
 
-/// Whose file it is.
+/// The cluster and node that own a file.
 public struct StoreIdentity: Hashable, Sendable {
   public var cluster: Hash256
   public var node: NodeID
-  /// Newest format the caller understands; the file is brought up to it.
+  /// The newest format that the caller understands.
   public var formatVersion: Int
   public init(cluster: Hash256, node: NodeID, formatVersion: Int = Store.formatVersion) {
     self.cluster = cluster
@@ -18,22 +18,23 @@ public struct StoreIdentity: Hashable, Sendable {
 
 /// One node's SQLite file: its log, its protocol records, and the audit tables derived from final entries.
 ///
-/// While a node runs, commits go into its journal first and are filed from there. Anybody may look into the file with
-/// `sqlite3` meanwhile; only one `Store` may write.
+/// While a node runs, commits go into its journal first and are copied ("filed") from there. Anyone may read the file
+/// with `sqlite3` meanwhile; only one `Store` may write.
 /// - Important: used from one thread at a time.
 public final class Store {
   public static let fileName = "node.sqlite"
   public static let lockFileName = "node.lock"
   /// Kept in `user_version`.
   public static let formatVersion = 8
-  /// In its place while the journal may have commits that the file lacks.
+  /// Replaces `formatVersion` while the journal may hold commits that the file lacks.
   static let journalFormat = 9
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.
   public static let applicationID: Int32 = 0x5269_616C
-  /// Of a new file. A commit writes each page it touches whole, so large pages cost small commits and audit runs more
-  /// than they save batches of 8 to 35 kB: measured from 4 to 32 kB, this is the least or close to it in all three.
+  /// The page size of a new file. A commit writes every page it touches, so large pages cost small commits and audit
+  /// runs more than they save on batches of 8 to 35 kB. Measured from 4 to 32 kB, this size is best or nearly best for
+  /// all three.
   static let pageBytes = 8_192
   static let cacheKilobytes = 65_536
 
@@ -43,17 +44,17 @@ public final class Store {
   public let identity: StoreIdentity
   /// Last sequence and chain hash of every origin that has a batch here.
   public internal(set) var heads: [OriginIndex: Head] = [:]
-  /// Where a log goes on at the least: up to there the snapshot stands for it that the replica started from.
+  /// The lowest possible head of each log: the end of the snapshot that the replica started from.
   var covered: [OriginIndex: Head] = [:]
-  /// Snapshots that count, oldest first.
+  /// Complete snapshots, oldest first.
   public internal(set) var snapshots: [SnapshotInfo] = []
-  /// Where the tables are derived anew that this one's are held against; only of one that holds still.
+  /// Tables that are derived again for comparison. Only a store opened with `holdingStill` has them.
   private(set) var scratch: ScratchTables?
-  /// What was said when damaged pages of the file were first met; nil as long as none were.
+  /// The first error that reported damaged pages; nil if there was none.
   public var pageDamage: StoreError? { database.damage }
-  /// Number and hash of the rows in `checkpoints`, by rising number; of a row that is no checkpoint, a hash of zeros.
+  /// Number and hash of the rows in `checkpoints`, ascending. A damaged row has a hash of zeros.
   var checkpointRows: [(number: UInt64, hash: Hash256)] = []
-  /// Of each origin whose log does not begin at its start: where it does.
+  /// Where each compacted log begins.
   var logBases: [OriginIndex: LogBase] = [:]
   /// Newest final key whose orders and fills are in the audit tables.
   public var auditPosition: OrderKey { audit.position }
@@ -61,13 +62,13 @@ public final class Store {
   let database: SQLiteConnection
   let checkpointer: WALCheckpointer?
   private let lock: StoreLock?
-  /// Set by a failed write: what is on disk is not known any more.
+  /// Set by a failed write, after which the state of the disk is unknown.
   var isStopped = false
   /// The journal that this store files.
   var journal: JournalFiler?
   /// Why commits may be missing that were in the journal when the store was opened.
   public internal(set) var journalFault: StoreError?
-  /// Of a store that only reads: SQLite's count of changes when it last looked.
+  /// SQLite's change counter when a read-only store last checked it.
   var dataVersion: Int64?
   /// Whether a write waits some seconds while another program holds the lock.
   package var waitsForLock = true {
@@ -75,10 +76,10 @@ public final class Store {
   }
   var audit = AuditState()
   var tape = TradesHasher()
-  /// False of a file that only earlier versions have written, and that is only read.
+  /// False for a read-only file that only earlier versions have written.
   private(set) var countsPrevented = true
   let sha = SHA256()
-  /// Chain starts that a recovery was given; they let the first batch of an origin be checked, too.
+  /// Chain starts from recovery. They allow checking the first batch of an origin, too.
   var chainStarts: [OriginIndex: Hash256] = [:]
 
   private init(_ database: SQLiteConnection, isReadOnly: Bool, identity: StoreIdentity, lock: StoreLock?) {
@@ -92,7 +93,7 @@ public final class Store {
 
   deinit { close() }
 
-  /// Once, before the first connection; later it would change nothing.
+  /// Runs once, before the first connection; later it would have no effect.
   private static let settings: Void = {
     _ = rialto_sqlite_no_memory_statistics()
     // A file that may not grow is a failed write, not the end of the process.
@@ -101,8 +102,8 @@ public final class Store {
 
   /// Opens a node's file, or creates it and its directory.
   ///
-  /// Nothing is changed in a file that is not this node's. Whatever is read from the store is on disk, also after a
-  /// sync that failed before. Commits that are only in the journal are filed.
+  /// It never changes another node's file. Everything read from the store is durable, even if an earlier sync failed.
+  /// Commits that are only in the journal are filed.
   /// - Throws: `StoreError`; its description says what to do.
   /// - Complexity: O(origins), plus what it takes to read the write-ahead log and the journal, and to write both again.
   public static func open(directory: String, identity: StoreIdentity) throws(StoreError) -> Store {
@@ -125,13 +126,13 @@ public final class Store {
     try setDurability(database)
     // A node that is told to stop must not first copy its write-ahead log; the next start reads it.
     _ = rialto_sqlite_no_checkpoint_on_close(database.handle)
-    // They are there to note what others change.
+    // The triggers record only what other programs change.
     _ = rialto_sqlite_no_triggers(database.handle)
     // In a transaction, so that nobody else writes to the log meanwhile.
     try database.transaction { try WriteAheadLog.settle(path + "-wal") }
     try StoreSchema.complete(database, identity: identity)
     try StoreSchema.refreshViews(database)
-    // A new file is only there for good when the directories say so.
+    // A new file is durable only once its directories are synced.
     for place in [directory, directory + "/.."] { try syncDirectory(place) }
     let store = Store(database, isReadOnly: false, identity: identity, lock: lock)
     do throws(StoreError) {
@@ -145,10 +146,10 @@ public final class Store {
     return store
   }
 
-  /// Opens a file to look at, whether its node runs or not, and changes nothing. Of a node that runs it sees what was
-  /// filed last; of one that does not, what is in the journal as well.
-  /// - Parameter holdingStill: sees only what is committed now, whatever is written while it is open; a node that runs
-  ///   cannot shorten its write-ahead log meanwhile.
+  /// Opens a file read-only, whether or not its node runs. For a running node it sees the commits that were filed; for
+  /// a stopped node it also sees the journal.
+  /// - Parameter holdingStill: sees only what is committed now and ignores later writes. A running node cannot truncate
+  ///   its write-ahead log meanwhile.
   public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> Store {
     let path = directory + "/" + fileName
     guard access(path, F_OK) == 0 else {
@@ -159,8 +160,8 @@ public final class Store {
     }
     let database = try openForReading(path)
     let store = Store(database, isReadOnly: true, identity: try StoreSchema.readIdentity(database), lock: nil)
-    // Before it holds still: who asks for a table's columns reads from attached files, too, and would see them as they
-    // are now.
+    // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
+    // their current state.
     store.countsPrevented = try StoreSchema.countsPrevented(database)
     if holdingStill { try store.holdStill() }
     try store.load()
@@ -168,7 +169,7 @@ public final class Store {
     return store
   }
 
-  /// Whether somebody has a directory open for writing.
+  /// Whether a store has the directory open for writing.
   package static func isInUse(directory: String) -> Bool { StoreLock.isHeld(directory + "/" + lockFileName) }
 
   private func holdStill() throws(StoreError) {
@@ -226,7 +227,7 @@ public final class Store {
     return try body()
   }
 
-  /// Makes the next reads see what is in the file, not what is left in memory of earlier ones.
+  /// Drops SQLite's page cache, so that the next reads come from the file.
   public func forgetPages() throws(StoreError) { try database.execute("PRAGMA shrink_memory") }
 
   /// - Throws: `locked` if another program has the write lock.
@@ -236,7 +237,7 @@ public final class Store {
 
   static func syncDirectory(_ path: String) throws(StoreError) {
     let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    // One that may not be read, such as a parent of somebody else's, cannot be synced by us.
+    // A directory that we may not read, such as another user's parent directory, cannot be synced.
     guard descriptor >= 0 else { return }
     defer { _ = Foundation.close(descriptor) }
     guard fsync(descriptor) != 0, errno != EINVAL else { return }
@@ -260,7 +261,7 @@ public final class Store {
     }
   }
 
-  /// Sets what an acknowledgement rests on.
+  /// Applies the settings that make a commit durable.
   private static func setDurability(_ database: SQLiteConnection) throws(StoreError) {
     try database.set("journal_mode", "WAL", reads: "wal")
     try database.set("synchronous", "FULL", reads: "2")

@@ -1,19 +1,19 @@
 import EventLog
 import Primitives
 
-/// What can go wrong with a node's file. Every description says what to do.
+/// An error with a node's file. Every description says what to do.
 public enum StoreError: Error, Equatable, Sendable {
   // Opening
   /// Another process, or another `Store` of this one, has the directory open for writing.
   case inUse(path: String)
   /// The directory cannot be made or written to.
   case notWritable(path: String, reason: String)
-  /// Nothing to read there: only `openReadOnly` minds.
+  /// The file does not exist. Only `openReadOnly` throws this.
   case missing(path: String)
-  /// Something is there, and may not be read.
+  /// The file exists, but permissions forbid reading it.
   case notReadable(path: String)
   case notADatabase(path: String)
-  /// A file of a node whose first start ended before there was anything in it.
+  /// The node's first start ended before it wrote anything.
   case unfinished(path: String)
   /// A database of another program.
   case otherProgram(path: String, applicationID: Int32)
@@ -21,7 +21,7 @@ public enum StoreError: Error, Equatable, Sendable {
   case otherNode(path: String, found: NodeID, expected: NodeID)
   /// Written by a newer version.
   case newerFormat(path: String, found: Int, supported: Int)
-  /// Written by an older version, whose checkpoints are hashed otherwise: no node of this one would agree with it.
+  /// Written by an older version that hashes checkpoints differently, so no current node would agree with it.
   case olderFormat(path: String, found: Int, needed: Int)
   /// SQLite did not take a setting that durability rests on.
   case settingRefused(name: String, found: String, expected: String)
@@ -49,7 +49,7 @@ public enum StoreError: Error, Equatable, Sendable {
   case locked(path: String, by: String?)
   /// There is no room: the disk, a quota or a limit is full. What was written before is there, and may be read.
   case full(path: String)
-  /// The disk failed. The process must stop: after a failed sync nobody knows what is on disk.
+  /// The disk failed. The process must stop: after a failed sync, the state of the disk is unknown.
   case io(path: String, code: Int32, message: String)
   /// The batch does not follow the log that is stored.
   case gap(origin: OriginIndex, expected: UInt64, found: UInt64)
@@ -63,7 +63,7 @@ public enum StoreError: Error, Equatable, Sendable {
 
   /// The caller's own function ended a recovery.
   case endedByCaller(message: String)
-  /// Anything else SQLite said: a defect of this program.
+  /// Any other SQLite error, which means a bug in this program.
   case sqlite(code: Int32, message: String)
 }
 
@@ -81,9 +81,7 @@ extension StoreError {
 }
 
 extension StoreError: CustomStringConvertible {
-  public var description: String { openingText ?? readingText ?? writingText }
-
-  private var openingText: String? {
+  public var description: String {
     switch self {
     case .inUse(let path):
       "\(path) is in use by another process; stop that one, or give this node a directory of its own"
@@ -92,7 +90,7 @@ extension StoreError: CustomStringConvertible {
     case .missing(let path):
       "\(path) does not exist; check the directory's name"
     case .notReadable(let path):
-      "\(path) cannot be read (permission denied); read it as the user whose node it is, or correct its permissions"
+      "\(path) cannot be read (permission denied); run as the node's user, or correct its permissions"
     case .unfinished(let path):
       "\(path) is empty: the node's first start was interrupted; start the node again"
     case .notADatabase(let path):
@@ -124,61 +122,48 @@ extension StoreError: CustomStringConvertible {
       SQLite answers \(name) = \(found) where \(expected) was set, so writes would not be durable; use a local file \
       system that supports shared memory files
       """
-    default: nil
-    }
-  }
-
-  private var readingText: String? {
-    switch self {
     case .corrupt(let path, let message):
       """
       \(path) is damaged (\(message)); check the disk, move the file away as evidence, and start the node again: it \
-      joins as a new member and fetches everything from the others; only a node without others has to be restored from \
-      a copy of its directory
+      joins as a new member and fetches everything from its peers; restore a node without peers from a backup
       """
     case .damagedJournal(let path, let commit):
       """
       commit \(commit) in \(path) is damaged; check the disk; a node with peers fetches what is lost when it starts; \
-      for a node without others, `rialto verify --repair` keeps the commits before it and gives up the rest
+      for a node without peers, `rialto verify --repair` keeps the earlier commits and discards the rest
       """
     case .missingJournal(let path):
       """
-      \(path) is missing or not whole, so the newest orders may be missing; that is to be expected of a copy of \
-      \(Store.fileName) that was made while its node ran; else restore the whole directory
+      \(path) is missing or incomplete, so the newest orders may be missing; this is expected if \
+      \(Store.fileName) was copied while its node ran; otherwise restore the whole directory
       """
     case .damagedOwnLog(let damage):
       """
-      this node's own log is damaged: \(damage); it is its cluster's only member, so nobody can give it back, and the \
-      node does not start; keep a copy of the directory as evidence, check the disk, and restore it from its newest \
-      copy; without one the cluster has to be founded again
+      this node's own log is damaged: \(damage); the node is the only member, so no peer can supply the lost entries \
+      and it will not start; keep a copy of the directory as evidence, check the disk, and restore the newest backup; \
+      without a backup, create a new cluster
       """
     case .damagedBatch(let damage):
       "the stored log is damaged: \(damage); restart this node, which drops the damaged part and fetches it from peers"
     case .damagedRecord(let key):
       """
-      the protocol record \(key) is damaged, and the node cannot keep promises that it does not know; check the disk, \
-      move the directory away as evidence, but for the node's key, and start the node with an empty one: it joins as a \
-      new member and fetches everything from the others; only a node without others has to be restored from a copy
+      the protocol record \(key) is damaged, so the node no longer knows what it promised; check the disk, \
+      move the directory away as evidence, and start the node in a new one that holds only its key: it joins as a \
+      new member and fetches everything from its peers; restore a node without peers from a backup
       """
     case .damagedAudit(let table, let column):
       "the audit table \(table) holds an unknown value in \(column); rebuild the audit tables from the log"
     case .unknownEntry(let origin, let sequence, let detail):
       "the intact batch of origin \(origin) at \(sequence) cannot be read: \(detail)"
-    default: nil
-    }
-  }
-
-  private var writingText: String {
-    switch self {
     case .locked(let path, let holder):
       """
-      \(holder ?? "another program") holds the write lock of \(path); end its transaction, or the program: perhaps a \
+      \(holder ?? "another program") holds the write lock of \(path); end its transaction or stop it; it may be a \
       sqlite3 shell, a database browser or a backup
       """
     case .full(let path):
       """
-      there is no room for \(path): the disk, a quota or the limit of a file's size is full; free space or raise the \
-      limit, then start the node again
+      there is no room for \(path): the disk is full, or a quota or file size limit is reached; free space or raise \
+      the limit, then start the node again
       """
     case .io(let path, let code, let message):
       """
@@ -186,22 +171,21 @@ extension StoreError: CustomStringConvertible {
       restart; check the disk, then start the node again
       """
     case .gap(let origin, let expected, let found):
-      "a batch of origin \(origin) starts at \(found) where \(expected) is due"
+      "a batch of origin \(origin) starts at \(found) instead of \(expected)"
     case .disorder(let after, let found):
       "an applied run has \(found) after \(after)"
     case .sequenceTooLarge(let dot):
       """
-      entry \(dot) is beyond what the audit tables can name (\(AuditDot.sequenceMax)); restart the node as a new origin
+      entry \(dot) is too large for the audit tables (limit \(AuditDot.sequenceMax)); restart the node as a new origin
       """
     case .stopped:
-      "a write failed before; restart the node"
+      "an earlier write failed; restart the node"
     case .closed:
       "the store is closed"
     case .endedByCaller(let message):
-      "reading the log was ended: \(message)"
+      "reading the log was aborted: \(message)"
     case .sqlite(let code, let message):
-      "SQLite: \(message) (code \(code)); this is a defect of rialto, please report it"
-    default: ""
+      "SQLite: \(message) (code \(code)); this is a bug in rialto, please report it"
     }
   }
 }

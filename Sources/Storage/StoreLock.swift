@@ -20,7 +20,7 @@ final class StoreLock {
     while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
       let reason = errno
       if reason == EINTR { continue }
-      // Who asks whether it is held has it for a moment.
+      // `isHeld` takes the lock for a moment.
       if reason == EWOULDBLOCK, tries < Self.triesMax {
         tries += 1
         usleep(2_000)

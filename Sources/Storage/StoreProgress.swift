@@ -1,17 +1,17 @@
 import EventLog
 import Primitives
 
-/// How far a store that writes has come, for other threads.
+/// The progress of the writing store, for other threads.
 package struct StoreProgress: Sendable {
-  /// The newest commit of the journal that the tables have, and the newest that no power cut takes from them.
+  /// The newest journal commit that the tables hold, and the newest of those that is synced.
   package internal(set) var filed: UInt64 = 0
   var synced: UInt64 = 0
-  /// Of what is filed.
+  /// Covers filed commits only.
   package internal(set) var heads: [OriginIndex: Head] = [:]
   package internal(set) var snapshots: [SnapshotInfo] = []
   package internal(set) var auditPosition = OrderKey.zero
   package internal(set) var counts = AuditCounts()
-  /// Of the fills through `auditPosition`; nil until somebody has asked for it.
+  /// The hash of the fills through `auditPosition`; nil until `Store.tradesHash` has been called.
   package internal(set) var tradesHash: Hash256?
   package internal(set) var pageDamage: StoreError?
   var chainStarts: [OriginIndex: Hash256] = [:]
@@ -32,7 +32,7 @@ extension Store {
   }
 
   /// Makes a store that only reads see the file as it is now, until `endReading`.
-  /// - Parameter writer: of the store that writes, taken before this call.
+  /// - Parameter writer: the writing store's progress, taken before this call.
   package func beginReading(behind writer: StoreProgress) throws(StoreError) {
     try database.run("BEGIN")
     chainStarts = writer.chainStarts

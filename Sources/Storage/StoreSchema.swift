@@ -21,8 +21,8 @@ enum StoreSchema {
 
   /// Makes the tables of a new file that passed `check`, and what files of earlier versions lack.
   ///
-  /// In one transaction: a first start that is interrupted leaves an empty file or a whole one. Earlier versions go on
-  /// to write a file that was completed: columns that they do not know have defaults.
+  /// It uses one transaction, so an interrupted first start leaves an empty file or a complete one. Earlier versions
+  /// can still write to a completed file: the columns that they do not know have defaults.
   static func complete(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
     let isNew = try isEmpty(database)
     let notesChanges = try hasTable(RowChanges.table, database)
@@ -127,7 +127,7 @@ enum StoreSchema {
     ) WITHOUT ROWID;
     """
 
-  /// What is no part of the log any more, or not yet again: kept for whoever looks, and for what is sent again.
+  /// Rows that were removed from the log. They are kept as evidence, and for orders that are resubmitted.
   private static let voidSQL = """
     CREATE TABLE void_log (
       origin INTEGER NOT NULL, first_sequence INTEGER NOT NULL, last_sequence INTEGER NOT NULL,
@@ -144,7 +144,7 @@ enum StoreSchema {
     ) WITHOUT ROWID;
     """
 
-  /// What follows from the log up to a checkpoint, in bytes; and from where on the log is kept.
+  /// Snapshots, and where each compacted log begins.
   private static let snapshotSQL = """
     CREATE TABLE snapshots (
       number INTEGER PRIMARY KEY,       -- of the checkpoint
@@ -205,7 +205,8 @@ enum StoreSchema {
       """
     }.joined()
 
-  /// What final entries did. A dot is one integer, origin × 10^14 + sequence: it reads as both, and is the rowid.
+  /// The effects of final entries. A dot is one integer, origin × 10^14 + sequence, which is readable and serves as the
+  /// rowid.
   private static let auditSQL = """
     CREATE TABLE audit_state (
       id INTEGER PRIMARY KEY CHECK (id = 1),

@@ -24,9 +24,9 @@ public struct AppliedRun: Sendable {
     }
   }
 
-  /// A run that does not go on where the one before ended.
+  /// Marks a run that starts before the end of the previous one.
   public struct Rewind: Hashable, Sendable {
-    /// What lies above this stamp comes again, from its first entry on.
+    /// All entries above this stamp come again.
     public var above: Stamp
     /// Entries up to it since the beginning of the log.
     public var entries: UInt64
@@ -36,7 +36,7 @@ public struct AppliedRun: Sendable {
     }
   }
 
-  /// What earlier runs said of everything above is not to be believed: this one, and those that follow, say it again.
+  /// If set, discard what earlier runs reported above its stamp: this run and the following ones replace it.
   public var rewind: Rewind?
   public private(set) var items: ContiguousArray<Item> = []
   public private(set) var events: ContiguousArray<OrderEvent> = []

@@ -12,7 +12,7 @@ public final class Batch: Sendable {
   public let entries: EntryList
   /// Canonical bytes: what is hashed, stored and sent.
   public let bytes: [UInt8]
-  /// Of the chain up to and including this batch.
+  /// The chain hash up to and including this batch.
   public let hash: Hash256
   public let view: UInt64
   /// Over the head that this batch makes; speaks for the whole chain before it.

@@ -56,7 +56,7 @@ public struct Checkpoint: Hashable, Sendable {
 
   private static let tag = Array("rialto.checkpoint.1".utf8)
 
-  /// What a member publishes that derived this.
+  /// The attestation that a member publishes after deriving this checkpoint.
   public var attestation: CheckpointAttestation {
     CheckpointAttestation(number: number, fills: fills, bookHash: bookHash, checkpointHash: hash)
   }

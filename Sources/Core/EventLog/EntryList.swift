@@ -3,8 +3,8 @@ import Primitives
 
 /// The entries of a batch, packed: one cache line each, where an `Entry` takes two and a half.
 ///
-/// What the engine applies most is applied and written as it lies here; an `Entry` is made of it for whoever wants one.
-/// What does not fit is kept beside it.
+/// The most common entries are applied and written in packed form, and become an `Entry` only on request. Payloads that
+/// do not fit are stored in a second array.
 public struct EntryList: RandomAccessCollection, Sendable {
   @usableFromInline var packed: ContiguousArray<PackedEntry>
   @usableFromInline var others: ContiguousArray<Payload> = []

@@ -2,7 +2,7 @@ import Primitives
 
 /// Proof that an author has signed two different batches for one place of its log.
 ///
-/// Both continue the same head, so whoever knows the author's key can check it, without any log.
+/// Both continue the same head, so the author's key is enough to check the proof, without any log.
 ///
 /// ```
 /// origin varint, sequence varint, hash of the chain before it 32, batch, batch
@@ -13,7 +13,7 @@ public struct Equivocation: Hashable, Sendable, ByteCodable {
   public let origin: OriginIndex
   /// The first one of which there are two.
   public let sequence: UInt64
-  /// Of the chain that both continue.
+  /// The chain hash that both continue.
   public let before: Hash256
   public let first: SealedBatch
   public let second: SealedBatch

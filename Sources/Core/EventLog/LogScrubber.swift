@@ -1,16 +1,16 @@
 import Primitives
 
-/// Goes over a stored log in slices, origin by origin, and holds each batch's bytes against the hash chain.
+/// Scans a stored log in slices, origin by origin, and checks each batch against the hash chain.
 ///
-/// What somebody else writes into a file, or does not keep, is found before it is needed. Disks lose sectors and pages,
-/// not single batches. So a hole ends only at a batch that is proven: its bytes continue a hash that the author has
-/// signed. One sound batch after the damage may be part of the hole for that.
+/// It finds corrupted and lost rows before they are needed. Disks lose sectors and pages, not single batches, so a hole
+/// ends only at a proven batch: one whose bytes continue a hash that the author has signed. The first intact batch
+/// after the damage may therefore be part of the hole.
 public struct LogScrubber: Sendable {
   private static let placesMax = 64
-  /// What it costs to fetch a batch, as so many bytes of it: a log may consist of small ones.
+  /// The cost of reading a row, in bytes. It limits a slice of many small batches.
   private static let rowBytes = 512
-  /// A signature costs as much as 30 kB of hashing. So in each pass one batch in so many is held against its author's
-  /// signature and its columns, and another one in the next pass.
+  /// A signature costs as much as hashing 30 kB. Each pass therefore checks the signature and columns of only one batch
+  /// in this many, and the next pass picks others.
   private static let passesPerSignature: UInt64 = 8
 
   private var origins: [OriginIndex] = []
@@ -28,10 +28,9 @@ public struct LogScrubber: Sendable {
     var head: Head
     /// First sequence of the last row.
     var place: UInt64
-    /// The last head that is as it was written, if what comes after it is not.
+    /// The last intact head, if a hole follows it.
     var hole: Head?
-    /// In a hole, the last row without its bytes: whether its author has signed it is asked only if the next one
-    /// continues it.
+    /// Inside a hole, the last row without its bytes. Its signature is checked only if the next row links to it.
     var last: LogRow?
 
     /// The row at a place is a part of the hole, or not proven yet.
@@ -43,18 +42,16 @@ public struct LogScrubber: Sendable {
     }
   }
 
-  /// - Parameter checksAll: holds every batch against its signature and its columns in each pass. For a file that is
-  ///   not in use.
+  /// - Parameter checksAll: checks every batch's signature and columns in each pass. For the file of a stopped node.
   public init(checksAll: Bool = false) { self.checksAll = checksAll }
 
-  /// Looks at batches of about `bytesMax` bytes, fewer if they are small, at one batch at least, and goes on from there
-  /// the next time.
+  /// Checks about `bytesMax` bytes of batches, and at least one batch. The next call continues from there.
   /// - Parameters:
   ///   - start: where an origin's log begins: its chain's start, or what is below it and not kept.
   ///   - end: up to where it is known to be stored; nil for an origin that is not known.
   ///   - isSigned: whether the author has signed the hash that is stored with a batch.
-  /// - Returns: what is damaged, in order.
-  /// - Throws: what the source throws; begin anew then.
+  /// - Returns: the holes, in order.
+  /// - Throws: the source's error; start a new scrubber then.
   /// - Complexity: O(bytes).
   public mutating func step<Source: LogSource>(
     _ source: Source, start: (OriginIndex) -> Head, end: (OriginIndex) -> Head?,
@@ -65,7 +62,7 @@ public struct LogScrubber: Sendable {
       origins = try source.origins().reversed()
       if origins.isEmpty { return [] }
     }
-    // Read anew: since the last call the beginning may have been dropped, or the end cut off.
+    // Read the index again: since the last call the log may have been compacted or cut off.
     var places: [LogPlace] = []
     var left = bytesMax
     while left > 0, let origin = origins.last {
@@ -111,19 +108,19 @@ public struct LogScrubber: Sendable {
     return holes
   }
 
-  /// What is damaged still at the end of a log; nil if nothing is.
+  /// The hole at the end of a log; nil if there is none.
   private func hole<Source: LogSource>(
     in cursor: Cursor, of origin: OriginIndex, before last: Head, _ source: Source, _ begin: Head,
     _ isSigned: (OriginIndex, LogRow) -> Bool
   ) throws(Source.Failure) -> LogHole? {
-    // What was passed may have been cut off since.
+    // The log may have been cut off behind the cursor.
     guard cursor.hole != nil || cursor.head != last && cursor.place <= last.sequence else { return nil }
     let whole = try lastIntact(before: cursor, source, origin, begin, isSigned)
     guard whole.sequence < last.sequence else { return nil }
     return LogHole(origin: origin, before: whole, through: last.sequence, next: nil, end: last.hash)
   }
 
-  /// Whether a row is as it was written, as far as this pass looks; after damage, only by a hash that its author has
+  /// Whether a row is intact, as far as this pass checks. After damage, it must continue a hash that its author has
   /// signed.
   private func isProven(
     _ row: LogRow, of origin: OriginIndex, at place: LogPlace, after cursor: Cursor,

@@ -1,8 +1,8 @@
 import Primitives
 
-/// What the index of a stored log says of one batch.
+/// The index entry of a stored batch.
 public struct LogPlace: Hashable, Sendable {
-  /// By which the source finds the row again.
+  /// The key by which the source finds the row.
   public var row: Int64
   public var firstSequence: UInt64
   public var firstStamp: Stamp
@@ -15,15 +15,15 @@ public struct LogPlace: Hashable, Sendable {
 
 /// One stored batch as it is found: bytes, and the columns beside them.
 ///
-/// Nothing of it is believed before `LogRecovery` has checked it, so it can hold what no batch can.
+/// It is unchecked until `verdict` is called, so it can hold values that no batch can.
 public struct LogRow: Hashable, Sendable {
   public var origin: Int64
   public var firstSequence, lastSequence: UInt64
   public var firstStamp, lastStamp: Stamp
   public var view: UInt64
-  /// Of the chain up to and including this batch; nil if what is stored is no hash.
+  /// The chain hash up to and including this batch; nil if the stored value is invalid.
   public var hash: Hash256?
-  /// Nil if what is stored is no signature.
+  /// Nil if the stored value is invalid.
   public var signature: Signature?
   public var bytes: [UInt8]
 
@@ -57,7 +57,7 @@ public struct LogRow: Hashable, Sendable {
 
 /// A stored log that `LogRecovery` can read: rows, one a batch, found by origin and first sequence.
 ///
-/// It says what is there, damaged or not; it judges nothing. What it gives MUST NOT change during a recovery.
+/// It returns rows without checking them. They MUST NOT change during a recovery.
 public protocol LogSource {
   /// Why a read failed; that is never damage to a batch.
   associatedtype Failure: Error
@@ -71,7 +71,7 @@ public protocol LogSource {
   /// The row at a place; nil if the index names one that is not there.
   func row(_ place: LogPlace) throws(Failure) -> LogRow?
 
-  /// What an origin's rows with first sequences of `sequence` or more are: how many, and how many sequences from
-  /// `sequence` through the largest last sequence that one of them claims; nothing if there are none.
+  /// Counts an origin's rows that start at `sequence` or later, and the sequences from there through the last one that
+  /// they claim. Both are zero if there is no such row.
   func extent(of origin: OriginIndex, from sequence: UInt64) throws(Failure) -> (batches: Int, entries: UInt64)
 }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A part of an origin's log that is not what was written.
+/// A damaged part of an origin's log.
 public struct LogDamage: Error, Equatable, Sendable, CustomStringConvertible {
   public enum Kind: Equatable, Sendable, CustomStringConvertible {
     /// The bytes do not have the stored chain hash: a flipped bit in bytes, hash, or an earlier batch's hash.
@@ -22,7 +22,7 @@ public struct LogDamage: Error, Equatable, Sendable, CustomStringConvertible {
   }
 
   public var origin: OriginIndex
-  /// First sequence that is not to be had from this log.
+  /// The first sequence that this log cannot supply.
   public var sequence: UInt64
   public var kind: Kind
   /// Rows from the damage on, and the entries they claim.
@@ -51,8 +51,8 @@ public struct RecoveryReport: Equatable, Sendable {
   public var entries: UInt64 = 0
   /// One item for each damaged origin, by origin. Peers have what is missing.
   public var damages: [LogDamage] = []
-  /// Whether the damaged rows were deleted, so that the log can be continued; `LogRecovery` leaves that to its caller,
-  /// and one that only looks does not.
+  /// Whether the damaged rows were deleted, so that the log can continue. `LogRecovery` leaves that to its caller, and
+  /// a read-only store does not do it.
   public var areDamagedRowsDeleted = false
   public init() {}
 }

@@ -13,11 +13,11 @@ package struct JournalPlace: Hashable, Sendable {
 /// A commit as bytes that prove themselves: the journal's id, the commit's number, the length of its content, the
 /// content, and the first eight bytes of the SHA-256 of all that.
 ///
-/// The id is drawn anew at each start. It marks where frames begin, and makes void what an earlier start has left.
+/// Each start draws a new id. It marks where frames begin, and invalidates the frames of earlier starts.
 package enum JournalFrame {
   private static let headerBytes = 20
   private static let checkBytes = 8
-  /// What a commit costs besides its content.
+  /// The bytes of a frame besides its content.
   package static let overheadBytes = headerBytes + checkBytes
 
   static func bytes(_ commit: JournalCommit, id: UInt64, number: UInt64, _ sha: SHA256) -> [UInt8] {

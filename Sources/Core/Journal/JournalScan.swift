@@ -2,8 +2,8 @@ import Primitives
 
 /// Finds the commits of a journal that the tables lack, after a crash.
 ///
-/// A commit is written only when the one before is durable. So the newest one may be torn, and was never acknowledged:
-/// it is left out. If a sound commit comes after one that is not, the disk has lost what the node has vouched for.
+/// A commit is written only after the previous one is durable. So only the newest can be torn; it was never
+/// acknowledged, and is skipped. If an intact commit follows a damaged one, the disk has lost acknowledged data.
 package struct JournalScan {
   private let id: UInt64
   private let filed: UInt64

@@ -8,11 +8,11 @@ import Primitives
 package struct JournalWriter {
   package let id: UInt64
   private let segmentBytes: Int
-  /// Of each segment, the number of its last commit; nil if it is free.
+  /// For each segment, the number of its last commit; nil if it is free.
   private var lastNumbers: [UInt64?] = [0]
   private var segment = 0
   private var offset = 0
-  /// Of the newest commit.
+  /// The number of the newest commit.
   package private(set) var number: UInt64 = 0
   private let sha = SHA256()
 

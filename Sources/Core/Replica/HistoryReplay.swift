@@ -39,7 +39,7 @@ package struct HistoryReplay: ~Copyable {
   package var fills: UInt64 { history.fills + tentativeFills }
   /// Key of the last applied entry, of the snapshot's newest before there is one.
   package private(set) var lastKey: OrderKey
-  /// `until` is reached: what is added now is not looked at.
+  /// `until` is reached; further batches are ignored.
   package private(set) var isDone = false
 
   /// Leaves a fill out of the checkpoints but not out of the book, as a faulty replica would. For tests of diagnosis.
@@ -83,7 +83,7 @@ package struct HistoryReplay: ~Copyable {
 
   package mutating func bookHash() -> Hash256 { engine.bookHash() }
 
-  // MARK: Going on
+  // MARK: Applying
 
   /// Takes the next batch; applies what comes before it.
   /// - Precondition: its first key is above those of the batches before it, and it continues its origin's log.
@@ -179,7 +179,7 @@ extension [LogBase] {
   }
 }
 
-/// What a replay says as it goes. Events are for immediate use.
+/// Receives the results of a replay. Events are valid only during the call.
 package protocol HistoryObserver {
   /// An entry was applied, and this is what it did.
   mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) throws
@@ -190,7 +190,7 @@ package protocol HistoryObserver {
   mutating func reached(_ snapshot: Snapshot) throws
   /// A member's attestation stands in the log, and is final.
   mutating func attested(_ attestation: CheckpointAttestation, in entry: Dot) throws
-  /// The log says of what follows from it something that does not.
+  /// An entry attests something that the log does not lead to.
   mutating func differs(_ difference: HistoryDifference) throws
 }
 
@@ -203,7 +203,7 @@ extension HistoryObserver {
   package mutating func differs(_ difference: HistoryDifference) throws {}
 }
 
-/// Wants to hear nothing.
+/// Ignores everything.
 package struct NoObserver: HistoryObserver {
   package init() {}
 }

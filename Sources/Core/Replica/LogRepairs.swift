@@ -7,7 +7,7 @@ struct LogRepairs: Sendable {
   static let listMax = 64
 
   var list: [LogRepair] = []
-  /// Findings of logs that the start has cut off before damage: the rest comes as everything does that is new here.
+  /// Findings for logs that recovery cut off at damage. The rest of these logs arrives by normal replication.
   var lostEnds: [UInt64] = []
   /// A repair has failed in the scrubber's present pass, which may be past that place.
   var isPassSpoiled = false
@@ -29,11 +29,11 @@ struct LogRepairs: Sendable {
 
 /// A part of the stored log that is fetched again.
 struct LogRepair: Sendable {
-  /// From one question to the next; each time another peer is asked.
+  /// The interval between requests. Each goes to a different peer.
   static let askMicroseconds: UInt64 = 300_000
-  /// After so many questions without an answer an operator is told.
+  /// After this many unanswered requests, the operator is told.
   static let fruitlessMax: UInt64 = 20
-  /// From one question to the next, after that: a peer that has it may come back at any time.
+  /// The interval after that: a peer that has the batches may come back at any time.
   static let patientMicroseconds: UInt64 = 5_000_000
   /// More is not held in memory: a larger hole is filled from its beginning on, piece by piece.
   static let pieceBytesMax = 4 * 1024 * 1024
@@ -46,9 +46,9 @@ struct LogRepair: Sendable {
   private var questions: UInt64 = 0
   private(set) var fruitless: UInt64 = 0
   private var nextMicroseconds: UInt64 = 0
-  /// It is being put in place, or given up.
+  /// A piece is being stored, or the repair is being abandoned.
   private(set) var isStoring = false
-  /// Peers that keep it no more.
+  /// Peers that have compacted this part away.
   private var lacking: [PeerIndex] = []
 
   init(_ hole: LogHole, finding: UInt64) {
@@ -106,8 +106,8 @@ struct LogRepair: Sendable {
     isStoring = false
   }
 
-  /// A peer keeps it no more.
-  /// - Returns: whether none of these does: then it is given up.
+  /// Records that a peer has compacted this part away.
+  /// - Returns: whether all peers have; the repair is then abandoned.
   mutating func isLacking(at peer: PeerIndex, of peers: [PeerIndex], majority: Int) -> Bool {
     if !lacking.contains(peer) { lacking.append(peer) }
     nextMicroseconds = 0
@@ -115,7 +115,7 @@ struct LogRepair: Sendable {
     return isStoring
   }
 
-  /// It could not be given up yet.
+  /// The repair could not be abandoned yet, so it continues.
   mutating func resume(nowMicroseconds now: UInt64) {
     isStoring = false
     lacking.removeAll()
@@ -124,18 +124,18 @@ struct LogRepair: Sendable {
   }
 }
 
-/// Stored batches that are not what was written: peers have them, and the chain says which they are.
+/// Repairs damaged batches: peers have them, and the hash chain identifies them.
 extension Replica {
   // MARK: What is found
 
   /// The scrubber of the stored log has found something, or the start has: then the log ends before it.
   mutating func logDamaged(_ hole: LogHole) {
     guard orderedLog.isKnown(hole.origin), seam(.selfRepair, hole.through > hole.before.sequence) else { return }
-    // What the log does not go as far as any more comes as everything does that is new here.
+    // Batches beyond the end of the log arrive by normal replication.
     let isEnd = hole.before.sequence >= orderedLog[hole.origin].held.sequence
     if !isEnd {
       guard health.logRepairs.canTake(hole) else { return }
-      // What is beyond the end of a sealed log is no part of it.
+      // Rows beyond the end of a sealed log are not part of it.
       if let end = orderedLog[hole.origin].end, hole.through > end { return }
     }
     let number = findingOfLog(hole)
@@ -173,7 +173,7 @@ extension Replica {
       && !health.logRepairs.list.contains { $0.finding == finding.number }
   }
 
-  /// The whole stored log was looked at: what is not being repaired is no damage any more.
+  /// A scrub has covered the whole log. Findings without a repair in progress are resolved.
   mutating func logScrubbed() {
     defer { health.logRepairs.isPassSpoiled = false }
     guard !health.logRepairs.isPassSpoiled else { return }
@@ -219,8 +219,8 @@ extension Replica {
     }
   }
 
-  /// A peer keeps what was asked for only as a part of a snapshot. What nobody keeps any more nobody needs: the own log
-  /// may begin above it as well, if there is a snapshot above it.
+  /// A peer has the requested batches only as part of a snapshot. If no peer has them, no peer needs them: this node's
+  /// log may start after them too, given a snapshot that covers them.
   mutating func logLacks(_ origin: OriginIndex, _ through: UInt64, at peer: PeerIndex) {
     let index = health.logRepairs.list.firstIndex {
       $0.hole.origin == origin && !$0.isStoring && $0.filler.head.sequence < through

@@ -3,12 +3,11 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Makes everything that follows from the final log a second time, beside the replica that does its work: book,
-/// checkpoints, fills.
+/// Derives the book, checkpoints and fills from the final log a second time, while the replica keeps working.
 ///
-/// It is fed the stored log in order, in pieces, and stops where the replica's final prefix ended when it began. What
-/// it holds then must be what the replica holds; if it is not, one of them is wrong, and it is not this one: nobody has
-/// written into its memory for minutes or hours.
+/// It reads the stored log in pieces, and stops where the replica's final prefix ended when it began. Its state must
+/// then equal the replica's. If they differ, the replica is wrong: its memory has been exposed to corruption for much
+/// longer.
 struct Rebuild: ~Copyable {
   /// Entries that one step reads and applies.
   static let entriesPerStep = 2_000
@@ -22,7 +21,7 @@ struct Rebuild: ~Copyable {
   enum Purpose: Equatable {
     /// The replica keeps working; only the checkpoints are compared.
     case check
-    /// What is made takes the replica's place.
+    /// The result replaces the replica's state.
     case repair
   }
 
@@ -37,14 +36,14 @@ struct Rebuild: ~Copyable {
   var attested: Deque<Checkpoint> = []
   /// Attestations in the log that are not what is derived here.
   var differences: [CheckpointKeeper.Difference] = []
-  /// The snapshot that it was made from; 0 if the log alone.
+  /// The snapshot that it started from; 0 for the beginning of the log.
   private(set) var baseNumber: UInt64 = 0
-  /// The newest checkpoint that is the same as the replica's, its last stamp, and final entries through it.
+  /// The newest checkpoint that equals the replica's, and the number of final entries through it.
   var equalThrough: UInt64 = 0
   var equalEntries: UInt64
-  /// The first that is another than the replica's.
+  /// The first checkpoint that differs from the replica's.
   var firstDiffering: (mine: Checkpoint, theirs: Checkpoint)?
-  /// What the replica's book has otherwise, while it is compared.
+  /// The differences in the replica's book that were found so far.
   private(set) var difference = BookDifference()
   private var nextSlot = 0
   private var isMirrored = false
@@ -178,8 +177,8 @@ struct Rebuild: ~Copyable {
     return nextSlot >= orderedLog.engine.orderSlots
   }
 
-  /// Of checkpoints that the replica does not keep any more, nothing is known: what is long ago is taken for equal, as
-  /// a later one will say.
+  /// The replica no longer keeps old checkpoints, so they cannot be compared. Assume that they are equal: a later one
+  /// will show a difference.
   private mutating func forgetIfLong() {
     guard orderedLog.finalRun.items.count > Self.runMax else { return }
     equalThrough = history.keeper.list.newest?.number ?? 0
@@ -188,11 +187,11 @@ struct Rebuild: ~Copyable {
   }
 }
 
-/// What a replica wants to be read of its own disk, to make its book a second time.
+/// A replica's request to read its own log for a rebuild.
 public struct LogReading: Hashable, Sendable {
   /// Which rebuild asks; an answer to an earlier one is not looked at.
   public var rebuild: UInt64
-  /// Begin: take the first of `snapshots` that can be read, or none, and the log from there on. Else go on.
+  /// If true, start from the first readable one of `snapshots`, or from the beginning of the log. If false, continue.
   public var isStart: Bool
   /// Those that may be begun with, the best first.
   public var snapshots: [SnapshotInfo]
@@ -200,14 +199,14 @@ public struct LogReading: Hashable, Sendable {
   public var entriesMax: Int
 }
 
-/// What was read: the answer to a `LogReading`.
+/// The answer to a `LogReading`.
 public struct LogPiece: Sendable {
   public var rebuild: UInt64
   /// The snapshot that was begun with; nil if the log begins at its start, and in all answers but the first.
   public var base: StateBox?
   /// In ascending order of (first stamp, origin), each checked against its chain.
   public var batches: [Batch]
-  /// What was found damaged so far.
+  /// The damage found so far.
   public var damages: [LogDamage]
   /// There is no more.
   public var isEnd: Bool

@@ -36,7 +36,7 @@ extension Replica {
     orderedLog.tentative == 0 && audit.checkpoints.interval.number == nil && unpublished == 0 && own.voidTails.isDone
   }
 
-  /// What keeps it from being at rest, in words.
+  /// Describes why the replica is not at rest.
   package var unrest: String {
     let second = audit.checkpoints.interval.number ?? 0
     return "\(orderedLog.tentative) tentative, second \(second) open, \(unpublished) unpublished, "
@@ -47,8 +47,8 @@ extension Replica {
 
   /// Makes final what lies up to `stamp`, second by second, and closes each second that is over by then.
   ///
-  /// A second's entries are applied before anything later, so mostly nothing has to be taken back for the hash. What
-  /// was applied tentatively before its boundary was final is, and is put back at once.
+  /// A second's entries are applied before any later ones, so the hash rarely needs a rollback. Tentative entries
+  /// beyond the boundary are rolled back for it and reapplied at once.
   /// - Parameter stamp: everything at or before it that is not applied yet may be applied for good.
   /// - Returns: false if there was too much for one step: then nothing beyond may be applied or made final before the
   ///   next.
@@ -62,8 +62,8 @@ extension Replica {
       apply(through: last)
       finalizeApplied(through: last)
       guard orderedLog.appliedReach(of: last) == last else { return false }
-      // With more than one second to close, what was applied beyond is taken back once, and not for each of them.
-      // Not from under clients who were told of it: it may take several steps to get there again.
+      // If several seconds are to be closed, roll back the later entries once instead of once per second. Skip this
+      // while clients follow orders: reapplying may take several steps.
       if clients.orders.count == 0, stamp >= Checkpoint.lastStamp(number + 1) { orderedLog.rollBackForCheckpoint() }
       if audit.checkpoints.interval.number == number { closeCheckpoint() }
       closed += 1
@@ -112,8 +112,8 @@ extension Replica {
     return hash
   }
 
-  /// Whether the open second is over by this node's clock but not final yet: then promises go on as if something were
-  /// tentative, else an idle cluster would never close it.
+  /// Whether the open second is over by this node's clock but not final yet. Promises then continue as if something
+  /// were tentative; otherwise an idle cluster would never close it.
   func awaitsCheckpoint() -> Bool {
     audit.checkpoints.interval.number.map { clock.reaches(Checkpoint.lastStamp($0)) } ?? false
   }

@@ -4,7 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// Makes the book a second time from the log: to see whether it is what it should be, or to take its place.
+/// Rebuilds the book from the log, to check it or to replace it.
 extension Replica {
   // MARK: Reading
 
@@ -17,7 +17,7 @@ extension Replica {
     let good = purpose == .check ? newestAttestedByMajority : health.bookRepair.lastGood
     var bases = snapshots.kept.filter { seam(.rebuildBase, $0.number <= good && $0.entries <= finalEntries) }
     if purpose == .repair {
-      // What failed once is tried from further back.
+      // After a failed attempt, start from an older snapshot.
       bases.removeLast(min(bases.count, Int(health.bookRepair.attempts)))
       changeCurrent {
         $0.state = .rebuilding
@@ -129,13 +129,13 @@ extension Replica {
           above: rebuilt.equalThrough == 0 ? .zero : Checkpoint.lastStamp(rebuilt.equalThrough),
           entries: rebuilt.equalEntries)
       } else {
-        // What was handed out before is so; the rest follows.
+        // The entries that were handed out are correct; only the rest follows.
         let handedOut = finalEntries - min(finalEntries, health.bookRepair.untakenEntries)
         orderedLog.finalRun = run.dropFirst(Int(handedOut - min(handedOut, rebuilt.equalEntries)))
       }
     }
     if let newest = audit.checkpoints.list.newest {
-      // What is on disk may be the damaged book's.
+      // The stored checkpoints may come from the damaged book.
       persistCheckpoints(newest)
       commits.isDue = true
     }
@@ -155,7 +155,7 @@ extension Replica {
     if !seam(.rebuildProof, true) { becomeSound() }
   }
 
-  /// What the own log says already is not said again, unless it was wrong.
+  /// Attestations that are already in the node's own log are not published again, unless they were wrong.
   private mutating func restartPublisher(_ attested: some Sequence<Checkpoint>) {
     var through = me.map { audit.checkpoints.attested(by: $0) } ?? 0
     if let me {
@@ -178,7 +178,7 @@ extension Replica {
     }
   }
 
-  /// Clients follow their orders further if what they were told of them is so.
+  /// Keeps following a client's order only if the reports sent so far were correct.
   private mutating func forgetReports(_ run: AppliedRun) {
     guard clients.orders.count > 0 else { return }
     for index in run.items.indices {
@@ -195,8 +195,8 @@ extension Replica {
 
   // MARK: Proof
 
-  /// The book is another one now, and is not believed before a majority attests what it leads to and its raw fields
-  /// give its hash.
+  /// The book has been replaced. It is not trusted until a majority attests its checkpoint and a scrub confirms its
+  /// hash.
   mutating func awaitProof() {
     health.scrubbing.cursor.restart()
     health.scrubbing.lastMicroseconds = nil
@@ -229,7 +229,7 @@ extension Replica {
     health.current = nil
   }
 
-  /// That was not it: once more, from further back; after some attempts a person has to look.
+  /// The attempt failed. Retry from an older snapshot; after several attempts an operator must step in.
   mutating func failAttempt(_ describe: (inout Finding) -> Void) {
     let isOver = health.bookRepair.failed(nowMicroseconds: now.monotonicMicroseconds)
     if health.bookRepair.isProving {
@@ -260,7 +260,7 @@ extension Replica {
   }
 }
 
-// MARK: Damage on purpose
+// MARK: Fault injection
 
 extension Replica {
   mutating func inject(_ damage: DamageKind) {
@@ -286,7 +286,7 @@ extension Replica {
     return true
   }
 
-  /// And from what the audit tables are made of.
+  /// Also removes the skipped fill from the input of the audit tables.
   mutating func leaveOutSkippedFill() {
     guard let (entry, fill) = health.damage.skipped else { return }
     health.damage.skipped = nil

@@ -2,12 +2,12 @@ import EventLog
 import Primitives
 import Storage
 
-/// One thing in a node's file that is not what it must be.
+/// One inconsistency in a node's file.
 public struct Damage: Hashable, Sendable {
   public enum Kind: String, Hashable, Sendable, CaseIterable {
-    /// Of the file itself: SQLite cannot read past them, and nothing else was checked.
+    /// Damaged pages. SQLite cannot read past them, so nothing else was checked.
     case pages = "pages"
-    /// A commit in it, before others that are sound: the rest was checked without these.
+    /// A damaged commit precedes intact ones. The file was checked without them.
     case journal = "journal"
     // The log
     case batchMissing = "batch missing"
@@ -19,11 +19,11 @@ public struct Damage: Hashable, Sendable {
     case signature = "signature"
     case beyondEnd = "beyond the end"
     case logBase = "log base"
-    // What was decided
+    // Views
     case decision = "decision"
     case decidedBase = "decided base"
     case snapshotBase = "snapshot base"
-    // What follows
+    // Derived data
     case checkpointRow = "checkpoint row"
     case checkpoint = "checkpoint"
     case checkpointMissing = "checkpoint missing"
@@ -39,7 +39,7 @@ public struct Damage: Hashable, Sendable {
   /// First and last sequence concerned.
   public var first: UInt64?
   public var last: UInt64?
-  /// Of a checkpoint or snapshot.
+  /// The number of a checkpoint or snapshot.
   public var number: UInt64?
   public var order: Dot?
   public var fill: UInt64?
@@ -50,7 +50,7 @@ public struct Damage: Hashable, Sendable {
   public var text: String
 }
 
-/// What a verification found.
+/// The result of a verification.
 public struct VerificationReport: Sendable {
   public struct Counts: Hashable, Sendable {
     public var batches: UInt64 = 0
@@ -78,21 +78,21 @@ public struct VerificationReport: Sendable {
   public private(set) var damages: [Damage] = []
   private var counted: [Damage.Kind: UInt64] = [:]
   public var damageCount: UInt64 { counted.values.reduce(0, +) }
-  /// What is not damage and worth knowing.
+  /// Observations that are not damage.
   public internal(set) var notes: [String] = []
-  /// What the log leads to; nil if nothing was derived.
+  /// The checkpoints derived from the log; nil if there was no replay.
   var derivedCheckpoints: CheckpointList?
-  /// No majority attests anything else than what the log leads to, as far as the log goes.
+  /// False if a majority attests a checkpoint that the log does not lead to.
   var isAttested = true
-  /// Entries that the derived tables know and the log, sound as far as it goes, has not: its end is gone.
+  /// Entries that the derived tables have but an otherwise intact log lacks: the end of the log is lost.
   public internal(set) var entriesLost: UInt64 = 0
-  /// What SQLite said, if it cannot read past damaged pages of the file; or that the journal is damaged.
+  /// The error, if pages of the file or the journal are damaged.
   public internal(set) var damagedPages: StoreError?
   let damagesMax: Int
 
   init(damagesMax: Int) { self.damagesMax = damagesMax }
 
-  /// Of a file whose pages are damaged.
+  /// The report for a file with damaged pages.
   public init(_ damagedPages: StoreError) {
     self.init(damagesMax: 1)
     self.damagedPages = damagedPages
@@ -109,8 +109,8 @@ public struct VerificationReport: Sendable {
     count(damage.kind, more)
   }
 
-  /// Of one log, the damages from `place` on: the one that comes first in it, first. Signatures are checked after more
-  /// has been read, and what does not follow from the log may follow from a bad one.
+  /// Sorts one log's damages, from `place` on, by sequence. Signatures are checked after later rows have been read, and
+  /// a bad one may be the cause of the other damage.
   mutating func sortBatches(from place: Int) {
     let found = damages[place...].enumerated().map { offset, damage in
       (key: (damage.first ?? damage.last ?? 0, damage.first == nil ? 1 : 0, offset), damage: damage)
@@ -126,7 +126,7 @@ public struct VerificationReport: Sendable {
 public struct VerificationProgress: Sendable {
   public enum Phase: String, Sendable {
     case log = "checking the log"
-    case replay = "deriving it again"
+    case replay = "replaying the log"
     case tables = "comparing tables"
   }
   public var phase: Phase

@@ -4,10 +4,10 @@ import Primitives
 import Replica
 import Storage
 
-/// What follows from a node's stored log, up to any key of it; and beyond its end, from what another node has there.
+/// Replays a node's stored log up to any key, and beyond its end with batches from another node.
 struct DerivedHistory {
   private let file: NodeFile
-  /// The file is believed up to here: what it has later need not have become final.
+  /// The file is trusted up to here. Its later entries may never have become final.
   private let end: Stamp
   /// Batches after those of the file, each origin's in order.
   private var later: [Batch] = []
@@ -51,7 +51,7 @@ struct DerivedHistory {
     return held
   }
 
-  /// Goes on with what another node has.
+  /// Appends batches from another node.
   /// - Parameter more: each origin's in order, the first after `held`.
   /// - Throws: `Inconclusive` if they do not follow.
   mutating func append(_ more: [SealedBatch]) throws {
@@ -59,7 +59,8 @@ struct DerivedHistory {
     for sealed in more {
       let batch = try Batch.decode(sealed, previous: .zero, sha)
       guard batch.firstSequence == held[batch.origin] + 1 else {
-        throw Inconclusive("what came of origin \(batch.origin) does not follow its entry \(held[batch.origin])")
+        throw Inconclusive(
+          "the batch received for origin \(batch.origin) does not follow its entry \(held[batch.origin])")
       }
       held[batch.origin] = batch.lastSequence
       later.append(batch)
@@ -88,7 +89,7 @@ struct DerivedHistory {
     guard collector.fillsMax == 0 || collector.fillsFrom > collector.fillsSoFar else { return nil }
     var rest = later.sorted { $0.firstKey < $1.firstKey }[...]
     let damages = try file.readLog(from: replay.bases) { batch in
-      // Of what is beyond the end, the other node's word counts.
+      // Beyond the end of the file, the other node's batches count.
       if key.stamp > end, batch.lastStamp > end { return batch.firstStamp <= end }
       while let first = rest.first, first.firstKey < batch.firstKey { try replay.add(rest.removeFirst(), &collector) }
       try replay.add(batch, &collector)

@@ -5,7 +5,7 @@ import Primitives
 import Replica
 import Storage
 
-/// A node's directory as one of two that are compared: what it says is worked out from what is stored.
+/// One side of a comparison that answers from a node's directory.
 public actor DirectorySource: ReplicaSource {
   public nonisolated let label: String
   public nonisolated var isStored: Bool { true }
@@ -20,7 +20,7 @@ public actor DirectorySource: ReplicaSource {
   private var later: Later?
   private var newestFollowing: BookCapture?
 
-  /// What another node has in its log after what is held, each origin's batches in order.
+  /// Fetches another node's batches after `held`, each origin's in order.
   public typealias Later = @Sendable (_ held: VersionVector) async throws -> [SealedBatch]
 
   /// - Parameter label: as people know it.
@@ -29,7 +29,7 @@ public actor DirectorySource: ReplicaSource {
     self.label = label
     self.file = file
     guard let register = file.decision?.value.register else {
-      throw Inconclusive("\(label): nothing says who its origins are; give the member list with --genesis")
+      throw Inconclusive("\(label): its origins are unknown; pass the member list with --genesis")
     }
     inspector = StoreInspector(file.store, register: register, cluster: file.cluster)
     do throws(StoreError) {
@@ -63,7 +63,7 @@ public actor DirectorySource: ReplicaSource {
     case .book(let point, _, _): return try await capture(point)
     case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _):
       return captures[book]?.answer(question) ?? .unavailable("no such book is held")
-    case .trace, .past: return .unavailable("only a running node knows how an entry came to it")
+    case .trace, .past: return .unavailable("only a running node knows how an entry arrived")
     case .derivedFills(let number, let count): return try derivedFills(from: number, count: count)
     case .fork(let origin): return .fork(try fork(from: origin))
     case .heads, .places, .batch, .fillHashes, .fills, .instruments, .fate, .damaged, .rowStamps:
@@ -126,7 +126,7 @@ public actor DirectorySource: ReplicaSource {
       capture = try following(through: stamp)
     }
     guard let capture else {
-      throw SearchError("\(label) keeps neither the log up to there nor a snapshot that stands for it")
+      throw SearchError("\(label) has neither the log up to that point nor a snapshot that covers it")
     }
     captures[newestCapture] = capture
     return .book(capture.summary)
@@ -138,7 +138,7 @@ public actor DirectorySource: ReplicaSource {
   }
 
   /// The book as it follows from the log.
-  /// - Parameter finalVector: what stands for the vector; nil for the vector itself.
+  /// - Parameter finalVector: replaces the hash of the version vector; nil computes it.
   private func derived(through stamp: Stamp, finalVector: Hash256? = nil) throws -> BookCapture? {
     let origins = (0..<Limits.originsMax).map { OriginIndex(UInt32($0)) }
     return try history.replay(through: OrderKey(stamp: stamp, origin: OriginIndex(.max))) { replay, _ in
@@ -149,8 +149,8 @@ public actor DirectorySource: ReplicaSource {
     }
   }
 
-  /// The open orders as they follow from the log, where the tables are. What no book tells of an order is as the tables
-  /// have it.
+  /// The open orders that the log leads to at the position of the tables. Fields that a book lacks come from the
+  /// tables.
   private func derivedTables() throws -> BookCapture? {
     let position = file.store.auditPosition
     var rows: [Dot: ComparedOrder] = [:]
@@ -166,7 +166,7 @@ public actor DirectorySource: ReplicaSource {
 
   // MARK: Beyond its end
 
-  /// Lets this directory go on, for comparing books, with what a running node has in its log after it.
+  /// Lets book comparisons continue beyond this directory's end, with the log of a running node.
   public func follow(_ source: @escaping Later) { later = source }
 
   private func followOn() async throws {
@@ -176,12 +176,12 @@ public actor DirectorySource: ReplicaSource {
     do {
       more = try await later(held)
     } catch {
-      throw SearchError("what \(label) lacks cannot be had: \(error)")
+      throw SearchError("the entries that \(label) lacks cannot be fetched: \(error)")
     }
     try history.append(more)
   }
 
-  /// The newest book that was made so serves as long as nothing comes after it: deriving it takes long.
+  /// Reuses the last derived book if no entry follows it, because a replay takes long.
   private func following(through stamp: Stamp) throws -> BookCapture? {
     if let newest = newestFollowing, newest.summary.stamp >= finalStamp, newest.summary.stamp <= stamp,
       !history.hasLater(after: newest.summary.stamp, through: stamp)

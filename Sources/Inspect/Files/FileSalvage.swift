@@ -4,21 +4,21 @@ import Primitives
 import Replica
 import Storage
 
-/// Writes the file of a node anew whose pages are damaged, from what can be read of it.
+/// Rebuilds a node's file that has damaged pages from its readable parts.
 public enum FileSalvage {
   /// - Parameters:
   ///   - directory: of a node that does not run, or has let its file go.
   ///   - identity: whose file it is; nil if only the file can say.
   ///   - genesis: the member list, for a file of view 0 that does not know its view.
   ///   - error: what SQLite said.
-  ///   - isAsked: a person has decided that a node without others gives up the damaged end of its journal.
-  /// - Throws: `error` if what is lost can be fetched from nobody; then the file stays as it is.
+  ///   - isAsked: an operator has agreed that a node without peers discards the damaged end of its journal.
+  /// - Throws: `error` if no peer can supply the lost data; the file then stays unchanged.
   public static func run(
     _ directory: String, identity: StoreIdentity? = nil, genesis: Genesis?, after error: StoreError,
     isAsked: Bool = false
   ) throws -> Salvage {
     let identity = try identity ?? Store.identity(of: directory)
-    // Of the newest commit only who has written it knows that it was whole.
+    // Only the process that wrote the newest commit knows whether it was complete.
     let isJournalDamaged = if case .damagedJournal = error { true } else { false }
     var salvage = try Store.salvage(directory: directory, identity: identity) { store, salvage in
       if salvage.needsSnapshot { try resumeTables(of: store) }
@@ -48,8 +48,8 @@ public enum FileSalvage {
     return salvage
   }
 
-  /// A gap in a log shows when it is read. That the end of one is gone does not: then this node is not the member any
-  /// more that has vouched for it.
+  /// Whether a log may have lost its end. Reading finds a gap but not a lost end, and a node that has lost acknowledged
+  /// entries must rejoin as a new origin.
   private static func mayBeShort(_ store: Store, _ salvage: Salvage, _ value: ViewValue) -> Bool {
     value.origins.indices.contains { place in
       let origin = OriginIndex(UInt32(place))
@@ -59,8 +59,8 @@ public enum FileSalvage {
     }
   }
 
-  /// The log does not lead to all that the tables had: they go on from the oldest snapshot that stands for what it
-  /// lacks. Without one they are empty, and all is fetched.
+  /// The compacted log cannot rebuild the tables alone, so they resume from the oldest snapshot that covers the dropped
+  /// entries. Without one they are emptied, and everything is fetched.
   private static func resumeTables(of store: Store) throws {
     for info in store.snapshots {
       let snapshot = try store.snapshot(info)

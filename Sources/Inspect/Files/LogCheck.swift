@@ -4,18 +4,18 @@ import Membership
 import Primitives
 import Storage
 
-/// Every stored batch by itself and in its chain: bytes, hashes, columns, stamps, signatures.
+/// Checks every stored batch, alone and in its chain: bytes, hashes, columns, stamps and signatures.
 ///
-/// Damage is named where it is: after a bad batch the chain continues with the hash that is stored.
+/// It reports damage only where it is: after a bad batch, the chain continues from the stored hash.
 struct LogCheck {
   private static let rowsPerRead = 256
 
   private let file: NodeFile
   private let sha = SHA256()
   private let threads: Int
-  /// What each snapshot says of the logs that it stands for.
+  /// The end of each log that each snapshot covers.
   private let snapshots: [(info: SnapshotInfo, bases: [LogBase])]
-  /// Up to where everything of every log is as it must be; nil if it all is.
+  /// The stamp through which all logs are intact; nil if there is no damage.
   private(set) var soundThrough: Stamp?
 
   init(_ file: NodeFile, threads: Int) throws(StoreError) {
@@ -35,7 +35,7 @@ struct LogCheck {
     /// The last row that had a hash and a signature.
     var newest: LogRow?
     var stamp: Stamp
-    /// Up to where everything is as it must be.
+    /// The stamp through which this log is intact.
     var soundStamp: Stamp
     var isSound = true
     var badSignatures: UInt64 = 0
@@ -54,7 +54,7 @@ struct LogCheck {
     report.counts.setAside = try file.store.batchCounts().aside
   }
 
-  /// Those that have a log here, or should have one: of some not a row may be left.
+  /// The origins that have a log here or should have one; some may have lost every row.
   private func origins() -> [OriginIndex] {
     let named = snapshots.map { $0.bases.map(\.head.sequence) } + [file.decision?.value.base.map(\.sequence) ?? []]
     let expected = named.flatMap { ends in ends.indices.filter { ends[$0] > 0 }.map { OriginIndex(UInt32($0)) } }
@@ -75,7 +75,7 @@ struct LogCheck {
       origin: origin, head: base?.head ?? Head(sequence: 0, hash: start ?? .zero),
       isHashKnown: base != nil || start != nil, stamp: base?.stamp ?? .zero, soundStamp: base?.stamp ?? .zero)
     if author == nil {
-      report.notes.append("origin \(origin) is in no view that this file knows: its key is not known")
+      report.notes.append("origin \(origin) is in no view that this file knows, so its key is unknown")
     }
     compareDecided(cursor, into: &report)
     var last: UInt64 = 0
@@ -103,7 +103,7 @@ struct LogCheck {
         Damage(
           kind: .batchMissing, origin: origin, first: end + 1, last: last, number: info.number,
           text:
-            "log of \(file.name(origin)): sequences \(end + 1)–\(last), for which snapshot \(info.number) stands, are "
+            "log of \(file.name(origin)): sequences \(end + 1)–\(last), which snapshot \(info.number) covers, are "
             + "missing"))
       cursor.isSound = false
     }
@@ -112,7 +112,7 @@ struct LogCheck {
     }
     report.notes.append(
       "the log of \(file.name(origin)) ends at \(end), view \(value.number) at \(value.base[origin.int].sequence): the "
-        + "rest is to be fetched")
+        + "rest has yet to be fetched")
   }
 
   // MARK: One batch
@@ -216,7 +216,7 @@ struct LogCheck {
     return builder.canonicalBytes() == batch.bytes
   }
 
-  /// Holds a sound log against what a view was decided on and snapshots stand for, where these end at its head.
+  /// Compares an intact log's head with the view's base and the snapshots, if they end at the same sequence.
   private func compareDecided(_ cursor: Cursor, into report: inout VerificationReport) {
     guard cursor.isSound else { return }
     func compare(_ head: Head?, _ kind: Damage.Kind, number: UInt64?, _ what: String) {
@@ -227,14 +227,14 @@ struct LogCheck {
         Damage(
           kind: kind, origin: cursor.origin, last: head.sequence, number: number, found: cursor.head.hash.description,
           expected: head.hash.description,
-          text: "log of \(file.name(cursor.origin)): at \(head.sequence) it is not the log \(what) stands"))
+          text: "log of \(file.name(cursor.origin)): at \(head.sequence) it differs from the log that \(what)"))
     }
     let place = cursor.origin.int
     for (info, bases) in snapshots where place < bases.count {
-      compare(bases[place].head, .snapshotBase, number: info.number, "for which snapshot \(info.number)")
+      compare(bases[place].head, .snapshotBase, number: info.number, "snapshot \(info.number) covers")
     }
     guard let value = file.decision?.value, place < value.base.count else { return }
-    compare(value.base[place], .decidedBase, number: nil, "on which view \(value.number)")
+    compare(value.base[place], .decidedBase, number: nil, "view \(value.number) is based on")
   }
 
   // MARK: Signatures

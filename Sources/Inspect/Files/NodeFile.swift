@@ -4,7 +4,7 @@ import Primitives
 import Replica
 import Storage
 
-/// Why a directory cannot be judged: nothing is said about what it holds.
+/// Why a directory could not be checked. It says nothing about the contents.
 public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {
   public let description: String
   /// SQLite cannot read past damaged pages of the file.
@@ -23,7 +23,7 @@ public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible 
   }
 }
 
-/// A node's file, opened to look at, and who the origins in it are.
+/// A node's file, opened read-only, and the origins that it knows.
 ///
 /// It shows one moment, whether the node runs or not, and changes nothing.
 public final class NodeFile {
@@ -34,7 +34,7 @@ public final class NodeFile {
 
   /// - Parameters:
   ///   - directory: of the node.
-  ///   - genesis: the cluster's member list, if it is at hand: what a file of view 0 lacks.
+  ///   - genesis: the cluster's member list, if available; a file of view 0 may lack it.
   ///   - holdingStill: false sees what a running node writes from one reading to the next.
   /// - Throws: `Inconclusive`.
   public init(_ directory: String, genesis: Genesis? = nil, holdingStill: Bool = true) throws(Inconclusive) {
@@ -49,7 +49,7 @@ public final class NodeFile {
     if let genesis, genesis.clusterID != store.identity.cluster {
       throw Inconclusive(
         "\(directory) belongs to cluster \(store.identity.cluster.prefix(16)), the member list to "
-          + "\(genesis.clusterID.prefix(16)); give the right one")
+          + "\(genesis.clusterID.prefix(16)); pass the matching member list")
     }
     guard let record else {
       decision = genesis.map { Decision(genesis: $0) }
@@ -79,7 +79,7 @@ public final class NodeFile {
     return decision?.value.register.index(named: text)
   }
 
-  /// Whose file it is, as the register names it.
+  /// The name of the file's node in the register.
   public var nodeName: String? { origins.last { $0.origin.node == store.identity.node }?.name }
 
   public func chainStarts() -> [Hash256] {
@@ -94,7 +94,7 @@ public final class NodeFile {
     return Self.signatures.isValid(signature, of: message, by: author.publicKey)
   }
 
-  /// Checks only: the key is nobody's.
+  /// Used only to check signatures; the key belongs to no node.
   package static let signatures: Ed25519 = {
     guard let key = Ed25519(seed: [UInt8](repeating: 1, count: Ed25519.seedByteCount)) else {
       preconditionFailure("a seed of the right length makes a key")
@@ -133,7 +133,7 @@ public final class NodeFile {
     return report.damages.filter { $0.origin.int < starts.count || !$0.isAtChainStart }
   }
 
-  /// Begins to derive the history again.
+  /// Starts a replay.
   /// - Parameters:
   ///   - start: what `start` gives; nil for the beginning of the log.
   ///   - until: the last key that is applied; nil for no end.
@@ -145,7 +145,7 @@ public final class NodeFile {
     return HistoryReplay(cluster: cluster, finalThrough: final, until: until, from: state)
   }
 
-  /// The oldest sound snapshot that stands for all that the log lacks; nil if it lacks nothing.
+  /// The oldest intact snapshot that covers the compacted part of the log; nil if nothing is compacted.
   /// - Throws: `Inconclusive` if there is none.
   public func start() throws -> Snapshot? {
     if store.logBase.isEmpty { return nil }
@@ -153,7 +153,7 @@ public final class NodeFile {
       let snapshot = try store.snapshot(info)
       if store.isCovered(by: snapshot), SHA256().hash(snapshot.bytes) == info.hash { return snapshot }
     }
-    throw Inconclusive("the log does not begin at its start, and no sound snapshot stands for what is below")
+    throw Inconclusive("the log is compacted, and no intact snapshot covers the dropped entries")
   }
 }
 

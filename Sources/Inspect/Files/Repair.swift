@@ -5,13 +5,12 @@ import Primitives
 import Replica
 import Storage
 
-/// Mends what a verification has found in the file of a node that does not run.
+/// Repairs the damage that a verification found in a stopped node's file.
 ///
-/// The log first, from what others have: what is missing is found as a running node finds it, and batches are put in
-/// place only if the chain before them leads to them, their author has signed them, and the batch after them still
-/// follows. Then what follows from the log is derived anew.
+/// It repairs the log first, from peers. It finds holes as a running node does, and stores batches only if they link to
+/// the chain on both sides and their author has signed them. Then it derives the rest from the log again.
 public struct Repair {
-  /// Batches from others, by who gave them.
+  /// Returns batches from peers, with the name of each peer.
   public typealias Fetch = (OriginIndex, _ first: UInt64, _ last: UInt64) async throws -> [(String, [SealedBatch])]
 
   private let directory: String
@@ -19,7 +18,7 @@ public struct Repair {
   private let store: Store
   private let file: NodeFile
   private let sha = SHA256()
-  /// What was done, and what could not be.
+  /// The repairs that were made, and those that could not be.
   public private(set) var done: [String] = []
 
   /// - Throws: `Inconclusive` if the node runs.
@@ -36,7 +35,7 @@ public struct Repair {
 
   // MARK: The log
 
-  /// Fetches everything again that is damaged or missing, from whoever has it, and puts it in place.
+  /// Fetches and stores all damaged or missing batches.
   public mutating func repairLog(_ report: VerificationReport, _ fetch: Fetch) async throws {
     for hole in try holes(report) {
       var filler = HoleFiller(hole)
@@ -69,7 +68,7 @@ public struct Repair {
     }
   }
 
-  /// What is damaged or missing, as a running node finds it.
+  /// Finds holes with the scrubber, as a running node does.
   private func holes(_ report: VerificationReport) throws -> [LogHole] {
     let damaged = report.damages.filter { $0.kind == .snapshot }.map(\.number)
     let snapshot = store.snapshots.last { !damaged.contains($0.number) }
@@ -88,7 +87,7 @@ public struct Repair {
     }
     return holes.filter { $0.origin.int < file.origins.count }.map { hole in
       var hole = hole
-      // What the file says of the end of a log may be as damaged as the rest; a snapshot's word is proven.
+      // The stored end of a log may be damaged too. Only a snapshot's is verified.
       let base = hole.origin.int < bases.count ? bases[hole.origin.int].head : nil
       if base?.sequence != hole.through { hole.end = nil }
       return hole
@@ -114,9 +113,9 @@ public struct Repair {
     return filler.isComplete ? nil : "it has this only up to \(filler.head.sequence)"
   }
 
-  // MARK: What follows from it
+  // MARK: Derived data
 
-  /// Drops snapshots that are not sound, and writes derived tables and checkpoints anew where they are wrong.
+  /// Drops damaged snapshots, and rewrites derived tables and checkpoints that are wrong.
   public mutating func repairDerivedData(_ options: Verification.Options) throws(Inconclusive) {
     let now = try NodeFile(directory, genesis: genesis)
     let report = try Verification.run(now, options)
@@ -124,7 +123,8 @@ public struct Repair {
       for damage in report.damages where damage.kind == .snapshot {
         guard let info = store.snapshots.first(where: { $0.number == damage.number }) else { continue }
         guard store.logBase.isEmpty || store.snapshots.count > 1 else {
-          done.append("snapshot \(info.number): not repaired, for it is the only one; the node fetches one from others")
+          done.append(
+            "snapshot \(info.number): not repaired: it is the only one; the node will fetch one from its peers")
           continue
         }
         try store.drop(info)
@@ -132,12 +132,11 @@ public struct Repair {
       }
       let isLogSound = !report.damages.contains { Self.isOfLog($0.kind) }
       if isLogSound, report.entriesLost > 0 {
-        // By them alone the node sees at its start that the end of a log is gone, and is not the member any more that
-        // has vouched for it. To put back what others have of that end would hide this: what the node had vouched for
-        // beyond it nobody could tell.
+        // Only these tell the node at its start that the end of a log is lost, so that it rejoins as a new origin.
+        // Restoring the part that peers have would hide the loss, and the node may have acknowledged more than that.
         done.append(
-          "derived tables and checkpoints: left as they are, for they know \(report.entriesLost.counted("entry")) more "
-            + "than the log has; start the node: others send it what is missing")
+          "derived tables and checkpoints: left as they are: they have \(report.entriesLost.counted("entry")) more "
+            + "than the log; start the node, and its peers will send the missing entries")
         return now.store.close()
       }
       if report.count(.derivedRow) + report.count(.derivedCounts) > 0 {
@@ -145,7 +144,7 @@ public struct Repair {
           let rows = try store.replaceTables(with: derived)
           done.append("derived tables: rewritten, \(rows.counted("row"))")
         } else {
-          done.append("derived tables: not repaired, for the log is damaged; they follow from it")
+          done.append("derived tables: not repaired: repair the log first")
         }
       }
       try repairCheckpoints(report, now, isLogSound: isLogSound)
@@ -173,18 +172,18 @@ public struct Repair {
   ) throws {
     let kinds: [Damage.Kind] = [.checkpointRow, .checkpoint, .checkpointMissing, .checkpointExtra, .checkpointRecord]
     guard kinds.contains(where: { report.count($0) > 0 }) else { return }
-    guard isLogSound else { return done.append("checkpoints: not repaired, for the log is damaged") }
+    guard isLogSound else { return done.append("checkpoints: not repaired: repair the log first") }
     guard report.isAttested else {
       return done.append(
-        "checkpoints: not repaired, for a majority attests something else than this log leads to; an author may have "
-          + "signed two versions of its log: keep this file, and compare it with another node by `rialto diff`")
+        "checkpoints: not repaired: a majority attests checkpoints that this log does not lead to; an author may have "
+          + "signed two versions of its log: keep this file, and compare it with another node using `rialto diff`")
     }
     guard let checkpoints = report.derivedCheckpoints, checkpoints.newest != nil else { return }
     try store.rewrite(checkpoints)
     done.append("checkpoints: rewritten, \(checkpoints.kept.count.counted("row"))")
   }
 
-  /// Lets the directory go.
+  /// Releases the directory.
   public func close() {
     store.close()
     file.store.close()

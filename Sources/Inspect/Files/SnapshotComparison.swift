@@ -12,7 +12,7 @@ package enum SnapshotComparison {
     var text =
       isWhole
       ? "snapshot \(number) is not what the log leads to"
-      : "snapshot \(number): its bytes are not those that were written"
+      : "snapshot \(number): its bytes are corrupted"
     var order: Dot?
     var (found, expected): (String?, String?) = (nil, nil)
     if let orders = Self.orders(mine), let wanted = Self.orders(right), let first = firstDifference(orders, wanted) {

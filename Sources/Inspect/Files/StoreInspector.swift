@@ -7,7 +7,7 @@ import Storage
 /// Answers what a node's file alone can answer about its history.
 public struct StoreInspector {
   let store: Store
-  /// Who wrote, by place in the register.
+  /// The authors of the logs.
   let register: Register
 
   public init(_ store: Store, register: Register, cluster: Hash256) {
@@ -116,7 +116,7 @@ public struct StoreInspector {
 
   private func damaged(_ origin: OriginIndex, _ sequence: UInt64) throws(StoreError) -> Answer {
     guard let row = try store.damagedBatch(of: origin, at: sequence) else { return .damaged(nil) }
-    // What came before it is in the log again, or was never damaged.
+    // The previous batch was repaired, or was never damaged.
     return answer(row, of: origin, try store.storedBatch(of: origin, at: row.firstSequence)?.previous, Answer.damaged)
   }
 
@@ -138,7 +138,7 @@ public struct StoreInspector {
 
   private func stored(_ row: LogRow, of origin: OriginIndex, _ previous: Hash256) throws(SearchError) -> StoredBatch {
     guard let author = register[origin] else {
-      throw SearchError("origin \(origin) is not in the register: nothing says whose key it has")
+      throw SearchError("origin \(origin) is not in the register, so its key is unknown")
     }
     guard let hash = row.hash, let sealed = row.sealed else {
       throw SearchError("the row of origin \(origin) from sequence \(row.firstSequence) on has no hash or no signature")
@@ -184,7 +184,7 @@ extension ComparedOrder {
 }
 
 extension RestingOrder {
-  /// What the tables know of an open order: not how much an iceberg shows.
+  /// An open order as the tables have it. They do not know how much an iceberg shows.
   init(_ row: OrderState) {
     let isWaiting = row.order.stopPriceTicks != 0 && row.triggeredStamp == .zero
     self.init(

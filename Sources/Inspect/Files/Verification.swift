@@ -7,9 +7,8 @@ import Storage
 
 /// Checks everything in a node's file against everything else in it, without its node.
 ///
-/// First each batch by itself and in its chain; then the history is derived again, and what is derived is held against
-/// the checkpoints, the snapshots and the derived tables. Where the log is damaged, that ends before the damage: what
-/// comes after does not follow from what is there.
+/// It first checks each batch, alone and in its chain. Then it replays the log and compares the result with the
+/// checkpoints, the snapshots and the derived tables. The replay stops before any damage in the log.
 public struct Verification {
   public struct Options: Sendable {
     public var damagesMax = 20
@@ -22,7 +21,7 @@ public struct Verification {
   private let progress: (VerificationProgress) -> Void
   private var report: VerificationReport
 
-  /// - Throws: `Inconclusive`: nothing could be said, for example since the file is SQLite's own damage.
+  /// - Throws: `Inconclusive` if the check could not run, for example because pages of the file are damaged.
   public static func run(
     _ file: NodeFile, _ options: Options = Options(), _ progress: @escaping (VerificationProgress) -> Void = { _ in }
   ) throws(Inconclusive) -> VerificationReport {
@@ -52,7 +51,7 @@ public struct Verification {
     report.damagedPages = fault
   }
 
-  // MARK: What was decided
+  // MARK: Views
 
   private mutating func checkDecision() {
     guard let decision = file.decision else {
@@ -63,7 +62,7 @@ public struct Verification {
     if !decision.isValid(after: ViewValue(genesis: genesis), cluster: file.cluster, signatures: NodeFile.signatures) {
       report.add(
         Damage(
-          kind: .decision, text: "view \(decision.number) was not decided by a majority of those who could decide it"))
+          kind: .decision, text: "view \(decision.number) was not signed by a majority of its voters"))
     }
   }
 
@@ -78,7 +77,7 @@ public struct Verification {
           Damage(
             kind: .checkpointRow, number: row.number, found: row.hash?.description ?? "no hash",
             expected: row.checkpoint?.hash.description,
-            text: "checkpoint \(row.number): the row's hash is not that of its columns"))
+            text: "checkpoint \(row.number): the row's hash does not match its columns"))
       }
       last = row
     }
@@ -93,11 +92,11 @@ public struct Verification {
         Damage(
           kind: .checkpointRecord, number: newest.number, found: newest.hash.description,
           expected: last.hash?.description,
-          text: "the record of checkpoint \(newest.number) is not the table's"))
+          text: "the record of checkpoint \(newest.number) differs from the table"))
     }
   }
 
-  // MARK: Deriving it again
+  // MARK: Replay
 
   private mutating func replay(soundThrough: Stamp?) throws {
     guard let derived = file.store.derived else { return }
@@ -106,7 +105,7 @@ public struct Verification {
     if let soundThrough, soundThrough < final {
       final = soundThrough
       report.notes.append(
-        "the log is damaged: the history was derived again only up to \(soundThrough), what comes after was not checked"
+        "the log is damaged: it was replayed only up to \(soundThrough), and later history was not checked"
       )
     }
     let start = try startingSnapshot()
@@ -114,7 +113,7 @@ public struct Verification {
       report.add(
         Damage(
           kind: .logBase,
-          text: "the log does not begin at its start, and no snapshot stands for what is below: no restart"))
+          text: "the log is compacted, and no snapshot covers the dropped entries: the node cannot restart from it"))
       return
     }
     var observer = VerificationObserver(file: file, derived: derived, position: position, report: report)
@@ -127,7 +126,7 @@ public struct Verification {
       observer.begin(read)
       state = consume read
       report.notes.append(
-        "what is older than snapshot \(start.info.number) is not in the log any more: derived tables were compared "
+        "entries older than snapshot \(start.info.number) are no longer in the log: derived tables were compared "
           + "from there on"
       )
     }
@@ -148,8 +147,8 @@ public struct Verification {
     try compareTables(derived, isWhole: soundThrough == nil, through: through, position)
   }
 
-  /// The oldest sound snapshot that stands for all that the log lacks; nil if it lacks nothing. Says which are not
-  /// sound by themselves.
+  /// The oldest intact snapshot that covers the compacted part of the log; nil if nothing is compacted. Reports
+  /// snapshots that cannot be decoded.
   private mutating func startingSnapshot() throws -> Snapshot? {
     var start: Snapshot?
     for info in file.store.snapshots {
@@ -179,11 +178,12 @@ public struct Verification {
           report.add(
             Damage(
               kind: .snapshot, number: info.number, found: SHA256().hash(stored.bytes).description,
-              expected: info.hash.description, text: "snapshot \(info.number): its bytes do not have its hash"))
+              expected: info.hash.description, text: "snapshot \(info.number): its bytes do not match its hash"))
         } else if info.lastStamp <= through, info.number > start?.number ?? 0 {
           report.add(
             Damage(
-              kind: .snapshot, number: info.number, text: "snapshot \(info.number) is of no checkpoint of this log"))
+              kind: .snapshot, number: info.number, text: "snapshot \(info.number) belongs to no checkpoint of this log"
+            ))
         }
         continue
       }

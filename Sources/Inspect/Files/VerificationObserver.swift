@@ -4,7 +4,7 @@ import Primitives
 import Replica
 import Storage
 
-/// Holds what a replay derives against what the file says.
+/// Compares the results of a replay with the file.
 struct VerificationObserver: HistoryObserver {
   private static let runItemsMax = 20_000
 
@@ -26,11 +26,11 @@ struct VerificationObserver: HistoryObserver {
   private var agreed: Checkpoint?
   private var firstDifferent: (derived: Checkpoint, found: Checkpoint)?
   private var laterDifferent: UInt64 = 0
-  /// Attestations of checkpoints that are not kept any more: what they should say is not known.
+  /// Attestations of checkpoints that are no longer kept: what they should say is not known.
   private var uncheckedAttestations: UInt64 = 0
   /// Attestations of checkpoints that are not closed yet.
   private var early: [(attestation: CheckpointAttestation, entry: Dot)] = []
-  /// What members attest that was not derived, of the first numbers; and how far each agrees.
+  /// The first attestations that differ from the derived checkpoints, and how far each member agrees.
   private var attested: [(number: UInt64, origin: OriginIndex, hash: Hash256)] = []
   private var agreement: [(origin: OriginIndex, number: UInt64)] = []
   private var list = CheckpointList()
@@ -108,7 +108,7 @@ struct VerificationObserver: HistoryObserver {
       report.add(
         Damage(
           kind: .checkpointExtra, number: number,
-          text: "checkpoint \(number) is in the table, and nothing in the log lies in its second"))
+          text: "checkpoint \(number) is in the table, but the log has no entry in its second"))
     }
   }
 
@@ -137,7 +137,7 @@ struct VerificationObserver: HistoryObserver {
     case .fill(let entry, let fill):
       guard fillDifferences.count < 3 else { return }
       fillDifferences.append(
-        "entry \(entry) publishes a fill that there was not: \(fill.maker) with \(fill.taker), \(fill.quantityLots) "
+        "entry \(entry) publishes a fill that did not happen: \(fill.maker) with \(fill.taker), \(fill.quantityLots) "
           + "lots at \(fill.priceTicks) ticks")
     case .attestation: attestationDifferences += 1
     }
@@ -145,7 +145,7 @@ struct VerificationObserver: HistoryObserver {
 
   // MARK: At the end
 
-  /// What the table should have, and what it has otherwise.
+  /// Reports checkpoints that are missing from the table, or differ.
   mutating func compareTable(through stamp: Stamp, _ kept: CheckpointList) {
     skipExtra { Checkpoint.lastStamp($0) <= stamp }
     if let newest = rows.last?.number, Checkpoint.lastStamp(newest) <= stamp {
@@ -163,19 +163,20 @@ struct VerificationObserver: HistoryObserver {
     report.derivedCheckpoints = kept
     if uncheckedAttestations > 0 {
       report.notes.append(
-        "not checked: \(uncheckedAttestations.counted("attestation")) of checkpoints that are not kept any more")
+        "not checked: \(uncheckedAttestations.counted("attestation")) of checkpoints that are no longer kept")
     }
     compareAttested()
     guard firstDifferent == nil else { return }
     if attestationDifferences > 0 {
       let who = Set(attested.map { file.name($0.origin) }).sorted().joined(separator: ", ")
       let count = attestationDifferences.counted("attestation")
-      report.notes.append("\(count) in the log \(attestationDifferences.are) not what it leads to: of \(who)")
+      report.notes.append("\(count) in the log \(attestationDifferences.are) not what it leads to, from \(who)")
     }
     report.notes += fillDifferences
   }
 
-  /// Members of the newest view that some origins are, each once: whoever has left and joined again has several.
+  /// The members of the newest view that these origins belong to, each once. A node that left and rejoined has several
+  /// origins.
   private func members(_ origins: [OriginIndex]) -> [OriginIndex] {
     let nodes = Set(origins.filter { $0.int < file.origins.count }.map { file.origins[$0.int].origin.node })
     return file.decision?.value.view.members.filter { nodes.contains(file.origins[$0.int].origin.node) } ?? []
@@ -218,7 +219,7 @@ struct VerificationObserver: HistoryObserver {
     var text =
       "checkpoint \(found.number): the table has \(found.hash.prefix(12)) and the log leads to "
       + "\(derived.hash.prefix(12)); different: \(names)\(isNext ? "" : "; the first difference lies \(after)")"
-    if laterDifferent > 0 { text += "; so are \(laterDifferent) later ones" }
+    if laterDifferent > 0 { text += "; \(laterDifferent) later ones differ too" }
     text += "; " + judgement(members(withTable), members(withLog))
     report.add(
       Damage(
@@ -230,7 +231,7 @@ struct VerificationObserver: HistoryObserver {
     let majority = file.decision?.value.view.majority ?? .max
     if withLog.count >= majority { return "a majority (\(names(withLog))) attests what the log leads to" }
     if withTable.count >= majority {
-      return "a majority (\(names(withTable))) attests otherwise than this log leads to: the log is not what was final"
+      return "a majority (\(names(withTable))) disagrees with this log: it is not the log that became final"
     }
     let log = withLog.isEmpty ? "nobody" : names(withLog)
     let table = withTable.isEmpty ? "nobody" : names(withTable)

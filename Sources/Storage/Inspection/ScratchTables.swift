@@ -4,9 +4,9 @@ import Foundation
 import OrderBook
 import Primitives
 
-/// Derived tables of their own in a temporary directory, which goes when the last reference does.
+/// A second set of derived tables in a temporary directory, which is deleted with the last reference.
 ///
-/// Who wants to know whether a node's tables are what its log leads to derives them here again, then compares.
+/// Verification derives the tables again here, and compares them with the node's.
 public final class ScratchTables {
   let store: Store
   private let directory: String
@@ -48,9 +48,9 @@ public struct TableDifference: Hashable, Sendable {
   }
   public var table: String
   public var kind: Kind
-  /// Of an order, instrument or rejection.
+  /// Set for an order, instrument or rejection.
   public var dot: Dot?
-  /// Of a fill.
+  /// Set for a fill.
   public var number: UInt64?
   /// The columns that differ, as they are and as they should be.
   public var columns: [Column]
@@ -63,12 +63,12 @@ public struct TableDifference: Hashable, Sendable {
 }
 
 extension Store {
-  /// Where to derive the tables again; only of a store that holds still.
+  /// Where to derive the tables again; nil unless the store was opened with `holdingStill`.
   public var derived: ScratchTables? { scratch }
 
-  /// Holds the derived tables against those in `derived`, row by row.
+  /// Compares the derived tables with those in `derived`, row by row.
   ///
-  /// What is older than the snapshot with which those began is not looked at, nor what was changed after `through`.
+  /// It skips rows from before the snapshot that `derived` started from, and rows that changed after `through`.
   /// - Parameters:
   ///   - through: everything up to this stamp has been derived.
   ///   - max: differences of a table that are returned; all are counted.
@@ -103,7 +103,7 @@ extension Store {
       let base = "coalesce((SELECT sequence FROM derived.derived_from b WHERE b.origin = \(row).origin), 0)"
       return isSeeded ? "\(row).sequence <= \(base)" : "\(row).sequence > \(base)"
     }
-    // What was changed later is not what it was then.
+    // A row that changed later cannot be compared.
     let changed = table.name == "orders" ? "changed_stamp" : "stamp"
     let isThen = "m.\(changed) <= \(Int64(bitPattern: through.value))"
     let list = { (row: String) in columns.map { "\(row).\($0)" }.joined(separator: ", ") }
@@ -141,9 +141,9 @@ extension Store {
     }
   }
 
-  /// Writes the derived tables anew, from tables that were derived beside them, in one synced transaction.
+  /// Replaces the derived tables with those in `derived`, in one synced transaction.
   ///
-  /// What is older than the snapshot with which those began stays as it is.
+  /// Rows from before the snapshot that `derived` started from stay unchanged.
   /// - Returns: how many rows were written.
   /// - Throws: `io` stops all writing.
   package func replaceTables(with derived: ScratchTables) throws(StoreError) -> UInt64 {

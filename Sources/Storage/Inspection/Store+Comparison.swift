@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What is stored of a log at one place.
+/// A run of stored batches, and the chain hash at its end.
 public struct StoredRun: Hashable, Sendable {
   public var firstSequence: UInt64
   public var lastSequence: UInt64
@@ -11,7 +11,7 @@ public struct StoredRun: Hashable, Sendable {
   public var hash: Hash256
 }
 
-/// For those who compare this file with another one: answers that are short, whatever there is.
+/// Queries for comparing this file with another. Their answers stay short, however large the file is.
 extension Store {
   /// Reads again which logs there are and where they begin: a file that a node writes meanwhile has more of them.
   /// - Complexity: O(origins) searches.
@@ -149,7 +149,7 @@ extension Store {
       "SELECT \(LogRow.columns) FROM log WHERE origin = ? AND first_sequence <= ? ORDER BY first_sequence DESC LIMIT 1",
       [origin, Int64(clamping: sequence)]
     ) { LogRow($0) }
-    // What the row says and what its bytes say may be two things.
+    // The row's columns and its bytes may disagree.
     guard let row, max(row.lastSequence, Self.lastSequence(row.bytes) ?? 0) >= sequence else { return nil }
     return (row, try hashBefore(origin, row.firstSequence) ?? .zero)
   }
@@ -157,7 +157,7 @@ extension Store {
   /// Where the kept part of the log begins: the largest last stamp of what a snapshot stands for; zero if all is kept.
   public var logBegins: Stamp { logBases.values.map(\.stamp).max() ?? .zero }
 
-  /// Tells the store how chains start, for those who do not `recover`.
+  /// Tells the store how each origin's chain starts, for callers that do not call `recover`.
   public func setChainStarts(_ starts: [Hash256]) {
     for (place, start) in starts.enumerated() { chainStarts[OriginIndex(UInt32(place))] = start }
   }

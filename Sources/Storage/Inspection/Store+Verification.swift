@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The file as it is found, for those who judge it.
+/// Queries for verification and repair.
 extension Store {
   /// Rows of an origin's log, by first sequence, whatever they hold.
   /// - Parameters:
@@ -18,7 +18,7 @@ extension Store {
     ) { LogRow($0) }
   }
 
-  /// As `batches`, but those before a damaged one are given: with what others have, they may make a whole log.
+  /// Like `batches`, but returns the batches before a damaged one: together with a peer's they may complete a log.
   public func soundBatches(
     of origin: OriginIndex, from sequence: UInt64, through: UInt64? = nil, bytesMax: Int
   ) throws(StoreError) -> [SealedBatch] {

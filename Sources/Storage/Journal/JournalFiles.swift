@@ -6,13 +6,13 @@ import Primitives
 package final class JournalFiles: @unchecked Sendable {
   package static let directoryName = "journal"
   package static let segmentBytes = 4 << 20
-  /// So many are there from the first start: one is written while the tables take the other one.
+  /// Segments that are preallocated: one is written while the other is filed.
   private static let segmentsReserved = 2
-  /// So many stay when they are free.
+  /// Free segments that are kept.
   private static let segmentsKept = 8
 
   let path: String
-  /// The segment that was written last. Of the thread that writes.
+  /// The segment that was written last. Only the writing thread uses it.
   private var open: (segment: Int, file: RawFile)?
 
   /// - Parameter directory: the node's.
@@ -31,8 +31,9 @@ package final class JournalFiles: @unchecked Sendable {
 
   // MARK: Writing
 
-  /// Before the first commit of a start. What the segments hold is void.
-  /// - Parameter reserves: writes zeros, if there is room: blocks that are only set aside are as slow as none.
+  /// Call before the first commit after a start. The old contents of the segments are void.
+  /// - Parameter reserves: fills the segments with zeros, if there is room. Blocks that are allocated but unwritten
+  ///   sync as slowly as new ones.
   func prepare(reserves: Bool) throws(StoreError) {
     if mkdir(path, 0o777) == 0 {
       try Store.syncDirectory(path + "/..")
@@ -47,14 +48,14 @@ package final class JournalFiles: @unchecked Sendable {
       let length = try file(of: segment).length
       guard (0..<Self.segmentBytes).contains(length) else { continue }
       do throws(StoreError) {
-        // Page by page: of one long write the kernel makes large pages, and goes over a whole one at every sync.
+        // Write page by page: after one long write the kernel uses large pages, and scans a whole one at every sync.
         let page = [UInt8](repeating: 0, count: 4_096)
         for offset in stride(from: length, to: Self.segmentBytes, by: page.count) {
           try write(page, to: segment, at: offset, syncs: offset + page.count >= Self.segmentBytes)
         }
       } catch {
         guard case .full = error else { throw error }
-        // The room is worth more than the time.
+        // On a full disk, space matters more than speed.
         _ = truncate(path(of: segment), off_t(length))
         return
       }
@@ -62,7 +63,7 @@ package final class JournalFiles: @unchecked Sendable {
   }
 
   /// With a sync, the bytes are on disk when this returns.
-  /// - Throws: `full`; `io`, after which nobody knows whether they are.
+  /// - Throws: `full`; `io`, after which the bytes may or may not be on disk.
   func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
     let file = try file(of: segment)
     try file.write(bytes[...], at: offset)
@@ -121,7 +122,7 @@ package final class JournalFiles: @unchecked Sendable {
     return (places, scan.reachesTables && segments.first == 0 ? nil : .missingJournal(path: path))
   }
 
-  /// As much of a range as the file has; nil for all.
+  /// Reads as much of a range as the file has; a range of nil reads the whole file.
   private func read(_ segment: Int, _ range: Range<Int>?) throws(StoreError) -> [UInt8] {
     let name = path(of: segment)
     guard let file = RawFile.open(name, O_RDONLY) else {

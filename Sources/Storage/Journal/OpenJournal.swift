@@ -1,15 +1,16 @@
 import EventLog
 import Journal
+import OrderBook
 import Primitives
 
-/// The journal of a node that runs: it takes commits, and knows where the batches are that the tables lack.
+/// The journal of a running node. It takes commits, and knows where to find the batches that the tables lack.
 /// - Important: used from one thread.
 package final class OpenJournal {
   /// The newest part of one origin's log.
   fileprivate struct Tail {
     /// Rising.
     var batches: [(place: LogPlace, head: Head, commit: JournalPlace)] = []
-    /// Where commits have ended the log; what the tables have beyond is no part of it.
+    /// Where commits have sealed the log. Rows of the tables beyond these points are not part of it.
     var cuts: [(commit: UInt64, sequence: UInt64)] = []
 
     /// The tables have the log up to here, and no further.
@@ -19,26 +20,21 @@ package final class OpenJournal {
 
     /// The batches that begin after a sequence.
     func batches(after sequence: UInt64) -> ArraySlice<(place: LogPlace, head: Head, commit: JournalPlace)> {
-      var (low, high) = (0, batches.count)
-      while low < high {
-        let middle = (low + high) / 2
-        if batches[middle].place.firstSequence <= sequence { low = middle + 1 } else { high = middle }
-      }
-      return batches[low...]
+      batches[batches.indices.firstInOrder { batches[$0].place.firstSequence > sequence }...]
     }
   }
 
   private var writer: JournalWriter
   private let files: JournalFiles
   fileprivate var tails: [OriginIndex: Tail] = [:]
-  /// What the tables are known to have.
+  /// The last known progress of the tables.
   package private(set) var tables: StoreProgress
   /// The commit that was read last: its batches are asked for one after the other.
   private var cached: (number: UInt64, commit: JournalCommit)?
   package private(set) var writtenBytes: UInt64 = 0
   /// The newest commit that has ended a log; 0 if none has.
   package private(set) var lastCut: UInt64 = 0
-  /// Set by a failed write: what is on disk is not known any more.
+  /// Set by a failed write, after which the state of the disk is unknown.
   private var isStopped = false
 
   init(id: UInt64, files: JournalFiles, tables: StoreProgress) {
@@ -47,9 +43,9 @@ package final class OpenJournal {
     self.files = files
   }
 
-  /// Of the newest commit.
+  /// The number of the newest commit.
   package var number: UInt64 { writer.number }
-  /// About as much as the segments take up that are needed.
+  /// The approximate size of the segments in use.
   package var byteCount: Int { writer.segmentsInUse * JournalFiles.segmentBytes }
   /// Batches that the tables lack.
   package var batchCount: Int { tails.values.reduce(0) { $0 + $1.batches.count } }
@@ -88,7 +84,7 @@ package final class OpenJournal {
     return place
   }
 
-  /// The tables have come this far, and whoever reads them from here on sees it.
+  /// Records the progress of the tables. Every later read of them sees at least this much.
   package func advance(to progress: StoreProgress) {
     if progress.filed > tables.filed {
       for origin in Array(tails.keys) {
@@ -113,14 +109,14 @@ package final class OpenJournal {
   }
 }
 
-/// The log of a node that runs: what the tables have of it, and behind that what only the journal has.
+/// The log of a running node: the filed batches, followed by those that only the journal has.
 package struct WholeLog: LogSource {
   package typealias Failure = StoreError
 
   private let store: Store
   private let journal: OpenJournal
 
-  /// - Parameter store: sees at least what the journal takes the tables to have.
+  /// - Parameter store: sees at least the progress that the journal has recorded.
   package init(_ store: Store, _ journal: OpenJournal) {
     self.store = store
     self.journal = journal

@@ -21,7 +21,7 @@ struct JournalMark {
 
 /// Commits go from the journal into the tables: they are *filed*.
 extension Store {
-  /// Filed in one transaction, but for a commit that is longer.
+  /// The most that one transaction files, unless a single commit is longer.
   package static let filedBytesMax = 8 << 20
 
   /// From here on commits go into a new journal first, and the file alone may lack the newest. Until `endJournal` it
@@ -49,11 +49,11 @@ extension Store {
     journal = nil
   }
 
-  /// A journal that counts, as the store that files it knows it.
+  /// The active journal, as the store that files it sees it.
   struct JournalFiler {
     var mark: JournalMark
     let files: JournalFiles
-    /// Of the newest commit that is filed.
+    /// The segment of the newest filed commit.
     var segment = 0
     /// The newest commit that no power cut takes from the tables.
     var synced: UInt64 = 0
@@ -95,7 +95,7 @@ extension Store {
     return mark
   }
 
-  /// Files what a node that did not stop in order has left in its journal, and ends that.
+  /// Files the commits that an unclean shutdown left in the journal, and ends the journal.
   /// - Parameters:
   ///   - directory: where the journal is.
   ///   - acceptsLoss: files what comes before damage.

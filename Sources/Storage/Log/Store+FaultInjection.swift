@@ -2,7 +2,7 @@ import EventLog
 import Foundation
 import Primitives
 
-/// Damage on purpose to the log of a node that runs, for demonstrations.
+/// Injects damage into the log of a running node, for demonstrations.
 extension Store {
   public enum LogDamageKind: Sendable {
     /// A bit of a stored batch's bytes flips.
@@ -25,8 +25,8 @@ extension Store {
 
   /// Damages a stored batch, or a run of them that follow each other in one log.
   /// - Parameters:
-  ///   - seed: says which.
-  ///   - run: so many batches, if the log is as long.
+  ///   - seed: selects the batch.
+  ///   - run: the number of batches, if the log is long enough.
   /// - Returns: what was done; nil if too few are stored.
   public func damageLog(_ kind: LogDamageKind, seed: UInt64, run: Int = 1) throws(StoreError) -> String? {
     var generator = SeededGenerator(seed: seed)
@@ -37,7 +37,7 @@ extension Store {
       guard run > 1 else { return text }
       let others = try neighbours(of: first, max: run - 1, before: end.row)
       for next in others where try damage(next, kind, &generator) == nil {
-        // What holds no order that could be altered is damaged as well as it can be.
+        // A batch without an order to alter gets a flipped bit instead.
         _ = try damage(next, .flippedBit, &generator)
       }
       let what =
@@ -52,8 +52,7 @@ extension Store {
     return nil
   }
 
-  /// Damages rows that lie side by side in the file, as a bad sector does: of whatever log they are, each is altered or
-  /// gone.
+  /// Damages adjacent rows of the file, as a bad sector does. Each is altered or deleted, whichever log it belongs to.
   /// - Returns: what was done; nil if too few are stored.
   public func damageSector(seed: UInt64, run: Int) throws(StoreError) -> String? {
     var generator = SeededGenerator(seed: seed)
@@ -61,7 +60,7 @@ extension Store {
     let place = generator.below(UInt64(end.count))
     var gone = 0
     var victims: [Victim] = []
-    // Later places first: what is gone moves those after it.
+    // Start at the end: deleting a row shifts the later ones.
     for place in (place..<min(UInt64(end.count), place + UInt64(run))).reversed() {
       guard let victim = try victim(at: place) else { continue }
       let isGone = generator.chance(1, of: 2)
@@ -77,14 +76,14 @@ extension Store {
       + logs.joined(separator: ", ")
   }
 
-  /// Overwrites pages of the file with zeros that lie side by side, the first of which holds rows of the log.
+  /// Overwrites adjacent pages of the file with zeros. The first one holds rows of the log.
   /// - Returns: what was done; nil if too few batches are stored.
   public func losePages(seed: UInt64, count: Int) throws(StoreError) -> String? {
     var generator = SeededGenerator(seed: seed)
     guard let end = try damageableRows(), let victim = try victim(at: generator.below(UInt64(end.count))) else {
       return nil
     }
-    // What is in the write-ahead log or in memory is not missed.
+    // Copies in the write-ahead log or in memory would hide the damage.
     try database.checkpointWAL()
     let row = "SELECT \(LogRow.columns) FROM log WHERE rowid = ?"
     guard let signature = victim.stored.signature.map({ Data($0.bytes) }),

@@ -7,13 +7,13 @@ extension Store {
 
   /// Appends batches and puts protocol records, in one transaction that is on disk when this returns.
   ///
-  /// Past the journal: for a start, and for a node that does not run. Nothing to write means nothing is synced.
+  /// It bypasses the journal, so it is for start-up and for stopped nodes. An empty commit syncs nothing.
   /// - Parameters:
   ///   - batches: each follows its origin's head, or the batch of that origin before it here.
   ///   - ends: after which sequence an origin's log ends for ever; what is beyond moves into the table `void_log`,
   ///     after the batches are written.
   ///   - records: a key's newest value replaces the one before.
-  ///   - checkpoints: those that are kept from here on, and no others; nil leaves them as they are.
+  ///   - checkpoints: replace the stored ones; nil leaves them unchanged.
   /// - Throws: `gap` before anything is written; `io` if the disk is full or failed: stop the process, and do not try
   ///   again, for after a failed sync the kernel may have dropped what it could not write. All writing stops.
   /// - Complexity: O(bytes) plus one sync.
@@ -28,7 +28,7 @@ extension Store {
     try inserted([commit])
   }
 
-  /// In a transaction, after which `inserted` follows.
+  /// Call in a transaction, and call `inserted` after it.
   func insert(_ commits: [JournalCommit]) throws(StoreError) {
     for commit in commits {
       try insert(commit.rows)
@@ -72,13 +72,13 @@ extension Store {
   enum VoidReason: Int64 {
     /// The origin was sealed before them.
     case sealed = 1
-    /// They, or one before them, are not what was written.
+    /// They, or an earlier row, are damaged.
     case damaged = 2
     /// No stored view admitted their origin at a start, so they could not be checked.
     case early = 3
   }
 
-  /// Moves the rows of an origin from `sequence` on out of the log; they stay in the file, for whoever looks.
+  /// Moves an origin's rows from `sequence` on into `void_log`, where they remain as evidence.
   func setAside(
     _ origin: OriginIndex, from sequence: UInt64, through last: UInt64 = .max, _ reason: VoidReason
   ) throws(StoreError) {
@@ -171,7 +171,7 @@ extension Store {
   /// Reads the heads of all origins.
   /// - Complexity: O(origins × log batches).
   func loadHeads() throws(StoreError) {
-    // Of some, nothing is left but where their logs go on.
+    // A fully compacted log has only its base.
     var heads = logBases.mapValues(\.head)
     // One search an origin, in one statement: a node may write meanwhile.
     let newest = try database.rows(
@@ -185,7 +185,7 @@ extension Store {
       WHERE o.origin IS NOT NULL
       """
     ) {
-      // What is no hash is damage to one batch, which reading the log finds.
+      // An invalid hash damages only one batch. Reading the log finds it.
       (origin: $0.int(0), head: $0.isNull(1) ? nil : Head(sequence: $0.bits(1), hash: $0.hash(2) ?? .zero))
     }
     for (origin, head) in newest {
@@ -201,7 +201,7 @@ extension Store {
 
 extension JournalCommit {
   /// - Parameter end: last sequence of an origin's log.
-  /// - Throws: `gap` unless every batch goes on where its log ends.
+  /// - Throws: `gap` unless every batch starts where its log ends.
   func checkFollows(_ end: (OriginIndex) -> UInt64) throws(StoreError) {
     var ends: [OriginIndex: UInt64] = [:]
     for row in rows {
@@ -216,7 +216,7 @@ extension JournalCommit {
 }
 
 extension LogRow {
-  /// Of the tables `log` and `void_log`, in the order in which a row is read and inserted.
+  /// The columns of `log` and `void_log`, in the order in which rows are read and inserted.
   static let columns = "origin, first_sequence, last_sequence, first_stamp, last_stamp, view, hash, signature, bytes"
 
   init(_ row: SQLiteStatement) {

@@ -75,11 +75,11 @@ extension Store {
 
   // MARK: Scrubbing and repair
 
-  /// Goes on with a scrub of the stored log.
+  /// Continues a scrub of the stored log.
   /// - Parameters:
   ///   - start: where an origin's log begins.
   ///   - isSigned: whether the author has signed a batch.
-  ///   - bytesMax: about so much is read, a batch at least.
+  ///   - bytesMax: roughly how much to read; at least one batch is read.
   /// - Throws: `StoreError` if the store cannot be read.
   public func scrub(
     _ scrubber: inout LogScrubber, start: (OriginIndex) -> Head, isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
@@ -91,8 +91,7 @@ extension Store {
     return try scrubber.step(self, start: start, end: { heads[$0] }, isSigned: isSigned, bytesMax: bytesMax, sha)
   }
 
-  /// Puts batches where a part of the log is damaged, if they fill it, in one transaction that is on disk when this
-  /// returns. What is there moves into `void_log`, but for rows that are as they must be.
+  /// Fills a hole with batches, in one synced transaction. Damaged rows move into `void_log`; intact rows stay.
   /// - Returns: false if they do not fill it.
   public func repair(_ hole: LogHole, _ batches: [Batch]) throws(StoreError) -> Bool {
     guard hole.isFilled(by: batches, sha), heads[hole.origin]?.sequence ?? 0 >= hole.through,
@@ -114,7 +113,7 @@ extension Store {
       if hole.through >= first { try setAside(hole.origin, from: first, through: hole.through, .damaged) }
       try insert(batches.filter { !sound.contains($0.firstSequence) }.map { LogRow($0) })
     }
-    // At the end of a log, what was there may have had another hash.
+    // The old last row may have had a different hash.
     if let last = batches.last, heads[hole.origin]?.sequence == last.lastSequence { heads[hole.origin] = last.head }
     return true
   }

@@ -4,8 +4,7 @@ import Primitives
 
 /// The tables `void_log` and `void_orders`: what was cut off with the ends of sealed logs, and what was damaged.
 extension Store {
-  /// What an origin's log had from one sequence through another when it was sealed before them; batches that are not
-  /// what was written are left out.
+  /// The batches in a range that were cut off when the origin was sealed. Damaged ones are skipped.
   /// - Complexity: O(log rows + bytes).
   public func voidBatches(
     of origin: OriginIndex, from first: UInt64, through last: UInt64

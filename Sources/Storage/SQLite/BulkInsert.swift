@@ -27,7 +27,7 @@ struct BulkInsert {
   /// - Parameter columns: with commas between them.
   init(into table: String, _ columns: String) {
     let row = "(" + columns.split(separator: ",").map { _ in "?" }.joined(separator: ", ") + ")"
-    // To take back one statement SQLite would keep copies of pages; a failure takes back the whole transaction.
+    // To roll back a single statement SQLite would copy pages. A failure rolls back the whole transaction anyway.
     one = "INSERT OR FAIL INTO \(table) (\(columns)) VALUES \(row)"
     many = one + String(repeating: ", \(row)", count: Self.rowsAtOnce - 1)
   }

@@ -12,7 +12,7 @@ struct LockHolder: CustomStringConvertible {
   private static let indexByte: UInt64 = 120
   private static let mainByte: UInt64 = 0x4000_0000
 
-  /// Who has the write lock of a file; nil if nobody has, or the kernel does not say.
+  /// The holder of a file's write lock; nil if there is none, or the kernel does not say.
   ///
   /// Looks at the kernel's list. To ask for a lock would mean to open and close the file, and this process would lose
   /// its own locks on it.

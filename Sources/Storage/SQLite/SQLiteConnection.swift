@@ -44,10 +44,10 @@ final class SQLiteConnection {
 
   // MARK: Failures
 
-  /// What SQLite says of the call that has just failed.
+  /// The error of the call that has just failed.
   func failure() -> StoreError { noting(SQLiteFailure(connection: handle).asStoreError(path: path)) }
 
-  /// The file holds what nobody can have written.
+  /// Records that the file holds something that no version writes.
   func corrupt(_ message: String) -> StoreError { noting(.corrupt(path: path, message: message)) }
 
   private func noting(_ error: StoreError) -> StoreError {
@@ -63,7 +63,7 @@ final class SQLiteConnection {
     guard sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK else { throw failure() }
   }
 
-  /// The compiled statement, ready to run with `values`. Whoever steps through its rows must reset it.
+  /// The compiled statement, bound to `values`. A caller that steps through its rows must reset it.
   func statement(_ sql: String, _ values: [any SQLiteValue] = []) throws(StoreError) -> SQLiteStatement {
     let statement: SQLiteStatement
     if let known = statements[sql] {

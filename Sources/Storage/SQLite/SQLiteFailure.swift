@@ -1,7 +1,7 @@
 import CSQLite
 import Foundation
 
-/// What SQLite said, before it is known what that means for the caller.
+/// An SQLite error, before it is mapped to a `StoreError`.
 struct SQLiteFailure: Error {
   /// Extended result code.
   let code: Int32
@@ -46,7 +46,7 @@ struct SQLiteFailure: Error {
 }
 
 extension SQLiteFailure {
-  /// Of the last call on a connection.
+  /// The error of the last call on a connection.
   init(connection: OpaquePointer?) {
     self.init(code: sqlite3_extended_errcode(connection), message: String(cString: sqlite3_errmsg(connection)))
     if let connection, code & 0xff == SQLITE_IOERR { systemError = rialto_sqlite_system_error(connection) }
@@ -54,10 +54,10 @@ extension SQLiteFailure {
 }
 
 extension StoreError {
-  /// What a function threw that ran on a connection.
+  /// Wraps an error that was thrown inside a query or a transaction.
   init(_ error: any Error) { self = error as? StoreError ?? .sqlite(code: SQLITE_ERROR, message: "\(error)") }
 
-  /// Of a call of the operating system that failed with `errno`.
+  /// The error for a system call that failed with `errno`.
   static func system(_ path: String, _ number: Int32 = errno) -> StoreError {
     SQLiteFailure.isFull(systemError: number)
       ? .full(path: path) : .io(path: path, code: number, message: String(cString: strerror(number)))

@@ -106,12 +106,12 @@ final class SQLiteStatement {
 
 // MARK: Values
 
-/// What a parameter of a statement can be.
+/// A value that can be bound to a statement.
 protocol SQLiteValue {
   func bind(to statement: OpaquePointer, at place: CInt) -> CInt
 }
 
-/// What a column keeps as an integer.
+/// A value that is stored as an integer.
 protocol SQLiteInteger: SQLiteValue {
   var stored: Int64 { get }
 }

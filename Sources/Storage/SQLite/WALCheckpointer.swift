@@ -1,7 +1,6 @@
 import CSQLite
 
-/// Moves the write-ahead log into the main file when a commit has made it long, as SQLite would, and minds the errors,
-/// which SQLite does not.
+/// Moves the write-ahead log into the main file when it has grown long. SQLite would do the same, but ignores errors.
 final class WALCheckpointer {
   /// Pages that are moved at once: 2 MB. A sync of the journal that comes meanwhile waits for the disk to have them.
   static let pagesAtOnce: Int32 = 250
@@ -30,7 +29,7 @@ final class WALCheckpointer {
   private func committed(_ pages: Int32, _ connection: OpaquePointer) {
     if pages <= self.pages { (movedPages, heldPages) = (0, 0) }
     self.pages = pages
-    // Somebody may read an old state, for which the log cannot begin anew: not with every commit, then.
+    // A reader of an old state keeps the log from restarting. Do not retry on every commit then.
     guard failure == nil, pages >= Self.pagesAtOnce, pages - movedPages >= Self.pagesAtOnce / 8 else { return }
     movedPages = pages
     var (all, moved): (Int32, Int32) = (0, 0)
@@ -38,9 +37,9 @@ final class WALCheckpointer {
     if code == SQLITE_OK { heldPages = max(0, all - moved) } else { note(SQLiteFailure(connection: connection)) }
   }
 
-  /// What could not be moved because somebody reads, or because the main file has no room to grow, stays in the log,
-  /// where it is as safe, and is tried again. Not so after a failed write or sync: SQLite goes on where it was, syncs
-  /// what comes then, and begins the log anew, though the kernel may have dropped what was moved before.
+  /// Pages that a reader or a full disk holds back stay safely in the log, and the move is retried. A failed write or
+  /// sync is fatal: SQLite would continue, sync only the later pages and restart the log, although the kernel may have
+  /// dropped the earlier ones.
   func note(_ failure: SQLiteFailure) {
     let isHarmless = failure.isFull && !failure.isOfSync || [SQLITE_BUSY, SQLITE_LOCKED].contains(failure.code & 0xff)
     if !isHarmless { self.failure = self.failure ?? failure.asStoreError(path: path) }

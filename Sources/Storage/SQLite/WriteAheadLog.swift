@@ -6,12 +6,12 @@ enum WriteAheadLog {
   private static let frameHeaderBytes = 24
   private static let framesAtOnce = 128
 
-  /// Writes what the log holds over itself and syncs it: what is read from it afterwards is on disk.
+  /// Rewrites the log in place and syncs it, so that everything read from it afterwards is durable.
   ///
-  /// After a failed sync the kernel may keep pages as written that never were, and a process that was killed may have
-  /// written a commit and not synced it. Both are read at the next start as if they were safe, and a sync alone has
-  /// nothing to do for the first. Moving the log into the main file instead would have to wait for everybody who looks
-  /// at the file, and a power cut in between could leave old pages in the log that hide newer ones.
+  /// After a failed sync the kernel may mark pages as written that never were, and a killed process may have written a
+  /// commit without syncing it. The next start would read both as durable, and a sync alone does not fix the first
+  /// case. Moving the log into the main file instead would have to wait for every reader, and a power cut could then
+  /// leave old pages in the log that hide newer ones.
   /// - Important: nobody may write to the log meanwhile.
   /// - Returns: bytes written; 0 for a log that holds nothing.
   /// - Throws: `io`.

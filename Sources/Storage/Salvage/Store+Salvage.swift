@@ -2,11 +2,11 @@ import EventLog
 import Foundation
 import Primitives
 
-/// What was lost with damaged pages of a node's file, and what the file that took its place has.
+/// What a salvage lost, and what the new file still needs.
 public struct Salvage: Sendable {
   /// Some of the log could not be read.
   public var isLogDamaged = false
-  /// Some of the protocol's records could not: what the node has promised is not known any more.
+  /// Some protocol records could not be read, so the node no longer knows what it promised.
   public var areRecordsDamaged = false
   /// Commits in the journal are lost, whatever they held.
   public var isJournalDamaged = false
@@ -14,19 +14,19 @@ public struct Salvage: Sendable {
   public var shortenedLogs: [OriginIndex] = []
   /// Tables that lack what they had, and are made again from the log.
   public var emptied: [String] = []
-  /// What follows from the log has to be made again, and the log does not begin at its start: the tables have the rows
-  /// that could be read, and wait for `Store.resumeAudit` or `Store.eraseAudit`.
+  /// The derived tables must be rebuilt, but the log is compacted. They hold the readable rows until
+  /// `Store.resumeAudit` or `Store.eraseAudit` is called.
   public var needsSnapshot = false
 }
 
-/// Makes a node's file whole again whose pages are damaged.
+/// Salvages a node's file that has damaged pages.
 ///
 /// SQLite notices a lost page only where it needs it, and can then neither read past it nor write. So everything that
 /// can be read is copied into a new file, which takes the place of the old one. What is missing of the log is found
 /// there as any other damage is, and fetched again from peers.
 extension Store {
   private static let salvageDirectory = "salvage"
-  /// The damaged file, kept for whoever looks.
+  /// The damaged file is kept under this name, as evidence.
   public static let damagedFileName = "node.sqlite.damaged"
 
   /// Whose file a directory has, if its first pages can be read.
@@ -79,7 +79,7 @@ extension Store {
     new.close(checkpointingWAL: true)
     let log = try? FileManager.default.attributesOfItem(atPath: new.path + "-wal")[.size] as? Int
     guard log ?? 0 == 0 else {
-      throw StoreError.io(path: new.path, code: EIO, message: "what was saved cannot be written")
+      throw StoreError.io(path: new.path, code: EIO, message: "the salvaged data cannot be written")
     }
     let old = directory + "/" + damagedFileName
     try? FileManager.default.removeItem(atPath: old)
@@ -138,7 +138,7 @@ extension Store {
     for (name, value) in expected {
       let found = try? database.string("SELECT value FROM damaged.identity WHERE name = ?", [name])
       guard found == nil || found == value else {
-        throw database.corrupt("it is another node's, or of another cluster")
+        throw database.corrupt("it belongs to another node or another cluster")
       }
     }
   }

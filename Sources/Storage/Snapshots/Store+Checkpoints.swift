@@ -4,11 +4,11 @@ import Primitives
 /// A row of the table `checkpoints`, as it is found.
 public struct CheckpointRow: Hashable, Sendable {
   public var number: UInt64
-  /// What the row says the hash is; nil if it is none.
+  /// The stored hash; nil if it is invalid.
   public var hash: Hash256?
-  /// Made of the other columns, its hash computed; nil if one of them is no hash.
+  /// Built from the other columns, with a computed hash; nil if one of them is invalid.
   public var checkpoint: Checkpoint?
-  /// What the row says is what its columns come to.
+  /// Whether the stored hash matches the other columns.
   public var isSound: Bool { checkpoint != nil && checkpoint?.hash == hash }
 }
 

@@ -2,10 +2,10 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Snapshots in the file, and what of the log is not kept as entries because of them.
+/// Snapshots, and the compaction of the log that they allow.
 ///
-/// A snapshot counts once its row in `snapshots` is there, which is written after all its pieces, with a sync. Pieces
-/// without such a row are left over from a write that a crash has ended, and are dropped.
+/// A snapshot is complete once it has a row in `snapshots`, which is written and synced after all its pieces. Pieces
+/// without such a row are left over from a crash, and are dropped.
 extension Store {
   // MARK: Writing
 
@@ -17,8 +17,7 @@ extension Store {
     try writeUnsynced { try insert(snapshot, places) }
   }
 
-  /// All pieces are written: from here on the snapshot counts, and of the older ones those that `SnapshotInfo.kept`
-  /// says.
+  /// Completes a snapshot whose pieces are all written. `SnapshotInfo.kept` decides which older ones stay.
   /// - Throws: `io` stops all writing.
   /// - Complexity: O(bytes of what is dropped), and a sync.
   public func finish(_ snapshot: Snapshot) throws(StoreError) {
@@ -32,14 +31,13 @@ extension Store {
     snapshots = kept
   }
 
-  /// Puts a snapshot of others in the place of what is missing here, in one synced transaction.
+  /// Installs a snapshot that was fetched from peers, in one synced transaction.
   ///
-  /// Logs that reach as far as the snapshot, without a gap, stay as they are; of the others everything goes, and they
-  /// begin anew where the snapshot ends. What was beyond the end of a sealed log moves into `void_log`. The audit
-  /// tables are rewritten: they have the instruments and the open orders, and the history from here on.
+  /// A log that reaches the end of the snapshot stays. Any other log is deleted and restarts where the snapshot ends.
+  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables restart from `seed`.
   /// - Parameters:
   ///   - ends: after which sequence an origin's log ends for ever.
-  ///   - checkpoints: those that it knows, in the place of those that were kept here.
+  ///   - checkpoints: the snapshot's; they replace the stored ones.
   /// - Throws: `io` stops all writing.
   public func install(
     _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
@@ -61,8 +59,7 @@ extension Store {
     try beginAgain(with: [snapshot.info], seed.state, checkpoints)
   }
 
-  /// Nothing of the log is of use without the snapshot that it stood on: it moves into `void_log`, and the audit tables
-  /// are emptied.
+  /// Moves the whole log into `void_log` and empties the audit tables. A compacted log is useless without its snapshot.
   /// - Throws: `io` stops all writing.
   public func forgetLog() throws(StoreError) {
     try write {
@@ -75,7 +72,7 @@ extension Store {
     try beginAgain(with: [], AuditState(), CheckpointList())
   }
 
-  /// After a transaction that has changed everything.
+  /// Reloads the cached state after a transaction that replaced everything.
   private func beginAgain(
     with kept: [SnapshotInfo], _ state: AuditState, _ checkpoints: CheckpointList
   ) throws(StoreError) {
@@ -87,18 +84,18 @@ extension Store {
     try loadHeads()
   }
 
-  /// Drops a snapshot that is not what was written.
+  /// Drops a damaged snapshot.
   public func drop(_ info: SnapshotInfo) throws(StoreError) {
     try write { try drop(info.number) }
     snapshots.removeAll { $0 == info }
   }
 
-  /// Drops batches that nobody needs to restart: below the oldest of two snapshots or more, and in the audit tables.
-  /// Synced, so that those are on disk before.
+  /// Drops batches that no restart needs: those below the oldest of at least two snapshots, once the audit tables have
+  /// them. The transaction is synced, so the tables are durable first.
   /// - Parameters:
-  ///   - entries: of each origin, so many of the newest stay.
-  ///   - unneeded: of each origin, up to which of them batches may go; nil if all may.
-  ///   - batchesMax: at once; the rest is for the next time.
+  ///   - entries: how many of each origin's newest entries stay.
+  ///   - unneeded: for each origin, the last entry that may be dropped; nil for no limit.
+  ///   - batchesMax: the most that one call drops.
   /// - Returns: how many were dropped.
   /// - Throws: `io` stops all writing.
   public func compact(
@@ -124,10 +121,9 @@ extension Store {
     return batchesMax - left
   }
 
-  /// Lets an origin's log begin after a hole that nobody can fill, with the oldest snapshot that stands for what is
-  /// below. Older snapshots are dropped; what is damaged moves into `void_log`. If it begins there already, nothing is
-  /// to be done.
-  /// - Returns: false if there is no such snapshot, or the audit tables are not as far.
+  /// Restarts an origin's log after a hole that no peer can fill, at the oldest snapshot that covers the hole. Older
+  /// snapshots are dropped, and the damaged rows move into `void_log`. Does nothing if the log already starts there.
+  /// - Returns: false if there is no such snapshot, or the audit tables have not reached it.
   /// - Throws: `io` stops all writing.
   public func beginLog(after hole: LogHole) throws(StoreError) -> Bool {
     let place = hole.origin.int
@@ -150,7 +146,7 @@ extension Store {
 
   // MARK: Reading
 
-  /// Where an origin's log begins to be here as entries; nil if from its start on.
+  /// Where an origin's stored entries begin; nil if the log is not compacted.
   public func base(of origin: OriginIndex) -> LogBase? { logBases[origin] }
 
   /// By place in the register, up to which sequence entries are not kept; without trailing zeros.
@@ -159,7 +155,7 @@ extension Store {
     return (0...last.int).map { logBases[OriginIndex(UInt32($0))]?.head.sequence ?? 0 }
   }
 
-  /// A snapshot that counts. Whether its bytes are what was written, its hash says.
+  /// Reads a complete snapshot. The caller checks its hash.
   /// - Complexity: O(bytes).
   public func snapshot(_ info: SnapshotInfo) throws(StoreError) -> Snapshot {
     let pieces = try database.rows("SELECT bytes FROM snapshot_pieces WHERE number = ? ORDER BY place", [info.number]) {
@@ -177,7 +173,7 @@ extension Store {
     ) { $0.bytes(0) } ?? []
   }
 
-  /// Up to where a snapshot stands for logs, as its rows say.
+  /// The end of each log that a snapshot covers, according to its rows.
   public func bases(of info: SnapshotInfo) throws(StoreError) -> [LogBase] {
     let rows = try database.rows(
       "SELECT origin, sequence, hash, stamp FROM snapshot_bases WHERE number = ? ORDER BY origin", [info.number],
@@ -213,7 +209,7 @@ extension Store {
 
   // MARK: Opening
 
-  /// Reads which snapshots count, and where logs begin; drops pieces that belong to none.
+  /// Loads the list of snapshots and the bases of the logs, and drops orphaned pieces.
   func loadSnapshots() throws(StoreError) {
     snapshots = try database.rows(
       "SELECT number, checkpoint_hash, entries, bytes, hash FROM snapshots ORDER BY number"
@@ -264,7 +260,7 @@ extension Store {
     }
   }
 
-  /// Unless an origin's log reaches as far as a snapshot, without a gap, it begins anew where that ends.
+  /// Restarts an origin's log at the end of a snapshot, unless the log reaches that far.
   private func rebase(_ origin: OriginIndex, _ base: LogBase) throws(StoreError) {
     if let known = logBases[origin], known.head.sequence >= base.head.sequence { return }
     let end = try database.first(
@@ -274,7 +270,7 @@ extension Store {
     try beginLog(of: origin, after: base, through: .max)
   }
 
-  /// Drops the first batches of an origin's log, for which a snapshot stands.
+  /// Drops the batches of an origin that a snapshot covers.
   private func beginLog(of origin: OriginIndex, after base: LogBase, through last: UInt64? = nil) throws(StoreError) {
     try database.run(
       "DELETE FROM log WHERE origin = ? AND first_sequence <= ?",

@@ -7,7 +7,7 @@ struct DerivedTable {
   /// Those of them that files of earlier versions lacked. Rows from then have the default, whatever the log leads to:
   /// so these are not compared.
   var laterColumns: [String] = []
-  /// Of rows that a snapshot began with: what it says of them.
+  /// The columns that a snapshot supplies for the rows that it seeds.
   var seededColumns: [String]
   var isOfDots: Bool { key == "dot" }
 

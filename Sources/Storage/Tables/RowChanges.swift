@@ -1,7 +1,7 @@
 /// The table `changed_rows`: rows of the derived tables as they were before another program changed them.
 ///
-/// Triggers write it. They run for everybody but a `Store`, so it costs a node nothing, and whoever follows from the
-/// log alone can have every row back, also where the log does not reach back any more.
+/// Triggers fill it. They run for every program except a `Store`, so they cost a node nothing. The node can restore
+/// every changed row, even where the log has been compacted.
 enum RowChanges {
   static let table = "changed_rows"
 

@@ -1,8 +1,8 @@
 import OrderBook
 import Primitives
 
-/// What the tables say of an account's orders and of trades. Every list is read in the order of an index, so that it
-/// costs what it returns, however long the history is.
+/// Queries for an account's orders and for trades. Every list is read in index order, so its cost depends on its length
+/// and not on the length of the history.
 extension Store {
   /// Lets `body` read the tables as they are now, whatever their node writes meanwhile. `auditPosition` and `counts()`
   /// are those of what it reads.

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What the audit tables say, up to `auditPosition`.
+/// Queries of the audit tables, up to `auditPosition`.
 ///
 /// - Throws: `damagedAudit` where a row holds what no version writes.
 extension Store {

@@ -5,11 +5,11 @@ import Primitives
 extension Store {
   /// Writes what final entries did into the audit tables, in one transaction together with the new position.
   ///
-  /// Idempotent: items at or below `auditPosition` are skipped, so a run may be repeated after a restart. The tables
-  /// are derived and can be had again from the log, so this transaction alone is not synced: a power cut may take the
-  /// newest ones back, position and all. The next synced transaction syncs them as well.
-  /// - Parameter run: final entries in ascending key order; the longer, the less an order costs, since an order that
-  ///   changes several times in a run is written once. Some 100,000 entries make a good one.
+  /// It is idempotent: items at or below `auditPosition` are skipped, so a run may be repeated after a restart. The
+  /// tables can be derived from the log again, so this transaction is not synced. A power cut may roll back the newest
+  /// runs together with the position. The next synced transaction syncs them too.
+  /// - Parameter run: final entries in ascending key order. Longer runs are cheaper, because an order that changes
+  ///   several times is written once. About 100,000 entries work well.
   /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
   /// - Complexity: O(events log rows).
   public func writeAudit(_ run: AppliedRun) throws(StoreError) {
@@ -53,7 +53,7 @@ extension Store {
     try writeState(AuditState())
   }
 
-  /// After a transaction that has not only added to the tables.
+  /// Call after a transaction that removed or replaced rows.
   func restartAudit(at state: AuditState) {
     audit = state
     tape = TradesHasher()
@@ -220,7 +220,7 @@ extension Store {
     }
   }
 
-  /// What a command names that is no order. Of other payloads only an instrument is ever rejected.
+  /// The kind, account and target of a rejected command. The only other payload that is ever rejected is an instrument.
   private static func named(_ payload: Payload) -> (kind: PayloadKind, account: AccountID, target: OrderReference) {
     switch payload {
     case .command(.cancel(let cancel)): (.cancel, cancel.account, cancel.target)

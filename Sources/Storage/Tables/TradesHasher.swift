@@ -1,6 +1,6 @@
 import Primitives
 
-/// The hash of all trades so far, ready to go on.
+/// The running hash of all trades.
 struct TradesHasher {
   /// Holds the state after fill `number`. Made at the first use.
   var state: SHA256?
