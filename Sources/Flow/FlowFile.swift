@@ -10,7 +10,7 @@ public enum FlowFormat: String, Hashable, Sendable, CaseIterable {
 
 public struct FlowContent: Sendable {
   public var operations: ContiguousArray<FlowOperation>
-  /// What the file's numbers are; the operations' are ticks and lots in any case.
+  /// The units of the file's numbers. Operations are always in ticks and lots.
   public var units: FlowUnits
   public var notes: [String]
 }
@@ -33,7 +33,7 @@ public enum FlowFile {
 
   /// Reads a whole file; throws at the first malformed row, so that nothing of such a file is ever applied.
   ///
-  /// What contradicts itself within a row is malformed. Numbers that make no sense for the book (a price below 1, more
+  /// A row that contradicts itself is malformed. Numbers that make no sense for the book (a price below 1, more
   /// displayed than there is) are well formed, and the engine rejects the operation.
   /// - Parameters:
   ///   - units: what the file's numbers are; nil if the file may say it, and ticks and lots if it does not.

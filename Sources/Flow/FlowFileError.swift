@@ -28,7 +28,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
   /// The first line of the file is line 1.
   public var line: Int
   public var column: String?
-  /// What stands there, fit for printing and cut to `valueBytesMax`.
+  /// The field's text, made printable and cut to `valueBytesMax`.
   public var value: String
   public var problem: Problem
 

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What a file's columns are, and what stands between them.
+/// A file's columns and their separator.
 struct FlowHeader {
   /// Lines that may stand above the header: a title, details of an export.
   private static let linesAboveMax = 20

@@ -11,7 +11,7 @@ package struct FlowNumber: Equatable {
     case shortened
   }
 
-  /// What separates decimals. A file has one habit.
+  /// The decimal separator. A file uses only one.
   enum DecimalMark: UInt8 {
     case point = 46
     case comma = 44
@@ -147,7 +147,7 @@ extension FlowNumber {
     private let text: UnsafeBufferPointer<UInt8>
     private var index = 0
 
-    /// What a group is separated by, as one byte.
+    /// Multi-byte group separators, each with the byte that stands for it.
     private static let wideMarks: [(bytes: [UInt8], mark: UInt8)] = [
       // No-break, narrow no-break and thin space, right single quotation mark.
       ([0xc2, 0xa0], 0x20), ([0xe2, 0x80, 0xaf], 0x20), ([0xe2, 0x80, 0x89], 0x20), ([0xe2, 0x80, 0x99], 0x27),

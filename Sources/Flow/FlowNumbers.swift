@@ -10,7 +10,7 @@ struct FlowNumbers {
   }
 
   private let separator: UInt8
-  /// What separates decimals in this file, and the line that shows it.
+  /// This file's decimal separator, and the line that shows it.
   private var habit: FlowNumber.DecimalMark?
   private var habitLine = 0
   private var doubt: Dispute?

@@ -6,7 +6,7 @@ import Primitives
 /// Fields that mean nothing for `kind` are canonical: side `.buy`, numbers 0, everything else its default. So two
 /// operations are equal exactly if they ask for the same.
 public struct FlowOperation: Hashable, Sendable {
-  /// What is asked for; the raw value is the byte in column `op`.
+  /// The type of operation; the raw value is the byte in column `op`.
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// `L`: limit order, good till cancelled unless it says otherwise; with a stop price a stop-limit order.
     case limit = 76
@@ -141,7 +141,7 @@ extension FlowOperation.Kind {
   /// Whether column `tif` decides; the other orders are named for theirs.
   var choosesTimeInForce: Bool { self == .limit || self == .market }
 
-  /// What holds unless the row says otherwise. A stop waits until it is cancelled, so its default is what waiting is.
+  /// The default time in force. A stop waits until it is cancelled, so it is good till cancelled.
   func timeInForce(isStop: Bool) -> TimeInForce {
     switch self {
     case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll: .goodTillCancel
@@ -228,7 +228,7 @@ extension FlowOperation {
       stopPriceTicks: stopPriceTicks, selfTradePrevention: selfTradePrevention, postOnly: postOnly, line: line)
   }
 
-  /// What the order is; means nothing for an operation that is none.
+  /// The order type; meaningless unless the operation is an order.
   public var type: OrderType {
     switch kind {
     case .market: stopPriceTicks == 0 ? .market : .stop
@@ -236,7 +236,7 @@ extension FlowOperation {
     }
   }
 
-  /// The end of the order's lifetime; zero for an order without one. What no stamp can say is the nearest that one can.
+  /// The end of the order's lifetime; zero for an order without one. Clamped to the range of stamps.
   /// - Parameter unit: stamps that make a millisecond.
   public func expiry(after stamp: Stamp, unit: UInt64 = Self.stampsPerMillisecond) -> Stamp {
     guard timeInForce == .goodTillDate, lifetimeMilliseconds != 0 else { return .zero }

@@ -3,7 +3,7 @@ import Membership
 import RialtoClient
 import Server
 
-/// What `rialto node --join` does before the node starts.
+/// Reads and stores the invitation of `rialto node --join` before the node starts.
 enum InvitationSetup {
   /// - Parameter text: a line, a file with one, or `-`.
   static func read(_ text: String) throws -> Invitation {

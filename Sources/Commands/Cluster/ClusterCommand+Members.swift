@@ -116,7 +116,7 @@ extension ClusterCommand {
     return running
   }
 
-  /// A process that stands still cannot leave.
+  /// Connects first, because a paused process cannot leave.
   private static func answering(_ node: RunningNode) async throws -> RialtoClient {
     do {
       return try await node.connect()

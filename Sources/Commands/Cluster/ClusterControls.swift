@@ -2,7 +2,7 @@ import Foundation
 import Gateway
 import RialtoClient
 
-/// What the buttons of the page do to a local cluster: they run `rialto cluster`, as a person would.
+/// The actions behind the live page's buttons for a local cluster. They run `rialto cluster`, as a person would.
 ///
 /// Each command is a process of its own, so it finishes even if it kills or pauses the node that started it.
 struct ClusterControls: DemoCluster {

@@ -4,7 +4,7 @@ import Server
 
 /// Creates and removes a cluster's directory. If either is interrupted, the next command completes it.
 extension ClusterDirectory {
-  /// What `settings.json` is called from the moment on that its cluster is being removed.
+  /// `settings.json` is renamed to this when the removal of its cluster begins.
   private var removedPath: String { path + "/removed.json" }
 
   /// Makes keys, member list and settings. Ends what an interrupted command has begun: uses the keys that it has made,
@@ -30,7 +30,7 @@ extension ClusterDirectory {
     }
   }
 
-  /// A member list of somebody else's is not written over.
+  /// Refuses to overwrite another cluster's member list.
   private func expectNoOtherCluster() throws {
     guard exists(genesisPath) else { return }
     let members = try GenesisFile.load(genesisPath).members.map(\.name)

@@ -10,7 +10,7 @@ extension ClusterDirectory {
   /// - Parameters:
   ///   - attached: it ends with this process.
   ///   - further: more arguments for it.
-  ///   - spawned: told of the process as soon as there is one.
+  ///   - spawned: called with the process as soon as it exists.
   /// - Throws: `CommandError` with the end of its log, if it does not come up. Then nothing of it runs any more.
   package func start(
     _ name: String, attached: Bool, further: [String] = [], spawned: (NodeProcess) -> Void = { _ in }
@@ -151,7 +151,7 @@ package final class NodeProcess: @unchecked Sendable {
 
   package var isRunning: Bool { process.isRunning }
 
-  /// Whether it has ended by kill -9, its own or somebody else's.
+  /// Whether SIGKILL ended it.
   package var wasKilled: Bool {
     !process.isRunning && process.terminationReason == .uncaughtSignal && process.terminationStatus == SIGKILL
   }

@@ -53,7 +53,7 @@ package struct ClusterDirectory {
 
   // MARK: One command at a time
 
-  /// What this process has claimed, by path.
+  /// The locks that this process holds, by path.
   private static let claims = Mutex<[String: FileLock]>([:])
   private static let waitSeconds = 120
 

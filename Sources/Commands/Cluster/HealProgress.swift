@@ -45,7 +45,7 @@ struct HealProgress {
     return nil
   }
 
-  /// What keeps nodes from being connected members of one view.
+  /// Why the nodes are not yet connected members of one view; nil if they are.
   static func obstacle(among statuses: [NodeStatus]) -> String? {
     let view = statuses.map(\.view).max() ?? 0
     for status in statuses {

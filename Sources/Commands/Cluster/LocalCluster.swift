@@ -53,7 +53,7 @@ package final class LocalCluster: Sendable {
   }
 
   package func connect(_ name: String, account: AccountID) async throws -> RialtoClient {
-    // Somebody else may have restarted it.
+    // Another command may have restarted it.
     let own = process(name)
     let place = own?.isRunning == true ? own?.address : directory.node(name).running?.address ?? own?.address
     guard let address = place.flatMap(Address.init) else {
@@ -88,7 +88,7 @@ package final class LocalCluster: Sendable {
       process.kill(SIGKILL)
       process.wait()
     }
-    // Those that somebody else has added or restarted meanwhile, from the page for example.
+    // Also stop the nodes that other commands have added or restarted, for example from the live page.
     if !running.isEmpty, let names = try? directory.settings().names { _ = try? await directory.stop(names) }
     if removing { try? FileManager.default.removeItem(atPath: directory.path) }
   }

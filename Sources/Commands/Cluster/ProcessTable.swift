@@ -16,7 +16,7 @@ struct ProcessIdentity: Hashable {
 
   var isAlive: Bool { ProcessIdentity(pid) == self }
 
-  /// Sends it a signal, and nobody else; nothing if it has ended.
+  /// Signals this process, never a later one with its pid. Does nothing if it has ended.
   func signal(_ number: Int32) throws {
     guard isAlive, kill(pid, number) != 0, errno != ESRCH else { return }
     throw Files.failure("process \(pid) cannot be signalled")

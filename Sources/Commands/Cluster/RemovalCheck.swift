@@ -18,8 +18,8 @@ struct RemovalCheck {
   let name: String
   let directory: ClusterDirectory
 
-  /// - Returns: what stands in the way, and what to do about it; nil if nothing does.
-  /// - Throws: if nobody can tell.
+  /// - Returns: why the node must not be removed, with advice; nil if it may be.
+  /// - Throws: if the files or settings cannot be read.
   func obstacle() async throws -> CommandError? {
     let path = directory.node(name).path
     guard FileManager.default.fileExists(atPath: path + "/" + Store.fileName) else { return try await obstacleOfLost() }
@@ -49,7 +49,7 @@ struct RemovalCheck {
     }
   }
 
-  /// A node without a file has taken nothing, unless somebody has removed the file.
+  /// A node without a file has accepted no orders, unless the file was deleted.
   private func obstacleOfLost() async throws -> CommandError? {
     let isGone = try await others { await status(of: $0)?.members.contains(name) == false ? true : nil }
     if isGone != nil { return nil }
@@ -107,7 +107,7 @@ struct RemovalCheck {
     var sequence = held + 1
     while sequence <= last {
       let dot = Dot(origin: origin, sequence: sequence)
-      // What it says of checkpoints and fills, others say as well.
+      // Only commands can be lost: the other nodes publish the same checkpoints and fills.
       if case .command? = try file.entry(dot)?.payload { return dot }
       sequence += 1
     }

@@ -101,7 +101,7 @@ enum HistoryPosition: Hashable {
   }
 }
 
-/// Lines on stdout, many at once; ends the command well when nobody reads any more.
+/// Lines on stdout, many at once; ends the command cleanly when the reader closes the pipe.
 final class LineStream {
   private static let bytesMax = 64 * 1024
   private var buffer: [UInt8] = []

@@ -150,7 +150,7 @@ package struct Comparison {
     return try await node.findings().map { (node.label, $0) }
   }
 
-  /// Batches that were damaged, as they were and as they are, of the findings that are told.
+  /// The damaged batches of the reported findings, before and after their repair.
   private func damaged(
     _ found: [(node: String, finding: NodeFinding)], _ divergence: Divergence
   ) async throws -> [DiffReport.Damaged] {

@@ -289,7 +289,7 @@ package struct DiffReport {
     }
   }
 
-  /// Where nobody knows who it is, whether both run.
+  /// If the culprit is unknown: whether both replicas are running.
   private var isCulpritRunning: Bool {
     switch divergence.culprit {
     case .left: divergence.left.isRunning

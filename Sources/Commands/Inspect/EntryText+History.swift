@@ -68,7 +68,7 @@ extension EntryText {
       + "(\(fill.takerSide == .buy ? "buys" : "sells")), \(Self.time(fill.stamp))"
   }
 
-  /// What is kept beside the orders of a level.
+  /// The stored totals of a level.
   func text(_ kept: HashedLevel, of level: LevelName) -> String {
     let sum = quantity(Int64(clamping: kept.sumLots), of: level.queue.instrument)
     return "\(sum) in \(kept.orders.counted("order"))"

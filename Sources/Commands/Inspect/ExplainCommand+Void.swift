@@ -19,7 +19,7 @@ extension ExplainCommand {
     var isForked = false
     var now: Stamp
 
-    /// What becomes of an order that is void in a log that was signed twice.
+    /// The outcome of a void order whose log was signed twice.
     static let notAgain = "not sent again, since its node has signed that log twice: place it again"
 
     /// Why there is no other entry for it; nil if there is one.
@@ -57,7 +57,7 @@ extension ExplainCommand {
     return past
   }
 
-  /// It stands in no log any more.
+  /// Prints an order that is no longer in any log.
   func tell(_ past: VoidHistory, _ text: EntryText) {
     Output.result(
       asJSON: json,

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// What the nodes of one cluster have answered.
+/// The answers of one cluster's nodes to a request.
 struct NodeAnswers<Row> {
   var rows: [Row] = []
   /// The node that gave each row, in the order of the rows.

@@ -48,7 +48,7 @@ struct ReadOptions: ParsableArguments {
 }
 
 extension TimeSpan {
-  /// A time that somebody waits.
+  /// Parses a timeout.
   static func wait(_ text: String) throws -> TimeSpan {
     if let span = TimeSpan(argument: text) { return span }
     let (number, unit) = (text.prefix { $0.isNumber }, text.drop { $0.isNumber })

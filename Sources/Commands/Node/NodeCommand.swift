@@ -197,7 +197,7 @@ struct NodeCommand: AsyncParsableCommand {
       listen: listen ?? Address(host: isFar ? "0.0.0.0" : "127.0.0.1", port: 0),
       peers: peers + addresses.filter { !peers.contains($0) },
       seed: seed ?? UInt64.random(in: 0 ... .max), logger: logger)
-    // Containers have their data in directories of one name: nobody has chosen that.
+    // Containers often share a directory name, so offer a second name in case it is taken.
     let other = own + "-" + secret.publicKey.description.prefix(4)
     if listed == nil, name == nil, other.utf8.count <= Limits.nameBytesMax { configuration.otherName = other }
     configuration.wantsMembership = !observe

@@ -1,7 +1,7 @@
 import Foundation
 import Storage
 
-/// What a node's data directory says about the process that runs on it.
+/// The record that a running node keeps in its data directory.
 package struct RunningNode: Codable, Hashable {
   package var name: String
   package var address: String
@@ -34,8 +34,8 @@ package struct NodeDirectory {
 
   /// The record of the running process; nil if there is none.
   ///
-  /// The file may be older than that process, and its number somebody else's by now; a copy of the directory names the
-  /// node of the original. What counts is whether the process has this directory's lock open.
+  /// The file may be stale and its pid reused, and a copy of the directory still names the
+  /// original node. So the record counts only if the process has this directory's lock open.
   package var running: RunningNode? {
     guard let data = FileManager.default.contents(atPath: runningPath),
       let running = try? JSONDecoder().decode(RunningNode.self, from: data),
@@ -44,7 +44,7 @@ package struct NodeDirectory {
     return running
   }
 
-  /// The process that runs now, to be told from any later one.
+  /// The running process, distinct from any later one with its pid.
   var process: ProcessIdentity? {
     guard let running, let process = ProcessIdentity(running.pid), self.running?.pid == process.pid else { return nil }
     return process

@@ -8,7 +8,7 @@ struct ServiceNotifier: Sendable {
   /// As the environment names it: a path, or `@` and an abstract name.
   private let name: String
 
-  /// - Returns: nil if nobody wants to know.
+  /// - Returns: nil if no service manager is listening.
   init?(environment: [String: String] = ProcessInfo.processInfo.environment) {
     guard let name = environment["NOTIFY_SOCKET"], name.hasPrefix("/") || name.hasPrefix("@") else { return nil }
     self.name = name

@@ -233,7 +233,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       Output.result(json: ["orders": orders.map { Self.json($0, instruments[$0.symbol]) }])
       return
     }
-    // A column of its own only where somebody has a stop.
+    // The stop column appears only if an order has a stop price.
     let hasStops = orders.contains { $0.stopPriceTicks != 0 }
     var table = TextTable(
       [

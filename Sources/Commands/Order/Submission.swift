@@ -21,7 +21,7 @@ struct SubmissionOptions: ParsableArguments {
 
   func validate() throws { try ReadOptions.check(waitFinal, "--wait-final") }
 
-  /// Submits a command, and closes the connection once `tell` has told what became of it.
+  /// Submits a command, and closes the connection once `tell` has printed the result.
   /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
   func submit(
     _ command: Command, to client: RialtoClient, _ tell: (Submission) async throws -> Void
@@ -48,7 +48,7 @@ struct Submission {
   var fills: [OrderFill] = []
   /// The connection ended before enough was said.
   var isCutOff = false
-  /// What became of the order that this one repeats, if it repeats one.
+  /// The original order, if this one is a repeat.
   var first: OrderDetail?
 
   private static let updateMillisecondsMax = 2_000
@@ -121,7 +121,7 @@ struct Submission {
   /// The order that this one only repeats: same client order id, same content.
   var repeated: Dot? { update.flatMap { $0.rejectReason == .repeated && !$0.other.isNone ? $0.other : nil } }
 
-  /// A repeat is as good as the first one: an order that was rejected after its id was taken does not stand.
+  /// A repeat succeeds unless the original order was rejected.
   var isGood: Bool { update?.state != .rejected || repeated != nil && first?.status != .rejected }
 
   var reasonWord: String? {

@@ -62,7 +62,7 @@ struct AvailableMemory: Equatable {
       advice: "split the file, or allow more memory")
   }
 
-  /// What each memory limit leaves, from the process's own cgroup up to the root; cgroups of version 1 and 2.
+  /// The memory left under each limit, from the process's own cgroup up to the root; cgroups of version 1 and 2.
   /// - Parameter membership: the text of `/proc/self/cgroup`.
   static func cgroups(_ membership: String, read: (String) -> String) -> [AvailableMemory] {
     var rooms: [AvailableMemory] = []

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Lets one process at a time do something with what a file stands for.
+/// An exclusive lock between processes, held on a file.
 ///
 /// The kernel drops the lock when the process ends, however it ends; the file stays, and says whose it was last.
 final class FileLock: @unchecked Sendable {

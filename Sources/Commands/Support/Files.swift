@@ -99,7 +99,7 @@ package enum Files {
 /// A file that appears whole or not at all: written without a name, then put in its place. A killed process leaves
 /// nothing behind.
 ///
-/// What is not a regular file (a pipe), or is only a name for something open (`/dev/stdout`), is written directly;
+/// A path that is not a regular file (a pipe), or that names an open file (`/dev/stdout`), is written directly;
 /// `-` is stdout.
 package final class AtomicFile {
   /// Linux's `O_TMPFILE`, which Swift does not see.

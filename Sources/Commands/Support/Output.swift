@@ -114,7 +114,7 @@ package enum Output {
     errorLine(error as? CommandError ?? CommandError(ErrorText.words(error)))
   }
 
-  /// Whether somebody watches stderr: then progress may overwrite its line.
+  /// Whether stderr is a terminal: then progress may overwrite its line.
   package static var isTerminal: Bool { isatty(STDERR_FILENO) == 1 }
 
   /// Replaces the line that the cursor is on; for terminals only.

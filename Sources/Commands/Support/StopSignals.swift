@@ -59,7 +59,7 @@ package final class StopSignals: @unchecked Sendable {
 
   private static let starting = Mutex(())
 
-  /// Starts a child that can be told to stop, whatever this process was started to ignore: children ignore it, too.
+  /// Starts a child that reacts to stop signals. It would otherwise inherit those that this process ignores.
   package static func heardByChildren(_ start: () throws -> Void) throws {
     try starting.withLock { _ in
       let ignored = [SIGHUP, SIGINT, SIGTERM].filter(isIgnored)

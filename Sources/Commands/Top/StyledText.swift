@@ -1,4 +1,4 @@
-/// A line for a terminal, with colours. What users have chosen stays text in it: it cannot move the cursor.
+/// A line for a terminal, with colours. Control characters are replaced, so user text cannot move the cursor.
 struct StyledText: ExpressibleByStringInterpolation {
   /// Parameters of the terminal's code for colours.
   struct Style: Hashable {

@@ -11,7 +11,7 @@ struct TopScreen {
 
   let cluster: ClusterReport
   let market: TopMarket.Picture?
-  /// Of the whole cluster, in a second; nil until there are two pictures.
+  /// Cluster-wide rates per second; nil until there are two readings.
   var rates: (orders: Int, fills: Int)?
   /// Shown in the last row; nil if nobody can press one.
   var keys: String?
