@@ -47,7 +47,9 @@ struct HashCommand: AsyncParsableCommand {
       guard case .checkpoint(let found) = try await rows[place].source.ask(.checkpoint(common)) else { continue }
       rows[place].checkpoint = found
     }
-    let reference = Self.mostCommon(rows.compactMap { $0.checkpoint?.hash })
+    let hashes = rows.compactMap { $0.checkpoint?.hash }
+    // The most common hash; the first one wins a tie.
+    let reference = hashes.max { one, other in hashes.count { $0 == one } < hashes.count { $0 == other } }
     for place in rows.indices {
       let hash = rows[place].checkpoint?.hash
       rows[place].isGood = hash != nil && hash == reference && rows[place].serves
@@ -69,16 +71,6 @@ struct HashCommand: AsyncParsableCommand {
     let status = try await client.status()
     let lag = UInt64(max(0, status.lagMilliseconds))
     return (Row(source: source, overview: overview, lagMilliseconds: lag, health: status.health), status)
-  }
-
-  /// The first of those that come most often.
-  private static func mostCommon(_ hashes: [Hash256]) -> Hash256? {
-    var best: (hash: Hash256?, count: Int) = (nil, 0)
-    for hash in hashes {
-      let count = hashes.count { $0 == hash }
-      if count > best.count { best = (hash, count) }
-    }
-    return best.hash
   }
 
   /// At most 100 columns with names of up to nine characters: so hashes are short, and times without a fraction.

@@ -25,14 +25,10 @@ package struct GossipOptions: ParsableArguments {
 
   package var configuration: GossipConfiguration {
     var configuration = GossipConfiguration()
-    apply(to: &configuration)
-    return configuration
-  }
-
-  package func apply(to configuration: inout GossipConfiguration) {
     configuration.fanout = fanout
     configuration.roundMicroseconds = roundMilliseconds * 1_000
     configuration.pushMicroseconds = pushMilliseconds * 1_000
     configuration.announceMicroseconds = announceMilliseconds * 1_000
+    return configuration
   }
 }

@@ -216,7 +216,7 @@ struct NodeCommand: AsyncParsableCommand {
       throw CommandError("--die-at requires --demo")
     }
     configuration.diesAt = dieAt
-    gossip.apply(to: &configuration.gossip)
+    configuration.gossip = gossip.configuration
     if let advertise {
       let address = try Address.listening(advertise, option: "--advertise")
       guard HostReach(host: address.host) != .nowhere else {
