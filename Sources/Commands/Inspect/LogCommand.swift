@@ -1,5 +1,6 @@
 import ArgumentParser
 import EventLog
+import Glibc
 import Inspect
 import RialtoClient
 
@@ -292,4 +293,30 @@ private struct LogPrinter {
     case .client(let id): ["account": account.value, "client_order_id": id.description]
     }
   }
+}
+
+/// Lines on stdout, many at once; ends the command cleanly when the reader closes the pipe.
+private final class LineStream {
+  private static let bytesMax = 64 * 1024
+  private var buffer: [UInt8] = []
+
+  init() { signal(SIGPIPE, SIG_IGN) }
+
+  func write(_ line: String) throws {
+    buffer.append(contentsOf: line.printable.utf8)
+    buffer.append(UInt8(ascii: "\n"))
+    if buffer.count >= Self.bytesMax { try flush() }
+  }
+
+  func flush() throws {
+    defer { buffer.removeAll(keepingCapacity: true) }
+    do {
+      try Files.writeToStdout(buffer)
+    } catch {
+      if errno == EPIPE { throw CleanEnd() }
+      throw error
+    }
+  }
+
+  struct CleanEnd: Error {}
 }

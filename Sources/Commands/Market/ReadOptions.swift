@@ -46,16 +46,3 @@ struct ReadOptions: ParsableArguments {
     return tentative ? .tentative : usual
   }
 }
-
-extension TimeSpan {
-  /// Parses a timeout.
-  static func wait(_ text: String) throws -> TimeSpan {
-    if let span = TimeSpan(argument: text) { return span }
-    let (number, unit) = (text.prefix { $0.isNumber }, text.drop { $0.isNumber })
-    if !number.isEmpty, number.allSatisfy({ $0 == "0" }), ["", "ms", "s", "m", "h", "d"].contains(unit) {
-      throw ValidationError(
-        "The wait must be above zero: leave the option out, or give a duration such as 500ms or 2s.")
-    }
-    throw ValidationError("'\(text)' is not a duration: give a number and a unit, such as 500ms, 2s or 1m.")
-  }
-}

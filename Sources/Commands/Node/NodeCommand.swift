@@ -278,26 +278,6 @@ struct SelfTradingOptions: ParsableArguments {
 
 extension DeathPoint: ExpressibleByArgument {}
 
-/// A time with its unit on the command line: `250ms`, `5s`, `2m`.
-package struct TimeSpan: ExpressibleByArgument, Hashable, CustomStringConvertible {
-  package var milliseconds: UInt64
-
-  package init(milliseconds: UInt64) { self.milliseconds = milliseconds }
-
-  package init?(argument: String) {
-    let units: [(String, UInt64)] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)]
-    for (suffix, factor) in units where argument.hasSuffix(suffix) {
-      guard let number = UInt64(argument.dropLast(suffix.count)), number > 0, number <= 86_400_000 else { continue }
-      milliseconds = number * factor
-      return
-    }
-    return nil
-  }
-
-  package var description: String { milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms" }
-  package var defaultValueDescription: String { description }
-}
-
 /// Detects that the parent process has exited: its end of stdin closes.
 enum StdinWatch {
   static func onEnd(_ body: @escaping @Sendable () -> Void) {
