@@ -11,7 +11,7 @@ import Simulator
 /// effects.
 final class LoneNode: Host {
   let runtime: Runtime<LoneNode>
-  let disk = MemoryDisk()
+  let disk = SimulatedDisk()
   var time = LogicalTime(wallMilliseconds: Pipeline.startMilliseconds, monotonicMicroseconds: 0)
   /// What has become final since the last turn, if somebody looks at it.
   private(set) var final = AppliedRun()
@@ -28,7 +28,7 @@ final class LoneNode: Host {
     runtime = Runtime(settings, signatures: key)
     runtime.host = self
     runtime.replica.keepsFinalRun = keepsFinalRun
-    disk.write = { write in
+    disk.onWrite = { write in
       write.batches.forEach(append)
       return .durable
     }

@@ -8,8 +8,6 @@ struct ClientSubmission {
   var after: Stamp
   var node: Int
   var attempts = 0
-  /// Number of the present attempt's first request.
-  var request: UInt64 = 0
   var isAnswered = false
   /// Whether it may be sent again when no answer comes: every command in it is safe to repeat.
   var isRepeatable: Bool
@@ -64,9 +62,7 @@ struct Clients {
     if taken.count > 400 { taken.removeFirst(200) }
   }
 
-  mutating func add(
-    _ commands: [Command], client: Int, node: Int, isRepeatable: Bool
-  ) -> Int {
+  mutating func add(_ commands: [Command], client: Int, node: Int, isRepeatable: Bool) -> Int {
     // Every other submission asks to be later than what its client has seen.
     let after = generator.chance(1, of: 2) ? newest[client] : .zero
     submissions.append(

@@ -17,7 +17,6 @@ struct EventQueue {
   private var free: [Int] = []
   private var scheduled: UInt64 = 0
 
-  var count: Int { heap.count }
   var nextTime: UInt64? { heap.min?.at }
 
   mutating func schedule(_ event: WorldEvent, at: UInt64) {

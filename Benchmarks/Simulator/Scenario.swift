@@ -88,26 +88,12 @@ package struct Scenario: Equatable, Sendable {
   package static let nodesMax = 16
   static let linesMax = 2_000
 
-  package var settings = Settings()
+  var seed: UInt64 = 1
+  package var settings = SimulationProfile()
   /// In order of time.
   package var steps: [Step] = []
   /// The whole text, line by line, as a transcript shows it.
   var lines: [String] = []
-
-  package struct Settings: Equatable, Sendable {
-    package var nodes = 3
-    var spares = 0
-    /// Members from the beginning, and the others.
-    var machines: Int { nodes + spares }
-    var seed: UInt64 = 1
-    var fanout = 3
-    /// In microseconds.
-    var latency: ClosedRange<UInt64> = 1_000...1_000
-    var sync: ClosedRange<UInt64> = 500...500
-    var transport = SimulationProfile.Transport.stream
-    var lossPerMille: UInt64 = 0
-    var duplicatePerMille: UInt64 = 0
-  }
 
   package struct Step: Equatable, Sendable {
     /// Number of its line, from 1.

@@ -5,6 +5,11 @@ extension Scenario {
   /// Reads a script.
   /// - Throws: what was expected, and on which line.
   package init(_ text: String) throws(ScenarioError) {
+    settings.nodes = 3
+    (settings.latencyMin, settings.latencyMax) = (1_000, 1_000)
+    (settings.syncMin, settings.syncMax) = (500, 500)
+    // Only the script sends commands and causes faults.
+    (settings.seconds, settings.commandsMax) = (0, 0)
     lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { String($0) }
     while lines.last == "" { lines.removeLast() }
     guard lines.count <= Self.linesMax else {
@@ -37,16 +42,12 @@ extension Scenario {
     case "spares":
       let expected = "a number of spare nodes, \(Self.nodesMax) with the others"
       settings.spares = Int(try words.number(expected, max: UInt64(Self.nodesMax)))
-    case "seed": settings.seed = try words.number("a seed")
+    case "seed": seed = try words.number("a seed")
     case "fanout":
       settings.fanout = Int(try words.number("a fanout, at most \(Self.nodesMax)", max: UInt64(Self.nodesMax)))
-    case "latency": settings.latency = try words.times()
-    case "sync": settings.sync = try words.times()
-    case "transport":
-      guard let transport = SimulationProfile.Transport(rawValue: try words.word("stream or datagram")) else {
-        throw words.errorBefore("stream or datagram")
-      }
-      settings.transport = transport
+    case "latency": (settings.latencyMin, settings.latencyMax) = try words.times()
+    case "sync": (settings.syncMin, settings.syncMax) = try words.times()
+    case "transport": settings.transport = try words.choice(["stream": .stream, "datagram": .datagram])
     case "loss": settings.lossPerMille = try words.percent()
     case "duplicates": settings.duplicatePerMille = try words.percent()
     default: throw words.errorBefore(expected)
@@ -131,7 +132,7 @@ extension Scenario.Request {
     case "sell": self = .order(try Scenario.OrderRequest(.sell, own, &words))
     case "repeats": self = .repeats(try words.word("the id of an order"))
     case "cancel":
-      let name = Scenario.OrderName(try words.word("an order's id or dot"))
+      let name = try words.orderName()
       var account = AccountID.unsaid
       var isKnown = false
       while !words.isAtEnd {
@@ -139,7 +140,7 @@ extension Scenario.Request {
           isKnown = true
         } else {
           try words.expect("account")
-          account = AccountID(try words.number("an account"))
+          account = try words.account()
         }
       }
       self = .cancel(name, account: account, isKnown: isKnown)
@@ -152,7 +153,7 @@ extension Scenario.Request {
           symbol = try words.symbol()
         } else {
           try words.expect("account")
-          account = AccountID(try words.number("an account"))
+          account = try words.account()
         }
       }
       self = .cancelAll(account, of: symbol)
@@ -161,7 +162,7 @@ extension Scenario.Request {
   }
 
   private static func amend(_ words: inout ScenarioWords) throws(ScenarioError) -> Scenario.Request {
-    let name = Scenario.OrderName(try words.word("an order's id or dot"))
+    let name = try words.orderName()
     var amend = Amend(account: .unsaid, target: .dot(.none), priceTicks: nil, quantityLots: nil)
     var isKnown = false
     let expected = "price, total, open, requeue, known or account"
@@ -172,7 +173,7 @@ extension Scenario.Request {
       case "open": (amend.quantityLots, amend.quantityMeaning) = (try words.lots(), .open)
       case "requeue": amend.forfeitsPriority = true
       case "known": isKnown = true
-      case "account": amend.account = AccountID(try words.number("an account"))
+      case "account": amend.account = try words.account()
       default: throw words.errorBefore(expected)
       }
     }
@@ -207,22 +208,16 @@ extension Scenario.OrderRequest {
       order.timeInForce = .goodTillDate
       untilMilliseconds = try words.time() / 1_000
     case "stp":
-      let modes = "cancel-newest, cancel-oldest, cancel-both or decrement"
-      switch try words.word(modes) {
-      case "cancel-newest": order.selfTradePrevention = .cancelNewest
-      case "cancel-oldest": order.selfTradePrevention = .cancelOldest
-      case "cancel-both": order.selfTradePrevention = .cancelBoth
-      case "decrement": order.selfTradePrevention = .decrement
-      default: throw words.errorBefore(modes)
-      }
+      order.selfTradePrevention = try words.choice([
+        "cancel-newest": .cancelNewest, "cancel-oldest": .cancelOldest, "cancel-both": .cancelBoth,
+        "decrement": .decrement,
+      ])
     case "id":
       let expected = "an id of at most \(Limits.clientOrderIDBytesMax) bytes that is no dot"
-      let word = try words.word(expected)
-      guard let id = ClientOrderID(word), Dot(word) == nil else { throw words.errorBefore(expected) }
-      order.clientOrderID = id
-    case "account": order.account = AccountID(try words.number("an account"))
+      order.clientOrderID = try words.value(expected) { Dot($0) == nil ? ClientOrderID($0) : nil }
+    case "account": order.account = try words.account()
     case "of": symbol = try words.symbol()
-    case "after": after = Scenario.OrderName(try words.word("an order's id or dot"))
+    case "after": after = try words.orderName()
     default: throw words.errorBefore(expected)
     }
   }
@@ -279,8 +274,7 @@ extension Scenario.ScenarioFault {
       try words.expect("bit")
       let node = try words.node(of: nodes)
       try words.expect("in")
-      guard let dot = Dot(try words.word("a dot such as 1-2")) else { throw words.errorBefore("a dot such as 1-2") }
-      self.init(kind: .flippedBit(dot), node: node)
+      self.init(kind: .flippedBit(try words.value("a dot such as 1-2") { Dot($0) }), node: node)
     case "leave": self.init(kind: .world(.leave), node: try words.node(of: nodes))
     case "wipe": self.init(kind: .world(.wipedDisk), node: try words.node(of: nodes))
     case "loss": self.init(kind: .loss(perMille: try words.percent()))
@@ -325,7 +319,7 @@ extension Scenario.Expectation {
       let expected = "has, lacks, is or follows"
       switch try words.word(expected) {
       case "has", "have": try self.init(has: &words, nodes)
-      case "lacks", "lack": self = .lacks(nodes: nodes, Scenario.OrderName(try words.word("an order's id or dot")))
+      case "lacks", "lack": self = .lacks(nodes: nodes, try words.orderName())
       case "follows", "follow": self = .condition(nodes: nodes, .following)
       case "is", "are": self = .condition(nodes: nodes, try Scenario.Condition(&words))
       default: throw words.errorBefore(expected)
@@ -373,20 +367,13 @@ extension Scenario.Expectation {
 
 extension Scenario.OrderExpectation {
   fileprivate init(_ words: inout ScenarioWords) throws(ScenarioError) {
-    let expected = "pending, open, partially-filled, filled, cancelled, expired or rejected"
-    switch try words.word(expected) {
-    case "pending": self.init(status: .pending)
-    case "open": self.init(status: .open)
-    case "partially-filled": self.init(status: .partiallyFilled)
-    case "filled": self.init(status: .filled)
-    case "cancelled": self.init(status: .cancelled)
-    case "expired": self.init(status: .expired)
-    case "rejected":
-      self.init(status: .rejected)
-      let word = try words.word("a reason such as duplicateID")
-      reason = RejectReason.allCases.first { "\($0)" == word }
-      if reason == nil { throw words.errorBefore("a reason such as duplicateID") }
-    default: throw words.errorBefore(expected)
+    status = try words.choice([
+      "pending": .pending, "open": .open, "partially-filled": .partiallyFilled, "filled": .filled,
+      "cancelled": .cancelled, "expired": .expired, "rejected": .rejected,
+    ])
+    if status == .rejected {
+      reason = try words.value("a reason such as duplicateID") { word in RejectReason.allCases.first { "\($0)" == word }
+      }
     }
     if let word = words.peek, UInt64(word) != nil { openLots = try words.lots() }
     if words.take("tentative") {

@@ -4,14 +4,6 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Follows a run as it happens.
-protocol SimulationObserver: AnyObject {
-  func noted(_ what: Timeline.What, _ node: SimulatedNode)
-  /// A client is told that its requests have become entries.
-  func accepted(_ request: UInt64, _ first: Dot, _ stamps: [Stamp], _ node: SimulatedNode)
-  func refused(_ request: UInt64, _ reason: RefusalReason, _ node: SimulatedNode)
-}
-
 /// Writes down what a reader of a scenario wants to know, and keeps what expectations ask for.
 final class ScenarioRecorder {
   /// Nodes that say the same within this time share a line.
@@ -185,7 +177,7 @@ extension ScenarioRecorder: Checker {
     return nil
   }
 
-  func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
+  func finalised(_ run: AppliedRun, _ node: SimulatedNode) {
     var news: [String] = []
     for index in run.items.indices {
       let dot = run.items[index].dot
@@ -197,7 +189,6 @@ extension ScenarioRecorder: Checker {
       news.append(name(dot) + (effects.isEmpty ? "" : ": " + effects.joined(separator: ", ")))
     }
     if !news.isEmpty { write(node, "final " + news.joined(separator: "; ")) }
-    return nil
   }
 
   func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
@@ -217,8 +208,7 @@ extension ScenarioRecorder: Checker {
   private func standing(_ report: OrderReport) -> String {
     switch report.state {
     case .pending: "pending"
-    case .open: "open \(report.openLots)"
-    case .partiallyFilled: "open \(report.openLots)"
+    case .open, .partiallyFilled: "open \(report.openLots)"
     case .filled: "filled"
     case .cancelled: "cancelled (\(CancelReason(rawValue: report.reason).map { "\($0)" } ?? "\(report.reason)"))"
     case .expired: "expired"
@@ -228,6 +218,7 @@ extension ScenarioRecorder: Checker {
     case .done: "done"
     }
   }
+
   /// Before anything else that a node did: it may follow from that.
   private func noteRollbacks(_ node: SimulatedNode) {
     guard let status = node.process?.replica.status, status.rollbacks > seen[node.index].rollbacks else { return }
@@ -255,7 +246,9 @@ extension ScenarioRecorder: Checker {
   }
 }
 
-extension ScenarioRecorder: SimulationObserver {
+// MARK: What the simulation reports
+
+extension ScenarioRecorder {
   func noted(_ what: Timeline.What, _ node: SimulatedNode) {
     switch what {
     case .linkUp(let peer):
@@ -301,37 +294,15 @@ struct ScenarioFinals {
 
   mutating func take(_ dot: Dot, _ events: some Sequence<OrderEvent>) {
     finalDots.insert(dot)
-    for event in events { take(event) }
-  }
-
-  private mutating func edit(_ dot: Dot, _ state: EntryState?, open: Int64? = nil) {
-    var report = report(dot)
-    if let open { report.openLots = open }
-    if let state { report.state = state }
-    standingByDot[dot] = report
-  }
-
-  private mutating func take(_ event: OrderEvent) {
-    switch event {
-    case .accepted(let order): edit(order, .open)
-    case .waiting(let order, let open), .rested(let order, let open), .reduced(let order, _, let open):
-      edit(order, nil, open: open)
-    case .triggered, .refreshed, .instrumentDefined: break
-    case .filled(let fill):
-      trades.append(Scenario.Level(quantityLots: fill.quantityLots, priceTicks: fill.priceTicks))
-      for (order, open) in [(fill.maker, fill.makerOpenLots), (fill.taker, fill.takerOpenLots)] {
-        edit(order, open == 0 ? .filled : .partiallyFilled, open: open)
-        standingByDot[order]?.filledLots += fill.quantityLots
+    for event in events {
+      if case .filled(let fill) = event {
+        trades.append(Scenario.Level(quantityLots: fill.quantityLots, priceTicks: fill.priceTicks))
       }
-    case .cancelled(let order, let reason, let open):
-      edit(order, .cancelled, open: open)
-      standingByDot[order]?.reason = reason.rawValue
-    case .expired(let order, let open): edit(order, .expired, open: open)
-    case .amended(let order, _, _, let open, _): edit(order, nil, open: open)
-    case .rejected(let entry, let reason, let order):
-      edit(entry, .rejected)
-      standingByDot[entry]?.reason = reason.rawValue
-      standingByDot[entry]?.other = order
+      for case let subject? in [event.subjects.first, event.subjects.second] {
+        var report = report(subject)
+        report.apply(event, of: subject, isNew: false)
+        standingByDot[subject] = report
+      }
     }
   }
 }

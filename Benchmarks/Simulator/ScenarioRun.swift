@@ -52,25 +52,14 @@ package struct ScenarioRun {
 
   private init(_ scenario: Scenario, _ defect: Defect?) {
     self.scenario = scenario
-    var profile = SimulationProfile()
-    let settings = scenario.settings
-    profile.nodes = settings.nodes
-    profile.spares = settings.spares
-    profile.fanout = settings.fanout
-    profile.transport = settings.transport
-    profile.latencyMin = settings.latency.lowerBound
-    profile.latencyMax = settings.latency.upperBound
-    profile.syncMin = settings.sync.lowerBound
-    profile.syncMax = settings.sync.upperBound
-    profile.seconds = 0
-    // No clients of the simulator's own.
-    profile.commandsMax = 0
-    recorder = ScenarioRecorder(nodes: settings.nodes, spares: settings.spares)
-    simulation = Simulation(
-      seed: settings.seed, profile: profile, defect: defect,
-      checkers: Checkers.all(nodes: settings.machines) + [recorder])
+    var profile = scenario.settings
+    // The network is reliable until the cluster has started.
+    (profile.lossPerMille, profile.duplicatePerMille) = (0, 0)
+    recorder = ScenarioRecorder(nodes: profile.nodes, spares: profile.spares)
+    let checkers = Checkers.all(nodes: profile.machines) + [recorder]
+    simulation = Simulation(seed: scenario.seed, profile: profile, defect: defect, checkers: checkers)
     recorder.world = simulation
-    simulation.observer = recorder
+    simulation.recorder = recorder
     for node in simulation.nodes {
       node.timeline.listener = { [unowned node, recorder] in recorder.noted($0, node) }
     }
@@ -216,7 +205,7 @@ package struct ScenarioRun {
     case .loss: simulation.profile.lossPerMille = scenario.settings.lossPerMille
     case .duplicates: simulation.profile.duplicatePerMille = scenario.settings.duplicatePerMille
     case .cut(let senders, let receivers):
-      for from in senders { for to in receivers { simulation.network.mend(from: from, to: to) } }
+      for from in senders { for to in receivers { simulation.network.restore(from: from, to: to) } }
       simulation.releaseStalled()
     case .flippedBit: break
     case .world(let kind): simulation.end(worldFault(kind, fault, detail: fault.detail))
@@ -241,7 +230,7 @@ package struct ScenarioRun {
     case .order(let request):
       guard let instrument = instrument(request.symbol) else { return fail(step, "no instrument is defined yet") }
       if let name = request.after {
-        guard let stamp = stamp(of: name) else { return fail(step, "\(name) was not accepted yet") }
+        guard let stamp = accepted(name)?.stamp else { return fail(step, "\(name) was not accepted yet") }
         after = stamp
       }
       var order = request.order
@@ -297,15 +286,10 @@ package struct ScenarioRun {
     }
   }
 
-  /// The entry that a name stands for, once its client was told.
-  func dot(of name: Scenario.OrderName) -> Dot? {
-    guard let submission = submission(name) else { return nil }
-    return recorder.accepted.first { $0.submission == submission }?.dot
-  }
-
-  private func stamp(of name: Scenario.OrderName) -> Stamp? {
-    guard let submission = submission(name) else { return nil }
-    return recorder.accepted.first { $0.submission == submission }?.stamp
+  /// The entry that a name stands for, once a node has accepted it.
+  func accepted(_ name: Scenario.OrderName) -> (dot: Dot, stamp: Stamp, submission: Int)? {
+    let submission = submission(name)
+    return recorder.accepted.first { $0.submission == submission }
   }
 
   private func target(_ name: Scenario.OrderName, _ isKnown: Bool) -> (order: OrderReference, stamp: Stamp)? {
@@ -315,7 +299,7 @@ package struct ScenarioRun {
     case .id(let id): reference = .client(ClientOrderID(id) ?? .none)
     }
     guard isKnown else { return (reference, .zero) }
-    return stamp(of: name).map { (reference, $0) }
+    return accepted(name).map { (reference, $0.stamp) }
   }
 }
 
@@ -323,17 +307,9 @@ extension Scenario.ScenarioFault {
   /// Whether it holds until something ends it; else it happens at once, and its time is when a node starts again.
   fileprivate var lasts: Bool {
     switch kind {
-    case .loss, .duplicates, .cut: return true
-    case .flippedBit: return false
-    case .world(let kind):
-      switch kind {
-      case .partition, .oneWayPartition, .cutLink, .oneWayCut, .pause, .slow, .clockAhead, .clockBack, .clocksBack,
-        .slowDisk, .fullDisk, .readError, .leave:
-        return true
-      case .reset, .crash, .stop, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook, .skippedFill,
-        .damagedRow, .equivocation, .falseAttestation:
-        return false
-      }
+    case .loss, .duplicates, .cut: true
+    case .flippedBit: false
+    case .world(let kind): kind.lasts
     }
   }
 }

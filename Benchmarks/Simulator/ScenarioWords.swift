@@ -62,11 +62,26 @@ struct ScenarioWords {
 
   // MARK: Values
 
-  mutating func number(_ expected: String, max: UInt64 = UInt64(Int64.max)) throws(ScenarioError) -> UInt64 {
-    let word = try word(expected)
-    guard let value = UInt64(word), value <= max else { throw errorBefore(expected) }
+  /// Parses the next word.
+  mutating func value<Value>(_ expected: String, _ parse: (String) -> Value?) throws(ScenarioError) -> Value {
+    guard let value = parse(try word(expected)) else { throw errorBefore(expected) }
     return value
   }
+
+  /// Looks the next word up in a table.
+  mutating func choice<Value>(_ table: KeyValuePairs<String, Value>) throws(ScenarioError) -> Value {
+    let names = table.map(\.key)
+    let expected = names.dropLast().joined(separator: ", ") + " or " + names.suffix(1).joined()
+    return try value(expected) { word in table.first { $0.key == word }?.value }
+  }
+
+  mutating func number(_ expected: String, max: UInt64 = UInt64(Int64.max)) throws(ScenarioError) -> UInt64 {
+    try value(expected) { UInt64($0).flatMap { $0 <= max ? $0 : nil } }
+  }
+
+  mutating func account() throws(ScenarioError) -> AccountID { AccountID(try number("an account")) }
+
+  mutating func orderName() throws(ScenarioError) -> Scenario.OrderName { .init(try word("an order's id or dot")) }
 
   mutating func lots() throws(ScenarioError) -> Int64 {
     Int64(try number("a quantity", max: UInt64(Limits.quantityLotsMax)))
@@ -82,13 +97,7 @@ struct ScenarioWords {
     let text = try word(expected)
     let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count <= 2, let whole = UInt64(parts[0]), whole < 1_000_000_000 else { throw errorBefore(expected) }
-    let unit: UInt64
-    switch try word("us, ms or s") {
-    case "us": unit = 1
-    case "ms": unit = 1_000
-    case "s": unit = 1_000_000
-    default: throw errorBefore("us, ms or s")
-    }
+    let unit: UInt64 = try choice(["us": 1, "ms": 1_000, "s": 1_000_000])
     var fraction: UInt64 = 0
     if parts.count == 2 {
       var scale = unit
@@ -102,12 +111,12 @@ struct ScenarioWords {
   }
 
   /// Two times with `to` between them, or one that is both.
-  mutating func times() throws(ScenarioError) -> ClosedRange<UInt64> {
+  mutating func times() throws(ScenarioError) -> (UInt64, UInt64) {
     let low = try time()
-    guard take("to") else { return low...low }
+    guard take("to") else { return (low, low) }
     let high = try time()
     guard low <= high else { throw errorBefore("a time that is not shorter") }
-    return low...high
+    return (low, high)
   }
 
   /// A percentage, as parts of a thousand.
@@ -117,12 +126,7 @@ struct ScenarioWords {
     return value * 10
   }
 
-  mutating func symbol() throws(ScenarioError) -> Symbol {
-    guard let symbol = Symbol(try word("a symbol such as BTC-USD")) else {
-      throw errorBefore("a symbol such as BTC-USD")
-    }
-    return symbol
-  }
+  mutating func symbol() throws(ScenarioError) -> Symbol { try value("a symbol such as BTC-USD") { Symbol($0) } }
 
   // MARK: Nodes
 
@@ -132,9 +136,7 @@ struct ScenarioWords {
   }
 
   mutating func node(of count: Int) throws(ScenarioError) -> Int {
-    let expected = "a node, n1 to n\(count)"
-    guard let node = Self.node(try word(expected), of: count) else { throw errorBefore(expected) }
-    return node
+    try value("a node, n1 to n\(count)") { Self.node($0, of: count) }
   }
 
   /// One node or more, or `all`.

@@ -211,21 +211,16 @@ package struct Shrinker {
   ]
 
   private mutating func quieten() {
-    func quieted(
-      _ recipe: SimulationRecipe, _ changes: [(setting: ProfileSetting, value: UInt64)]
-    )
-      -> SimulationRecipe
-    {
-      let profile = recipe.profile
-      var recipe = recipe
-      for change in changes where profile[change.setting] != change.value {
+    func quieted(_ changes: [(setting: ProfileSetting, value: UInt64)]) -> SimulationRecipe {
+      var recipe = best.recipe
+      for change in changes where best.profile[change.setting] != change.value {
         recipe.overrides[change.setting] = change.value
       }
       return recipe
     }
-    if fails(quieted(best.recipe, Self.quiet), "a quiet world") { return }
+    if fails(quieted(Self.quiet), "a quiet world") { return }
     for change in Self.quiet {
-      _ = fails(quieted(best.recipe, [change]), "\(change.setting.rawValue) \(change.value)")
+      _ = fails(quieted([change]), "\(change.setting.rawValue) \(change.value)")
     }
   }
 

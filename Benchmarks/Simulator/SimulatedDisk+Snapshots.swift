@@ -1,106 +1,101 @@
 import EventLog
 import Primitives
+import Replica
 
-/// Snapshots on a disk, and what is no longer kept as entries because of them.
+/// Snapshots, and the compaction of the log below them. Each change is a transaction of its own.
 extension SimulatedDisk {
-  /// Whether everything that a snapshot stands for is on this disk.
-  func holds(_ snapshot: Snapshot) -> Bool {
-    snapshot.bases.enumerated().allSatisfy { entries(of: OriginIndex(UInt32($0))) >= $1.head.sequence }
+  private struct NoSuchSnapshot: Error {}
+
+  package var snapshots: [SnapshotInfo] { storedSnapshots.map(\.info) }
+  package var isCompacted: Bool { !bases.isEmpty }
+
+  package func snapshot(_ info: SnapshotInfo) throws -> Snapshot {
+    guard let snapshot = storedSnapshots.first(where: { $0.info == info }) else { throw NoSuchSnapshot() }
+    return snapshot
   }
 
-  /// In a transaction of its own: keeps a snapshot, and of the older ones those that `SnapshotInfo.kept` says.
-  mutating func keep(_ snapshot: Snapshot) {
-    snapshots.removeAll { $0.info.number == snapshot.info.number }
-    snapshots.append(snapshot)
-    snapshots.sort { $0.info.number < $1.info.number }
-    let kept = SnapshotInfo.kept(snapshots.map(\.info), audited: auditEntries)
-    snapshots.removeAll { !kept.contains($0.info) }
+  /// Empty if the piece is not there.
+  package func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8]? {
+    (try? snapshot(info))?.pieces.dropFirst(Int(offset) / Limits.snapshotPieceBytes).first ?? []
   }
 
-  /// In a transaction of its own: what others have kept takes the place of what is missing here.
-  mutating func install(
-    _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
-    records: [(key: String, value: [UInt8])], checkpoints: CheckpointList
-  ) {
+  /// `finish` stores all pieces at once.
+  package func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool { !isFull }
+
+  package func finish(_ snapshot: Snapshot) -> Bool {
+    guard !isFull else { return false }
+    storedSnapshots.removeAll { $0.info.number == snapshot.info.number }
+    storedSnapshots.append(snapshot)
+    storedSnapshots.sort { $0.info.number < $1.info.number }
+    let kept = SnapshotInfo.kept(snapshots, audited: history.entries)
+    storedSnapshots.removeAll { !kept.contains($0.info) }
+    return true
+  }
+
+  package func drop(_ info: SnapshotInfo) { storedSnapshots.removeAll { $0.info == info } }
+
+  package func dropSnapshots(after number: UInt64) -> Bool {
+    storedSnapshots.removeAll { $0.info.number > number }
+    return true
+  }
+
+  package func install(
+    _ snapshot: Snapshot, _ contents: consuming SnapshotContents, ends: [(origin: OriginIndex, sequence: UInt64)],
+    records: [(key: String, value: [UInt8])]
+  ) -> Bool {
     forgetUnsynced()
-    for (origin, sequence) in ends where origin.int < logs.count {
-      void += logs[origin.int].filter { $0.lastSequence > sequence }
-      logs[origin.int].removeAll { $0.lastSequence > sequence }
-    }
-    for (place, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
+    seal(ends)
+    for (place, base) in snapshot.bases.enumerated() {
       let origin = OriginIndex(UInt32(place))
-      if self.base(of: origin).head.sequence >= base.head.sequence { continue }
-      let end = place < logs.count ? logs[place].first { $0.lastSequence == base.head.sequence } : nil
-      if end?.hash == base.head.hash { continue }
+      guard base.head.sequence > bases[origin]?.head.sequence ?? 0,
+        rows(of: origin).first(where: { $0.lastSequence == base.head.sequence })?.hash != base.head.hash
+      else { continue }
       if place < logs.count { logs[place].removeAll() }
-      set(base, of: origin)
+      bases[origin] = base
     }
-    snapshots = [snapshot]
-    set(checkpoints)
+    storedSnapshots = [snapshot]
+    checkpoints = contents.checkpoints
     let newest = snapshot.bases.map(\.stamp).max() ?? .zero
-    setAudit(
-      OrderKey(stamp: newest, origin: OriginIndex(UInt32(Limits.originsMax - 1))), entries: snapshot.info.entries)
-    for (key, value) in records { putNow(key, value) }
+    history = (OrderKey(stamp: newest, origin: OriginIndex(UInt32(Limits.originsMax - 1))), snapshot.info.entries)
+    keep(records, removing: [])
+    return true
   }
 
-  /// Drops entries below the oldest snapshot, as far as audit tables have them, but the newest of each origin and those
-  /// that somebody needs.
-  mutating func compact(retaining entries: UInt64, of unneeded: [UInt64]) {
-    guard snapshots.count >= Limits.snapshotGenerations, let oldest = snapshots.first,
-      auditEntries >= oldest.info.entries
+  package func compact(retaining entries: UInt64, of unneeded: [UInt64]) {
+    guard storedSnapshots.count >= Limits.snapshotGenerations, let oldest = storedSnapshots.first,
+      history.entries >= oldest.info.entries
     else { return }
     for (place, base) in oldest.bases.enumerated() where place < min(logs.count, unneeded.count) {
       let held = logs[place].last?.lastSequence ?? 0
       let limit = min(base.head.sequence, held - min(held, entries), unneeded[place])
-      guard let last = logs[place].last(where: { $0.lastSequence <= limit }), let hash = last.hash else { continue }
-      set(
-        LogBase(head: Head(sequence: last.lastSequence, hash: hash), stamp: last.lastStamp),
-        of: OriginIndex(UInt32(place)))
-      logs[place].removeAll { $0.lastSequence <= limit }
+      guard let base = lastBase(of: place, through: limit) else { continue }
+      begin(OriginIndex(UInt32(place)), at: base)
     }
   }
 
-  /// Lets a log begin after a hole that nobody can fill, above the oldest snapshot that stands for it.
-  mutating func beginLog(after hole: LogHole) -> Bool {
+  package func beginLog(after hole: LogHole) -> Bool? {
     let place = hole.origin.int
-    if base(of: hole.origin).head.sequence >= hole.through { return true }
-    guard
-      let first = snapshots.firstIndex(where: {
-        place < $0.bases.count && $0.bases[place].head.sequence >= hole.through && $0.info.entries <= auditEntries
-      }), let last = logs[place].last(where: { $0.lastSequence <= snapshots[first].bases[place].head.sequence }),
-      let hash = last.hash, last.lastSequence >= hole.through
+    if bases[hole.origin]?.head.sequence ?? 0 >= hole.through { return true }
+    let first = storedSnapshots.firstIndex {
+      place < $0.bases.count && $0.bases[place].head.sequence >= hole.through && $0.info.entries <= history.entries
+    }
+    guard let first, let base = lastBase(of: place, through: storedSnapshots[first].bases[place].head.sequence),
+      base.head.sequence >= hole.through
     else { return false }
-    snapshots.removeSubrange(..<first)
-    set(LogBase(head: Head(sequence: last.lastSequence, hash: hash), stamp: last.lastStamp), of: hole.origin)
-    void += logs[place].filter { $0.lastSequence <= hole.through }
-    logs[place].removeAll { $0.lastSequence <= last.lastSequence }
+    storedSnapshots.removeSubrange(..<first)
+    setAside(hole.origin) { $0.lastSequence <= hole.through }
+    begin(hole.origin, at: base)
     return true
   }
 
-  /// Where an origin's log begins to be there.
-  func base(of origin: OriginIndex) -> LogBase {
-    origin.int < bases.count ? bases[origin.int] : LogBase(head: Head(sequence: 0, hash: .zero), stamp: .zero)
+  /// The end of the last row at or below a sequence.
+  private func lastBase(of place: Int, through sequence: UInt64) -> LogBase? {
+    guard let last = logs[place].last(where: { $0.lastSequence <= sequence }), let hash = last.hash else { return nil }
+    return LogBase(head: Head(sequence: last.lastSequence, hash: hash), stamp: last.lastStamp)
   }
 
-  var isCompacted: Bool { bases.contains { $0.head.sequence > 0 } }
-
-  /// One piece of a snapshot; empty if it is not there.
-  func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8] {
-    guard let snapshot = snapshots.first(where: { $0.info == info }) else { return [] }
-    let place = Int(offset) / Limits.snapshotPieceBytes
-    return place < snapshot.pieces.count ? snapshot.pieces[place] : []
+  private func begin(_ origin: OriginIndex, at base: LogBase) {
+    bases[origin] = base
+    logs[origin.int].removeAll { $0.lastSequence <= base.head.sequence }
   }
-
-  /// Flips a bit of the newest snapshot.
-  /// - Returns: its number; nil if there is none.
-  mutating func flipSnapshotBit(_ choice: UInt64) -> UInt64? {
-    guard let newest = snapshots.last, let last = newest.pieces.last else { return nil }
-    var pieces = newest.pieces
-    pieces[pieces.count - 1][Int(choice % UInt64(last.count))] ^= 1 << UInt8(choice >> 40 & 7)
-    snapshots[snapshots.count - 1] = Snapshot(info: newest.info, bases: newest.bases, pieces: pieces)
-    return newest.info.number
-  }
-
-  /// Drops a snapshot that is not what was written.
-  mutating func drop(_ info: SnapshotInfo) { snapshots.removeAll { $0.info == info } }
 }

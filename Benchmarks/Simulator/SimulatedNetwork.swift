@@ -15,7 +15,6 @@ final class SimulatedConnection {
     var lastArrival: UInt64 = 0
     /// What waits while the path is cut: a stream sends it again and again.
     var stalled: [Message] = []
-    var bytesUnderWay = 0
   }
 
   let number: Int
@@ -52,8 +51,8 @@ struct SimulatedNetwork {
   func hears(from: Int, to: Int) -> Bool { cuts[from][to] == 0 }
 
   mutating func cut(from: Int, to: Int) { cuts[from][to] += 1 }
-  mutating func mend(from: Int, to: Int) { cuts[from][to] = max(0, cuts[from][to] - 1) }
-  mutating func mendAll() { cuts = Array(repeating: Array(repeating: 0, count: count), count: count) }
+  mutating func restore(from: Int, to: Int) { cuts[from][to] = max(0, cuts[from][to] - 1) }
+  mutating func restoreAll() { cuts = Array(repeating: Array(repeating: 0, count: count), count: count) }
 
   mutating func connect(dialler: Int, listener: Int) -> SimulatedConnection {
     let connection = SimulatedConnection(number: connections.count, dialler: dialler, listener: listener)

@@ -15,7 +15,7 @@ package final class SimulatedNode {
   }
 
   let index: Int
-  let file = MemoryDisk()
+  private(set) var disk = SimulatedDisk()
   var journal: SimulatedJournal
   var clock: SimulatedClock
   var condition = Condition.down
@@ -58,27 +58,17 @@ package final class SimulatedNode {
     self.clock = clock
   }
 
-  var disk: SimulatedDisk {
-    _read { yield file.contents }
-    _modify { yield &file.contents }
+  func wipeDisk() {
+    let onWrite = disk.onWrite
+    disk = SimulatedDisk()
+    disk.onWrite = onWrite
   }
 
   var name: String { "n\(index + 1)" }
-  var peer: PeerIndex { PeerIndex(UInt32(index)) }
-  /// Of its disk; `none` for one that is empty.
-  var token: StoreToken {
-    guard let bytes = disk.record(ViewRecord.Key.store.rawValue),
-      case .store(let token)? = try? ViewRecord(key: .store, stored: bytes)
-    else { return .none }
-    return token
-  }
-
-  /// The origin of which its disk says that batches leave before their sync.
-  var ahead: OriginIndex? {
-    try? disk.record(RecordKey.ahead)?.withReader { (reader) throws(CodecError) in
-      OriginIndex(try reader.readFixed("origin"))
-    }
-  }
+  /// The disk's store token; `none` for an empty disk.
+  var token: StoreToken { if case .store(let token)? = disk.viewRecord(.store) { token } else { .none } }
+  /// The origin whose batches may leave before their sync, according to the disk.
+  var ahead: OriginIndex? { disk.number(RecordKey.ahead).map { (value: UInt32) in OriginIndex(value) } }
 
   static func address(_ index: Int, boot: UInt64) -> String { "n\(index + 1):\(boot)" }
 

@@ -23,7 +23,7 @@ final class SimulatedProcess {
   private(set) var finalKey = OrderKey.zero
   private let historyRarity: UInt64?
   /// The frame of the batch that was sent last: it goes to several peers.
-  var lastBatch: (signature: Signature, bytes: [UInt8])?
+  private var lastBatch: (signature: Signature, bytes: [UInt8])?
   var rollbacksSeen: UInt64 = 0
   /// Asked to leave.
   var isLeaving = false
@@ -47,22 +47,29 @@ final class SimulatedProcess {
 
   func end() { hasEnded = true }
 
+  func body(of message: PeerMessage) -> [UInt8] {
+    guard case .batch(let sealed) = message else { return message.body }
+    if lastBatch?.signature != sealed.signature { lastBatch = (sealed.signature, message.body) }
+    return lastBatch?.bytes ?? []
+  }
+
   /// While nothing else goes on, the history catches up.
   func catchUpHistory() {
-    if finalEntries > node.disk.auditEntries { node.disk.setAudit(finalKey, entries: finalEntries) }
+    if finalEntries > node.disk.history.entries { node.disk.history = (finalKey, finalEntries) }
   }
 
   /// Writes the history with the next commit, if it is time: it is behind the log without a bound.
   func writeHistory() {
-    guard let historyRarity, finalEntries > node.disk.auditEntries, world.generator.chance(1, of: historyRarity) else {
+    guard let historyRarity, finalEntries > node.disk.history.entries, world.generator.chance(1, of: historyRarity)
+    else {
       return
     }
-    node.disk.putAudit(finalKey, entries: finalEntries)
+    node.disk.pendingHistory = (finalKey, finalEntries)
   }
 }
 
 extension SimulatedProcess: Host {
-  var disk: MemoryDisk { node.file }
+  var disk: SimulatedDisk { node.disk }
   var isRunning: Bool { !hasEnded }
   func now() -> LogicalTime { node.clock.read(world.now) }
   func newToken() -> StoreToken { StoreToken(world.generator.next() | 1) }
@@ -89,13 +96,13 @@ extension SimulatedProcess: Host {
   func accepted(_ session: SessionID, firstRequest: UInt64, first: Dot, stamps: [Stamp]) {
     node.timeline.note(.accepted(first: first, count: stamps.count), at: world.now)
     world.accepted(firstRequest, first, stamps, node)
-    world.observer?.accepted(firstRequest, first, stamps, node)
+    world.recorder?.accepted(firstRequest, first, stamps, node)
   }
 
   func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
     node.timeline.note(.refused("\(reason)"), at: world.now)
-    if let observer = world.observer {
-      observer.refused(firstRequest, reason, node)
+    if let recorder = world.recorder {
+      recorder.refused(firstRequest, reason, node)
     } else {
       world.refused(firstRequest)
     }
@@ -125,14 +132,8 @@ extension SimulatedProcess: Host {
   }
 
   func noticed(_ event: RuntimeEvent) {
-    switch event {
-    case .snapshotKept: world.snapshotsMade += 1
-    case .snapshotInstalled:
-      world.snapshotsInstalled += 1
-      world.noteView(node)
-    case .logRead: return
-    default: break
-    }
+    if case .logRead = event { return }
+    if case .snapshotInstalled = event { world.noteView(node) }
     node.timeline.note(.said("\(event)"), at: world.now)
   }
 

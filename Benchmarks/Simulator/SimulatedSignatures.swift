@@ -71,12 +71,6 @@ package struct RunHash: Hashable, Sendable, CustomStringConvertible {
 
   /// 32 hexadecimal digits.
   package var description: String {
-    var text = ""
-    for word in [first, second] {
-      for shift in stride(from: UInt64(60), through: 0, by: -4) {
-        text.append(Character(UnicodeScalar(Array("0123456789abcdef".utf8)[Int(word >> shift & 15)])))
-      }
-    }
-    return text
+    [first, second].map { String($0, radix: 16) }.map { String(repeating: "0", count: 16 - $0.count) + $0 }.joined()
   }
 }

@@ -5,7 +5,6 @@ import Replica
 /// What is wrong with a node's book, from the damage on until it serves a right one again.
 struct SimulatedDamage {
   let kind: FaultKind
-  let at: UInt64
   /// For how long the process has run well since: only then can it find anything.
   var awakeMicroseconds: UInt64 = 0
   /// What was done.
@@ -14,14 +13,6 @@ struct SimulatedDamage {
   var foundAt: UInt64?
   /// It tells what it has made anew.
   var isReplaced = false
-}
-
-/// How one damage to a book ended.
-package struct DamageRepair: Hashable, Sendable {
-  package var kind: FaultKind
-  /// From the damage until the node stopped serving, and from then until it served again.
-  package var foundMicroseconds: UInt64
-  package var repairedMicroseconds: UInt64
 }
 
 extension SimulatedNode {
@@ -40,7 +31,7 @@ extension Simulation {
     guard let process = node.process, node.damage == nil, process.replica.healthState == .sound,
       !process.runtime.isCommitting, node.pauses == 0, process.replica.status.restingOrders > 0
     else { return false }
-    node.damage = SimulatedDamage(kind: fault.kind, at: now)
+    node.damage = SimulatedDamage(kind: fault.kind)
     node.wasDamaged = true
     give(.inject(fault.kind == .skippedFill ? .skipFill : .flipBookBit(seed: fault.detail)), to: node, process)
     return true
@@ -88,11 +79,7 @@ extension Simulation {
     node.health = health
     node.timeline.note(.said("is \(health)"), at: now)
     if before.serves, !health.serves, node.damage?.foundAt == nil { node.damage?.foundAt = now }
-    guard !before.serves, health.serves, let damage = node.damage, let found = damage.foundAt else { return }
-    node.damage = nil
-    repairs.append(
-      DamageRepair(
-        kind: damage.kind, foundMicroseconds: found - damage.at, repairedMicroseconds: now - found))
+    if !before.serves, health.serves, node.damage?.foundAt != nil { node.damage = nil }
   }
 
   /// Reads what a process wants of its own disk, once that can be read.

@@ -8,21 +8,10 @@ extension Simulation {
     guard !isHealing else { return }
     let node = nodes[fault.node]
     hash.mix(UInt64(index))
-    var lasts = true
     switch fault.kind {
-    case .partition, .oneWayPartition:
-      for from in nodes.indices where fault.detail & 1 << UInt64(from) != 0 {
-        for to in nodes.indices where fault.detail & 1 << UInt64(to) == 0 {
-          network.cut(from: from, to: to)
-          if fault.kind == .partition { network.cut(from: to, to: from) }
-        }
-      }
-    case .cutLink:
-      network.cut(from: fault.node, to: Int(fault.detail))
-      network.cut(from: Int(fault.detail), to: fault.node)
-    case .oneWayCut: network.cut(from: fault.node, to: Int(fault.detail))
+    case .partition, .oneWayPartition, .cutLink, .oneWayCut:
+      for (from, to) in paths(cutBy: fault) { network.cut(from: from, to: to) }
     case .reset:
-      lasts = false
       if let connection = node.process?.links[Int(fault.detail)] {
         schedule(.closed(connection: connection.number, node: Int(fault.detail)), after: 0)
         close(connection, at: fault.node, "reset")
@@ -36,11 +25,9 @@ extension Simulation {
     case .crash:
       end(node, "killed")
       scheduleStart(node, after: fault.microseconds)
-      lasts = false
     case .stop:
       stop(node)
       scheduleStart(node, after: fault.microseconds)
-      lasts = false
     case .leave:
       guard let process = node.process else { return }
       process.isLeaving = true
@@ -50,13 +37,11 @@ extension Simulation {
     case .join:
       node.isWanted = true
       scheduleStart(node, after: 0)
-      lasts = false
     case .powerLoss:
       for node in nodes where node.isWanted {
         end(node, "killed with all others")
         scheduleStart(node, after: fault.microseconds / 2 + generator.below(fault.microseconds + 1))
       }
-      lasts = false
     case .clockAhead: node.clock.offsetMilliseconds += Int64(fault.detail)
     case .clockBack: node.clock.offsetMilliseconds -= Int64(fault.detail)
     case .clocksBack: setClocks(aheadBy: -Int64(fault.detail))
@@ -64,7 +49,6 @@ extension Simulation {
     case .failedSync:
       node.disk.failsNextSync = true
       scheduleStart(node, after: fault.microseconds)
-      lasts = false
     case .fullDisk: node.disk.isFull = true
     case .readError:
       node.disk.isUnreadable = true
@@ -89,30 +73,30 @@ extension Simulation {
         node.timeline.note(.said("a bit of origin \(damage.origin) at \(damage.sequence) flips"), at: now)
       }
       scheduleStart(node, after: fault.microseconds)
-      lasts = false
-    case .damagedRow:
-      guard damageRows(node, fault) else { return }
-      lasts = false
-    case .flippedBook, .skippedFill:
-      guard damage(node, fault) else { return }
-      lasts = false
-    case .equivocation:
-      guard equivocate(node) else { return }
-      lasts = false
-    case .falseAttestation:
-      guard lie(node) else { return }
-      lasts = false
+    case .damagedRow: guard damageRows(node, fault) else { return }
+    case .flippedBook, .skippedFill: guard damage(node, fault) else { return }
+    case .equivocation: guard equivocate(node) else { return }
+    case .falseAttestation: guard lie(node) else { return }
     case .wipedDisk:
       guard mayLoseDisk(fault.node) else { return }
       end(node, "killed, its disk wiped")
-      node.disk.wipe()
+      node.wipeDisk()
       node.hasLostData = true
       scheduleStart(node, after: fault.microseconds)
-      lasts = false
     }
     count(fault.kind)
     for index in checkers.indices { checkers[index].faultBegan(fault, self) }
-    if lasts { schedule(.faultEnds(index), after: fault.microseconds) }
+    if fault.kind.lasts { schedule(.faultEnds(index), after: fault.microseconds) }
+  }
+
+  /// The one-way paths that a partition or a cut takes down.
+  private func paths(cutBy fault: Fault) -> [(from: Int, to: Int)] {
+    var paths = [(from: fault.node, to: Int(fault.detail))]
+    if fault.kind == .partition || fault.kind == .oneWayPartition {
+      let others = nodes.indices.filter { !fault.isOnFirstSide($0) }
+      paths = nodes.indices.filter(fault.isOnFirstSide).flatMap { from in others.map { (from, $0) } }
+    }
+    return fault.kind == .partition || fault.kind == .cutLink ? paths + paths.map { ($0.to, $0.from) } : paths
   }
 
   /// Sets all clocks together.
@@ -137,20 +121,8 @@ extension Simulation {
     guard !isHealing else { return }
     let node = nodes[fault.node]
     switch fault.kind {
-    case .partition, .oneWayPartition:
-      for from in nodes.indices where fault.detail & 1 << UInt64(from) != 0 {
-        for to in nodes.indices where fault.detail & 1 << UInt64(to) == 0 {
-          network.mend(from: from, to: to)
-          if fault.kind == .partition { network.mend(from: to, to: from) }
-        }
-      }
-      releaseStalled()
-    case .cutLink:
-      network.mend(from: fault.node, to: Int(fault.detail))
-      network.mend(from: Int(fault.detail), to: fault.node)
-      releaseStalled()
-    case .oneWayCut:
-      network.mend(from: fault.node, to: Int(fault.detail))
+    case .partition, .oneWayPartition, .cutLink, .oneWayCut:
+      for (from, to) in paths(cutBy: fault) { network.restore(from: from, to: to) }
       releaseStalled()
     case .pause:
       node.pauses -= 1
@@ -173,9 +145,7 @@ extension Simulation {
       end(node, "stopped before it had left")
       node.isWanted = true
       scheduleStart(node, after: 1_000)
-    case .join, .reset, .crash, .stop, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .flippedBook, .skippedFill,
-      .damagedRow, .equivocation, .falseAttestation:
-      break
+    default: precondition(!fault.kind.lasts, "a fault that lasts has an end")
     }
   }
 

@@ -96,25 +96,14 @@ extension Simulation {
 
   func send(_ message: PeerMessage, to peer: Int, _ node: SimulatedNode, _ process: SimulatedProcess) {
     guard let connection = process.links[peer] else { return }
-    let bytes: [UInt8]
-    if case .batch(let sealed) = message {
-      if let last = process.lastBatch, last.signature == sealed.signature {
-        bytes = last.bytes
-      } else {
-        bytes = message.body
-        process.lastBatch = (sealed.signature, bytes)
-      }
-    } else {
-      bytes = message.body
-    }
+    let bytes = process.body(of: message)
     let type = message.frameType
     node.timeline.note(.sent(to: peer, type: type, bytes: bytes.count), at: now)
     transmit(type, bytes, on: connection, from: node.index, to: peer)
   }
 
-  private func transmit(
-    _ type: UInt8, _ bytes: [UInt8], on connection: SimulatedConnection, from: Int, to: Int
-  ) {
+  private func transmit(_ type: UInt8, _ bytes: [UInt8], on connection: SimulatedConnection, from: Int, to: Int) {
+    let delivery = WorldEvent.delivery(connection: connection.number, from: from, to: to, type: type, bytes: bytes)
     var delay = latency()
     let isCut = !network.hears(from: from, to: to)
     switch profile.transport {
@@ -129,14 +118,12 @@ extension Simulation {
       }
       let at = max(now + delay, connection[to].lastArrival)
       connection[to].lastArrival = at
-      queue.schedule(
-        .delivery(connection: connection.number, from: from, to: to, type: type, bytes: bytes), at: at)
+      queue.schedule(delivery, at: at)
     case .datagram:
       guard !isCut, profile.lossPerMille == 0 || !generator.chance(profile.lossPerMille, of: 1_000) else { return }
-      schedule(.delivery(connection: connection.number, from: from, to: to, type: type, bytes: bytes), after: delay)
+      schedule(delivery, after: delay)
       if profile.duplicatePerMille > 0, generator.chance(profile.duplicatePerMille, of: 1_000) {
-        schedule(
-          .delivery(connection: connection.number, from: from, to: to, type: type, bytes: bytes), after: latency() * 2)
+        schedule(delivery, after: latency() * 2)
       }
     }
   }
@@ -149,8 +136,8 @@ extension Simulation {
       guard process.links[from] === connection else { return }
       process.lastHeard[from] = now
       node.timeline.note(.received(from: from, type: type, bytes: bytes.count), at: now)
-      do throws(CodecError) {
-        let message = try PeerMessage(frameType: type, bytes: bytes)
+      do {
+        let message = try bytes.withUnsafeBytes { try PeerMessage(frameType: type, body: $0) }
         give(.message(from: PeerIndex(UInt32(from)), message), to: node, process)
       } catch {
         fail("codec", "a message that was sent cannot be read: \(error)", node: to)
@@ -169,17 +156,5 @@ extension Simulation {
         for message in waiting { transmit(message.type, message.bytes, on: connection, from: from, to: to) }
       }
     }
-  }
-}
-
-extension PeerMessage {
-  fileprivate init(frameType: UInt8, bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.withUnsafeBytes { raw -> Result<PeerMessage, CodecError> in
-      do throws(CodecError) {
-        return .success(try PeerMessage(frameType: frameType, body: raw))
-      } catch {
-        return .failure(error)
-      }
-    }.get()
   }
 }

@@ -33,6 +33,7 @@ extension Simulation {
     node.health = .sound
     node.condition = .running
     node.timeline.note(.said("started (boot \(node.boots))"), at: now)
+    history.started(node)
     for index in checkers.indices { checkers[index].started(node, self) }
     do { try process.runtime.begin(without: lost) } catch { preconditionFailure("a simulated disk does not fail here") }
     endTurnSoon(node, process)
@@ -40,7 +41,7 @@ extension Simulation {
   }
 
   private func settings(of node: SimulatedNode) throws -> ReplicaConfiguration {
-    let records = try ViewRecords.load(from: node.file, genesis: genesis, publicKey: keys[node.index].publicKey) {
+    let records = try ViewRecords.load(from: node.disk, genesis: genesis, publicKey: keys[node.index].publicKey) {
       StoreToken(generator.next() | 1)
     }
     var settings = ReplicaConfiguration(
@@ -56,7 +57,7 @@ extension Simulation {
     settings.snapshotSeconds = profile.snapshotSeconds
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
-    try settings.restore(from: node.file)
+    try settings.restore(from: node.disk)
     defect?.plant(in: &settings)
     return settings
   }
@@ -100,7 +101,7 @@ extension Simulation {
     // Somebody has found out which process it was that used the key, and lets it begin anew.
     let wipe = Fault(kind: .wipedDisk, at: now, microseconds: 0, node: node.index, detail: 0)
     for index in checkers.indices { checkers[index].faultBegan(wipe, self) }
-    node.disk.wipe()
+    node.wipeDisk()
     node.isLiar = false
     schedule(.start(node: node.index), after: 1_000_000)
   }
@@ -146,7 +147,7 @@ extension Simulation {
       return .failed
     }
     node.journal.begin(write)
-    node.disk.begin(write)
+    node.disk.pending = write
     process.writeHistory()
     let duration = profile.syncMin + generator.below(profile.syncMax - profile.syncMin + 1) + node.disk.slowness
     node.timeline.note(.sync(microseconds: duration), at: now)
@@ -179,8 +180,6 @@ extension Simulation {
   }
 
   func noticed(_ notice: Notice, _ node: SimulatedNode) {
-    for index in checkers.indices where violation == nil {
-      if let text = checkers[index].noticed(notice, node, self) { fail(checkers[index].name, text, node: node.index) }
-    }
+    check(node) { $0.noticed(notice, node, self) }
   }
 }

@@ -1,30 +1,21 @@
-import EventLog
 import Membership
 import Primitives
 import Replica
 
 /// What a world knows of views: more than any node does.
 struct WorldViews {
-  /// Every origin that was ever admitted, as the newest view says that any node has entered.
-  private(set) var register: Register
+  /// The newest view that any node has entered.
   private(set) var newest: ViewValue
   /// The machine that each origin is, by place.
   private(set) var machines: [Int]
-  /// By place, as the first entry's chain begins.
-  private(set) var chainStarts: [Hash256]
   /// Values by number, as the first node that entered the view had it.
   private(set) var values: [UInt64: ViewValue]
-  private let cluster: Hash256
   private let keys: [PublicKey]
-  private let sha = SHA256()
 
   init(genesis: Genesis, keys: [PublicKey]) {
-    cluster = genesis.clusterID
     self.keys = keys
     newest = ViewValue(genesis: genesis)
-    register = newest.register
     machines = []
-    chainStarts = []
     values = [0: newest]
     grow()
   }
@@ -36,18 +27,17 @@ struct WorldViews {
     values[value.number] = value
     if value.number > newest.number {
       newest = value
-      register = value.register
       grow()
     }
     return nil
   }
 
   private mutating func grow() {
-    for place in machines.count..<register.count {
-      let key = register.origins[place].publicKey
-      guard let machine = keys.firstIndex(of: key) else { preconditionFailure("an origin of nobody") }
+    for origin in newest.origins[machines.count...] {
+      guard let machine = keys.firstIndex(of: origin.publicKey) else {
+        preconditionFailure("every origin has a machine")
+      }
       machines.append(machine)
-      chainStarts.append(HashChain.start(cluster: cluster, origin: register.origins[place].origin, sha))
     }
   }
 
@@ -61,6 +51,11 @@ extension Simulation {
     origin.int < views.machines.count ? views.machines[origin.int] : nil
   }
 
+  func node(of member: ViewMember) -> SimulatedNode { nodes[views.machines[member.origin.int]] }
+
+  /// Whether every node that should run does.
+  var isEverybodyRunning: Bool { nodes.allSatisfy { $0.condition == .running || !$0.isWanted } }
+
   /// Whether a node may lose what it has on disk now: those who decide on the successor of every view that may still
   /// have one keep what they have said. Beyond that nothing is promised.
   func mayLoseDisk(_ victim: Int) -> Bool {
@@ -73,17 +68,17 @@ extension Simulation {
     return numbers.allSatisfy { number in
       guard let value = views.values[number] else { return false }
       let whole = value.members.count { member in
-        let node = nodes[views.machines[member.origin.int]]
+        let node = self.node(of: member)
         return node.index != victim && node.token == member.token && node.weakToken != member.token
       }
       guard let tieBreaker = value.tieBreaker else {
         return whole >= (value.members.count == 2 ? 1 : value.view.majority)
       }
       let node = nodes[views.machines[tieBreaker.int]]
-      let records = node.disk.viewRecords(genesis: genesis, publicKey: keys[node.index].publicKey)
+      let identity = node.disk.identity(genesis: genesis, publicKey: keys[node.index].publicKey)
       let hasVote =
         node.index != victim && node.weakToken != node.token
-        && records?.identity == ViewMember(origin: tieBreaker, token: node.token)
+        && identity == ViewMember(origin: tieBreaker, token: node.token)
       return whole + (hasVote ? 1 : 0) >= value.view.majority
     }
   }
@@ -92,7 +87,6 @@ extension Simulation {
   func noteView(_ node: SimulatedNode) {
     guard let value = node.disk.takeNewView(), value.number != node.viewNumber else { return }
     node.viewNumber = value.number
-    viewsEntered += 1
     if let other = views.entered(value) {
       fail(
         "views", "\(node.name) has entered view \(value.number) as \(value), another node as \(other)", node: node.index

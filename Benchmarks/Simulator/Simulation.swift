@@ -27,7 +27,6 @@ package final class Simulation {
   package internal(set) var profile: SimulationProfile
   let genesis: Genesis
   let keys: [SimulatedSignatures]
-  let sha = SHA256()
   private(set) var now: UInt64 = 0
   var generator: SeededGenerator
   var queue = EventQueue()
@@ -35,14 +34,13 @@ package final class Simulation {
   var nodes: [SimulatedNode] = []
   var clients: Clients
   var views: WorldViews
-  /// How often a node has entered a view.
-  package var viewsEntered: UInt64 = 0
+  var history: FinalHistory
   let defect: Defect?
   var checkers: [any Checker]
   /// Places of the checkers that hear every message.
   let listeners: [Int]
   /// Follows what nodes tell their clients; then nobody sends again what was refused.
-  var observer: (any SimulationObserver)?
+  var recorder: ScenarioRecorder?
   /// Every entry that a machine acknowledged to a client, by machine.
   package private(set) var acknowledged: [[Acknowledged]]
   package private(set) var violation: Violation?
@@ -55,10 +53,6 @@ package final class Simulation {
   /// Virtual microseconds that processes ran, added up.
   package private(set) var nodeMicroseconds: UInt64 = 0
   package private(set) var agreedAfterMicroseconds: UInt64?
-  package internal(set) var snapshotsMade: UInt64 = 0
-  package internal(set) var snapshotsInstalled: UInt64 = 0
-  /// What damage to books led to.
-  package internal(set) var repairs: [DamageRepair] = []
   /// Memory was damaged in this run.
   var hadDamage: Bool { nodes.contains { $0.wasDamaged } }
   package private(set) var faultCounts: [FaultKind: Int] = [:]
@@ -80,6 +74,7 @@ package final class Simulation {
     guard let genesis = try? Genesis(members: members) else { preconditionFailure("a simulated genesis is invalid") }
     self.genesis = genesis
     views = WorldViews(genesis: genesis, keys: keys.map(\.publicKey))
+    history = FinalHistory(nodes: count)
     network = SimulatedNetwork(count: count)
     clients = Clients(seed: generator.next(), accounts: profile.clients, nodes: profile.nodes)
     acknowledged = Array(repeating: [], count: count)
@@ -90,7 +85,10 @@ package final class Simulation {
         driftPerMillion: Int64(generator.pick(0...Int(2 * profile.driftPerMillion))) - Int64(profile.driftPerMillion))
       let node = SimulatedNode(index: index, clock: clock, seed: seed)
       // The members' stores were made before the member list was.
-      if index < profile.nodes { node.disk.putNow(.store(genesis.members[index].token)) }
+      if index < profile.nodes {
+        let store = ViewRecord.store(genesis.members[index].token)
+        node.disk.keep([(store.key.rawValue, store.bytes)], removing: [])
+      }
       node.isWanted = index < profile.nodes
       nodes.append(node)
     }
@@ -98,7 +96,7 @@ package final class Simulation {
     let all = checkers ?? Checkers.all(nodes: count)
     listeners = all.indices.filter { all[$0].hearsMessages }
     self.checkers = all
-    for node in nodes { node.file.write = { [unowned self, unowned node] in write($0, to: node) } }
+    for node in nodes { node.disk.onWrite = { [unowned self, unowned node] in write($0, to: node) } }
     for index in nodes.indices where nodes[index].isWanted {
       schedule(.start(node: index), after: 100 + UInt64(index) * 37)
     }
@@ -127,9 +125,7 @@ package final class Simulation {
       schedule(.start(node: node.index), after: 1_000)
     }
     if !late.isEmpty { awaitAgreement("the last nodes came back") }
-    for index in checkers.indices where violation == nil {
-      if let text = checkers[index].end(self) { fail(checkers[index].name, text) }
-    }
+    check(nil) { $0.end(self) }
     for node in nodes {
       if let process = node.process { hash.mix(process.replica.bookHash()) }
     }
@@ -166,7 +162,7 @@ package final class Simulation {
   private var isAgreed: Bool {
     // Who is down comes back, and has to agree, too.
     guard nodes.allSatisfy({ $0.condition != .down || !$0.isWanted }) else { return false }
-    let everybody = nodes.allSatisfy { $0.condition == .running || !$0.isWanted }
+    let everybody = isEverybodyRunning
     var first: VersionVector?
     for node in nodes {
       guard let process = node.process else { continue }
@@ -242,24 +238,23 @@ package final class Simulation {
       body(node, process)
       defect?.afterStep(of: process)
       watchHealth(node)
-      check(node)
+      check(node) { $0.step(node, self) }
     }
   }
 
-  private func check(_ node: SimulatedNode) {
+  /// Asks each checker in turn, until one reports a violation.
+  @inline(__always) func check(_ node: SimulatedNode?, _ ask: (inout any Checker) -> String?) {
     // Taken out, as each access to a class's property costs more than most checks.
     var checkers: [any Checker] = []
     swap(&checkers, &self.checkers)
     for index in checkers.indices where violation == nil {
-      if let text = checkers[index].step(node, self) { fail(checkers[index].name, text, node: node.index) }
+      if let text = ask(&checkers[index]) { fail(checkers[index].name, text, node: node?.index) }
     }
     swap(&checkers, &self.checkers)
   }
 
   private func sample() {
-    for index in checkers.indices where violation == nil {
-      if let text = checkers[index].sample(self) { fail(checkers[index].name, text) }
-    }
+    check(nil) { $0.sample(self) }
     nodeMicroseconds += UInt64(nodes.count { $0.process != nil }) * Self.sampleMicroseconds
     schedule(.sample, after: Self.sampleMicroseconds)
   }
@@ -274,17 +269,16 @@ package final class Simulation {
 
   func reported(_ reports: [OrderReport], _ node: SimulatedNode) {
     if let damage = node.damage, damage.foundAt == nil { return }
-    for index in checkers.indices where violation == nil {
-      if let text = checkers[index].reported(reports, node, self) { fail(checkers[index].name, text, node: node.index) }
-    }
+    check(node) { $0.reported(reports, node, self) }
   }
 
   func finalised(_ run: AppliedRun, _ node: SimulatedNode) {
     // From here on it tells what it has made anew.
     if run.rewind != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
-    for index in checkers.indices where violation == nil {
-      if let text = checkers[index].finalised(run, node, self) { fail(checkers[index].name, text, node: node.index) }
-    }
+    let known = history.entries.count
+    if let text = history.take(run, from: node) { fail("convergence", text, node: node.index) }
+    for entry in history.entries[known...] { check(node) { $0.finalised(entry, node, self) } }
+    if violation == nil { recorder?.finalised(run, node) }
   }
 
   // MARK: Healing
@@ -311,7 +305,7 @@ package final class Simulation {
   /// - Parameter late: who stays down, or is stopped.
   private func heal(without late: [SimulatedNode]) {
     isHealing = true
-    network.mendAll()
+    network.restoreAll()
     for node in nodes {
       node.disk.isFull = false
       node.disk.isUnreadable = false

@@ -56,6 +56,18 @@ package enum FaultKind: String, CaseIterable, Sendable {
   /// A member attests another book than it has.
   case falseAttestation = "false-attestation"
 
+  /// Whether it is in force until something ends it. The others happen at once.
+  var lasts: Bool {
+    switch self {
+    case .partition, .oneWayPartition, .cutLink, .oneWayCut, .pause, .slow, .clockAhead, .clockBack, .clocksBack,
+      .slowDisk, .fullDisk, .readError, .leave:
+      true
+    case .reset, .crash, .stop, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook, .skippedFill,
+      .damagedRow, .equivocation, .falseAttestation:
+      false
+    }
+  }
+
   /// A process is damaged from within, or lies: only profiles that ask for it have such faults.
   var isDamage: Bool {
     switch self {
@@ -77,20 +89,24 @@ package struct Fault: Hashable, Sendable, CustomStringConvertible {
   /// What else it needs: members of the one side, the other end of a link, milliseconds of a jump.
   package var detail: UInt64
 
-  package var description: String {
-    let span = "\(VirtualTime(at)) for \(microseconds / 1000) ms"
+  package var description: String { "\(VirtualTime(at)) for \(microseconds / 1000) ms: \(what)" }
+
+  /// The description without the time.
+  var what: String {
     switch kind {
     case .partition, .oneWayPartition:
-      let side = (0..<64).filter { detail & 1 << UInt64($0) != 0 }.map { "n\($0 + 1)" }.joined(separator: ",")
-      return "\(span): \(kind.rawValue) of \(side)"
-    case .oneWayCut: return "\(span): \(kind.rawValue) n\(node + 1)→n\(detail + 1)"
-    case .cutLink, .reset: return "\(span): \(kind.rawValue) n\(node + 1)–n\(detail + 1)"
-    case .clockAhead, .clockBack: return "\(span): \(kind.rawValue) n\(node + 1) by \(detail) ms"
-    case .powerLoss: return "\(span): \(kind.rawValue)"
-    case .clocksBack: return "\(span): \(kind.rawValue) by \(detail) ms"
-    default: return "\(span): \(kind.rawValue) n\(node + 1)"
+      "\(kind.rawValue) of " + (0..<64).filter(isOnFirstSide).map { "n\($0 + 1)" }.joined(separator: ",")
+    case .oneWayCut: "\(kind.rawValue) n\(node + 1)→n\(detail + 1)"
+    case .cutLink, .reset: "\(kind.rawValue) n\(node + 1)–n\(detail + 1)"
+    case .clockAhead, .clockBack: "\(kind.rawValue) n\(node + 1) by \(detail) ms"
+    case .powerLoss: kind.rawValue
+    case .clocksBack: "\(kind.rawValue) by \(detail) ms"
+    default: "\(kind.rawValue) n\(node + 1)"
     }
   }
+
+  /// For a partition.
+  func isOnFirstSide(_ node: Int) -> Bool { detail & 1 << UInt64(node) != 0 }
 }
 
 /// Virtual microseconds, written as seconds.
@@ -106,7 +122,7 @@ package struct VirtualTime: CustomStringConvertible {
 /// How a run's world behaves: everything that its seed draws before the first step.
 package struct SimulationProfile: Hashable, Sendable {
   /// What a connection does with its messages.
-  package enum Transport: String, Sendable {
+  package enum Transport: String, CaseIterable, Sendable {
     /// As TCP: in order, each once; loss is delay.
     case stream
     /// As datagrams: messages are lost, come twice and overtake each other.
@@ -117,6 +133,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var nodes = 5
   /// Machines that may join later; each has a `join` fault.
   package var spares = 0
+  /// Members and spares.
+  var machines: Int { nodes + spares }
   package var seconds: UInt64 = 20
   package var fanout = 3
   package var transport = Transport.stream
@@ -317,12 +335,8 @@ package struct SimulationProfile: Hashable, Sendable {
       case .clocksBack:
         fault.detail = UInt64(generator.pick(1_000...60_000))
         fault.microseconds = UInt64(generator.pick(5_000_000...20_000_000))
-      case .flippedBit:
-        if minority.isEmpty { continue }
-        fault.node = minority[generator.pick(0...(minority.count - 1))]
-        fault.detail = generator.next()
       case .equivocation, .falseAttestation: fault.node = unlucky
-      case .flippedBook, .skippedFill, .damagedRow:
+      case .flippedBit, .flippedBook, .skippedFill, .damagedRow:
         if minority.isEmpty { continue }
         fault.node = minority[generator.pick(0...(minority.count - 1))]
         fault.detail = generator.next()

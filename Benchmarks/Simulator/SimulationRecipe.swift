@@ -49,7 +49,7 @@ package struct SimulationRecipe: Hashable, Sendable {
     if profile.syncMin > profile.syncMax {
       return "sync-min (\(profile.syncMin) µs) is above sync-max (\(profile.syncMax) µs)"
     }
-    if let stranger = profile.strangers.first {
+    if let stranger = without.subtracting(profile.faults.indices).min() {
       let count = profile.faults.count
       let known = count == 0 ? "has no fault" : "has \(count.counted("fault")), 0 to \(count - 1)"
       return "the plan of seed \(seed) \(known): there is no \(stranger) to leave out"
@@ -74,15 +74,6 @@ package struct SimulationRecipe: Hashable, Sendable {
 
   /// The command that shows this run again.
   package var command: String { "rialto " + arguments.joined(separator: " ") }
-}
-
-extension SimulationProfile {
-  /// Indices that are left out of the plan but are not in it, lowest first.
-  fileprivate var strangers: [Int] {
-    let known = faults.indices.count { without.contains($0) }
-    guard known < without.count else { return [] }
-    return without.subtracting(faults.indices).sorted()
-  }
 }
 
 /// Indices on a command line: `0-4,7`.
@@ -136,39 +127,35 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
   case `repeat`
   case chase
 
-  package var allowed: ClosedRange<UInt64> {
+  /// The field of the profile, its range, and its unit (empty for a plain count).
+  fileprivate var row: (field: WritableKeyPath<SimulationProfile, UInt64>, allowed: ClosedRange<UInt64>, unit: String) {
     switch self {
-    case .fanout: 1...64
-    case .transport: 0...1
-    case .latencyMin, .latencyMax, .syncMin, .syncMax: 0...10_000_000
-    // A stream that loses everything would send for ever.
-    case .loss: 0...900
-    case .tail, .duplicates, .repeat, .chase: 0...1_000
-    case .skew: 0...60_000
-    case .drift: 0...100_000
-    case .clients: 1...1_000
-    case .burst: 1_000...10_000_000
-    case .burstCommands: 1...64
+    case .fanout: (\.fanout.unsigned, 1...64, "")
+    case .transport: (\.transport.number, 0...1, "")
+    case .latencyMin: (\.latencyMin, 0...10_000_000, "µs")
+    case .latencyMax: (\.latencyMax, 0...10_000_000, "µs")
+    case .tail: (\.tailPerMille, 0...1_000, "‰")
+    // A stream that loses everything would retransmit for ever.
+    case .loss: (\.lossPerMille, 0...900, "‰")
+    case .duplicates: (\.duplicatePerMille, 0...1_000, "‰")
+    case .skew: (\.skewMilliseconds, 0...60_000, "ms")
+    case .drift: (\.driftPerMillion, 0...100_000, "ppm")
+    case .syncMin: (\.syncMin, 0...10_000_000, "µs")
+    case .syncMax: (\.syncMax, 0...10_000_000, "µs")
+    case .clients: (\.clients.unsigned, 1...1_000, "")
+    case .burst: (\.burstMicroseconds, 1_000...10_000_000, "µs")
+    case .burstCommands: (\.burstCommands.unsigned, 1...64, "")
+    case .repeat: (\.repeatPerMille, 0...1_000, "‰")
+    case .chase: (\.chasePerMille, 0...1_000, "‰")
     }
   }
 
-  /// What its numbers count; empty for a plain count.
-  package var unit: String {
-    switch self {
-    case .latencyMin, .latencyMax, .syncMin, .syncMax, .burst: "µs"
-    case .tail, .loss, .duplicates, .repeat, .chase: "‰"
-    case .skew: "ms"
-    case .drift: "ppm"
-    case .fanout, .transport, .clients, .burstCommands: ""
-    }
-  }
+  package var allowed: ClosedRange<UInt64> { row.allowed }
+  package var unit: String { row.unit }
 
   fileprivate func text(_ value: UInt64) -> String {
-    guard self == .transport else { return "\(value)" }
-    return Self.transports[Int(value)].rawValue
+    self == .transport ? SimulationProfile.Transport.allCases[Int(value)].rawValue : "\(value)"
   }
-
-  fileprivate static let transports: [SimulationProfile.Transport] = [.stream, .datagram]
 
   /// Reads `loss=0,skew=0`; of two values for one setting the last one counts.
   package static func parse(_ text: String) throws(ProfileSettingError) -> [ProfileSetting: UInt64] {
@@ -177,12 +164,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
       let words = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
       guard words.count == 2 else { throw .malformed(String(part)) }
       guard let setting = ProfileSetting(rawValue: words[0]) else { throw .unknown(words[0]) }
-      let value: UInt64?
-      if setting == .transport {
-        value = transports.firstIndex { $0.rawValue == words[1] }.map { UInt64($0) }
-      } else {
-        value = UInt64(words[1])
-      }
+      let value = setting == .transport ? SimulationProfile.Transport(rawValue: words[1])?.number : UInt64(words[1])
       guard let value, setting.allowed.contains(value) else { throw .outOfRange(setting, words[1]) }
       found[setting] = value
     }
@@ -211,46 +193,24 @@ package enum ProfileSettingError: Error, Hashable, CustomStringConvertible {
 
 extension SimulationProfile {
   package subscript(_ setting: ProfileSetting) -> UInt64 {
-    get {
-      switch setting {
-      case .fanout: UInt64(fanout)
-      case .transport: transport == .stream ? 0 : 1
-      case .latencyMin: latencyMin
-      case .latencyMax: latencyMax
-      case .tail: tailPerMille
-      case .loss: lossPerMille
-      case .duplicates: duplicatePerMille
-      case .skew: skewMilliseconds
-      case .drift: driftPerMillion
-      case .syncMin: syncMin
-      case .syncMax: syncMax
-      case .clients: UInt64(clients)
-      case .burst: burstMicroseconds
-      case .burstCommands: UInt64(burstCommands)
-      case .repeat: repeatPerMille
-      case .chase: chasePerMille
-      }
-    }
+    get { self[keyPath: setting.row.field] }
     set {
       precondition(setting.allowed.contains(newValue))
-      switch setting {
-      case .fanout: fanout = Int(newValue)
-      case .transport: transport = ProfileSetting.transports[Int(newValue)]
-      case .latencyMin: latencyMin = newValue
-      case .latencyMax: latencyMax = newValue
-      case .tail: tailPerMille = newValue
-      case .loss: lossPerMille = newValue
-      case .duplicates: duplicatePerMille = newValue
-      case .skew: skewMilliseconds = newValue
-      case .drift: driftPerMillion = newValue
-      case .syncMin: syncMin = newValue
-      case .syncMax: syncMax = newValue
-      case .clients: clients = Int(newValue)
-      case .burst: burstMicroseconds = newValue
-      case .burstCommands: burstCommands = Int(newValue)
-      case .repeat: repeatPerMille = newValue
-      case .chase: chasePerMille = newValue
-      }
+      self[keyPath: setting.row.field] = newValue
     }
+  }
+}
+
+extension SimulationProfile.Transport {
+  fileprivate var number: UInt64 {
+    get { self == .stream ? 0 : 1 }
+    set { self = Self.allCases[Int(newValue)] }
+  }
+}
+
+extension Int {
+  fileprivate var unsigned: UInt64 {
+    get { UInt64(self) }
+    set { self = Int(newValue) }
   }
 }

@@ -24,13 +24,6 @@ extension Simulation {
   package var ordersSent: Int { clients.ordersSent }
   package var acknowledgedCount: Int { acknowledged.reduce(0) { $0 + $1.count } }
 
-  /// One line.
-  package var summary: String {
-    "steps \(steps), \(ordersSent) orders sent, \(acknowledgedCount) entries acknowledged, agreed after "
-      + (repairs.isEmpty ? "" : "\(repairs.count) books repaired, ")
-      + "\(agreedAfterMicroseconds.map { "\($0 / 1000) ms" } ?? "never"), hash \("\(runHash)".prefix(16))"
-  }
-
   /// The last steps of all nodes, for whoever looks into a failure.
   package var report: String { timeline().joined(separator: "\n") }
 
@@ -88,12 +81,8 @@ extension Simulation {
   }
 
   private func lastSteps(_ count: Int) -> [ToldStep] {
-    var told: [ToldStep] = []
-    for node in nodes {
-      // Each node keeps at least as many of its own as are shown of all, so none is missing among the last.
-      told += steps(of: node).suffix(count)
-    }
-    return sorted(told).suffix(count)
+    // Each node keeps at least as many steps as are shown of all together, so none of the last is missing.
+    sorted(nodes.flatMap { steps(of: $0).suffix(count) }).suffix(count)
   }
 
   private func steps(of node: SimulatedNode) -> [ToldStep] {
@@ -139,7 +128,7 @@ extension Simulation {
         told.append(ToldStep(at: fault.at, place: -1, text: "--  fault \(index) begins: \(fault.what)"))
       }
       let end = fault.at + fault.microseconds
-      if fault.kind.lasts, span.contains(end), end < lastMicrosecond {
+      if fault.lasts, span.contains(end), end < lastMicrosecond {
         told.append(ToldStep(at: end, place: -1, text: "--  fault \(index) ends: \(fault.what)"))
       }
     }
@@ -158,9 +147,9 @@ extension Simulation {
     }
     var lines: [String] = []
     for (index, fault) in profile.faults.enumerated() where !profile.without.contains(index) && fault.at <= time {
-      let end = fault.at + (fault.kind.lasts ? fault.microseconds : 0)
+      let end = fault.at + (fault.lasts ? fault.microseconds : 0)
       guard end + Self.aftermathMicroseconds >= time else { continue }
-      let state = end > time ? "" : fault.kind.lasts ? ", which has ended" : ", which was"
+      let state = end > time ? "" : fault.lasts ? ", which has ended" : ", which was"
       lines.append("\(index): \(fault)\(state)")
     }
     return lines.isEmpty ? ["none in force, and none in the last second"] : lines
@@ -193,25 +182,7 @@ extension SimulationProfile {
   }
 }
 
-extension FaultKind {
-  /// Whether it is in force for a while; the others happen, and are over.
-  fileprivate var lasts: Bool {
-    switch self {
-    case .reset, .stop, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook, .skippedFill, .damagedRow,
-      .equivocation,
-      .falseAttestation:
-      false
-    case .partition, .oneWayPartition, .cutLink, .oneWayCut, .pause, .slow, .crash, .powerLoss, .clockAhead, .clockBack,
-      .clocksBack, .slowDisk, .fullDisk, .readError, .leave:
-      true
-    }
-  }
-}
-
 extension Fault {
-  /// Its description without its time.
-  fileprivate var what: String {
-    let parts = description.split(separator: ": ", maxSplits: 1)
-    return String(parts.last ?? "")
-  }
+  /// Whether a report shows it as in force for its duration; a crashed node is down that long.
+  fileprivate var lasts: Bool { kind.lasts || kind == .crash || kind == .powerLoss }
 }

@@ -19,7 +19,6 @@ struct Timeline {
     case refused(String)
     case sync(microseconds: UInt64)
     case synced
-    case rolledBack(UInt64)
     case finalised(through: Stamp, count: Int)
     case linkUp(Int)
     case linkDown(Int, String)
@@ -72,7 +71,7 @@ extension Timeline.What {
   fileprivate var isTraffic: Bool {
     switch self {
     case .received, .sent, .submitted, .accepted, .refused, .sync, .synced, .finalised: true
-    case .rolledBack, .linkUp, .linkDown, .noticed, .said: false
+    case .linkUp, .linkDown, .noticed, .said: false
     }
   }
 
@@ -87,7 +86,6 @@ extension Timeline.What {
     case .refused(let reason): "refused: \(reason)"
     case .sync(let microseconds): "sync begins, \(microseconds) µs"
     case .synced: "synced"
-    case .rolledBack(let depth): "rolled back \(depth)"
     case .finalised(let through, let count): "final through \(through): \(count) more"
     case .linkUp(let peer): "link to n\(peer + 1) is up"
     case .linkDown(let peer, let reason): "link to n\(peer + 1) is down: \(reason)"

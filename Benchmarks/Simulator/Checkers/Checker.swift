@@ -11,8 +11,8 @@ package protocol Checker {
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String?
   /// A tenth of a virtual second has passed.
   mutating func sample(_ world: Simulation) -> String?
-  /// Entries have become final at a node; after a restart it tells them again from the first one on.
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String?
+  /// An entry has become final. Called once, for the first node at which it does.
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String?
   mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String?
   /// A node told a client, which follows what becomes of them, that these are accepted.
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation)
@@ -32,7 +32,7 @@ extension Checker {
   package var hearsMessages: Bool { false }
   package mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func sample(_ world: Simulation) -> String? { nil }
-  package mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
+  package mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {}
   package mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
@@ -55,9 +55,9 @@ extension Entry {
 package enum Checkers {
   package static func all(nodes: Int) -> [any Checker] {
     [
-      ConvergenceChecker(nodes: nodes), DurabilityChecker(nodes: nodes), DoubleEntryChecker(nodes: nodes),
-      ConservationChecker(nodes: nodes), ShadowChecker(nodes: nodes), ReportsChecker(nodes: nodes),
-      CheckpointChecker(nodes: nodes), FillsChecker(nodes: nodes), OwnLogChecker(), WordChecker(nodes: nodes),
+      ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(),
+      ConservationChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
+      CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), ResubmissionChecker(nodes: nodes), LimitsChecker(), StructureChecker(),
       FinalityChecker(), DamageChecker(),
     ]

@@ -73,7 +73,7 @@ struct CheckpointChecker: Checker {
 
   mutating func end(_ world: Simulation) -> String? {
     // Without all members nothing becomes final any more: neither checkpoints nor what is said of them.
-    guard world.nodes.allSatisfy({ $0.condition == .running || !$0.isWanted }) else { return nil }
+    guard world.isEverybodyRunning else { return nil }
     let running = world.nodes.filter { $0.process != nil }
     let newest = running.map { $0.process?.replica.checkpoints.newest }
     for (node, checkpoint) in zip(running, newest) where checkpoint != newest[0] {

@@ -23,18 +23,18 @@ struct DamageChecker: Checker {
   }
 
   /// Leaves what is damaged still.
-  private func forgetMended(_ node: SimulatedNode, _ world: Simulation) {
+  private func forgetRepaired(_ node: SimulatedNode, _ world: Simulation) {
     guard !node.damagedRows.isEmpty, let process = node.process else { return }
     node.damagedRows.removeAll { damage in
       // A view may have sealed the log below the row: it is void with all that followed, and nothing is left to find.
-      node.disk.entries(of: damage.rows.origin) < damage.rows.first
-        || node.disk.isWhole(damage.rows, chainStart: process.replica.chainStart(of: damage.rows.origin), world.sha)
+      node.disk.end(of: damage.rows.origin) < damage.rows.first
+        || node.disk.isIntact(damage.rows, chainStart: process.replica.chainStart(of: damage.rows.origin))
     }
   }
 
   mutating func sample(_ world: Simulation) -> String? {
     for node in world.nodes {
-      forgetMended(node, world)
+      forgetRepaired(node, world)
       if let damage = node.damagedRows.first(where: { !$0.isFound }), node.process != nil, node.pauses == 0,
         node.slowness == 0, world.now > damage.at + Self.logMicroseconds
       {
@@ -114,7 +114,7 @@ struct DamageChecker: Checker {
       for finding in replica.findings where finding.state.isOpen {
         return "\(node.name) ends with \(finding)"
       }
-      forgetMended(node, world)
+      forgetRepaired(node, world)
       if let damage = node.damagedRows.first(where: \.isFound)?.rows {
         return
           "\(node.name) ends with damaged rows \(damage.origin)-\(damage.first) to \(damage.last), and says that they "

@@ -17,7 +17,7 @@ struct DurabilityChecker: Checker {
     let acknowledged = world.acknowledged[node.index]
     guard compared[node.index] < acknowledged.count else { return nil }
     for entry in acknowledged[compared[node.index]...] where !world.views.isVoid(entry.dot) {
-      let held = node.disk.entries(of: entry.dot.origin)
+      let held = node.disk.end(of: entry.dot.origin)
       guard entry.dot.sequence > held, !node.disk.hasVoid(entry.dot) else { continue }
       return "\(entry.dot) was acknowledged to a client, \(node.name) has \(held) entries of its own on disk"
     }

@@ -7,14 +7,11 @@ import Replica
 /// home that was sealed others publish, and may repeat what it has published itself.
 struct FillsChecker: Checker {
   let name = "fills"
-  private var once: FinalOnce
   /// Of each home, in the order of execution; and how many of them were published.
   private var derived: [[FillAttestation]] = []
   private var published: [Int] = []
   /// What a damaged home published out of turn.
   private var early: [[FillAttestation]] = []
-
-  init(nodes: Int) { once = FinalOnce(nodes: nodes) }
 
   private mutating func reserve(_ home: OriginIndex) {
     while derived.count <= home.int {
@@ -34,36 +31,31 @@ struct FillsChecker: Checker {
     }
   }
 
-  mutating func started(_ node: SimulatedNode, _ world: Simulation) { once.restarted(node) }
-
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    for index in once.news(run, from: node) {
-      let item = run.items[index]
-      for event in run.events(at: index) {
-        guard case .filled(let fill) = event else { continue }
-        reserve(fill.taker.origin)
-        derived[fill.taker.origin.int].append(
-          FillAttestation(
-            maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots))
-      }
-      guard case .fill(let fill) = item.entry.payload else { continue }
-      let home = fill.taker.origin.int
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    for event in item.events {
+      guard case .filled(let fill) = event else { continue }
       reserve(fill.taker.origin)
-      let expected = published[home] < derived[home].count ? derived[home][published[home]] : nil
-      if fill == expected {
-        published[home] += 1
-        catchUp(home)
-      } else if world.machine(of: item.dot.origin).map({ world.nodes[$0].wasDamaged }) == true {
-        // What it derived was wrong; what it derives now it publishes after that.
-        early[home].append(fill)
-      } else if world.views.newest.contains(fill.taker.origin)
-        || !derived[home].prefix(published[home]).contains(fill)
-      {
-        return "\(item.dot) is \(fill), the next fill is \(expected.map { "\($0)" } ?? "none")"
-      }
-      if world.views.newest.contains(fill.taker.origin), home != item.dot.origin.int {
-        return "\(item.dot) is a fill of another home: \(fill)"
-      }
+      derived[fill.taker.origin.int].append(
+        FillAttestation(
+          maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots))
+    }
+    guard case .fill(let fill) = item.entry.payload else { return nil }
+    let home = fill.taker.origin.int
+    reserve(fill.taker.origin)
+    let expected = published[home] < derived[home].count ? derived[home][published[home]] : nil
+    if fill == expected {
+      published[home] += 1
+      catchUp(home)
+    } else if world.machine(of: item.dot.origin).map({ world.nodes[$0].wasDamaged }) == true {
+      // What it derived was wrong; what it derives now it publishes after that.
+      early[home].append(fill)
+    } else if world.views.newest.contains(fill.taker.origin)
+      || !derived[home].prefix(published[home]).contains(fill)
+    {
+      return "\(item.dot) is \(fill), the next fill is \(expected.map { "\($0)" } ?? "none")"
+    }
+    if world.views.newest.contains(fill.taker.origin), home != item.dot.origin.int {
+      return "\(item.dot) is a fill of another home: \(fill)"
     }
     return nil
   }
@@ -74,7 +66,7 @@ struct FillsChecker: Checker {
   }
 
   mutating func end(_ world: Simulation) -> String? {
-    guard world.nodes.allSatisfy({ $0.condition == .running || !$0.isWanted }) else { return nil }
+    guard world.isEverybodyRunning else { return nil }
     for home in derived.indices { catchUp(home) }
     for home in derived.indices where published[home] < derived[home].count {
       return "\(published[home]) of \(derived[home].count) fills of origin \(home) are published"

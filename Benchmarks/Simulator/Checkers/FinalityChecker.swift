@@ -32,7 +32,7 @@ struct FinalityChecker: Checker {
       view = world.views.newest.number
       return nil
     }
-    let members = world.views.newest.members.map { world.nodes[world.views.machines[$0.origin.int]] }
+    let members = world.views.newest.members.map { world.node(of: $0) }
     if let late = members.first(where: { !isReady($0) }) {
       calmSince = nil
       lateSince = lateSince ?? world.now
@@ -82,7 +82,7 @@ struct FinalityChecker: Checker {
 
   private func wrongClocks(_ world: Simulation) -> Int {
     world.views.newest.members.count { member in
-      let clock = world.nodes[world.views.machines[member.origin.int]].clock
+      let clock = world.node(of: member).clock
       return (clock.offsetMilliseconds - world.clocksOffsetMilliseconds).magnitude > Self.skewMillisecondsMax
     }
   }
@@ -91,7 +91,7 @@ struct FinalityChecker: Checker {
     guard world.profile.lossPerMille == 0, world.profile.tailPerMille == 0 else { return false }
     var members: [Int] = []
     for member in world.views.newest.members {
-      let node = world.nodes[world.views.machines[member.origin.int]]
+      let node = world.node(of: member)
       members.append(node.index)
       guard let process = node.process, node.condition == .running, node.pauses == 0, node.slowness == 0,
         node.disk.slowness == 0, !node.disk.isFull, !node.disk.isUnreadable, !process.isLeaving

@@ -10,10 +10,10 @@ struct OwnLogChecker: Checker {
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
     // A sealed log ends for each when it hears of it; the others grow where they are written first.
     for member in world.views.newest.members {
-      let author = world.nodes[world.views.machines[member.origin.int]]
+      let author = world.node(of: member)
       if author.hasLostData { continue }
-      let held = node.disk.entries(of: member.origin)
-      let own = author.disk.entries(of: member.origin)
+      let held = node.disk.end(of: member.origin)
+      let own = author.disk.end(of: member.origin)
       if held > own, author.ahead != member.origin {
         return "\(node.name) has \(held) entries of \(member.origin) on disk, \(author.name) itself has \(own)"
       }

@@ -16,7 +16,6 @@ struct ReportsChecker: Checker {
     var finalFills = 0
   }
 
-  private var once: FinalOnce
   private var ledger = Ledger()
   /// Of each node's present process: what it follows, in order, and what it told. The dictionary is looked up only.
   private var followed: [[Dot]]
@@ -27,14 +26,12 @@ struct ReportsChecker: Checker {
   private var again: [Dot: Dot] = [:]
 
   init(nodes: Int) {
-    once = FinalOnce(nodes: nodes)
     followed = Array(repeating: [], count: nodes)
     told = Array(repeating: [:], count: nodes)
     ignored = Array(repeating: [], count: nodes)
   }
 
   mutating func started(_ node: SimulatedNode, _ world: Simulation) {
-    once.restarted(node)
     // Whoever followed through the old process has lost its connection.
     followed[node.index].removeAll()
     told[node.index].removeAll()
@@ -83,20 +80,16 @@ struct ReportsChecker: Checker {
     return nil
   }
 
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    for index in once.news(run, from: node) {
-      let item = run.items[index]
-      let events = Array(run.events(at: index))
-      guard item.entry.command != nil || !events.isEmpty else { continue }
-      if case .order(let order)? = item.entry.command, !order.firstDot.isNone { again[order.firstDot] = item.dot }
-      // What is wrong with the events themselves is another checker's.
-      try? ledger.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, events)
-    }
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    guard item.entry.command != nil || !item.events.isEmpty else { return nil }
+    if case .order(let order)? = item.entry.command, !order.firstDot.isNone { again[order.firstDot] = item.dot }
+    // What is wrong with the events themselves is another checker's.
+    try? ledger.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil
   }
 
   mutating func end(_ world: Simulation) -> String? {
-    guard world.nodes.allSatisfy({ $0.condition == .running || !$0.isWanted }) else { return nil }
+    guard world.isEverybodyRunning else { return nil }
     for node in world.nodes {
       for dot in followed[node.index] {
         let isVoid = world.views.isVoid(dot)

@@ -15,7 +15,6 @@ struct ResubmissionChecker: Checker {
     var reference: OrderReference
   }
 
-  private var once: FinalOnce
   /// The newest second at which a name was cancelled, by final cancels that were accepted. Looked up only, as below.
   private var cancelled: [Name: UInt64] = [:]
   /// Final orders, by the first dot that they ever had.
@@ -32,12 +31,7 @@ struct ResubmissionChecker: Checker {
     var name: Name
   }
 
-  init(nodes: Int) {
-    once = FinalOnce(nodes: nodes)
-    knownBy = Array(repeating: 0, count: nodes)
-  }
-
-  mutating func started(_ node: SimulatedNode, _ world: Simulation) { once.restarted(node) }
+  init(nodes: Int) { knownBy = Array(repeating: 0, count: nodes) }
 
   private mutating func learn(_ world: Simulation) {
     for machine in knownBy.indices {
@@ -46,24 +40,21 @@ struct ResubmissionChecker: Checker {
     }
   }
 
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     learn(world)
-    for index in once.news(run, from: node) {
-      let item = run.items[index]
-      newest = item.entry.stamp
-      switch item.entry.command {
-      case .order(let order)?:
-        if let text = follow(order, item.dot, run.events(at: index), item.entry.stamp, world) { return text }
-      case .cancel(let cancel)?:
-        follow(cancel, item.dot, run.events(at: index), item.entry.stamp, world)
-      case .instrument, .amend, .cancelAll, nil: break
-      }
+    newest = item.entry.stamp
+    switch item.entry.command {
+    case .order(let order)?:
+      return follow(order, item.dot, item.events, item.entry.stamp, world)
+    case .cancel(let cancel)?:
+      follow(cancel, item.dot, item.events, item.entry.stamp, world)
+    case .instrument, .amend, .cancelAll, nil: break
     }
     return nil
   }
 
   private mutating func follow(
-    _ cancel: Cancel, _ dot: Dot, _ events: some Sequence<OrderEvent>, _ stamp: Stamp, _ world: Simulation
+    _ cancel: Cancel, _ dot: Dot, _ events: [OrderEvent], _ stamp: Stamp, _ world: Simulation
   ) {
     let name = Name(account: cancel.account, reference: cancel.target)
     if let machine = world.machine(of: dot.origin) { cancels.insert(Written(machine: machine, name: name)) }
@@ -76,7 +67,7 @@ struct ResubmissionChecker: Checker {
   }
 
   private mutating func follow(
-    _ order: Order, _ dot: Dot, _ events: some Sequence<OrderEvent>, _ stamp: Stamp, _ world: Simulation
+    _ order: Order, _ dot: Dot, _ events: [OrderEvent], _ stamp: Stamp, _ world: Simulation
   ) -> String? {
     var first = order.firstDot
     if !first.isNone {
@@ -117,7 +108,7 @@ struct ResubmissionChecker: Checker {
 
   mutating func end(_ world: Simulation) -> String? {
     learn(world)
-    guard world.nodes.allSatisfy({ $0.condition == .running || !$0.isWanted }) else { return nil }
+    guard world.isEverybodyRunning else { return nil }
     for (machine, all) in world.acknowledged.enumerated() {
       let node = world.nodes[machine]
       if node.hasLostData || node.hasDamage || node.process == nil { continue }

@@ -8,23 +8,12 @@ import Replica
 /// entries and must come to the same book.
 struct ShadowChecker: Checker {
   let name = "shadow"
-  private var once: FinalOnce
   private var oracle = Oracle()
 
-  init(nodes: Int) { once = FinalOnce(nodes: nodes) }
-
-  mutating func started(_ node: SimulatedNode, _ world: Simulation) { once.restarted(node) }
-
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    for index in once.news(run, from: node) {
-      let item = run.items[index]
-      let expected = oracle.apply(item.entry.command, at: item.dot, stamp: item.entry.stamp)
-      let found = Array(run.events(at: index))
-      if expected != found {
-        return "\(item.dot) (\(item.entry.payload)) gives \(found), the oracle says \(expected)"
-      }
-    }
-    return nil
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    let expected = oracle.apply(item.entry.command, at: item.dot, stamp: item.entry.stamp)
+    guard expected != item.events else { return nil }
+    return "\(item.dot) (\(item.entry.payload)) gives \(item.events), the oracle says \(expected)"
   }
 
   /// The book of the final entries with those that are still tentative on top.
@@ -33,7 +22,7 @@ struct ShadowChecker: Checker {
       return nil
     }
     var rest = oracle
-    for entry in process.replica.tentativeEntries(after: once.count) {
+    for entry in process.replica.tentativeEntries(after: world.history.entries.count) {
       _ = rest.apply(entry.entry.command, at: entry.dot, stamp: entry.entry.stamp)
     }
     let expected = rest.bookHash()

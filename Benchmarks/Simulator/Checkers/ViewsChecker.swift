@@ -12,7 +12,6 @@ struct ViewsChecker: Checker {
   private var wasWiped: [Bool]
   /// The newest view that any node has entered.
   private var newest: UInt64 = 0
-  private var once: FinalOnce
   /// Final entries of origins, the highest of each by place.
   private var finals: [UInt64] = []
   /// How many there were when a view was first entered, by its number.
@@ -23,11 +22,9 @@ struct ViewsChecker: Checker {
   init(nodes: Int) {
     entered = Array(repeating: 0, count: nodes)
     wasWiped = Array(repeating: false, count: nodes)
-    once = FinalOnce(nodes: nodes)
   }
 
   mutating func started(_ node: SimulatedNode, _ world: Simulation) {
-    once.restarted(node)
     if wasWiped[node.index] { entered[node.index] = 0 }
     wasWiped[node.index] = false
   }
@@ -69,16 +66,13 @@ struct ViewsChecker: Checker {
     return nil
   }
 
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    for index in once.news(run, from: node) {
-      let item = run.items[index]
-      let place = item.dot.origin.int
-      while finals.count <= place { finals.append(0) }
-      finals[place] = max(finals[place], item.dot.sequence)
-      // A sole member makes more final in the very step in which it enters its view.
-      if (node.process?.replica.viewValue.number ?? 0) <= newest { final = max(final, item.entry.stamp) }
-      if world.views.isVoid(item.dot) { return "\(item.dot) is final at \(node.name), and void" }
-    }
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    let place = item.dot.origin.int
+    while finals.count <= place { finals.append(0) }
+    finals[place] = max(finals[place], item.dot.sequence)
+    // A sole member makes more final in the very step in which it enters its view.
+    if (node.process?.replica.viewValue.number ?? 0) <= newest { final = max(final, item.entry.stamp) }
+    if world.views.isVoid(item.dot) { return "\(item.dot) is final at \(node.name), and void" }
     return nil
   }
 }

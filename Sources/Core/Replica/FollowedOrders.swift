@@ -222,25 +222,28 @@ struct FollowedOrders: Sendable {
     for (index, happening) in happenings.enumerated() {
       switch happening {
       case .done: report.state = .done
-      case .event(let event): fold(event, of: dot, into: &report, isNew: index >= standing)
+      case .event(let event): report.apply(event, of: dot, isNew: index >= standing)
       }
     }
     return report
   }
+}
 
-  /// Carries a report one event further.
-  static func fold(_ event: OrderEvent, of dot: Dot, into report: inout OrderReport, isNew: Bool) {
-    if case .instrumentDefined = event { return report.state = .done }
+extension OrderReport {
+  /// Updates the report of an order with one of its events.
+  /// - Parameter isNew: whether a fill is news to the client.
+  package mutating func apply(_ event: OrderEvent, of dot: Dot, isNew: Bool) {
+    if case .instrumentDefined = event { return state = .done }
     if case .triggered = event { return }
-    var state = OrderState(blank: dot, openLots: report.openLots, filledLots: report.filledLots)
-    state.apply(event, by: OrderState.Cause(entry: dot, stamp: .zero))
-    report.state = EntryState(state.status)
-    report.reason = state.reason
-    report.other = state.refersTo
+    var order = OrderState(blank: dot, openLots: openLots, filledLots: filledLots)
+    order.apply(event, by: OrderState.Cause(entry: dot, stamp: .zero))
+    state = EntryState(order.status)
+    reason = order.reason
+    other = order.refersTo
     // A report of the end says how much was open then.
-    report.openLots = state.openLots + state.unfilledLots
-    report.filledLots = state.filledLots
+    openLots = order.openLots + order.unfilledLots
+    filledLots = order.filledLots
     guard case .filled(let fill) = event else { return }
-    if isNew { report.newFills.append(OrderFill(fill, of: dot)) } else { report.fillsStanding += 1 }
+    if isNew { newFills.append(OrderFill(fill, of: dot)) } else { fillsStanding += 1 }
   }
 }

@@ -172,7 +172,7 @@ extension Replica {
   public func tentativeReport(of dot: Dot, after report: OrderReport) -> OrderReport? {
     let events = tentativeEvents(of: dot, after: .zero)
     var now = report
-    for (event, _) in events { FollowedOrders.fold(event, of: dot, into: &now, isNew: true) }
+    for (event, _) in events { now.apply(event, of: dot, isNew: true) }
     return events.isEmpty ? nil : now
   }
 

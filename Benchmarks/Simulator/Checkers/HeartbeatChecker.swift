@@ -4,7 +4,7 @@ import Primitives
 import Replica
 
 /// A node's word is on its disk before it is given: no ack of what is not there, no promise above the durable ceiling.
-struct WordChecker: Checker {
+struct HeartbeatChecker: Checker {
   let name = "word"
   let hearsMessages = true
   private struct Word {
@@ -19,14 +19,8 @@ struct WordChecker: Checker {
   }
 
   private var words: [Word]
-  private var once: FinalOnce
 
-  init(nodes: Int) {
-    words = Array(repeating: Word(), count: nodes)
-    once = FinalOnce(nodes: nodes)
-  }
-
-  mutating func started(_ node: SimulatedNode, _ world: Simulation) { once.restarted(node) }
+  init(nodes: Int) { words = Array(repeating: Word(), count: nodes) }
 
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
     let acknowledged = world.acknowledged[node.index]
@@ -56,45 +50,38 @@ struct WordChecker: Checker {
       .snapshot, .proof, .head:
       return nil
     }
-    for ack in heartbeat.acks where ack.head.sequence > node.disk.entries(of: ack.origin) {
+    for ack in heartbeat.acks where ack.head.sequence > node.disk.end(of: ack.origin) {
       return "\(node.name) acks \(ack.head.sequence) entries of \(ack.origin) and has "
-        + "\(node.disk.entries(of: ack.origin)) on disk"
+        + "\(node.disk.end(of: ack.origin)) on disk"
     }
     if heartbeat.view == words[node.index].wedged, heartbeat.beat != nil || !heartbeat.acks.isEmpty {
       return "\(node.name) beats or acks in view \(heartbeat.view), after it has promised to change it"
     }
     guard let beat = heartbeat.beat else { return nil }
     guard let origin = heartbeat.speaker else { return "\(node.name) beats as nobody" }
-    if beat.head.sequence > node.disk.entries(of: origin) {
+    if beat.head.sequence > node.disk.end(of: origin) {
       return "\(node.name) vouches for \(beat.head.sequence) entries of its log and has "
-        + "\(node.disk.entries(of: origin)) on disk"
+        + "\(node.disk.end(of: origin)) on disk"
     }
     if words[node.index].origin != origin {
       words[node.index].origin = origin
       words[node.index].beat = nil
     }
     if beat.promise > words[node.index].beat?.promise ?? .zero { words[node.index].beat = beat }
-    var ceiling: UInt64 = 0
-    if let record = node.disk.record(RecordKey.clockCeiling) {
-      ceiling =
-        (try? record.withReader { (reader) throws(CodecError) in try reader.readFixed("ceiling") }) ?? 0
-    }
+    let ceiling: UInt64 = node.disk.number(RecordKey.clockCeiling) ?? 0
     guard beat.promise.value > ceiling else { return nil }
     return "\(node.name) promises \(beat.promise), above its durable ceiling \(Stamp(ceiling))"
   }
 
   /// Final means that a majority of the view has it on disk; a disk that was damaged had it.
-  mutating func finalised(_ run: AppliedRun, _ node: SimulatedNode, _ world: Simulation) -> String? {
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     guard let view = node.process?.replica.viewValue else { return nil }
-    for index in once.news(run, from: node) {
-      let item = run.items[index]
-      let holders = view.members.count { member in
-        let holder = world.nodes[world.machine(of: member.origin) ?? 0]
-        return holder.hasLostData || holder.hasDamage || holder.disk.entries(of: item.dot.origin) >= item.dot.sequence
-      }
-      if holders < view.view.majority {
-        return "\(item.dot) is final at \(node.name), on \(holders) disks of \(view.members.count)"
-      }
+    let holders = view.members.count { member in
+      let holder = world.nodes[world.machine(of: member.origin) ?? 0]
+      return holder.hasLostData || holder.hasDamage || holder.disk.end(of: item.dot.origin) >= item.dot.sequence
+    }
+    if holders < view.view.majority {
+      return "\(item.dot) is final at \(node.name), on \(holders) disks of \(view.members.count)"
     }
     return nil
   }
