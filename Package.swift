@@ -135,7 +135,7 @@ let package = Package(
       name: "Laboratory",
       dependencies: [
         "Commands", "Gateway", "Server", "RialtoClient", "Flow", "Storage", "Inspect", "Histories", "Simulator",
-        "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", argumentParser, deque, nioCore,
+        "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", "Load", argumentParser, nioCore,
         nioPosix,
       ],
       path: "Benchmarks/Laboratory", swiftSettings: cold),
@@ -155,6 +155,14 @@ let package = Package(
         "Wire", "COpenSSL", "CSodium", "CSQLite", nioCore,
       ],
       path: "Benchmarks/Pipeline", swiftSettings: strict),
+    // The loops of benchmarks that send load and time each order.
+    .target(
+      name: "Load",
+      dependencies: [
+        "Convergence", "EngineBenchmark", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "OrderBook",
+        "Primitives", "Wire", deque, nioCore,
+      ],
+      path: "Benchmarks/Load", swiftSettings: strict),
     .target(
       name: "EngineBenchmark", dependencies: ["CBenchmark", "OrderBook", "Primitives", "ReferenceBook"],
       path: "Benchmarks/Engine", swiftSettings: strict),
@@ -236,6 +244,7 @@ let package = Package(
       dependencies: [
         "Pipeline", "Plots", "EngineBenchmark", "EngineABI", "CEngineABI", "Oracle", "PeerSystems", "ReferenceBook",
         "Convergence", "Gossip", "OrderBook", "Primitives", "Commands", "Laboratory", "Simulator", "Histories",
+        "Load",
         "TestSupport",
       ],
       swiftSettings: tests),

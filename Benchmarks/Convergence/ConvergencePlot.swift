@@ -31,18 +31,13 @@ public struct ConvergencePlot {
 
   public mutating func svg() -> String {
     drawing = Drawing(title: title)
-    var panels = 0
-    func nextTop() -> Int {
-      panels += 1
-      return Drawing.top + (panels - 1) * Drawing.panelHeight
-    }
-    curves(top: nextTop())
-    for (name, outcome) in mapped { map(name, outcome, top: nextTop()) }
-    for (name, outcome) in outcomes where outcome.plan.partition != nil { healing(name, outcome, top: nextTop()) }
-    return drawing.finish(panels: panels, footer: footer)
+    var tops = stride(from: Drawing.top, to: .max, by: Drawing.panelHeight).makeIterator()
+    let panels = distributions + outcomes.compactMap(Self.healing)
+    let maps = Self.spread(outcomes, Self.mapsMax)
+    for panel in panels { panel.draw(on: &drawing, top: tops.next() ?? 0) }
+    for (name, outcome) in maps { map(name, outcome, top: tops.next() ?? 0) }
+    return drawing.finish(panels: panels.count + maps.count, footer: footer)
   }
-
-  private var mapped: [(name: String, outcome: ConvergenceOutcome)] { Self.spread(outcomes, Self.mapsMax) }
 
   /// The first, the last, and evenly many between them.
   private static func spread<Element>(_ all: [Element], _ most: Int) -> [Element] {
@@ -52,50 +47,45 @@ public struct ConvergencePlot {
 
   // MARK: Curves
 
-  private mutating func curves(top: Int) {
-    let slowest =
-      outcomes.flatMap { [$0.outcome.everywhere.last, $0.outcome.real?.finalEverywhere.last].compactMap { $0 } }.max()
-      ?? 1
-    let span = Self.roundUp(max(1_000, Int(slowest)))
-    let isReal = outcomes.contains { $0.outcome.real != nil }
-    drawing.label(
-      "How long until everybody has an entry (solid), until a node has it (dashed)"
-        + (isReal ? ", until it is final everywhere (dotted)" : ""), x: Self.left, y: top - 10)
-    drawing.frame(
-      top: top, x: "time since the entry was written, ms", y: "entries, or pairs of node and entry, %")
-    for tick in 0...4 {
-      let x = Self.left + Self.plotWidth * tick / 4
-      drawing.label("\(Self.milliseconds(span * tick / 4))", x: x, y: top + Self.plotHeight + 18, anchor: "middle")
-      let y = top + Self.plotHeight - Self.plotHeight * tick / 4
-      drawing.label("\(25 * tick)", x: Self.left - 8, y: y + 4, anchor: "end")
-      drawing.line(Self.left, y, Self.left + Self.plotWidth, y, "#ddd")
-    }
-    for (index, item) in outcomes.enumerated() {
-      let colour = Drawing.colour(index)
-      curve(item.outcome.everywhere, of: item.outcome.entries, span: span, top: top, colour, dash: "")
-      let pairs = item.outcome.knew.sorted()
-      curve(pairs, of: pairs.count, span: span, top: top, colour, dash: "4 3")
-      if let real = item.outcome.real {
-        curve(
-          real.finalEverywhere, of: item.outcome.entries, span: span, top: top, colour,
-          dash: "1 3")
-      }
-      drawing.legend(item.name, index, top: top, colour: colour)
-    }
+  private var distributions: [Panel] {
+    [
+      distribution("Until every node has an entry", of: "entries") { ($0.everywhere, $0.entries) },
+      distribution("Until one node has it", of: "pairs of node and entry") { ($0.knew.sorted(), $0.knew.count) },
+      distribution("Until it is final everywhere", of: "entries") { ($0.real?.finalEverywhere ?? [], $0.entries) },
+    ].filter { !$0.isEmpty }
   }
 
-  private mutating func curve(_ sorted: [UInt32], of count: Int, span: Int, top: Int, _ colour: String, dash: String) {
-    guard count > 0 else { return }
-    var points: [(x: Int, y: Int)] = []
-    // A point for each half percent says all that the eye can see.
-    for step in 0...200 {
-      let place = (sorted.count - 1) * step / 200
-      guard place >= 0, sorted[place] != ConvergenceOutcome.never else { continue }
-      let x = Self.left + Self.plotWidth * min(span, Int(sorted[place])) / span
-      let y = top + Self.plotHeight - Self.plotHeight * (place + 1) / count
-      if points.last.map({ $0 == (x, y) }) != true { points.append((x, y)) }
+  private func distribution(
+    _ title: String, of what: String, _ times: (ConvergenceOutcome) -> (sorted: [UInt32], count: Int)
+  ) -> Panel {
+    let series = outcomes.map { name, outcome in
+      let (sorted, count) = times(outcome)
+      // One point for each half percent is as much as the eye can see.
+      let places = sorted.isEmpty ? [] : (0...200).map { (sorted.count - 1) * $0 / 200 }
+      let reached = places.filter { sorted[$0] != ConvergenceOutcome.never }
+      return Panel.Series(
+        name, points: reached.map { (Double(sorted[$0]) / 1_000, Double($0 + 1) * 100 / Double(count)) })
     }
-    drawing.curve(points, colour, dash: dash)
+    return Panel(title, x: "time since the entry was written, ms", y: "\(what), %", series)
+  }
+
+  /// How long each entry took, by when it was written; nil without a partition.
+  private static func healing(_ name: String, _ outcome: ConvergenceOutcome) -> Panel? {
+    guard let partition = outcome.plan.partition else { return nil }
+    let nodes = outcome.plan.nodes
+    let points = (0..<outcome.entries).map { entry -> (x: Double, y: Double) in
+      let times = outcome.knew[entry * nodes..<(entry + 1) * nodes].filter { $0 != ConvergenceOutcome.never }
+      return (Double(outcome.written[entry]) / 1e6, Double(times.max() ?? 0) / 1_000)
+    }
+    let (start, top) = (Double(partition.startMicroseconds) / 1e6, points.map(\.y).max() ?? 0)
+    let end = start + Double(partition.lengthMicroseconds) / 1e6
+    return Panel(
+      "The cost of the partition and its healing: \(name)", x: "when an entry was written, s since the first",
+      y: "time until every node had it, ms",
+      [
+        Panel.Series("the last node to get it", points: points),
+        Panel.Series("halves apart", points: [(start, 0), (start, top), (end, top), (end, 0)]),
+      ])
   }
 
   // MARK: Heat maps
@@ -137,7 +127,7 @@ public struct ConvergencePlot {
     drawing.label("nodes: \(nodes)", x: Self.left - 8, y: top + 12, size: 11, anchor: "end")
   }
 
-  /// When the network fell apart and when it was whole again.
+  /// Marks the start and the end of the partition.
   private mutating func marks(
     _ partition: ConvergencePlan.Partition, _ outcome: ConvergenceOutcome, columns: Int, top: Int
   ) {
@@ -158,50 +148,7 @@ public struct ConvergencePlot {
     return "rgb(\(255 - share * 3 / 4),\(250 - share * 9 / 10),\(220 - share / 2))"
   }
 
-  // MARK: Partitions
-
-  /// How long each entry took, by when it was written: what a partition costs those that are written in it.
-  private mutating func healing(_ name: String, _ outcome: ConvergenceOutcome, top: Int) {
-    let nodes = outcome.plan.nodes
-    let times = (0..<outcome.entries).map { entry in
-      outcome.knew[entry * nodes..<(entry + 1) * nodes].filter { $0 != ConvergenceOutcome.never }.max() ?? 0
-    }
-    let span = Self.roundUp(max(1_000, Int(times.max() ?? 1)))
-    let length = max(1, Int(outcome.written.last ?? 1))
-    drawing.label("What the partition and its healing cost: \(name)", x: Self.left, y: top - 10)
-    drawing.frame(
-      top: top, x: "when an entry was written, s since the first", y: "time until everybody had it, ms")
-    for tick in 0...4 {
-      let x = Self.left + Self.plotWidth * tick / 4
-      let tenths = length * tick / 4 / 100_000
-      drawing.label("\(tenths / 10).\(tenths % 10)", x: x, y: top + Self.plotHeight + 18, anchor: "middle")
-      let y = top + Self.plotHeight - Self.plotHeight * tick / 4
-      drawing.label(Self.milliseconds(span * tick / 4), x: Self.left - 8, y: y + 4, anchor: "end")
-      drawing.line(Self.left, y, Self.left + Self.plotWidth, y, "#ddd")
-    }
-    let points = times.indices.map { entry in
-      (
-        x: Self.left + Self.plotWidth * Int(outcome.written[entry]) / length,
-        y: top + Self.plotHeight - Self.plotHeight * min(span, Int(times[entry])) / span
-      )
-    }
-    drawing.curve(points, Drawing.colour(0))
-    drawing.legend("the last node to know it", 0, top: top, colour: Drawing.colour(0))
-    if let partition = outcome.plan.partition {
-      marks(partition, outcome, columns: min(Self.cellsMax, outcome.entries), top: top)
-    }
-  }
-
-  // MARK: Parts
-
   private static func milliseconds(_ microseconds: Int) -> String {
     microseconds >= 10_000 ? "\(microseconds / 1_000)" : "\(microseconds / 1_000).\(microseconds / 100 % 10)"
-  }
-
-  /// The next of 1, 2, 4, 8, 10, 20… of the same size.
-  private static func roundUp(_ value: Int) -> Int {
-    var size = 1
-    while size * 10 <= value { size *= 10 }
-    return [1, 2, 4, 8, 10].map { $0 * size }.first { $0 >= value } ?? value
   }
 }

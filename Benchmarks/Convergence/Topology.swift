@@ -1,6 +1,6 @@
 import Primitives
 
-/// Who is linked to whom. Links carry both ways.
+/// The links between nodes. Each works in both directions.
 public enum Topology: Hashable, Sendable, CustomStringConvertible {
   /// Everybody with everybody.
   case full

@@ -1,7 +1,7 @@
 /// What callgrind counted within the two functions of `ProfiledRun`, read from its output.
 ///
 /// Names must hold their callers (`--separate-callers`): `function'caller'caller…`. So each count belongs to the one of
-/// the two functions that it happened within, whoever shares the code; what has neither name in it counts as applying.
+/// the two functions that it happened within, even in shared code; what has neither name in it counts as applying.
 ///
 /// - Source: "Callgrind Format Specification", Valgrind manual.
 public struct CallgrindProfile: Hashable, Sendable {

@@ -4,7 +4,7 @@ import Primitives
 /// An engine with a given number of resting orders, and commands that keep it so.
 ///
 /// Orders are spread evenly over a band of neighbouring prices, half of them bids, and over 4,096 accounts. Whatever
-/// leaves the book is placed anew at the same price, so that the shape of the book does not change however many
+/// leaves the book is placed again at the same price, so that the shape of the book does not change however many
 /// operations follow. Bookkeeping happens between batches and is not measured.
 struct Population: ~Copyable {
   static let accounts: UInt64 = 4_096

@@ -17,11 +17,11 @@ struct ProcessMemory: Hashable, Sendable {
 }
 
 /// Small text files of `/proc`.
-enum SystemText {
+package enum SystemText {
   private static let bytesMax = 1 << 16
 
   /// - Returns: nil if it cannot be read; its first 64 kB if it is longer.
-  static func read(_ path: String) -> String? {
+  package static func read(_ path: String) -> String? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
@@ -48,7 +48,7 @@ enum SystemText {
   }
 
   /// The number that follows `name:`.
-  static func number(_ name: String, in text: String) -> Int? {
+  package static func number(_ name: String, in text: String) -> Int? {
     value(name, in: text).flatMap { Int($0.split(separator: " ").first ?? "") }
   }
 }
@@ -80,6 +80,12 @@ public struct Machine: Hashable, Sendable {
     self.kernel = kernel
     self.architecture = architecture
     self.isOptimised = isOptimised
+  }
+
+  /// The load average of the last minute; 0 if the system does not say.
+  public static func loadHundredths() -> Int {
+    var load = 0.0
+    return getloadavg(&load, 1) == 1 ? Int((load * 100).rounded()) : 0
   }
 
   public static func here() -> Machine {

@@ -72,13 +72,13 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
   }
 
   /// In transactions that put many values: it takes three times as many as one by one.
-  public func write(_ value: [UInt8], window: Int, while goesOn: () -> Bool) throws -> Int {
+  public func write(_ value: [UInt8], window: Int, while shouldContinue: () -> Bool) throws -> Int {
     let connection = try connected()
     let puts = min(Self.putsPerTransaction, window)
     var count = 0
     var underWay = 0
     while true {
-      while underWay + puts <= window, goesOn() {
+      while underWay + puts <= window, shouldContinue() {
         var transaction = Protobuf()
         for _ in 0..<puts {
           // `success` holds operations, of which a put is the second kind; without conditions they are all done.

@@ -88,8 +88,8 @@ public final class NatsCluster: PeerSystem, @unchecked Sendable {
     try connection.awaitAcknowledgement()
   }
 
-  public func write(_ value: [UInt8], window: Int, while goesOn: () -> Bool) throws -> Int {
-    try connected().publishBatch(of: value, to: Self.subject, window: window, while: goesOn)
+  public func write(_ value: [UInt8], window: Int, while shouldContinue: () -> Bool) throws -> Int {
+    try connected().publishBatch(of: value, to: Self.subject, window: window, while: shouldContinue)
   }
 
   public func ping() throws { try connected().ping() }
@@ -177,13 +177,13 @@ final class NatsConnection {
     guard !message.contains("\"error\""), message.contains("\"seq\"") else { throw PeerError("NATS: \(message)") }
   }
 
-  /// Publishes a batch that has no end until `goesOn` says so: each message is stored as it comes, and one in many is
+  /// Publishes one batch while `shouldContinue` is true: each message is stored as it comes, and one in many is
   /// acknowledged. The server asks for fewer between two acknowledgements if it has too much to do.
   ///
   /// Source: NATS, ADR-50, "fast ingest"; from version 2.14 on.
   /// - Returns: how many messages.
   func publishBatch(
-    of value: [UInt8], to subject: String, window: Int, while goesOn: () -> Bool
+    of value: [UInt8], to subject: String, window: Int, while shouldContinue: () -> Bool
   ) throws -> Int {
     enum Operation: Int { case start, append, commit }
     batches += 1
@@ -205,7 +205,7 @@ final class NatsConnection {
     }
     try send(1, .start)
     var acknowledged = try nextProgress()
-    while goesOn() {
+    while shouldContinue() {
       let room = window - (sent - acknowledged)
       // Half a window at once, so that many share a system call.
       if room >= max(1, window / 2) { try send(room, .append) } else { acknowledged = try nextProgress() }

@@ -24,9 +24,9 @@ public protocol PeerSystem: AnyObject, Sendable {
   func write(_ value: [UInt8]) throws
 
   /// Writes a value again and again, with as many unanswered as `window` says, in whatever way it takes most of them.
-  /// - Parameter goesOn: asked before more are sent.
+  /// - Parameter shouldContinue: asked before more are sent.
   /// - Returns: how many, once a majority has them all.
-  func write(_ value: [UInt8], window: Int, while goesOn: () -> Bool) throws -> Int
+  func write(_ value: [UInt8], window: Int, while shouldContinue: () -> Bool) throws -> Int
 
   /// A round trip that the other side answers by itself: what client, socket and protocol cost.
   func ping() throws

@@ -24,7 +24,7 @@ public struct PeerPrograms: Sendable {
 
   /// Ports that nobody listens on now, as the system picks them.
   ///
-  /// All are held until the last one is known, so that they differ; whoever is given them had better be quick.
+  /// All are held until the last one is known, so that they differ; the caller should bind them soon.
   public static func freePorts(_ count: Int) throws -> [UInt16] {
     var sockets: [Int32] = []
     defer { for socket in sockets { close(socket) } }
@@ -95,7 +95,7 @@ final class PeerProcess: @unchecked Sendable {
   }
 
   /// Whether a process runs. One that was killed and that nobody has looked at yet keeps its number and does not run:
-  /// whoever adopts it here may never look.
+  /// the process that adopts it may never reap it.
   static func isAlive(_ pid: Int32) -> Bool {
     guard let text = try? String(contentsOfFile: "/proc/\(pid)/stat", encoding: .utf8) else { return false }
     return text.split(separator: ")").last?.split(separator: " ").first != "Z"

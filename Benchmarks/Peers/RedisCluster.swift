@@ -78,7 +78,7 @@ public final class RedisCluster: PeerSystem, @unchecked Sendable {
     try awaitBatch(of: 1, on: socket)
   }
 
-  public func write(_ value: [UInt8], window: Int, while goesOn: () -> Bool) throws -> Int {
+  public func write(_ value: [UInt8], window: Int, while shouldContinue: () -> Bool) throws -> Int {
     _ = try connected()
     // Each connection has a batch under way: its writes, and one `WAIT` for all of them.
     let lanes = min(sockets.count, window)
@@ -91,7 +91,7 @@ public final class RedisCluster: PeerSystem, @unchecked Sendable {
         try awaitBatch(of: batch, on: sockets[lane])
         isUnderWay[lane] = false
       }
-      if goesOn() {
+      if shouldContinue() {
         try send(batch, of: value, on: sockets[lane])
         isUnderWay[lane] = true
         count += batch

@@ -74,7 +74,7 @@ public struct CostMeasurement {
     report.journalRecords = book.records
     report.add(.match, book.match, floor: floors.touch(lines: report.core.restingOrders))
     report.add(.journal, book.journal, floor: floors.copyRecords(book.records))
-    // The sequencer has no door of its own.
+    // The sequencer cannot run alone, so its cost is the rest of the whole step.
     let alone = try pipeline.replicateAlone(work.entries, hash: report.core.replicaHash)
     report.logEntries = alone.entries
     report.stepNanoseconds.append(alone.nanoseconds)

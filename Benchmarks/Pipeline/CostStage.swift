@@ -25,7 +25,7 @@ public enum CostStage: String, Sendable, CaseIterable {
     switch self {
     case .request: "a client's frame of 1,000 commands is decoded"
     case .encode: "entries become the canonical bytes of a batch"
-    case .hash: "the hash chain goes on by a batch"
+    case .hash: "the hash chain is extended by a batch"
     case .sign: "a batch's head is signed"
     case .verify: "a batch's signature is checked"
     case .decode: "a batch's bytes become entries again"

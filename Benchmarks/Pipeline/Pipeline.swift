@@ -134,7 +134,7 @@ public struct Pipeline {
     report.bookHash = book.engine.bookHash()
   }
 
-  /// Each batch is applied, taken back and applied again; then the book is hashed.
+  /// Each batch is applied, rolled back and applied again; then the book is hashed.
   private func replay(
     _ batches: [EntryList], _ report: inout PipelineReport
   ) throws(PipelineError) {

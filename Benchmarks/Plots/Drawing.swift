@@ -10,7 +10,7 @@ public struct Drawing {
   public static let panelHeight = 370
   /// Of the first panel.
   public static let top = 70
-  /// Characters of a line under the picture; longer ones go on in the next.
+  /// Lines under the picture wrap at this many characters.
   public static let footerColumns = 150
   public static let colours = [
     "#1b6ca8", "#d1495b", "#2e8540", "#8661c1", "#b5651d", "#00798c", "#6c757d", "#c2185b",
@@ -43,11 +43,9 @@ public struct Drawing {
     text += "<rect x=\"\(x)\" y=\"\(y)\" width=\"\(width)\" height=\"\(height)\" fill=\"\(fill)\"/>\n"
   }
 
-  /// - Parameter dash: of the stroke, as SVG has it; empty for a whole line.
-  public mutating func curve(_ points: [(x: Int, y: Int)], _ colour: String, dash: String = "", dots: Bool = false) {
+  public mutating func curve(_ points: [(x: Int, y: Int)], _ colour: String, dots: Bool = false) {
     let places = points.map { "\($0.x),\($0.y)" }.joined(separator: " ")
-    let stroke = dash.isEmpty ? "" : " stroke-dasharray=\"\(dash)\""
-    text += "<polyline fill=\"none\" stroke=\"\(colour)\" stroke-width=\"2\"\(stroke) points=\"\(places)\"/>\n"
+    text += "<polyline fill=\"none\" stroke=\"\(colour)\" stroke-width=\"2\" points=\"\(places)\"/>\n"
     guard dots else { return }
     for point in points { text += "<circle cx=\"\(point.x)\" cy=\"\(point.y)\" r=\"3\" fill=\"\(colour)\"/>\n" }
   }
@@ -108,7 +106,7 @@ public struct Drawing {
   ///   - panels: how many were drawn.
   ///   - footer: lines under the picture.
   public consuming func finish(panels: Int, footer: [String]) -> String {
-    let lines = footer.flatMap(Self.wrapped)
+    let lines = footer.flatMap { Self.wrapped($0) }
     let bottom = Self.top + panels * Self.panelHeight
     let height = bottom + 20 * lines.count + 10
     var top = bottom
@@ -123,14 +121,14 @@ public struct Drawing {
       + "</svg>\n"
   }
 
-  /// At spaces, where there are some.
-  static func wrapped(_ line: String) -> [String] {
+  /// Breaks a line at spaces, and indents the continuations.
+  public static func wrapped(_ line: String, columns: Int = footerColumns, indent: String = "    ") -> [String] {
     var lines: [String] = []
     var current = ""
     for word in line.split(separator: " ", omittingEmptySubsequences: false) {
-      if !current.isEmpty, current.count + 1 + word.count > footerColumns {
+      if !current.isEmpty, current.count + 1 + word.count > columns {
         lines.append(current)
-        current = "    " + word
+        current = indent + word
       } else {
         current += current.isEmpty ? String(word) : " " + word
       }

@@ -60,7 +60,7 @@ public struct Panel: Sendable {
 
   // MARK: Drawing
 
-  func draw(on drawing: inout Drawing, top: Int) {
+  public func draw(on drawing: inout Drawing, top: Int) {
     drawing.label(title, x: Drawing.left, y: top - 10)
     drawing.frame(top: top, x: x, y: y)
     let values = series.flatMap { $0.values.compactMap { $0 } }

@@ -103,6 +103,12 @@ struct BenchAllTests {
     }
   }
 
+  @Test("every step has one section on the page")
+  func sections() {
+    let names = BenchStep.plan(isQuick: false, seed: 1, peers: []).map(\.name)
+    #expect(AllReport.sections.flatMap(\.steps).sorted() == names.sorted())
+  }
+
   // MARK: Report
 
   @Test("every picture names its axes, machine, command and seed, and is on the page")
@@ -119,11 +125,11 @@ struct BenchAllTests {
       }
       #expect(page.contains("](\(file.name))"), "\(file.name)")
     }
-    for item in report.figures {
+    for item in AllReport.sections.flatMap(report.figures) {
       for panel in item.figure.panels { #expect(!panel.x.isEmpty && !panel.y.isEmpty && !panel.title.isEmpty) }
     }
-    #expect(page.contains("| NATS \\| R3 | 112,000 | 12,400 | 8.03 |"))
-    #expect(page.contains("| hash | w | SHA-256 of it | 62.50 | 60.00 | 3 |"))
+    #expect(page.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |"))
+    #expect(page.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |") && page.contains("| hash | SHA-256 of it |"))
     #expect(page.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
     #expect(page.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && page.contains("1.42"))
     #expect(page.contains("Nothing was measured"), "most commands printed nothing here")
@@ -136,8 +142,8 @@ struct BenchAllTests {
     let report = Self.report(adding: ["cluster": cluster, "replicate": replicate])
     #expect(
       report.readme.contains("`rialto cluster run --nodes 3 --seconds 3 --seed 5 --json`<br>Workload: random flow: a."))
-    #expect(report.readme.contains("| a gateway in each node | 170,000 | 94,000 |"))
-    #expect(report.readme.contains("<br>Workload: b.") && report.readme.contains(" | no | "))
+    #expect(report.readme.contains("| 170,000 | 94,000 |"))
+    #expect(report.readme.contains("<br>Workload: b.") && report.readme.contains("| tables kept up | no |"))
     #expect(report.files().contains { $0.name == "throughput.svg" && $0.text.contains("workload: b") })
   }
 
@@ -191,7 +197,7 @@ struct BenchAllTests {
     #expect(page.contains("`loss.svg`, is missing"))
   }
 
-  @Test("what is measured anew takes its place in the report that is there; the rest stays, and the page says so")
+  @Test("what is measured again takes its place in the report that is there; the rest stays, and the page says so")
   func partly() throws {
     var old = Self.report()
     let names = old.steps.map(\.name)
@@ -202,7 +208,7 @@ struct BenchAllTests {
       machine: Self.machine, command: "rialto bench all --only diff", seed: 5, isQuick: true,
       steps: ["diff", "detect", "real"].map {
         BenchStepResult(
-          name: $0, command: "rialto bench \($0) --anew", began: "2031-01-02T03:04:05Z", exitCode: 0, seconds: 1,
+          name: $0, command: "rialto bench \($0) --again", began: "2031-01-02T03:04:05Z", exitCode: 0, seconds: 1,
           loadHundredths: 7, error: $0 == "real" ? "interrupted" : nil, output: "{}")
       })
     #expect(old.isComparable(with: later))
@@ -211,8 +217,8 @@ struct BenchAllTests {
     let page = try AllReport(results: old.json(path: nil).text).readme
     #expect(page.contains("several runs") && page.contains("`rialto bench all --only diff`"))
     #expect(page.contains("All \(names.count) commands were good"))
-    #expect(page.contains("rialto bench diff --anew") && page.contains("rialto bench detect --anew"))
-    #expect(!page.contains("rialto bench real --anew"), "it was interrupted")
+    #expect(page.contains("rialto bench diff --again") && page.contains("rialto bench detect --again"))
+    #expect(!page.contains("rialto bench real --again"), "it was interrupted")
     #expect(page.matches(of: /\| 2030-01-02T03:04:05Z \|/).count == names.count - 2)
     #expect(page.matches(of: /\| 2031-01-02T03:04:05Z \|/).count == 2)
     later = AllReport(machine: Self.machine, command: "", seed: 6, isQuick: true, steps: [])

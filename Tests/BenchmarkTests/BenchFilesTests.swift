@@ -41,7 +41,7 @@ struct BenchFilesTests {
 
   @Test("every command that measures has both options")
   func everyCommand() throws {
-    for name in ["replicate", "latency", "stages", "detect", "join", "diff", "engine", "converge"] {
+    for name in ["replicate", "latency", "stages", "detect", "join", "diff", "engine", "converge", "http"] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])
       }
@@ -77,25 +77,58 @@ struct BenchFilesTests {
         """)
   }
 
+  @Test("one declaration of a field gives its JSON, its cell, its Markdown, its bars and its line of help")
+  func fields() throws {
+    let fields = Fields<[Int]>(Laboratory.Table("", isTransposed: true) { [$0] }) { fields in
+      fields.add("seed", "seed", .text) { _ in UInt64.max }
+      fields.add("absent", "absent", isOptional: true) { _ in nil }
+      fields.list("runs", "Runs", of: { $0 }) { fields in
+        fields.table.show("#", "run")
+        fields.add("time_us", "time", .usAsMs, help: "until it is final") { $0 }
+        fields.add("unknown", "unknown") { _ in nil }
+        fields.table.charts = [Chart(picture: "p", title: "t", x: ["#"], y: ["time_us"], quantity: "time")]
+      }
+    }
+    let json = fields.json([1_234_567]).text
+    #expect(json == #"{"seed":18446744073709551615,"runs":[{"time_us":1234567,"unknown":null}]}"#)
+    let result = try #require(JSONTree(json))
+    #expect(
+      fields.tables.flatMap { $0.lines(result) } == [
+        "", "Runs", "run  time, ms", "  1   1,234.5", "", "seed  18446744073709551615",
+      ])
+    let runs = fields.tables[0]
+    #expect(runs.markdown([("a", result), ("b", result)])[1].hasSuffix("| a | 1 | 1,234.5 |\n| b | 1 | 1,234.5 |"))
+    let panel = try #require(runs.panels(result).first?.panel)
+    #expect(panel.y == "time, ms" && panel.categories == ["1"] && panel.series[0].values == [1_234.567])
+    #expect(fields.help.contains("\n    time_us                 until it is final\n"))
+  }
+
   @Test("a result is drawn as the report draws it, with machine, seed and command below")
   func pictures() async throws {
-    var report = DetectReport(plan: DetectPlan(nodes: 3, rounds: 1, fault: .pause, overloadSeconds: 0, seed: 77))
+    var report = DetectReport(
+      plan: try BenchCommand.Detect.parse(["--nodes", "3", "--fault", "pause", "--seed", "77"]))
     report.rounds = [DetectReport.Round(victim: "n2")]
     report.rounds[0].noticedMicroseconds = 159_000
+    report.rounds[0].knownMicroseconds = 700_000
     let files = try await Self.written { csv, svg in
-      try BenchFiles.parse(["--csv", csv, "--svg", svg]).opened()
-        .write(report.json, of: BenchCommand.Detect.self, seed: 77)
+      try await BenchOutput.parse(["--csv", csv, "--svg", svg]).report(seed: 77) { report }
     }
     #expect(Table(files.csv).values("noticed_ms", of: "rounds") == ["159"])
-    for text in ["A member stands still", "1: n2", "time, ms", "seed 77", "rialto ", "Linux", "load before it"] {
+    for text in ["A member fails", "1, n2", "time, ms", "seed 77", "rialto ", "Linux", "load before it"] {
       #expect(files.svg.contains(text), "\(text)")
     }
     #expect(!files.svg.contains("A node joins"), "that was not measured")
   }
 
   @Test("what cannot be written fails before the work")
-  func unwritable() throws {
-    #expect(throws: CommandError.self) { _ = try BenchFiles.parse(["--csv", "/nowhere/a.csv"]).opened() }
+  func unwritable() async throws {
+    let output = try BenchOutput.parse(["--csv", "/nowhere/a.csv"])
+    await #expect(throws: ExitCode.couldNot) {
+      try await output.report(seed: 1) { () -> DetectReport in
+        Issue.record("the work began")
+        throw CancellationError()
+      }
+    }
   }
 
   @Test("files of bench converge are written when everything is measured, repairs included")

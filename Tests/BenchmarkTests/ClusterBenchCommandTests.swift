@@ -5,6 +5,7 @@ import Testing
 
 @testable import Commands
 @testable import Laboratory
+@testable import Load
 
 @Suite("rialto bench detect, join, latency")
 struct ClusterBenchCommandTests {
@@ -85,7 +86,7 @@ struct ClusterBenchCommandTests {
     round.take([late, other], of: 7, since: 1_000, nodes: 2)
     #expect(round.knownMicroseconds == 1_500 && round.alsoRemoved == [4])
 
-    let plan = DetectPlan(nodes: 3, rounds: 1, fault: .kill, overloadSeconds: 0, seed: 1)
+    let plan = try BenchCommand.Detect.parse(["--nodes", "3", "--rounds", "1"])
     var report = DetectReport(plan: plan)
     round.knownMicroseconds = 1_900_000
     round.noticedMicroseconds = 1_600_000
@@ -106,10 +107,7 @@ struct ClusterBenchCommandTests {
 
   @Test("leases that were not counted as often as somebody joined are a failure; so are orders without an answer")
   func joining() throws {
-    var report = JoinReport(
-      plan: JoinPlan(
-        nodes: 5, entries: 10, rate: 10, rounds: 2, stormSteps: 1, seed: 1,
-        parts: BenchCommand.JoinPart.allCases))
+    var report = JoinReport(plan: try BenchCommand.Join.parse(["--entries", "10", "--rate", "10", "--rounds", "2"]))
     report.rounds = [
       JoinReport.Round(joinedMicroseconds: 300_000, pauseMicroseconds: 40_000, acceptedMicrosecondsMax: 150_000),
       JoinReport.Round(joinedMicroseconds: 500_000),
@@ -150,7 +148,7 @@ struct ClusterBenchCommandTests {
 
   @Test("latencies are compared with the sync and with each other")
   func latency() throws {
-    var report = OrderLatencyReport(plan: LatencyPlan(orders: 2, warmUp: 0, block: 1, seed: 1))
+    var report = OrderLatencyReport(plan: try BenchCommand.Latency.parse(["--orders", "2", "--block", "1"]))
     report.sync = [50_000, 50_000]
     report.accepted = [100_000, 100_000]
     report.final = [300_000, 900_000]
@@ -159,13 +157,14 @@ struct ClusterBenchCommandTests {
     ]
     report.commits = [120, 340, 230]
     report.syncInPlace = [100_000]
-    #expect(report.lines.contains { $0.contains(" 120 µs") && $0.contains(" 230 µs") })
+    #expect(report.lines.contains { $0.contains("at the author") && $0.hasSuffix(" 120") })
+    #expect(report.lines.contains { $0.contains("fastest other node") && $0.hasSuffix(" 230") })
     #expect(report.goals.map(\.isMet) == [true, true, true, false, true])
     let object = try Self.object(report.json)
     #expect((object["rialto"] as? [String: Any])?["final_per_sync"] as? Int == 600)
     let peer = try #require((object["peers"] as? [[String: Any]])?.first)
     #expect(peer["per_rialto_p50"] as? Int == 150 && peer["per_sync"] as? Int == 900)
     #expect(peer["ping_p50_us"] as? Int == 20)
-    #expect(report.lines.contains { $0.hasPrefix("NATS") && $0.contains("1.50") })
+    #expect(report.lines.contains { $0.hasPrefix("nats") && $0.contains("1.50") })
   }
 }

@@ -177,7 +177,7 @@ struct ConvergenceTests {
     }
     func report(_ times: [UInt32]) -> ConvergeReport {
       var report = ConvergeReport(machine: .here(), command: "rialto", seed: 1, isChecked: true)
-      report.add(outcome(times))
+      report.outcomes.append(outcome(times))
       return report
     }
     let good = report([4_000, 9_000, 10_000, 30_000])
@@ -195,20 +195,21 @@ struct ConvergenceTests {
     #expect(cells["copies_percent"] == "103" && cells["frames_per_entry_tenths"] == "20000")
     #expect(cells["all_bytes_percent"] == "\(4_000_000 * 100 / (4 * 24 * 256))")
     #expect(cells["final_max_us"] == "30000" && cells["load_hundredths"] == "123")
-    #expect(good.svg().contains("processes on loopback") && good.svg().contains("load before it 1.23"))
+    let svg = try #require(good.ownPicture)
+    #expect(svg.contains("processes on loopback") && svg.contains("load before it 1.23"))
   }
 
   @Test("the report names what is not as it should be, and explains itself")
   func report() throws {
     var report = ConvergeReport(
       machine: .here(), command: "rialto bench converge --nodes <25>", seed: 1, isChecked: true)
-    report.add(Self.run(Self.plan(25)))
+    report.outcomes.append(Self.run(Self.plan(25)))
     #expect(report.failures.isEmpty)
     let object = try #require(
       try JSONSerialization.jsonObject(with: Data(report.json.text.utf8)) as? [String: Any])
     let points = try #require(object["points"] as? [[String: Any]])
     #expect(points.count == 1 && points[0]["nodes"] as? Int == 25 && points[0]["missing"] as? Int == 0)
-    let svg = report.svg()
+    let svg = try #require(report.ownPicture)
     for part in ["<svg", "</svg>", "ms", "nodes &lt;25&gt;", report.resultHash.description, report.machine.kernel] {
       #expect(svg.contains(part), "\(part)")
     }
@@ -219,7 +220,7 @@ struct ConvergenceTests {
     slow.knew[7] = ConvergenceOutcome.never
     slow.payloadCopies *= 2
     slow.traffic.controlBytes *= 10
-    report.add(slow)
+    report.outcomes.append(slow)
     #expect(report.failures.count == 4)
   }
 
@@ -233,10 +234,10 @@ struct ConvergenceTests {
       return outcome
     }
     var report = ConvergeReport(machine: .here(), command: "rialto", seed: 1, isChecked: true)
-    report.add(outcome(0, 130_000))
-    report.add(outcome(200_000, 260_000))
+    report.outcomes.append(outcome(0, 130_000))
+    report.outcomes.append(outcome(200_000, 260_000))
     #expect(report.failures.isEmpty)
-    report.add(outcome(200_000, 261_000))
+    report.outcomes.append(outcome(200_000, 261_000))
     let failure = try #require(report.failures.first)
     #expect(report.failures.count == 1 && failure.contains("261.0 ms") && failure.contains("130.0 ms"))
   }
@@ -244,7 +245,7 @@ struct ConvergenceTests {
   @Test("repairs say that they are simulated, and what their times leave out")
   func repairTerms() {
     var report = ConvergeReport(machine: .here(), command: "rialto", seed: 1, isChecked: false)
-    report.add(ConvergenceOutcome(plan: Self.plan(2)))
+    report.outcomes.append(ConvergenceOutcome(plan: Self.plan(2)))
     report.repairs = [RepairMeasurement.run(missing: 1, seed: 1)]
     #expect(report.lines.contains { $0.hasPrefix("Simulated") && $0.contains("unlimited bandwidth") })
   }

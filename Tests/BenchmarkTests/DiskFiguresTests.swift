@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Laboratory
+@testable import Load
 
 /// What the kernel counts for a disk, read as it is written.
 @Suite struct DiskFiguresTests {

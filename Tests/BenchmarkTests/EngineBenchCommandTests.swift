@@ -33,7 +33,7 @@ struct EngineBenchCommandTests {
     #expect(report.hashes.map(\.shape.name) == ["spread", "near the touch", "long queues"])
     #expect(report.latency != nil && report.scale.isEmpty && report.instructions.isEmpty)
     for flow in report.flows { #expect(report.lines.contains { $0.hasPrefix(flow.name) }) }
-    #expect(report.lines.last == "every result that was checked is as it should be")
+    #expect(report.lines.contains { $0.hasPrefix("all checks passed") && $0.hasSuffix(" yes") })
     #expect(report.lines.allSatisfy { $0.count <= 120 })
     let object = try Self.object(report.json)
     #expect(object["good"] as? Bool == true && (object["flows"] as? [[String: Any]])?.count == 4)
@@ -72,7 +72,7 @@ struct EngineBenchCommandTests {
         flow: "normal", operations: 10, profile: try CallgrindProfile(text), bookHash: .zero)
     ]
     #expect(report.failures == ["normal: 4 memory allocations in 10 operations: 4 by grow"])
-    #expect(report.lines.last == "NOT every result that was checked is as it should be")
+    #expect(report.lines.contains { $0.hasPrefix("all checks passed") && $0.hasSuffix(" no") })
     let object = try Self.object(report.json)
     #expect(object["good"] as? Bool == false)
     #expect(report.lines.contains { $0.hasPrefix("normal") && $0.contains(" 3.0 ") })

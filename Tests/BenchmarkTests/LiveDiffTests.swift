@@ -148,7 +148,7 @@ struct LiveDiffTests {
     }
     #expect(report.isGood && report.json.text.contains("\"good\":true"))
     report.rows[2].runs[0].wrong = ["another place"]
-    #expect(!report.isGood && report.lines.contains { $0.contains("another place") })
+    #expect(!report.isGood && report.failures.contains { $0.contains("another place") })
     let json = try #require(
       try JSONSerialization.jsonObject(with: Data(report.json.text.utf8)) as? [String: Any])
     #expect(json["good"] as? Bool == false && (json["wrong"] as? [Any])?.count == 1)

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Laboratory
+@testable import Load
 
 @Suite("Other systems beside rialto bench replicate")
 struct PeerRateTests {
@@ -22,10 +23,10 @@ struct PeerRateTests {
     var pids: [Int32] { [getpid()] }
     func start() {}
     func write(_ value: [UInt8]) {}
-    func write(_ value: [UInt8], window: Int, while goesOn: () -> Bool) -> Int {
+    func write(_ value: [UInt8], window: Int, while shouldContinue: () -> Bool) -> Int {
       calls.withLock { $0.append(Call(bytes: value.count, window: window)) }
       var count = 0
-      while goesOn() {
+      while shouldContinue() {
         count += 8_192
         microseconds.add(window == best ? 1_000 : 50_000, ordering: .relaxed)
       }
@@ -46,9 +47,8 @@ struct PeerRateTests {
     #expect(calls.last == Fake.Call(bytes: PeerRate.encodedBytesMin, window: window))
     #expect(rate.title.contains("\(window) unanswered") && rate.encodedBytes == PeerRate.encodedBytesMin)
     #expect(rate.writesPerSecond == 8_192_000 && rate.encodedWritesPerSecond == 8_192_000)
-    let object = try #require(
-      try JSONSerialization.jsonObject(with: Data(rate.json(peak: rate.writesPerSecond * 3).text.utf8))
-        as? [String: Any])
-    #expect(object["per_rialto"] as? Int == 300)
+    var report = ReplicateReport(plan: ReplicateTests.plan, peers: [rate])
+    report.runs = [ReplicateReport.Run(rate: 0, microseconds: 1_000_000, orders: rate.writesPerSecond * 3)]
+    #expect(JSONTree(report.json.text)?["peers"].items.first?["per_rialto"].integer == 300)
   }
 }

@@ -10,16 +10,11 @@ import Testing
 struct PipelineTests {
   static let operations = 5_000
 
-  @Test("every stage is measured, in order, and has a line in table and JSON")
+  @Test("every stage is measured, in order")
   func stages() throws {
     let report = try Pipeline(operations: Self.operations, seed: 1).measure()
     #expect(report.stages.map(\.stage) == PipelineStage.allCases)
     #expect(report.stages.allSatisfy { $0.nanoseconds > 0 })
-    for stage in PipelineStage.allCases {
-      #expect(report.table.contains { $0.hasPrefix(stage.rawValue) })
-      #expect(report.json.contains("\"\(stage.rawValue)_ns\":"))
-    }
-    #expect(!report.json.contains("\n"))
   }
 
   @Test("one seed gives one result, another seed another")

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Commands
 @testable import Laboratory
+@testable import Load
 @testable import Workloads
 
 @Suite("rialto bench replicate")
@@ -88,7 +89,7 @@ struct ReplicateTests {
     #expect(ledger.outcome.accepted == 18 && ledger.outcome.acceptance.count == 18)
     #expect(ledger.outcome.acceptance.maxMicroseconds == 59, "the first was due at 1")
     for (first, count) in [(1, 1), (14, 1), (30, 2), (31, 1), (500, 1)] as [(UInt64, Int)] {
-      #expect(throws: CommandError.self, "\(first)") { try ledger.take(Self.refused(first, count), from: 0, now: 80) }
+      #expect(throws: LoadError.self, "\(first)") { try ledger.take(Self.refused(first, count), from: 0, now: 80) }
     }
     try ledger.take(Self.final(116), from: 0, now: 90)
     ledger.settle(now: 90)
@@ -143,6 +144,9 @@ struct ReplicateTests {
 
   // MARK: Report
 
+  static let plan = ReplicatePlan(
+    nodes: 3, seconds: 1, warmUp: 0, window: 512, reads: 0, measuresLatency: false, drains: false, seed: 1)
+
   private static func run(rate: Int, _ outcome: ReplicateLedger.Outcome) -> ReplicateReport.Run {
     var run = ReplicateReport.Run(rate: rate)
     let isRead = run.read(outcome.words.split(separator: " ").map(String.init))
@@ -157,8 +161,9 @@ struct ReplicateTests {
     var outcome = ReplicateLedger.Outcome()
     let nothing = Self.run(rate: 0, outcome)
     #expect(nothing.failures.count == 1 && nothing.finality == nil && nothing.cpuNanosecondsPerOrder == nil)
-    let object = try #require(
-      try JSONSerialization.jsonObject(with: Data(nothing.json.text.utf8)) as? [String: Any])
+    let text = ReplicateReport(plan: Self.plan, runs: [nothing]).json.text
+    let result = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
+    let object = try #require((result?["runs"] as? [[String: Any]])?.first)
     for name in ["final_us_p50", "accepted_us_p99", "cpu_ns_per_order", "wire_bytes_per_order", "read_us_p50"] {
       #expect(object[name] is NSNull, "\(name)")
     }
@@ -196,7 +201,7 @@ struct ReplicateTests {
     return (name, status)
   }
 
-  @Test("what nodes have counted is of the whole run, or null if a member was sealed or counts anew")
+  @Test("what nodes have counted is of the whole run, or null if a member was sealed or resets its counters")
   func counts() {
     let names = ["n1", "n2"]
     let before = [Self.answer("n1", origin: 0, count: 10), Self.answer("n2", origin: 1, count: 20)]

@@ -9,17 +9,17 @@ extension BenchCommand {
       commandName: "all",
       abstract: "Run all benchmarks, one after the other, and write a report with pictures.",
       discussion: """
-        Each benchmark is a command that can be typed by itself; it is printed before it runs, and stands in the \
-        report with its workload, its result hash and the machine's load just before it. The report is README.md in \
-        the directory, in Markdown, with SVG pictures and results.json beside it: what every command printed. With \
-        --only, new results replace those in the report that is there, and the rest of it stays.
+        Each benchmark is a command that you can also run alone. It is printed before it runs, and the report shows it \
+        with its workload, its result hash and the machine's load just before it. The report is README.md in the \
+        directory, with SVG pictures and results.json, which holds the output of every command. With --only, new \
+        results replace those of the existing report, and the rest of it stays.
 
-        A benchmark that fails, or takes too long, is a line of the report with its error; the others go on. Peers \
-        come from Scripts/peers; those that are not there are left out, and named.
+        If a benchmark fails or times out, the report shows its error and the others continue. Peers come from \
+        Scripts/peers; missing ones are left out.
 
-        A whole run takes a quarter of an hour, --quick about three minutes and gives rougher figures. Let the machine \
-        do nothing else. --from writes the report again from the results.json of an earlier run, and runs nothing; \
-        pictures that commands drew themselves are taken from beside it.
+        A whole run takes a quarter of an hour; --quick takes about three minutes and gives rougher figures. Keep the \
+        machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an earlier run; \
+        it copies the pictures that commands drew themselves from that directory.
 
         Fields of --json:
           good, seed, quick, command, machine, report
@@ -39,12 +39,11 @@ extension BenchCommand {
         """)
 
     @Flag(help: "Measure less, and so less precisely.") var quick = false
-    @Option(help: "Directory for the report; made if it is not there.") var out = "rialto-report"
-    @Option(help: "Seed of everything that is drawn.") var seed: UInt64 = 1
+    @Option(help: "Directory for the report; created if necessary.") var out = "rialto-report"
+    @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
     @Option(name: .customLong("only"), help: ArgumentHelp("Only this benchmark; once for each.", valueName: "name"))
     var only: [String] = []
-    @Option(help: "Where Scripts/peers has put the programs. (default: rialto-peers in the user's cache directory)")
-    var peers: String?
+    @Option(help: BenchCluster.peersHelp) var peers: String?
     @Option(help: ArgumentHelp("Write the report from these results; run nothing.", valueName: "file"))
     var from: String?
     @Flag(help: "Print the results as one JSON object on one line.") var json = false
@@ -65,7 +64,7 @@ extension BenchCommand {
         do {
           try FileManager.default.createDirectory(atPath: out, withIntermediateDirectories: true)
         } catch {
-          throw CommandError("\(out) cannot be made", advice: "Give --out a directory that may be written.")
+          throw CommandError("\(out) cannot be created", advice: "Give --out a writable directory.")
         }
         // Fails here rather than after the work.
         let readme = try AtomicFile(out + "/README.md")
@@ -82,19 +81,13 @@ extension BenchCommand {
           if old != nil { report.take(measured) }
         }
         try bringPictures(&report)
-        for file in report.files() where file.name != "README.md" { try write(Array(file.text.utf8), file.name) }
-        try readme.write(Array(report.readme.utf8))
-        try readme.commit()
+        for file in report.files() {
+          try (file.name == "README.md" ? readme : AtomicFile(out + "/" + file.name)).commit(file.text)
+        }
         if json { Output.result(report.json(path: out + "/README.md").text) } else { Output.result(out + "/README.md") }
         for step in measured.steps { if let error = step.error { Output.errorLine("\(step.name): \(error)") } }
         if !measured.steps.allSatisfy(\.isGood) { throw ExitCode.notGood }
       }
-    }
-
-    private func write(_ bytes: [UInt8], _ name: String) throws {
-      let file = try AtomicFile(out + "/" + name)
-      try file.write(bytes)
-      try file.commit()
     }
 
     /// The report that is there, if this run is to measure parts of it again.
@@ -115,7 +108,7 @@ extension BenchCommand {
       let source = from.map { URL(fileURLWithPath: $0).deletingLastPathComponent().path } ?? out
       for name in report.steps.compactMap(\.picture) {
         guard let bytes = try? Files.read(source + "/" + name) else { continue }
-        try write(bytes, name)
+        try AtomicFile(out + "/" + name).commit(String(decoding: bytes, as: UTF8.self))
         report.pictures.insert(name)
       }
     }
@@ -148,109 +141,5 @@ extension BenchCommand {
       for name in only { words += ["--only", name] }
       return words.joined(separator: " ")
     }
-  }
-}
-
-/// One command of `bench all`.
-struct BenchStep: Hashable, Sendable {
-  var name: String
-  /// After `rialto`; files are relative to the report.
-  var arguments: [String]
-  /// It is ended after so long.
-  var secondsMax: Int
-
-  var command: String { "rialto " + arguments.joined(separator: " ") }
-
-  /// - Parameter peers: systems that are there to be measured beside Rialto.
-  static func plan(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
-    let longest = isQuick ? 300 : 900
-    var steps: [BenchStep] = []
-    func add(
-      _ name: String, _ words: String, quick: String? = nil, onlyFull: Bool = false, of command: String = "bench"
-    ) {
-      if isQuick, onlyFull { return }
-      let chosen = isQuick ? quick ?? words : words
-      let arguments = [command] + chosen.split(separator: " ").map(String.init) + ["--seed", "\(seed)", "--json"]
-      steps.append(BenchStep(name: name, arguments: arguments, secondsMax: longest))
-    }
-    // First, while the disk has nothing to do yet.
-    let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
-    add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
-    add("cluster", "run --nodes 3 --seconds 20", quick: "run --nodes 3 --seconds 3", of: "cluster")
-    add("cluster-no-http", "run --nodes 3 --seconds 20 --no-http", onlyFull: true, of: "cluster")
-    let beside = ["nats", "nats-synced", "redis", "etcd"].filter(peers.contains).map { " --peer \($0)" }.joined()
-    add(
-      "replicate", "replicate --nodes 3 --seconds 15 --no-drain" + beside,
-      quick: "replicate --nodes 3 --seconds 3 --warm-up 1 --no-drain" + beside)
-    add("reads", "replicate --nodes 3 --seconds 5 --reads 100 --no-drain", onlyFull: true)
-    add("five", "replicate --nodes 5 --seconds 5 --no-drain", onlyFull: true)
-    add("ten", "replicate --nodes 10 --seconds 5 --no-drain", onlyFull: true)
-    add("audit", "replicate --nodes 3 --seconds 2 --warm-up 1 --no-latency", onlyFull: true)
-    add("secure", "replicate --nodes 3 --seconds 5 --no-drain --no-latency --secure", onlyFull: true)
-    let withoutNginx = peers.contains("nginx") ? "" : " --skip nginx"
-    add(
-      "http", "http --seconds 4 --rounds 2" + withoutNginx,
-      quick: "http --seconds 1 --warm-up 1 --orders 200 --skip followers" + withoutNginx)
-    add(
-      "stages", "stages --history 100000,300000,1000000,3000000,10000000",
-      quick: "stages --operations 200000 --repetitions 1 --history 100000,300000,1000000")
-    add("engine", "engine", quick: "engine --quick --skip instructions --skip hash")
-    add("spread", "converge --nodes 25,100,1000 --check --svg spread.svg")
-    add("loss", "converge --nodes 100 --loss 0,1,5,20 --svg loss.svg")
-    add("loss-by-size", "converge --nodes 25,1000 --loss 0,20", onlyFull: true)
-    add("partition", "converge --nodes 50 --partition-start 1s --partition-length 1s --svg partition.svg")
-    add("sizes", "converge --nodes 3..1000", quick: "converge --nodes 3..200 --entries 100")
-    add("fanout", "converge --nodes 100 --fanout 1,2,3,4,6,8")
-    add("latencies", "converge --nodes 100 --latency 1,5,10,20,33,50,100")
-    add("rates", "converge --nodes 100 --rate 1,10,100,1000")
-    add("topology", "converge --nodes 49 --topology full,random-4,grid,tree-3,ring")
-    add("repair", "converge --nodes 3 --entries 10 --repair")
-    add(
-      "real", "converge --real --nodes 25 --svg real.svg",
-      quick: "converge --real --nodes 25 --entries 50 --svg real.svg")
-    add("detect", "detect --nodes 25 --rounds 3", quick: "detect --nodes 5 --rounds 1")
-    add(
-      "join", "join --entries 100000 --skip storm",
-      quick: "join --entries 1000 --rounds 1 --skip storm --skip lease --skip decided")
-    add("join-short", "join --entries 1000 --skip storm --skip lease --skip decided", onlyFull: true)
-    add(
-      "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
-      quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
-    return steps
-  }
-}
-
-/// What came of one command.
-struct BenchStepResult: Sendable {
-  var name: String
-  var command: String
-  /// ISO 8601, UTC; nil if it never began, or nobody took note.
-  var began: String?
-  /// nil if it did not end by itself.
-  var exitCode: Int?
-  var seconds: Int
-  /// Of one minute, just before it, in hundredths.
-  var loadHundredths: Int
-  /// Why it is not good, in one line; nil if it is.
-  var error: String?
-  /// The last line that it printed; empty if there is none.
-  var output: String
-
-  var isGood: Bool { error == nil }
-  /// Then it says nothing about what it was to measure.
-  var isInterrupted: Bool { error?.hasSuffix(BenchStepRunner.interrupted) == true }
-
-  /// The picture that the command drew itself, beside the report; nil if it draws none.
-  var picture: String? {
-    let words = command.split(separator: " ")
-    guard let option = words.firstIndex(of: "--svg"), option + 1 < words.count else { return nil }
-    let name = words[option + 1]
-    return name.contains("/") ? nil : String(name)
-  }
-
-  var loadText: String { Self.hundredths(loadHundredths) }
-
-  static func hundredths(_ value: Int) -> String {
-    "\(value / 100)." + (value % 100 < 10 ? "0" : "") + "\(value % 100)"
   }
 }

@@ -1,5 +1,4 @@
-import Commands
-import Plots
+import Primitives
 
 /// The goals, what was measured, and the reasons for those that were missed.
 extension AllReport {
@@ -8,7 +7,7 @@ extension AllReport {
     var title: String
     var limit: Int
     var value: Int
-    /// Told where it is missed.
+    /// Shown if the goal is missed.
     var reason: String
     var isMet: Bool { value <= limit }
   }
@@ -22,11 +21,8 @@ extension AllReport {
           reason: reason(step, name))
       }
     }
-    return measured + spreadingAims + historyAims
+    return measured + roundAims + costAims + lossAims + realAims + historyAims
   }
-
-  /// In the order of the goals; nothing for what was not measured.
-  private var spreadingAims: [Aim] { roundAims + costAims + lossAims + realAims }
 
   private var roundAims: [Aim] {
     points("spread").compactMap { point in
@@ -39,7 +35,7 @@ extension AllReport {
     }
   }
 
-  /// Of the point that is worst.
+  /// Judged by the worst point.
   private var costAims: [Aim] {
     let points = points("spread").filter {
       $0["nodes"].integer ?? 0 >= ConvergeReport.goalNodesMin && $0["loss_per_million"].integer == 0
@@ -57,8 +53,7 @@ extension AllReport {
     }
   }
 
-  /// A fifth of all frames lost, beside none in the same run, where it makes most of a difference. Times, since whole
-  /// rounds hide up to one of them.
+  /// Compares 20 % loss with none, at the size where they differ most. It uses times, since rounds are too coarse.
   private var lossAims: [Aim] {
     let points = points("loss") + points("loss-by-size")
     let pairs = points.compactMap { lossy -> (nodes: Int, without: Int, with: Int, round: Int)? in
@@ -78,8 +73,8 @@ extension AllReport {
           + "twice the \(worst.without.grouped) without",
         limit: Int(ConvergeReport.lossFactorMax) * worst.without, value: worst.with,
         reason:
-          "They take \(rounds(worst.with)) rounds instead of \(rounds(worst.without)): what is lost is noticed first, "
-          + "and then asked for again.")
+          "They take \(rounds(worst.with)) rounds instead of \(rounds(worst.without)): a node must notice a loss "
+          + "before it can request the frame again.")
     ]
   }
 
@@ -128,7 +123,7 @@ extension AllReport {
 
   // MARK: Why
 
-  /// Told with the figures of this run, so that it is no more than they say.
+  /// Explains a missed goal with figures of this run only.
   private func reason(_ step: String, _ goal: String) -> String {
     switch step {
     case "replicate": throughputReason(goal)
@@ -199,29 +194,21 @@ extension AllReport {
       + "waking up: four processes share \(machine.processors) cores, and a signature is made and checked."
   }
 
-  // MARK: On the page
-
-  var goalsSection: [String] {
-    let aims = self.aims
+  var goalParagraphs: [String] {
+    let aims = aims
     guard !aims.isEmpty else { return [] }
-    let missed = aims.filter { !$0.isMet }
-    return [
-      "## Goals", "",
-      missed.isEmpty ? "All \(aims.count) were met." : "\(missed.count) of \(aims.count) were missed.", "",
-    ]
-      + Self.table(
-        ["measured by", "goal", "", "why", "at most", "measured"], numbers: 2,
-        aims.map {
-          [
-            $0.step, $0.title, $0.isMet ? "met" : "**missed**", $0.isMet ? "" : $0.reason, $0.limit.grouped,
-            $0.value.grouped,
-          ]
-        })
-      + [
-        "",
-        "Each goal is for the workload of its command. The goals of `spread` are for 100 entries a second, fanout 3 "
-          + "and links of 33 ms.",
-        "",
+    let missed = aims.count { !$0.isMet }
+    let rows = aims.map { aim -> [String] in
+      [
+        aim.step, aim.title, aim.isMet ? "met" : "**missed**", aim.isMet ? "" : aim.reason, aim.limit.grouped,
+        aim.value.grouped,
       ]
+    }
+    return [
+      "## Goals", missed == 0 ? "All \(aims.count) were met." : "\(missed) of \(aims.count) were missed.",
+      Grid(["measured by", "goal", "", "why", "at most", "measured"], numbers: [4, 5], rows).markdown,
+      "Each goal is for the workload of its command. The goals of `spread` are for 100 entries a second, fanout 3 and "
+        + "links of 33 ms.",
+    ]
   }
 }

@@ -1,15 +1,16 @@
 import Commands
+import EngineBenchmark
 import Foundation
 import PeerSystems
 import Synchronization
 
 /// Runs commands of this program one at a time, and keeps what they print.
 final class BenchStepRunner: Sendable {
-  /// What is kept of a command's messages, to tell why it failed.
+  /// How much of a command's stderr is kept, to explain a failure.
   private static let messageBytesMax = 16_384
-  /// What a command may print.
+  /// How much of a command's stdout is kept.
   private static let outputBytesMax = 16 << 20
-  /// How long one that was told to end may take.
+  /// How long a command may take to exit after SIGTERM.
   private static let endSeconds = 20
 
   static let interrupted = "interrupted"
@@ -30,14 +31,12 @@ final class BenchStepRunner: Sendable {
   func interrupt() { isInterrupted.withLock { $0 = true } }
 
   func run(_ step: BenchStep) async -> BenchStepResult {
-    var result = BenchStepResult(
-      name: step.name, command: step.command, exitCode: nil, seconds: 0, loadHundredths: Self.loadHundredths(),
-      error: nil, output: "")
+    var result = BenchStepResult(name: step.name, command: step.command, loadHundredths: Machine.loadHundredths())
     guard !isInterrupted.withLock({ $0 }) else {
       result.error = "not run: \(Self.interrupted)"
       return result
     }
-    // What commands before it have left to the disk is no part of it.
+    // Earlier commands' writes must not slow this one.
     sync()
     result.began = Date.ISO8601FormatStyle().format(Date())
     let start = ContinuousClock.now
@@ -109,17 +108,12 @@ final class BenchStepRunner: Sendable {
     return ended
   }
 
-  /// Politely, so that it ends what it has started; then for certain.
+  /// Sends SIGTERM, so that the command stops its own children, and then SIGKILL.
   private func end(_ process: Process) async {
     process.terminate()
     for _ in 0..<Self.endSeconds * 10 where process.isRunning { try? await Task.sleep(for: .milliseconds(100)) }
     if process.isRunning { kill(process.processIdentifier, SIGKILL) }
     for _ in 0..<50 where process.isRunning { try? await Task.sleep(for: .milliseconds(100)) }
-  }
-
-  static func loadHundredths() -> Int {
-    let text = (try? Files.read("/proc/loadavg")).map { String(decoding: $0, as: UTF8.self) } ?? ""
-    return text.split(separator: " ").first.flatMap { Double($0) }.map { Int(($0 * 100).rounded()) } ?? 0
   }
 }
 

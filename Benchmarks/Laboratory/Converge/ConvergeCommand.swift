@@ -13,22 +13,21 @@ extension BenchCommand {
       commandName: "converge",
       abstract: "Measure how entries spread: the real gossip of up to 2,000 simulated nodes, or of 25 processes.",
       discussion: """
-        Lists separated by commas are swept, each value with each; a..b means a, twice that, and so on up to b. A \
-        point is N nodes, of which --members write and the others follow; each entry is a batch of a few orders. What \
-        runs is the dissemination core of every node, with its logs, announcements, requests and digests, but no order \
-        book and no heartbeats: those are between members only, of which there are a few dozen at most.
+        Comma-separated lists are swept in every combination; a..b means a, twice that, and so on up to b. A point is \
+        N nodes, of which --members write and the others follow; each entry is a batch of a few orders. Every node \
+        runs the dissemination core, with its logs, announcements, requests and digests. There is no order book, and \
+        there are no heartbeats: only members exchange those, and a cluster has a few dozen members at most.
 
         A round is one gossip interval (--round-milliseconds). An announced payload takes three one-way trips, about a \
-        round by default. Bytes are those of frames; 'floor' is one copy of each payload for every node but its \
-        author. Before what is measured every member writes --warm-up batches, from which the trees grow, and nodes \
-        learn how many frames get lost. The network is virtual, and so is the time: the same arguments give the same \
-        result on every machine. --svg draws curves, and maps of who knew what when.
+        round by default. Bytes are those of frames; the floor is one copy of each payload for every node but its \
+        author. First every member writes --warm-up batches, from which the trees grow and nodes estimate the loss. \
+        Network and time are virtual, so the same arguments give the same result on every machine. --svg draws \
+        curves, and maps of when each node had each entry.
 
-        With --real, each node is a process of its own on loopback, with a disk that it syncs, and ports picked by the \
-        system; all are members. Orders are submitted at random nodes. When a node had an entry, and when it was final \
-        there, is read from the nodes' own records afterwards: one clock, whole milliseconds, of which the end counts. \
-        A partition lasts a second at most: longer ones change the view. The result hash is over what was written and \
-        who has it, since no two runs have the same times.
+        With --real, each node is a member process on loopback that syncs its disk; the system picks the ports. Orders \
+        go to random nodes. Afterwards the nodes' own records say when each had an entry and when it was final there. \
+        They share one clock, and times are rounded up to whole milliseconds. A partition lasts a second at most, \
+        since longer ones change the view. The result hash covers the orders and their holders, but no times.
 
         Examples:
           rialto bench converge --real --nodes 25 --check --svg real.svg
@@ -53,7 +52,7 @@ extension BenchCommand {
     var rate: String?
     @Option(help: "Links: a list of full, ring, grid, random-K and tree-K.") var topology = "full"
     @Option(help: "Members among the nodes, at most; only they write.") var members = 25
-    @Option(help: "Batches whose way is measured.") var entries = 300
+    @Option(help: "Batches to measure.") var entries = 300
     @Option(help: "Batches that each member writes before. (default: 8; with --real, 2)") var warmUp: Int?
     @Option(help: "Bytes of a batch as it travels, about.") var batchBytes = 256
     @Option(help: "Percent by which trips take longer or shorter.") var jitter: UInt64 = 0
@@ -65,41 +64,38 @@ extension BenchCommand {
     @Option(help: "When the network falls into two halves, after the first measured batch; with --partition-length.")
     var partitionStart: TimeSpan?
     @Option(help: "How long the halves do not hear each other.") var partitionLength: TimeSpan?
-    @Option(help: "Seed of everything that is drawn.") var seed: UInt64 = 1
+    @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
     @Flag(
       help: ArgumentHelp(
         "Measure anti-entropy as well: repairing 1, 1,000 and 1,000,000 entries, and a round between equals; "
           + "simulated, with links of unlimited bandwidth and no time for CPU or disk."))
     var repair = false
     @Flag(help: "Compare with the goals (see the Gossip page) where a point has one.") var check = false
-    @OptionGroup var files: BenchFiles
-    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+    @OptionGroup var output: BenchOutput
 
     func validate() throws {
       guard (partitionStart == nil) == (partitionLength == nil) else {
         throw ValidationError("--partition-start and --partition-length go together.")
       }
-      guard (1...100_000).contains(entries), (0...1_000).contains(warmUp ?? 0), (100...100_000).contains(batchBytes),
-        (1...Limits.membersMax).contains(members), jitter <= 100
-      else {
-        throw ValidationError(
-          "--entries must be between 1 and 100,000, --warm-up at most 1,000, --batch-bytes between 100 and 100,000, "
-            + "--members between 1 and \(Limits.membersMax), --jitter at most 100.")
-      }
+      try require("--entries", entries, in: 1...100_000)
+      try require("--warm-up", warmUp, in: 0...1_000)
+      try require("--batch-bytes", batchBytes, in: 100...100_000)
+      try require("--members", members, in: 1...Limits.membersMax)
+      try require("--jitter", Int(clamping: jitter), in: 0...100)
       guard (1...10_000).contains(roundMilliseconds), pushMilliseconds <= 10_000, announceMilliseconds <= 10_000 else {
-        throw ValidationError("Milliseconds must be at most 10,000, of a round at least 1.")
+        throw ValidationError("Milliseconds must be at most 10,000, and at least 1 for a round.")
       }
       if real { try validateReal() }
       let plans = try plans()
       guard !check || plans.contains(where: { $0.lossPerMillion == 0 }) else {
-        throw ValidationError("--check judges loss beside none of it: add 0 to --loss.")
+        throw ValidationError("--check compares loss with a run without loss: add 0 to --loss.")
       }
     }
 
     private func validateReal() throws {
       guard loss == "0", latency == "33", topology == "full", jitter == 0, members == 25, !repair else {
         throw ValidationError(
-          "--loss, --latency, --topology, --jitter, --members and --repair are of simulations; leave them out with "
+          "--loss, --latency, --topology, --jitter, --members and --repair apply to simulations; leave them out with "
             + "--real.")
       }
       let longest = TimeSpan(milliseconds: RealConvergence.partitionMicrosecondsMax / 1_000)
@@ -113,25 +109,21 @@ extension BenchCommand {
 
     func run() async throws {
       signal(SIGPIPE, SIG_IGN)
-      try await explaining {
+      try await output.report(seed: seed) {
         var report = ConvergeReport(machine: .here(), command: Program.commandLine, seed: seed, isChecked: check)
         let plans = try plans()
-        let output = try files.opened()
-        var workload = Workload.simulatedGossip
         for (index, plan) in plans.enumerated() {
           let name = "\(index + 1) of \(plans.count): \(ConvergeReport.name(of: plan))"
           if real || !Output.isTerminal { Output.note(name) }
           let (outcome, behind) = try await outcome(of: plan, name)
-          report.add(outcome)
-          if let behind, behind >= workload.tables?.behindEntries ?? 0 {
+          report.outcomes.append(outcome)
+          if let behind, behind >= report.workload.tables?.behindEntries ?? 0 {
             let perSecond = plan.rate * ConvergenceRun.orders(batchBytes: plan.batchBytes)
-            workload = .limitOrders("all rest", behind: behind, perSecond: perSecond)
+            report.workload = .limitOrders("all rest", behind: behind, perSecond: perSecond)
           }
         }
         if repair { report.repairs = RepairMeasurement.sizes.map { RepairMeasurement.run(missing: $0, seed: seed) } }
-        try output.tell(report.json, report.lines, workload, asJSON: json, of: Self.self, seed: seed) { report.svg() }
-        for failure in report.failures { Output.errorLine(failure) }
-        if !report.failures.isEmpty { throw ExitCode.notGood }
+        return report
       }
     }
 
@@ -143,11 +135,11 @@ extension BenchCommand {
           "--announce-milliseconds", "\(announceMilliseconds)",
         ]
         return try await BenchCluster.run(
-          nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, directory: nil, further: further
-        ) { cluster in
-          let run = RealConvergence(plan: plan, cluster: cluster)
-          return (try await run.run(), await run.watch.tablesBehind)
-        }
+          nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, directory: nil, further: { _ in further },
+          work: { cluster in
+            let run = RealConvergence(plan: plan, cluster: cluster)
+            return (try await run.run(), await run.watch.tablesBehind)
+          })
       }
       var run = ConvergenceRun(plan: plan)
       let outcome = run.run { done, all in Output.progress("\(name): \(done * 100 / max(1, all)) %") }
@@ -179,36 +171,35 @@ extension BenchCommand {
       }
       var plans = [base]
       let most = real ? RealConvergence.nodesMax : ConvergencePlan.nodesMax
-      plans = try sweep(plans, "nodes", nodes ?? (real ? "25" : "25,100"), 2...most) { plan, value in
+      func sweep<Value>(_ values: [Value], _ set: (inout ConvergencePlan, Value) -> Void) {
+        plans = plans.flatMap { plan in
+          values.map { value in
+            var plan = plan
+            set(&plan, value)
+            return plan
+          }
+        }
+      }
+      sweep(try Self.values("nodes", nodes ?? (real ? "25" : "25,100"), 2...most)) { plan, value in
         plan.nodes = value
         plan.members = min(members, value)
         if real { plan.latencyMicroseconds = 0 }
       }
-      plans = try sweep(plans, "fanout", fanout, 1...64) { $0.gossip.fanout = $1 }
-      plans = try plans.flatMap { plan in
-        try loss.split(separator: ",").map { text in
-          guard let units = Self.perMillion(text) else {
-            throw ValidationError("--loss: '\(text)' is no percentage below 100 with at most four decimals.")
-          }
-          var plan = plan
-          plan.lossPerMillion = units
-          return plan
-        }
+      sweep(try Self.values("fanout", fanout, 1...64)) { $0.gossip.fanout = $1 }
+      let losses = try loss.split(separator: ",").map { text in
+        if let units = Self.perMillion(text) { return units }
+        throw ValidationError("--loss: '\(text)' is not a percentage below 100 with at most four decimals.")
       }
+      sweep(losses) { $0.lossPerMillion = $1 }
       if !real {
-        plans = try sweep(plans, "latency", latency, 0...10_000) { $0.latencyMicroseconds = UInt64($1) * 1_000 }
+        sweep(try Self.values("latency", latency, 0...10_000)) { $0.latencyMicroseconds = UInt64($1) * 1_000 }
       }
-      plans = try sweep(plans, "rate", rate ?? (real ? "10" : "100"), 1...100_000) { $0.rate = $1 }
-      plans = try plans.flatMap { plan in
-        try topology.split(separator: ",").map { text in
-          guard let topology = Topology(String(text)) else {
-            throw ValidationError("--topology: '\(text)' is none of full, ring, grid, random-K, tree-K.")
-          }
-          var plan = plan
-          plan.topology = topology
-          return plan
-        }
+      sweep(try Self.values("rate", rate ?? (real ? "10" : "100"), 1...100_000)) { $0.rate = $1 }
+      let topologies = try topology.split(separator: ",").map { text in
+        if let topology = Topology(String(text)) { return topology }
+        throw ValidationError("--topology: '\(text)' is none of full, ring, grid, random-K, tree-K.")
       }
+      sweep(topologies) { $0.topology = $1 }
       guard (1...Self.pointsMax).contains(plans.count) else {
         throw ValidationError("\(plans.count) points, where 1 to \(Self.pointsMax) can be simulated.")
       }
@@ -218,20 +209,6 @@ extension BenchCommand {
             + "more --entries.")
       }
       return plans
-    }
-
-    private func sweep(
-      _ plans: [ConvergencePlan], _ name: String, _ list: String, _ range: ClosedRange<Int>,
-      _ set: (inout ConvergencePlan, Int) -> Void
-    ) throws -> [ConvergencePlan] {
-      let values = try Self.values(name, list, range)
-      return plans.flatMap { plan in
-        values.map { value in
-          var plan = plan
-          set(&plan, value)
-          return plan
-        }
-      }
     }
 
     /// `3,5,7` or `3..24`, which is 3, 6, 12, 24.

@@ -1,26 +1,20 @@
 import Commands
 import Convergence
 import EngineBenchmark
+import Plots
 import Primitives
 import RialtoClient
+import Workloads
 
-/// Everything that `bench converge` found out.
-struct ConvergeReport {
+/// The result of `bench converge`.
+struct ConvergeReport: BenchReport {
   let machine: Machine
   let command: String
   let seed: UInt64
   let isChecked: Bool
-  private(set) var outcomes: [ConvergenceOutcome] = []
+  var outcomes: [ConvergenceOutcome] = []
   var repairs: [RepairMeasurement.Outcome] = []
-
-  init(machine: Machine, command: String, seed: UInt64, isChecked: Bool) {
-    self.machine = machine
-    self.command = command
-    self.seed = seed
-    self.isChecked = isChecked
-  }
-
-  mutating func add(_ outcome: ConvergenceOutcome) { outcomes.append(outcome) }
+  var workload = Workload.simulatedGossip
 
   /// Over the results of all points.
   var resultHash: Hash256 {
@@ -37,30 +31,25 @@ struct ConvergeReport {
       plan.nodes.counted("node"), plan.isReal ? "loopback" : "\(plan.topology)", "fanout \(plan.gossip.fanout)",
     ]
     if !plan.isReal { words.append("\(plan.latencyMicroseconds / 1_000) ms") }
-    if plan.lossPerMillion > 0 { words.append("loss \(percent(plan.lossPerMillion)) %") }
+    if plan.lossPerMillion > 0 { words.append("loss \(Panel.number(Double(plan.lossPerMillion) / 10_000)) %") }
     words.append("\(plan.rate)/s")
     return words.joined(separator: ", ")
-  }
-
-  private static func percent(_ perMillion: UInt64) -> String {
-    perMillion % 10_000 == 0 ? "\(perMillion / 10_000)" : "\(perMillion / 10_000).\(perMillion % 10_000 / 100)"
   }
 
   // MARK: Goals
 
   /// Rounds for 99 % of entries at loss 0 and fanout 3, by the number of nodes.
   static let roundGoals: [(nodes: Int, rounds: UInt64)] = [(25, 5), (100, 7), (1_000, 9)]
-  /// Of real nodes, 25 of them: the median entry, and the slowest.
+  /// The goals for the median and the slowest entry among 25 processes.
   static let realMedianMicroseconds: UInt32 = 10_000
   static let realMaxMicroseconds: UInt32 = 30_000
-  /// Costs are judged from so many on.
+  /// Costs are judged from this many nodes on.
   static let goalNodesMin = 25
   static let copiesPercentMax: UInt64 = 120
   static let bytesPercentMax: UInt64 = 130
   /// Where frames are lost, entries may take so many times as long as without loss in the same run.
   static let lossFactorMax: UInt64 = 2
 
-  /// What is not as it should be, a line each.
   var failures: [String] {
     let unrepaired = repairs.filter { $0.repairedMicroseconds == nil }.map {
       "not repaired: \($0.missing.counted("missing entry"))"
@@ -89,10 +78,10 @@ struct ConvergeReport {
       found.append("99 % of entries took \(outcome.rounds(late)) rounds, the goal is \(goal)")
     }
     if outcome.copiesPercent > Self.copiesPercentMax {
-      found.append("\(Self.hundredths(outcome.copiesPercent)) copies a node, the goal is 1.20")
+      found.append("\(DisplayUnit.hundredths.format(outcome.copiesPercent)) copies a node, the goal is 1.20")
     }
     if outcome.bytesPercent > Self.bytesPercentMax {
-      found.append("\(Self.hundredths(outcome.bytesPercent)) times the floor in bytes, the goal is 1.30")
+      found.append("\(DisplayUnit.hundredths.format(outcome.bytesPercent)) times the floor in bytes, the goal is 1.30")
     }
     return found
   }
@@ -108,10 +97,8 @@ struct ConvergeReport {
     guard let without = outcomes.first(where: { $0.plan == plan }).flatMap(Self.late), let with = Self.late(outcome),
       UInt64(with) > Self.lossFactorMax * UInt64(without)
     else { return [] }
-    return [
-      "99 % of entries took \(Self.milliseconds(with)) ms, the goal is twice the \(Self.milliseconds(without)) ms "
-        + "without loss"
-    ]
+    let (lossy, whole) = (DisplayUnit.usAsMs.format(with), DisplayUnit.usAsMs.format(without))
+    return ["99 % of entries took \(lossy) ms, the goal is twice the \(whole) ms without loss"]
   }
 
   private func missedRealGoals(_ outcome: ConvergenceOutcome) -> [String] {
@@ -123,240 +110,154 @@ struct ConvergeReport {
     ]
     return goals.compactMap { what, time, limit in
       guard let time, time > limit else { return nil }
-      return "\(what) was everywhere after \(Self.milliseconds(time)) ms, the goal is \(limit / 1_000)"
+      return "\(what) was everywhere after \(DisplayUnit.usAsMs.format(time)) ms, the goal is \(limit / 1_000)"
     }
   }
 
-  // MARK: For people
+  // MARK: Fields
 
-  static func hundredths(_ value: UInt64) -> String {
-    let rest = "\(value % 100)"
-    return "\(value / 100)." + (rest.count < 2 ? "0" : "") + rest
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.addGood()
+    fields.addFailures()
+    fields.add("seed", "seed", .text) { $0.seed }
+    fields.detail("command") { $0.command }
+    fields.detail("processor") { $0.machine.processor }
+    fields.detail("kernel") { $0.machine.kernel }
+    fields.list("repairs", "Anti-entropy between two nodes, from the first digest on", of: \.repairs, describeRepair)
+    fields.add("result", "result", .hash) { $0.resultHash.description }
+    fields.list("points", "Until every node has an entry", of: \.outcomes) { fields in
+      describeNetwork(&fields)
+      describeCosts(&fields)
+    }
+    var partition = Table("A partition") { $0["points"].items.filter { $0["partition_entries"].number != nil } }
+    partition.show("nodes", "nodes")
+    partition.show("partition_entries", "entries written during it")
+    partition.show("healed_p50_us", "everywhere after its end, p50", .usAsMs)
+    partition.show("healed_max_us", "max", .usAsMs)
+    fields.parts += [partition, processes]
   }
 
-  private static func milliseconds(_ value: UInt32?) -> String {
-    guard let value else { return "-" }
-    return "\(value / 1_000).\(value / 100 % 10)"
+  private static var processes: Table {
+    var table = Table("Processes on loopback, with synced disks") {
+      $0["points"].items.filter { $0["real"].integer == 1 }
+    }
+    table.show("nodes", "nodes")
+    for name in ["p50", "p99", "max"] { table.show("final_\(name)_us", "final \(name)", .usAsMs) }
+    table.derive("kB/s") { $0.ratio("node_bytes", "measured_ms") }
+    table.derive("frames/s") { $0.ratio("node_messages", "measured_ms", times: 1_000) }
+    table.show("duplicates", "duplicates")
+    table.derive("CPU, %") { $0.ratio("cpu_ms", "measured_ms", times: 100) }
+    table.show("load_hundredths", "load before", .hundredths)
+    table.note = "Bytes, frames and CPU count everything that all nodes do, checkpoints and failure detection included."
+    return table
   }
 
-  var lines: [String] {
-    outcomes.first?.plan.isReal == true ? realLines : simulatedLines
+  private static func describeRepair(_ fields: inout Fields<RepairMeasurement.Outcome>) {
+    fields.add("missing", "missing entries") { $0.missing }
+    fields.add("repaired_us", "repaired after", .usAsMs) { $0.repairedMicroseconds }
+    fields.add("bytes", "all bytes") { $0.bytes }
+    fields.add("payload_bytes", "payload") { $0.payloadBytes }
+    fields.add("frames", "frames") { $0.frames }
+    fields.add("equal_round_bytes", "a round between equals: bytes") { $0.equalBytes }
+    fields.add("equal_round_frames", "frames") { $0.equalFrames }
+    fields.table.note =
+      "Simulated: a trip of \(RepairMeasurement.latencyMicroseconds / 1_000) ms, links of unlimited bandwidth, no time "
+      + "for CPU or disk"
+    fields.table.charts = [
+      Chart(
+        picture: "repair", title: fields.table.note, kind: .logCurves, x: ["missing"], y: ["bytes", "payload_bytes"],
+        quantity: "bytes sent", scale: .logarithmic)
+    ]
   }
 
-  private var healingLines: [String] {
-    outcomes.flatMap { outcome -> [String] in
-      guard let healing = outcome.healing, let partition = outcome.plan.partition else { return [] }
-      let p50 = ConvergenceOutcome.quantile(healing.after, permille: 500)
-      return [
-        "",
-        "\(Self.name(of: outcome.plan)): halves apart for \(partition.lengthMicroseconds / 1_000) ms; of "
-          + "\(healing.entries.grouped) entries written meanwhile \(healing.early.grouped) were everywhere before its "
-          + "end,",
-        "the others \(Self.milliseconds(p50)) ms (p50), \(Self.milliseconds(healing.after.last)) ms (max) after it.",
-      ]
+  private static func describeNetwork(_ fields: inout Fields<ConvergenceOutcome>) {
+    fields.add("nodes", "nodes") { $0.plan.nodes }
+    fields.detail("members") { $0.plan.members }
+    fields.add("topology", "links", .text) { "\($0.plan.topology)" }
+    fields.add("fanout", "fanout") { $0.plan.gossip.fanout }
+    fields.add("loss_per_million", "loss", DisplayUnit(name: "%", divisor: 1e4, decimals: 2)) { $0.plan.lossPerMillion }
+    fields.add("latency_us", "trip", DisplayUnit(name: "ms", divisor: 1e3)) { $0.plan.latencyMicroseconds }
+    fields.detail("jitter_percent") { $0.plan.jitterPercent }
+    fields.add("rate", "rate") { $0.plan.rate }
+    fields.add("entries", "entries") { $0.plan.entries }
+    fields.detail("round_us") { $0.plan.gossip.roundMicroseconds }
+    fields.detail("push_us") { $0.plan.gossip.pushMicroseconds }
+    fields.detail("announce_us") { $0.plan.gossip.announceMicroseconds }
+    fields.detail("neighbours") { $0.neighboursMean }
+    fields.add("p50_us", "p50", .usAsMs) { ConvergenceOutcome.quantile($0.everywhere, permille: 500) }
+    fields.add("p99_us", "p99", .usAsMs) { late($0) }
+    fields.add("max_us", "max", .usAsMs) { $0.everywhere.last }
+    fields.add("p99_rounds", "rounds") { late($0).map($0.rounds) }
+    let sweeps: [(String, String, Chart.Kind)] = [
+      ("nodes", "Number of nodes", .logCurves), ("fanout", "Fanout", .curves),
+      ("latency_us", "Latency of a link", .curves),
+      ("rate", "Entries a second", .logCurves), ("topology", "Topology", .bars),
+    ]
+    fields.table.charts = sweeps.map { key, title, kind in
+      Chart(
+        picture: "sweeps", title: title, kind: kind, x: [key], y: ["p50_us", "p99_us", "max_us"],
+        quantity: "time until all have it", scale: kind == .bars ? .logarithmic : .linear, isSweep: true)
     }
   }
 
-  private var realLines: [String] {
-    var table = TextTable([
-      ("nodes", .right), ("fanout", .right), ("rate", .right), ("p50 ms", .right), ("p99 ms", .right),
-      ("max ms", .right), ("final p50", .right), ("final p99", .right), ("missing", .right), ("kB/s", .right),
-      ("frames/s", .right), ("again", .right), ("CPU %", .right), ("load", .right),
-    ])
-    for outcome in outcomes {
-      guard let real = outcome.real else { continue }
-      let all = outcome.everywhere
-      let time = max(1, real.measuredMilliseconds)
-      table.add([
-        "\(outcome.plan.nodes)", "\(outcome.plan.gossip.fanout)", outcome.plan.rate.grouped,
-        Self.milliseconds(ConvergenceOutcome.quantile(all, permille: 500)),
-        Self.milliseconds(ConvergenceOutcome.quantile(all, permille: 990)), Self.milliseconds(all.last),
-        Self.milliseconds(ConvergenceOutcome.quantile(real.finalEverywhere, permille: 500)),
-        Self.milliseconds(ConvergenceOutcome.quantile(real.finalEverywhere, permille: 990)),
-        outcome.missing.grouped, (real.bytes / time).grouped, (real.messages * 1_000 / time).grouped,
-        real.duplicates.grouped, "\(real.cpuMilliseconds * 100 / time)", Self.hundredths(real.loadHundredths),
-      ])
+  /// Processes do not count their frames by kind, so their costs include everything that they send.
+  private static func describeCosts(_ fields: inout Fields<ConvergenceOutcome>) {
+    func copies(_ plan: ConvergencePlan) -> UInt64 { UInt64(max(1, plan.entries * (plan.nodes - 1))) }
+    func simulated(_ key: String, value: @escaping (ConvergenceOutcome) -> UInt64) {
+      fields.detail(key) { $0.plan.isReal ? nil : value($0) }
     }
-    guard let plan = outcomes.first?.plan else { return [] }
-    let head = [
-      "Until every node has an entry, and until it is final everywhere: processes on loopback, synced disks,",
-      "\(plan.entries.grouped) entries of about \(plan.batchBytes) bytes a point, seed \(seed).",
-      "kB/s, frames/s, CPU: of all nodes together, everything that they do. again: batches that came twice.",
-      "load: of this machine (\(machine.processors) processors), the minute before; what else it does counts.", "",
-    ]
-    return head + table.lines + healingLines + ["", "result \(resultHash)"]
-  }
-
-  private var simulatedLines: [String] {
-    var table = TextTable([
-      ("nodes", .right), ("topology", .left), ("fanout", .right), ("loss %", .right), ("trip ms", .right),
-      ("rate", .right), ("p50 ms", .right), ("p99 ms", .right), ("max ms", .right), ("rounds p99", .right),
-      ("copies", .right), ("bytes", .right), ("+digests", .right), ("frames", .right), ("missing", .right),
-    ])
-    for outcome in outcomes {
-      let plan = outcome.plan
-      let all = outcome.everywhere
-      let late = ConvergenceOutcome.quantile(all, permille: 990)
-      table.add([
-        plan.nodes.grouped, "\(plan.topology)", "\(plan.gossip.fanout)", Self.percent(plan.lossPerMillion),
-        "\(plan.latencyMicroseconds / 1_000)", plan.rate.grouped,
-        Self.milliseconds(ConvergenceOutcome.quantile(all, permille: 500)), Self.milliseconds(late),
-        Self.milliseconds(all.last), late.map { "\(outcome.rounds($0))" } ?? "-",
-        Self.hundredths(outcome.copiesPercent), Self.hundredths(outcome.bytesPercent),
-        Self.hundredths(outcome.allBytesPercent),
-        "\(outcome.messagesPerEntryTenths / 10).\(outcome.messagesPerEntryTenths % 10)", outcome.missing.grouped,
-      ])
+    fields.add("copies_percent", "copies", .hundredths) { point -> UInt64 in
+      point.real.map { 100 + $0.duplicates * 100 / copies(point.plan) } ?? point.copiesPercent
     }
-    guard let plan = outcomes.first?.plan else { return [] }
-    let head = [
-      "Until everybody has an entry; simulated, \(plan.entries.grouped) entries of about \(plan.batchBytes) bytes a "
-        + "point, \(plan.members) members at most, rounds of \(plan.gossip.roundMicroseconds / 1_000) ms, "
-        + "seed \(seed).",
-      "copies: payloads a node got of an entry. bytes: of the floor of one copy a node; +digests: with the rounds'.",
-      "frames: for spreading an entry, digests left out.", "",
-    ]
-    return head + table.lines + healingLines + repairLines + ["", "result \(resultHash)"]
-  }
-
-  /// What its times leave out.
-  static let repairTerms =
-    "Simulated: a trip of \(RepairMeasurement.latencyMicroseconds / 1_000) ms, links of unlimited bandwidth, no time "
-    + "for CPU or disk"
-
-  private var repairLines: [String] {
-    guard let first = repairs.first else { return [] }
-    var table = TextTable([
-      ("missing", .right), ("repaired after ms", .right), ("bytes", .right), ("payload", .right), ("frames", .right),
-    ])
-    for repair in repairs {
-      table.add([
-        repair.missing.grouped, repair.repairedMicroseconds.map { Self.milliseconds(UInt32(clamping: $0)) } ?? "never",
-        repair.bytes.grouped, repair.payloadBytes.grouped, repair.frames.grouped,
-      ])
+    fields.add("bytes_percent", "bytes", .hundredths) { $0.plan.isReal ? nil : $0.bytesPercent }
+    fields.add("all_bytes_percent", "+digests", .hundredths) { point -> UInt64 in
+      let floor = copies(point.plan) * UInt64(point.plan.batchBytes)
+      return point.real.map { $0.bytes * 100 / floor } ?? point.allBytesPercent
     }
-    return [
-      "",
-      "Anti-entropy between two nodes, from the first digest on; a round between equals costs "
-        + "\(first.equalBytes) bytes in \(first.equalFrames) frames.",
-      Self.repairTerms + ".", "",
-    ] + table.lines
-  }
-
-  // MARK: For programs
-
-  private static let columns = [
-    "nodes", "members", "topology", "fanout", "loss_per_million", "latency_us", "jitter_percent", "rate", "entries",
-    "round_us", "push_us", "announce_us", "neighbours", "p50_us", "p99_us", "max_us", "p99_rounds", "copies_percent",
-    "bytes_percent", "all_bytes_percent", "frames_per_entry_tenths", "messages", "announcements", "requests", "prunes",
-    "payload_bytes", "spread_bytes", "round_bytes", "warm_up_copies", "missing", "result",
-    "partition_entries", "healed_p50_us", "healed_max_us", "real", "final_p50_us", "final_p99_us", "final_max_us",
-    "node_bytes", "node_messages", "duplicates", "cpu_ms", "measured_ms", "load_hundredths",
-  ]
-
-  /// Of the columns of a simulation's costs, those that real nodes do not tell are empty.
-  private func realCells(_ outcome: ConvergenceOutcome) -> [String] {
-    func text(_ value: UInt32?) -> String { value.map { "\($0)" } ?? "" }
-    let healing = outcome.healing
-    let partition = [
-      healing.map { "\($0.entries)" } ?? "",
-      text(healing.flatMap { ConvergenceOutcome.quantile($0.after, permille: 500) }), text(healing?.after.last),
-      outcome.plan.isReal ? "1" : "0",
-    ]
-    guard let real = outcome.real else { return partition + [String](repeating: "", count: 9) }
-    let final = real.finalEverywhere
-    return partition + [
-      text(ConvergenceOutcome.quantile(final, permille: 500)), text(ConvergenceOutcome.quantile(final, permille: 990)),
-      text(final.last), "\(real.bytes)", "\(real.messages)", "\(real.duplicates)", "\(real.cpuMilliseconds)",
-      "\(real.measuredMilliseconds)", "\(real.loadHundredths)",
-    ]
-  }
-
-  /// Copies a node, bytes by their floor and frames an entry, as of a simulation, but for this: everything that nodes
-  /// say counts, and batches of checkpoints do, too.
-  private func realCosts(_ outcome: ConvergenceOutcome) -> [String] {
-    let copies = UInt64(outcome.plan.entries * max(1, outcome.plan.nodes - 1))
-    guard let real = outcome.real, copies > 0 else { return ["", "", "", ""] }
-    return [
-      "\(100 + real.duplicates * 100 / copies)", "",
-      "\(real.bytes * 100 / (copies * UInt64(max(1, outcome.plan.batchBytes))))",
-      "\(real.messages * 10 / UInt64(outcome.plan.entries))",
-    ]
-  }
-
-  private func cells(_ outcome: ConvergenceOutcome) -> [String] {
-    let plan = outcome.plan
-    let all = outcome.everywhere
-    let late = ConvergenceOutcome.quantile(all, permille: 990)
-    func text(_ value: UInt32?) -> String { value.map { "\($0)" } ?? "" }
-    let traffic = outcome.traffic
-    let network = [
-      "\(plan.nodes)", "\(plan.members)", "\(plan.topology)", "\(plan.gossip.fanout)", "\(plan.lossPerMillion)",
-      "\(plan.latencyMicroseconds)", "\(plan.jitterPercent)", "\(plan.rate)", "\(plan.entries)",
-      "\(plan.gossip.roundMicroseconds)", "\(plan.gossip.pushMicroseconds)", "\(plan.gossip.announceMicroseconds)",
-      "\(outcome.neighboursMean)",
-    ]
-    let times = [
-      text(ConvergenceOutcome.quantile(all, permille: 500)), text(late), text(all.last),
-      late.map { "\(outcome.rounds($0))" } ?? "",
-    ]
-    guard !plan.isReal else {
-      let costs = [String](repeating: "", count: 8) + ["\(outcome.missing)", outcome.resultHash.description]
-      return network + times + realCosts(outcome) + costs + realCells(outcome)
+    fields.add("frames_per_entry_tenths", "frames", .tenths) { point -> UInt64 in
+      point.real.map { $0.messages * 10 / UInt64(point.plan.entries) } ?? point.messagesPerEntryTenths
     }
-    let costs = [
-      "\(outcome.copiesPercent)", "\(outcome.bytesPercent)", "\(outcome.allBytesPercent)",
-      "\(outcome.messagesPerEntryTenths)", "\(traffic.messages)", "\(traffic.announcements)", "\(traffic.requests)",
-      "\(traffic.prunes)", "\(outcome.payloadBytes)", "\(traffic.batchBytes + traffic.controlBytes)",
-      "\(traffic.roundBytes)", "\(outcome.warmUpCopies)", "\(outcome.missing)", outcome.resultHash.description,
+    simulated("messages") { $0.traffic.messages }
+    simulated("announcements") { $0.traffic.announcements }
+    simulated("requests") { $0.traffic.requests }
+    simulated("prunes") { $0.traffic.prunes }
+    simulated("payload_bytes") { $0.payloadBytes }
+    simulated("spread_bytes") { $0.traffic.batchBytes + $0.traffic.controlBytes }
+    simulated("round_bytes") { $0.traffic.roundBytes }
+    simulated("warm_up_copies") { $0.warmUpCopies }
+    fields.add("missing", "missing") { $0.missing }
+    fields.detail("result") { $0.resultHash.description }
+    fields.detail("partition_entries") { $0.healing?.entries }
+    fields.detail("healed_p50_us") { ConvergenceOutcome.quantile($0.healing?.after ?? [], permille: 500) }
+    fields.detail("healed_max_us") { $0.healing?.after.last }
+    fields.detail("real") { $0.plan.isReal ? 1 : 0 }
+    for (name, permille) in [("p50", 500), ("p99", 990), ("max", 1_000)] {
+      fields.detail("final_\(name)_us") {
+        ConvergenceOutcome.quantile($0.real?.finalEverywhere ?? [], permille: permille)
+      }
+    }
+    fields.detail("node_bytes") { $0.real?.bytes }
+    fields.detail("node_messages") { $0.real?.messages }
+    fields.detail("duplicates") { $0.real?.duplicates }
+    fields.detail("cpu_ms") { $0.real?.cpuMilliseconds }
+    fields.detail("measured_ms") { $0.real?.measuredMilliseconds }
+    fields.detail("load_hundredths") { $0.real?.loadHundredths }
+    fields.table.note =
+      "rounds: gossip rounds until 99 % of entries are everywhere. copies: payloads that a node gets of one entry. "
+      + "bytes: as a multiple of the floor, which is one copy for each node; +digests: with those of the rounds. "
+      + "frames: for spreading one entry, without digests."
+    fields.table.charts += [
+      Chart(
+        picture: "sweeps", title: "Copies and fanout", kind: .curves, x: ["fanout"], y: ["copies_percent"],
+        quantity: "copies of a payload a node", isSweep: true),
+      Chart(
+        picture: "floor", title: "1 is the floor: each node but the author gets each payload once",
+        x: ["nodes", "loss_per_million"], y: ["copies_percent", "bytes_percent", "all_bytes_percent"],
+        quantity: "times the floor"),
     ]
-    return network + times + costs + realCells(outcome)
   }
 
-  var json: JSONLine {
-    var line = JSONLine()
-    line.add("good", failures.isEmpty)
-    line.add("failures", failures)
-    line.add("seed", seed)
-    line.add("command", command)
-    line.add("processor", machine.processor)
-    line.add("kernel", machine.kernel)
-    line.add(
-      "repairs",
-      repairs.map { repair -> JSONLine in
-        var item = JSONLine()
-        item.add("missing", repair.missing)
-        if let time = repair.repairedMicroseconds {
-          item.add("repaired_us", time)
-        } else {
-          item.addNull("repaired_us")
-        }
-        item.add("bytes", repair.bytes)
-        item.add("payload_bytes", repair.payloadBytes)
-        item.add("frames", repair.frames)
-        item.add("equal_round_bytes", repair.equalBytes)
-        item.add("equal_round_frames", repair.equalFrames)
-        return item
-      })
-    line.add("result", resultHash.description)
-    line.add(
-      "points",
-      outcomes.map { outcome -> JSONLine in
-        var point = JSONLine()
-        for (name, cell) in zip(Self.columns, cells(outcome)) {
-          if cell.isEmpty {
-            point.addNull(name)
-          } else if let number = Int64(cell) {
-            point.add(name, number)
-          } else {
-            point.add(name, cell)
-          }
-        }
-        return point
-      })
-    return line
-  }
-
-  func svg() -> String {
+  var ownPicture: String? {
     let isReal = outcomes.first?.plan.isReal == true
     let load = outcomes.compactMap { $0.real?.loadHundredths }.max() ?? 0
     var plot = ConvergencePlot(
@@ -365,7 +266,8 @@ struct ConvergeReport {
       footer: [
         command, "seed \(seed)",
         "rialto \(Rialto.configuration.version), "
-          + (isReal ? "real time, load before it \(Self.hundredths(load)); on " : "simulated time; computed on ")
+          + (isReal
+            ? "real time, load before it \(DisplayUnit.hundredths.format(load)); on " : "simulated time; computed on ")
           + "\(machine.processor), \(machine.processors) processors, \(machine.kernel)",
         "result \(resultHash)",
       ], outcomes: outcomes.map { (Self.name(of: $0.plan), $0) })

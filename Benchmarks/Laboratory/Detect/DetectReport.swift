@@ -1,8 +1,9 @@
-import Commands
+import Load
 import RialtoClient
+import Workloads
 
-/// What `bench detect` found out.
-struct DetectReport: Sendable {
+/// The result of `bench detect`.
+struct DetectReport: BenchReport, Sendable {
   struct Round: Sendable {
     var victim: String
     /// From the fault until the first node suspected it, or gave it up.
@@ -10,12 +11,10 @@ struct DetectReport: Sendable {
     var givenUpMicroseconds: UInt64?
     /// Until the last of the others was in a view without it; nil if not all are.
     var knownMicroseconds: UInt64?
-    /// Of the view without it.
+    /// The first view without it.
     var view: UInt64 = 0
     /// Origins besides it that a view left out.
     var alsoRemoved: Set<UInt32> = []
-
-    init(victim: String) { self.victim = victim }
 
     /// Takes what all others have seen of the victim since the fault.
     /// - Parameter nodes: how many others there are.
@@ -51,10 +50,7 @@ struct DetectReport: Sendable {
     }
   }
 
-  static let noticedGoalMilliseconds: UInt64 = 1_500
-  static let knownGoalMilliseconds: UInt64 = 2_000
-
-  let plan: DetectPlan
+  let plan: BenchCommand.Detect
   var rounds: [Round] = []
   var roundsSealed = 0
   var overloadThreads = 0
@@ -63,7 +59,7 @@ struct DetectReport: Sendable {
   /// Nodes that did not answer after the overload.
   var unanswered = 0
 
-  init(plan: DetectPlan) { self.plan = plan }
+  var workload: Workload { .idle }
 
   private func milliseconds(_ part: (Round) -> UInt64?) -> [UInt64] { rounds.compactMap(part).map { $0 / 1_000 } }
   private var noticed: [UInt64] { milliseconds(\.noticedMicroseconds) }
@@ -73,12 +69,11 @@ struct DetectReport: Sendable {
   var goals: [BenchGoal] {
     if rounds.isEmpty { return [] }
     return [
-      BenchGoal(name: "noticed_ms_median", limit: Self.noticedGoalMilliseconds, value: noticed.median),
-      BenchGoal(name: "known_ms_median", limit: Self.knownGoalMilliseconds, value: known.median),
+      BenchGoal(name: "noticed_ms_median", limit: 1_500, value: noticed.median),
+      BenchGoal(name: "known_ms_median", limit: 2_000, value: known.median),
     ]
   }
 
-  /// What must hold and does not.
   var failures: [String] {
     var found: [String] = []
     for (index, round) in rounds.enumerated() where round.knownMicroseconds == nil {
@@ -94,69 +89,44 @@ struct DetectReport: Sendable {
     return found
   }
 
-  var lines: [String] {
-    var table = TextTable([
-      ("round", .left), ("victim", .left), ("noticed ms", .right), ("given up ms", .right), ("known to all ms", .right),
-    ])
-    func cell(_ value: UInt64?) -> String { value.map { ($0 / 1_000).grouped } ?? "never" }
-    for (index, round) in rounds.enumerated() {
-      table.add([
-        "\(index + 1)", round.victim, cell(round.noticedMicroseconds), cell(round.givenUpMicroseconds),
-        cell(round.knownMicroseconds),
-      ])
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.add("nodes", "nodes") { $0.plan.nodes }
+    fields.add("fault", "fault", .text) { $0.plan.fault.rawValue }
+    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.list("rounds", "Time since the fault", of: \.rounds) { fields in
+      fields.table.show("#", "round")
+      fields.add("victim", "victim", .text) { $0.victim }
+      fields.add("noticed_ms", "noticed", .ms, help: "the first node suspects it or gives it up") {
+        $0.noticedMicroseconds.map { $0 / 1_000 }
+      }
+      fields.add("given_up_ms", "given up", .ms, help: "the first node gives it up") {
+        $0.givenUpMicroseconds.map { $0 / 1_000 }
+      }
+      fields.add("known_ms", "known to all", .ms, help: "the last node enters a view without it") {
+        $0.knownMicroseconds.map { $0 / 1_000 }
+      }
+      fields.detail("view") { $0.view }
+      fields.table.charts = [
+        Chart(
+          picture: "members", title: "A member fails: until it is noticed, given up, and removed everywhere",
+          x: ["#", "victim"], y: ["noticed_ms", "given_up_ms", "known_ms"], quantity: "time")
+      ]
     }
-    var lines: [String] = []
-    if !rounds.isEmpty {
-      table.add(["median", "", noticed.median.grouped, givenUp.median.grouped, known.median.grouped])
-      table.add([
-        "max", "", (noticed.max() ?? 0).grouped, (givenUp.max() ?? 0).grouped, (known.max() ?? 0).grouped,
-      ])
-      lines = table.lines
-      lines.append(
-        "\(plan.nodes) nodes, \(plan.fault.rawValue), seed \(plan.seed); living members sealed: \(roundsSealed)")
+    func summary(_ key: String, _ label: String, value: @escaping (Self) -> UInt64) {
+      fields.add(key, label, .ms, isOptional: true) { $0.rounds.isEmpty ? nil : value($0) }
     }
-    if let overloadSealed {
-      lines.append(
-        "overload: \(overloadThreads) threads for \(plan.overloadSeconds) s; suspicions \(overloadSuspicions), living "
-          + "members sealed: \(overloadSealed)")
-    }
-    return lines + goals.map(\.text)
-  }
-
-  var json: JSONLine {
-    var line = JSONLine()
-    line.add("nodes", plan.nodes)
-    line.add("fault", plan.fault.rawValue)
-    line.add("seed", plan.seed)
-    line.add("rounds", rounds.map(json))
-    if !rounds.isEmpty {
-      line.add("noticed_ms_median", noticed.median)
-      line.add("noticed_ms_max", noticed.max() ?? 0)
-      line.add("given_up_ms_median", givenUp.median)
-      line.add("known_ms_median", known.median)
-      line.add("known_ms_max", known.max() ?? 0)
-    }
-    line.add("rounds_sealed", roundsSealed)
-    line.add("overload_seconds", plan.overloadSeconds)
-    line.add("overload_threads", overloadThreads)
-    if let overloadSealed { line.add("overload_sealed", overloadSealed) } else { line.addNull("overload_sealed") }
-    line.add("overload_suspicions", overloadSuspicions)
-    line.add("goals", goals.map(\.json))
-    line.add("failures", failures)
-    line.add("good", failures.isEmpty)
-    return line
-  }
-
-  private func json(_ round: Round) -> JSONLine {
-    var line = JSONLine()
-    line.add("victim", round.victim)
-    for (key, value) in [
-      ("noticed_ms", round.noticedMicroseconds), ("given_up_ms", round.givenUpMicroseconds),
-      ("known_ms", round.knownMicroseconds),
-    ] {
-      if let value { line.add(key, value / 1_000) } else { line.addNull(key) }
-    }
-    line.add("view", round.view)
-    return line
+    summary("noticed_ms_median", "noticed, median") { $0.noticed.median }
+    summary("noticed_ms_max", "noticed, max") { $0.noticed.max() ?? 0 }
+    summary("given_up_ms_median", "given up, median") { $0.givenUp.median }
+    summary("known_ms_median", "known to all, median") { $0.known.median }
+    summary("known_ms_max", "known to all, max") { $0.known.max() ?? 0 }
+    fields.add("rounds_sealed", "living members sealed in the rounds") { $0.roundsSealed }
+    fields.add("overload_seconds", "seconds of overload") { $0.plan.overload }
+    fields.add("overload_threads", "busy threads") { $0.overloadThreads }
+    fields.add("overload_sealed", "living members sealed under overload") { $0.overloadSealed }
+    fields.add("overload_suspicions", "suspicions under overload (harmless)") { $0.overloadSuspicions }
+    fields.addGoals()
+    fields.addFailures()
+    fields.addGood()
   }
 }

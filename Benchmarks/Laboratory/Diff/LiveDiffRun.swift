@@ -1,6 +1,7 @@
 import Commands
 import Foundation
 import Inspect
+import Load
 import OrderBook
 import Primitives
 import RialtoClient
@@ -12,7 +13,7 @@ struct LiveDiffPlan: Hashable, Sendable {
   var seed: UInt64
 }
 
-/// Damages nodes that run and trade, each kind in a cluster of its own, and looks what becomes of it.
+/// Damages trading nodes, each kind in a cluster of its own, and checks that they find and heal it.
 struct LiveDiffRun {
   /// Orders a second to all nodes together, all the while.
   static let rate = 300
@@ -28,7 +29,7 @@ struct LiveDiffRun {
   static let keepMilliseconds: UInt64 = 60_000
   /// Comparisons that may name something else before that is wrong.
   static let comparisonsMax = 3
-  /// Seeds that are tried: damage of an order that has left the book since is none. Only what is read back decides.
+  /// Injections to try. Damage has no effect if its order has left the book, which only reading it back shows.
   static let injectionsMax = 5
 
   let plan: LiveDiffPlan
@@ -63,10 +64,9 @@ private struct LiveDiffKind {
 
   func run() async throws -> LiveDiffReport.Row {
     var row = LiveDiffReport.Row(kind: kind)
-    try await areMembers()
+    try await watch.waitForMembers()
+    let record = try await cluster.instrument()
     let clients = try await cluster.connectAll(account: BenchCluster.account)
-    let record = try await Instruments.findOrDefine(
-      try Instruments.standard(parseSymbol(Instruments.defaultSymbol)), at: clients)
     try await rest(record.dot, clients)
     for client in clients { await client.close() }
     var generator = SeededGenerator(seed: plan.seed &+ kind.number)
@@ -75,17 +75,10 @@ private struct LiveDiffKind {
       let run = try await run(victim, record.dot, &generator)
       row.runs.append(run)
       Output.note("\(kind.name), run \(number) of \(plan.runs): \(run.text)")
-      if !run.mayGoOn { break }
+      if !run.canContinue { break }
     }
     row.tablesBehind = await watch.tablesBehind
     return row
-  }
-
-  private func areMembers() async throws {
-    let names = cluster.names
-    try await BenchCluster.wait(for: "all \(names.count) nodes members of one view, linked to each other") {
-      try await watch.areMembers(names)
-    }
   }
 
   /// Orders far from where others trade.
@@ -109,46 +102,33 @@ private struct LiveDiffKind {
 
   private func run(_ victim: String, _ instrument: Dot, _ generator: inout SeededGenerator) async throws -> Run {
     let others = cluster.names.filter { $0 != victim }
-    // Apart, as only the victim may refuse an order.
+    // Two loads, because only the victim may refuse orders.
     let (load, ownLoad) = (SteadyLoad(), SteadyLoad())
     try await load.start(
-      cluster, others, instrument, LiveDiffRun.rate * others.count / cluster.names.count, seed: generator.next())
+      others.map(cluster.address), instrument, LiveDiffRun.rate * others.count / cluster.names.count,
+      seed: generator.next())
     try await ownLoad.start(
-      cluster, [victim], instrument, LiveDiffRun.rate / cluster.names.count, seed: generator.next())
+      [cluster.address(victim)], instrument, LiveDiffRun.rate / cluster.names.count, seed: generator.next())
     var run = Run(kind: kind, victim: victim)
     do {
       try await Task.sleep(for: .milliseconds(LiveDiffRun.settleMilliseconds))
       try await measure(&run, others, load, &generator)
     } catch {
-      await ownLoad.abandon()
-      await load.abandon()
+      await ownLoad.stop(waits: false)
+      await load.stop(waits: false)
       throw error
     }
-    await ownLoad.abandon()
+    await ownLoad.stop(waits: false)
     await load.stop()
     let counts = load.counts
     if counts.unanswered > 0 {
       run.wrong.append("other nodes refused or did not answer \(counts.unanswered) of \(counts.orders) orders")
     }
-    if run.mayGoOn { await agree(&run) }
+    guard run.canContinue else { return run }
+    let disagreement = try await watch.disagreement { $0.serves }
+    run.wrong += disagreement
+    run.canContinue = disagreement.isEmpty
     return run
-  }
-
-  /// Nobody trades: all must come to hold the same, and all of it final.
-  private func agree(_ run: inout Run) async {
-    let names = cluster.names
-    do {
-      try await BenchCluster.wait(for: "the same book everywhere, all of it final") {
-        let found = try await watch.statuses(names)
-        guard found.count == names.count, let first = found.first?.status else { return false }
-        return found.allSatisfy { _, status in
-          status.serves && status.tentative == 0 && status.vector == first.vector && status.bookHash == first.bookHash
-        }
-      }
-    } catch {
-      run.wrong.append("\(error)")
-      run.mayGoOn = false
-    }
   }
 
   private func measure(
@@ -157,19 +137,19 @@ private struct LiveDiffKind {
     let known = try await newestFindings()
     run.origin = try await watch.status(run.victim)?.origin
     let logEnd = logText(run.victim).utf8.count
-    let start = BenchCluster.wallMicroseconds()
+    let start = Timing.wallMicroseconds()
     for _ in 0..<LiveDiffRun.injectionsMax where run.finding == nil {
       run.seed = generator.next() % 1_000_000 + 1
       run.injections += 1
-      // What is to be seen by others has to be there when they look.
+      // Pause healing, so that the damage is still there when `diff` looks.
       if kind.staysForAWhile { try await pause(run.victim, LiveDiffRun.keepMilliseconds) }
-      run.start = BenchCluster.wallMicroseconds()
+      run.start = Timing.wallMicroseconds()
       guard let done = try await inject(run.victim, run.seed) else { continue }
       run.done = done
       var isThere = true
       if kind.staysForAWhile {
         isThere = try await compareDamaged(&run, others, logEnd)
-        run.start = BenchCluster.wallMicroseconds()
+        run.start = Timing.wallMicroseconds()
         try await pause(run.victim, 0)
       }
       guard isThere else { continue }
@@ -177,7 +157,7 @@ private struct LiveDiffKind {
         // The order may have left the book after the others looked.
         if try await isWithoutEffect(run, logEnd) { continue }
         run.wrong.append("nobody found it in \(LiveDiffRun.patienceSeconds) s")
-        run.mayGoOn = false
+        run.canContinue = false
         return
       }
       run.finder = node
@@ -195,11 +175,11 @@ private struct LiveDiffKind {
     run.truth = truth(run, logEnd)
     try await awaitHealth(&run, run.finder, finding.number)
     run.pauseMilliseconds = load.worst(since: start).accepted / 1_000
-    guard run.mayGoOn else { return }
+    guard run.canContinue else { return }
     try await compare(&run, others)
   }
 
-  /// What the node did in fact, where the injection could only say what it would do.
+  /// Reads the node's log too, since some injections take effect later.
   private func truth(_ run: Run, _ logEnd: Int) -> LiveDiffTruth {
     let told = String(decoding: logText(run.victim).utf8.dropFirst(logEnd), as: UTF8.self)
     return LiveDiffTruth(
@@ -233,7 +213,7 @@ private struct LiveDiffKind {
     var differences = 0
     let deadline = ContinuousClock.now + .seconds(LiveDiffRun.patienceSeconds)
     while ContinuousClock.now < deadline {
-      // Of a fill that is left out the node itself says so when it happens, and the checkpoint after it shows it.
+      // The node logs a skipped fill when it happens, and the next checkpoint shows it.
       let truth = truth(run, logEnd)
       if truth.isKnown {
         let report = try await report([run.victim, others[0]], isDeep: kind.isOfStoredLog)
@@ -283,7 +263,7 @@ private struct LiveDiffKind {
     return newest
   }
 
-  /// Waits for the first finding, at the victim or, of what only others can see, at another one.
+  /// Waits for the first finding, at the victim, or at another node if only others can see the damage.
   private func awaitFinding(
     _ run: inout Run, _ others: [String], _ known: [String: UInt64]
   ) async throws -> (node: String, finding: NodeFinding)? {
@@ -299,7 +279,7 @@ private struct LiveDiffKind {
     return nil
   }
 
-  /// Waits until the victim serves again, proven equal; of one that was expelled, until it is a member again.
+  /// Waits until the victim serves again, proven equal. An expelled victim must be a member again.
   private func awaitHealth(_ run: inout Run, _ node: String, _ number: UInt64) async throws {
     let deadline = ContinuousClock.now + .seconds(LiveDiffRun.patienceSeconds)
     let names = cluster.names
@@ -312,11 +292,11 @@ private struct LiveDiffKind {
           // Under another name: it has been expelled.
           let origin = try await watch.status(run.victim)?.origin
           let isMember = try await watch.areMembers(names)
-          run.healedMilliseconds = (BenchCluster.wallMicroseconds() - run.start) / 1_000
+          run.healedMilliseconds = (Timing.wallMicroseconds() - run.start) / 1_000
           isHealed = isMember && origin != nil && origin != run.origin
         } else {
           run.healedMilliseconds = max(finding.changedAt, run.start / 1_000) - run.start / 1_000
-          // Of neighbours in several logs there are several findings, and one may be repaired before the next is made.
+          // Damage in several logs yields several findings, and one may be repaired before the next appears.
           let all = await findings(node) ?? []
           isHealed =
             finding.state == "repaired" && all.allSatisfy { !["noticed", "rebuilding"].contains($0.state) }
@@ -326,23 +306,22 @@ private struct LiveDiffKind {
       }
       for (name, status) in try await watch.statuses(names) where name != run.victim && !status.serves {
         run.wrong.append("\(name) stopped serving: it is \(status.health)")
-        run.mayGoOn = false
+        run.canContinue = false
         return
       }
       try await Task.sleep(for: .milliseconds(LiveDiffRun.pollMilliseconds))
     }
     run.wrong.append("not healed after \(LiveDiffRun.patienceSeconds) s: \(run.finding?.text ?? "")")
-    run.mayGoOn = false
+    run.canContinue = false
   }
 
-  // MARK: What is told of it
+  // MARK: Comparisons
 
   private func report(_ pair: [String], isDeep: Bool = false) async throws -> DiffReport {
     var sources: [NodeSource] = []
     for name in pair {
-      guard let process = cluster.process(name), let address = Address(process.address) else { continue }
-      sources.append(
-        NodeSource(client: try await cluster.connect(name, account: BenchCluster.account), address: address))
+      let client = try await cluster.connect(name, account: BenchCluster.account)
+      sources.append(NodeSource(client: client, address: try cluster.address(name)))
     }
     let report = try await Comparison(sources[0], sources[1], isDeep: isDeep).report()
     for source in sources { await source.client.close() }
@@ -350,10 +329,9 @@ private struct LiveDiffKind {
   }
 
   private func compare(_ run: inout Run, _ others: [String]) async throws {
-    try await areMembers()
+    try await watch.waitForMembers()
     let report = try await report(
       kind.like == .equivocate && others.count > 1 ? [others[0], others[1]] : [run.victim, others[0]])
-    run.diffMilliseconds = UInt64(max(0, report.milliseconds))
     if report.divergence.verdict != .equal {
       let cause = report.divergence.cause?.rawValue ?? "no cause"
       run.wrong.append(
@@ -364,7 +342,7 @@ private struct LiveDiffKind {
   }
 }
 
-/// What `bench diff --live` does to a node: each kind of `rialto cluster corrupt`, and runs of neighbours.
+/// The damage that `bench diff --live` injects: each kind of `rialto cluster corrupt`, and runs of neighbours.
 struct LiveDamage: Hashable, Sendable, CaseIterable {
   let kind: CorruptionKind
   var run: Int?
@@ -398,6 +376,6 @@ struct LiveDamage: Hashable, Sendable, CaseIterable {
     if case .neighbours = kind { false } else { like != .equivocate }
   }
 
-  /// Of the file; only hashes that are worked out anew show it.
+  /// Damage to the file, which only recomputed hashes show.
   fileprivate var isOfStoredLog: Bool { kind.ofNeighbours != nil }
 }

@@ -5,7 +5,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// What a damage was, as far as can be told from what was said when it was done.
+/// The injected damage, as far as the node's answer and its log describe it.
 struct LiveDiffTruth {
   private let kind: Corruption
   private let isPlaceKnown: Bool
@@ -34,7 +34,7 @@ struct LiveDiffTruth {
     let text = kind == .skipFill || kind == .equivocate ? log : done
     switch kind {
     case .bitflipBook:
-      // Of a sum the level is all that can be named.
+      // For a sum, only the level can be named.
       let isSum = text.contains("sum of the level")
       if let match = text.firstMatch(of: #/order (\d+-\d+)/#) { flipped = String(match.1) }
       if !isSum, let flipped { dots = [flipped] }
@@ -59,7 +59,7 @@ struct LiveDiffTruth {
     }
   }
 
-  /// What of a finding, or of what `diff` tells, is not what was done; nil if all is.
+  /// Describes how the finding, or `diff`, differs from the injected damage; nil if both match.
   func disagreement(with finding: NodeFinding?, _ report: DiffReport, victim: String) -> String? {
     guard let finding else { return "there is no finding" }
     guard isKnown else { return "what was done is not known: \(kind.name)" }
@@ -78,7 +78,7 @@ struct LiveDiffTruth {
     return isRightPlace(finding, report, victim) ? nil : "another place than \(place): \(finding.text)"
   }
 
-  /// What of a comparison is not what was done, while the damage is there; nil if all is.
+  /// Describes how a comparison differs from the damage while that is there; nil if it matches.
   func disagreement(during report: DiffReport, victim: String) -> String? {
     let found = report.divergence
     guard found.verdict == .divergent else { return "while it was there, diff says \(found.verdict.rawValue)" }

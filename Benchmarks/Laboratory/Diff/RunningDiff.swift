@@ -69,11 +69,8 @@ struct RunningDiff {
       for node in nodes {
         // It reads its newest snapshot and what comes after it.
         try await node.cluster.start(node.name)
-        guard let address = node.cluster.process(node.name).flatMap({ Address($0.address) }) else {
-          throw CommandError("\(node.name) does not listen")
-        }
         let client = try await node.cluster.connect(node.name, account: BenchCluster.account)
-        sources.append(NodeSource(client: client, address: address))
+        sources.append(NodeSource(client: client, address: try node.cluster.address(node.name)))
       }
       var reports: [DiffReport] = []
       for _ in 0..<runs { reports.append(try await Comparison(sources[0], sources[1]).report()) }
@@ -98,7 +95,7 @@ extension BuiltHistory.Twin {
     return place.map { "\(twist.rawValue): \($0)" } ?? twist.rawValue
   }
 
-  /// What a comparison should have said, with the twin on the right, and did not; nil if it did.
+  /// Describes a wrong result of a comparison that has the twin on the right; nil if the result is correct.
   func disagreement(with found: Divergence) -> String? {
     let said = "\(found.verdict.rawValue), \(found.cause?.rawValue ?? "no cause"), \(found.remarks)"
     switch twist {

@@ -1,144 +1,166 @@
-import Commands
 import EngineBenchmark
+import Primitives
 import RialtoClient
+import Workloads
 
-extension EngineBenchReport {
-  /// Integers only, with the unit at the end of each name.
-  var json: JSONLine {
-    var line = JSONLine()
-    line.add("good", failures.isEmpty)
-    line.add("failures", failures)
-    line.add("machine", machineJSON)
-    line.add("seed", plan.seed)
-    line.add("repetitions", plan.repetitions)
-    line.add("quick", plan.isQuick)
-    line.add("clock_reading_ns", clockNanoseconds)
-    line.add("flows", flows.map(json))
-    if let latency { line.add("latency", json(latency)) }
-    line.add("scale", scale.map(json))
-    line.add("hash", hashes.map(json))
-    line.add("instructions", instructions.map(json))
-    line.add("instructions_note", instructionsNote)
-    return line
+extension EngineBenchReport: BenchReport {
+  var workload: Workload { .engine }
+
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.addGood()
+    fields.addFailures()
+    fields.detail("machine") { $0.machine.json }
+    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.add("repetitions", "repetitions") { $0.plan.repetitions }
+    fields.add("quick", "quick", .yesOrNo) { $0.plan.isQuick }
+    fields.add("clock_reading_ns", "clock reading in each batch", .ns) { $0.clockNanoseconds }
+    fields.list("flows", "Throughput, in CPU time", of: \.flows, describeFlow)
+    fields.group(
+      "latency", "Latency in the flow 'normal', in wall time", isOptional: true, of: \.latency, describeLatency)
+    fields.list(
+      "scale", "Size of the book", of: { report in report.scale.map { ($0, report.costHundredths($0)) } }, describeScale
+    )
+    let changes = HashMeasurement.changes.grouped
+    fields.list("hash", "Book hash after \(changes) cancels and new orders, in CPU time", of: \.hashes, describeHash)
+    fields.list("instructions", "Counted by callgrind", of: \.instructions, describeInstructions)
+    fields.detail("instructions_note") { $0.instructionsNote }
+    var setting = Table("") { [$0["machine"].adding(["note": $0["instructions_note"].literal])] }
+    setting.show("processor", "processor", .text)
+    setting.show("kernel", "kernel", .text)
+    setting.show("release_build", "optimised", .yesOrNo)
+    setting.show("note", "instructions", .text)
+    fields.parts.append(setting)
   }
 
-  private var machineJSON: JSONLine {
-    var line = JSONLine()
-    line.add("processor", machine.processor)
-    line.add("processors", machine.processors)
-    line.add("memory_bytes", machine.memoryBytes)
-    line.add("kernel", machine.kernel)
-    line.add("architecture", machine.architecture)
-    line.add("release_build", machine.isOptimised)
-    return line
-  }
-
-  private func json(_ flow: ThroughputReport) -> JSONLine {
-    var line = JSONLine()
-    line.add("flow", flow.name)
-    line.add("flow_hash", flow.flowHash.description)
-    line.add("prelude_operations", flow.preludeSteps)
-    line.add("operations", flow.steps)
-    line.add("orders", flow.mix.orders)
-    line.add("immediate_orders", flow.mix.immediateOrders)
-    line.add("cancels", flow.mix.cancels)
-    line.add("amends", flow.mix.amends)
-    line.add("operations_per_second", flow.engineRate)
-    line.add("operation_ps", Self.picoseconds(flow.engineNanoseconds, flow.steps))
-    line.add("operation_levels_ps", Self.picoseconds(flow.levelsNanoseconds, flow.steps))
-    if let rate = flow.referenceRate { line.add("reference_operations_per_second", rate) }
-    if let ratio = flow.ratioHundredths { line.add("ratio_percent", ratio) }
-    line.add("runs", flow.engineNanoseconds.indices.map { run(flow, $0) })
-    line.add("fills", flow.outcome.fills)
-    line.add("traded_lots", flow.outcome.tradedLots)
-    line.add("refused", flow.outcome.refused)
-    line.add("resting_orders", flow.outcome.restingOrders)
-    line.add("open_buy_lots", flow.outcome.openBuyLots)
-    line.add("open_sell_lots", flow.outcome.openSellLots)
-    line.add("book_hash", flow.bookHash.description)
-    line.add("events_hash", flow.eventsHash.description)
-    line.add("fills_hash", flow.outcome.fillsHash.description)
-    line.add("repeatable", flow.isRepeatable)
-    if flow.referenceOutcome != nil { line.add("equals_reference", flow.agrees) }
-    return line
-  }
-
-  private func run(_ flow: ThroughputReport, _ index: Int) -> JSONLine {
-    var line = JSONLine()
-    line.add("engine_ns", flow.engineNanoseconds[index])
-    line.add("levels_ns", flow.levelsNanoseconds[index])
-    if index < flow.referenceNanoseconds.count { line.add("reference_ns", flow.referenceNanoseconds[index]) }
-    return line
-  }
-
-  private func json(_ latency: LatencyReport) -> JSONLine {
-    var line = JSONLine()
-    line.add("flow", latency.name)
-    line.add("operations", latency.operations)
-    line.add("runs", latency.repetitions)
-    line.add("clock", latency.clockName)
-    line.add("clock_reading_ns", latency.clockNanoseconds)
-    line.add("engine", json(latency.engine))
-    line.add("reference", json(latency.reference))
-    line.add("batch_operations", latency.batchSteps)
-    line.add("batch_end", json(latency.batchEnd))
-    return line
-  }
-
-  private func json(_ values: LatencyReport.Percentiles) -> JSONLine {
-    var line = JSONLine()
-    line.add("p50_ns", values.p50)
-    line.add("p99_ns", values.p99)
-    line.add("p999_ns", values.p999)
-    line.add("max_ns", values.max)
-    return line
-  }
-
-  private func json(_ scale: Scale) -> JSONLine {
-    var line = JSONLine()
-    line.add("orders", scale.orders)
-    line.add("levels", ScaleMeasurement.levels)
-    line.add("accounts", ScaleMeasurement.accounts)
-    if let bytes = scale.residentBytes {
-      line.add("resident_bytes", bytes)
-      line.add("bytes_per_1000_orders", bytes * 1_000 / scale.orders)
+  private static func describeFlow(_ fields: inout Fields<ThroughputReport>) {
+    let millions = DisplayUnit(name: "M/s", divisor: 1e6, decimals: 2)
+    fields.add("flow", "flow", .text) { $0.name }
+    fields.detail("flow_hash") { $0.flowHash.description }
+    fields.detail("prelude_operations") { $0.preludeSteps }
+    fields.add("operations", "operations") { $0.steps }
+    fields.detail("orders") { $0.mix.orders }
+    fields.detail("immediate_orders") { $0.mix.immediateOrders }
+    fields.detail("cancels") { $0.mix.cancels }
+    fields.detail("amends") { $0.mix.amends }
+    fields.add("operations_per_second", "Rialto", millions) { $0.engineRate }
+    fields.add("operation_ps", "each", .psAsNs) { picoseconds($0.engineNanoseconds, $0.steps) }
+    fields.add("operation_levels_ps", "levels", .psAsNs) { picoseconds($0.levelsNanoseconds, $0.steps) }
+    fields.add("reference_operations_per_second", "C++", millions, isOptional: true) { $0.referenceRate }
+    fields.add("ratio_percent", "ratio", .hundredths, isOptional: true) { $0.ratioHundredths }
+    fields.detail("runs") { flow in
+      flow.engineNanoseconds.indices.map { run -> JSONLine in
+        var line = JSONLine(["engine_ns": flow.engineNanoseconds[run], "levels_ns": flow.levelsNanoseconds[run]])
+        line.add(present: ["reference_ns": flow.referenceNanoseconds.dropFirst(run).first])
+        return line
+      }
     }
-    if let bytes = scale.peakBytes { line.add("peak_bytes", bytes) }
-    line.add("operations", scale.operations)
-    line.add("operation_ps", scale.picosecondsPerOperation)
-    line.add("cost_percent", costHundredths(scale))
-    line.add("resting_orders", scale.restingOrders)
-    line.add("book_hash", scale.bookHash.description)
-    return line
+    fields.detail("fills") { $0.outcome.fills }
+    fields.detail("traded_lots") { $0.outcome.tradedLots }
+    fields.detail("refused") { $0.outcome.refused }
+    fields.add("resting_orders", "resting") { $0.outcome.restingOrders }
+    fields.detail("open_buy_lots") { $0.outcome.openBuyLots }
+    fields.detail("open_sell_lots") { $0.outcome.openSellLots }
+    fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
+    fields.detail("events_hash") { $0.eventsHash.description }
+    fields.detail("fills_hash") { $0.outcome.fillsHash.description }
+    fields.detail("repeatable") { $0.isRepeatable }
+    fields.add("equals_reference", "= C++", .yesOrNo, isOptional: true) { $0.referenceOutcome == nil ? nil : $0.agrees }
+    fields.table.note =
+      "The engine keeps its undo log and tracks changed levels. The times include releasing the log every 1,024 "
+      + "operations and taking the levels every 262,144 ('levels'). The C++ book (std::map, std::list) has no undo "
+      + "log, hash or accounts; '= C++' compares each fill, refusals and resting orders with it. Generated flows begin "
+      + "with a filled book, files with an empty one. 'swing' and 'deep' have other prices and lifetimes; 'mixed' has "
+      + "all order types and 50 accounts."
+    fields.table.charts = [
+      Chart(
+        picture: "engine", title: "The engine alone, beside a plain C++ book in the same run", x: ["flow"],
+        y: ["operations_per_second", "reference_operations_per_second"], quantity: "operations")
+    ]
   }
 
-  private func json(_ hash: HashReport) -> JSONLine {
-    var line = JSONLine()
-    line.add("shape", hash.shape.name)
-    line.add("orders", hash.shape.orders)
-    line.add("levels", hash.shape.levels)
-    line.add("changed_within_levels", hash.shape.nearest ?? hash.shape.levels)
-    line.add("changes", hash.changes)
-    line.add("hashes", hash.nanoseconds.count)
-    line.add("median_ns", hash.nanoseconds.sorted()[hash.nanoseconds.count / 2])
-    line.add("max_ns", hash.nanoseconds.max() ?? 0)
-    line.add("first_ns", hash.firstNanoseconds)
-    line.add("recomputed_ns", hash.recomputedNanoseconds.sorted()[hash.recomputedNanoseconds.count / 2])
-    line.add("equals_recomputed", hash.isRight)
-    line.add("book_hash", hash.bookHash.description)
-    return line
+  private static func describeLatency(_ fields: inout Fields<LatencyReport>) {
+    func json(_ times: LatencyReport.Percentiles) -> JSONLine {
+      JSONLine(["p50_ns": times.p50, "p99_ns": times.p99, "p999_ns": times.p999, "max_ns": times.max])
+    }
+    fields.detail("flow") { $0.name }
+    fields.detail("operations") { $0.operations }
+    fields.detail("runs") { $0.repetitions }
+    fields.detail("clock") { $0.clockName }
+    fields.detail("clock_reading_ns") { $0.clockNanoseconds }
+    fields.detail("engine") { json($0.engine) }
+    fields.detail("reference") { json($0.reference) }
+    fields.detail("batch_operations") { $0.batchSteps }
+    fields.detail("batch_end") { json($0.batchEnd) }
+    fields.table.isTransposed = false
+    fields.table.rows = { result in
+      [("engine", "Rialto"), ("reference", "C++"), ("batch_end", "Rialto, end of a batch")].map { key, name in
+        result["latency"][key].adding(["name": name, "clock": result["latency"]["clock_reading_ns"].literal])
+      }
+    }
+    fields.table.show("name", "book", .text)
+    for (key, label) in [("p50_ns", "p50"), ("p99_ns", "p99"), ("p999_ns", "p99.9"), ("max_ns", "max")] {
+      fields.table.show(key, label, .ns)
+    }
+    fields.table.show("clock", "includes a clock reading of", .ns)
+    fields.table.note = "Medians of the runs, and the largest maximum. Maxima mostly show the system's other work."
+    fields.table.charts = [
+      Chart(
+        picture: "engine", title: "Single operations of the flow 'normal'", x: ["name"],
+        y: ["p50_ns", "p99_ns", "p999_ns"], quantity: "time", scale: .logarithmic)
+    ]
   }
 
-  private func json(_ run: Instructions) -> JSONLine {
-    var line = JSONLine()
-    line.add("flow", run.flow)
-    line.add("operations", run.operations)
-    line.add("instructions", run.profile.applying.instructions)
-    line.add("allocations", run.profile.applying.allocations)
-    line.add("levels_instructions", run.profile.takingLevels.instructions)
-    line.add("levels_allocations", run.profile.takingLevels.allocations)
-    line.add("allocators", run.profile.allocators.map { "\($0.calls) \($0.function)" })
-    line.add("book_hash", run.bookHash.description)
-    return line
+  private static func describeScale(_ fields: inout Fields<(book: Scale, cost: UInt64)>) {
+    fields.add("orders", "resting orders") { $0.book.orders }
+    fields.add("levels", "levels") { _ in ScaleMeasurement.levels }
+    fields.add("accounts", "accounts") { _ in ScaleMeasurement.accounts }
+    fields.detail("resident_bytes", isOptional: true) { $0.book.residentBytes }
+    fields.add("bytes_per_1000_orders", "bytes each", DisplayUnit(divisor: 1e3, decimals: 1), isOptional: true) { row in
+      row.book.residentBytes.map { $0 * 1_000 / row.book.orders }
+    }
+    fields.detail("peak_bytes", isOptional: true) { $0.book.peakBytes }
+    fields.table.derive("at the peak", .tenths) { $0.ratio("peak_bytes", "orders", times: 10) }
+    fields.detail("operations") { $0.book.operations }
+    fields.add("operation_ps", "an operation", .psAsNs) { $0.book.picosecondsPerOperation }
+    fields.add("cost_percent", "÷ smallest", .hundredths) { $0.cost }
+    fields.detail("resting_orders") { $0.book.restingOrders }
+    fields.add("book_hash", "book hash", .hash) { $0.book.bookHash.description }
+    fields.table.note =
+      "New orders, cancels and small trades; every order is equally likely to be cancelled. A small book's bytes "
+      + "include tables that are sized for larger ones."
+    fields.table.charts = [
+      Chart(
+        picture: "engine", title: "An operation in books of several sizes", kind: .logCurves, x: ["orders"],
+        y: ["operation_ps"], quantity: "CPU")
+    ]
+  }
+
+  private static func describeHash(_ fields: inout Fields<HashReport>) {
+    fields.add("shape", "book", .text) { $0.shape.name }
+    fields.add("orders", "orders") { $0.shape.orders }
+    fields.add("levels", "levels") { $0.shape.levels }
+    fields.add("changed_within_levels", "changed within") { $0.shape.nearest ?? $0.shape.levels }
+    fields.detail("changes") { $0.changes }
+    fields.add("hashes", "runs") { $0.nanoseconds.count }
+    fields.add("median_ns", "median", .nsAsMs) { upperMedian($0.nanoseconds) }
+    fields.add("max_ns", "max", .nsAsMs) { $0.nanoseconds.max() ?? 0 }
+    fields.add("first_ns", "first", .nsAsMs) { $0.firstNanoseconds }
+    fields.add("recomputed_ns", "recomputed", .nsAsMs) { upperMedian($0.recomputedNanoseconds) }
+    fields.add("equals_recomputed", "equal", .yesOrNo) { $0.isRight }
+    fields.detail("book_hash") { $0.bookHash.description }
+  }
+
+  private static func describeInstructions(_ fields: inout Fields<Instructions>) {
+    fields.add("flow", "flow", .text) { $0.flow }
+    fields.add("operations", "operations") { $0.operations }
+    fields.detail("instructions") { $0.profile.applying.instructions }
+    fields.table.derive("instructions each", .tenths) { $0.ratio("instructions", "operations", times: 10) }
+    fields.add("allocations", "allocations in all") { $0.profile.applying.allocations }
+    fields.detail("levels_instructions") { $0.profile.takingLevels.instructions }
+    fields.table.derive("levels: instructions", .tenths) { $0.ratio("levels_instructions", "operations", times: 10) }
+    fields.add("levels_allocations", "allocations") { $0.profile.takingLevels.allocations }
+    fields.detail("allocators") { run in run.profile.allocators.map { "\($0.calls) \($0.function)" } }
+    fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
+    fields.table.note = "'levels' is taking the changed levels, which returns one array at the end."
   }
 }

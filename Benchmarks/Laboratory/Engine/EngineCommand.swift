@@ -3,20 +3,8 @@ import Commands
 import EngineBenchmark
 import Glibc
 
-/// `rialto bench`: figures of this machine, each with the result that it came from.
-struct BenchCommand: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "bench",
-    abstract: "Measure parts of Rialto on this machine.",
-    subcommands: [
-      All.self, Engine.self, Stages.self, Converge.self, Detect.self, Join.self, Latency.self, Replicate.self,
-      HTTP.self, Diff.self,
-      EngineChild.self, ReplicateChild.self,
-    ])
-}
-
 extension BenchCommand {
-  /// What `bench engine` measures, and `--skip` leaves out.
+  /// The parts of `bench engine`.
   enum EnginePart: String, CaseIterable, ExpressibleByArgument {
     case flows
     case latency
@@ -25,10 +13,10 @@ extension BenchCommand {
     case instructions
   }
 
-  struct Engine: ParsableCommand {
+  struct Engine: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "engine",
-      abstract: "Measure the matching engine, journal and marks on, against a plain C++ book in the same run.",
+      abstract: "Measure the matching engine against a plain C++ book in the same run.",
       discussion: """
         Parts, each of which --skip leaves out:
           flows         operations a second: four flows made from the seed
@@ -39,9 +27,9 @@ extension BenchCommand {
           instructions  instructions and memory allocations of an operation,
                         counted by valgrind if it is there
 
-        The undo log and the tracking of changed levels are on. Times are CPU time of one thread where nothing \
-        else is said; engine and reference take turns, and medians are given. A whole run takes one or two minutes and \
-        up to 2 GB of memory; --quick takes less of both and gives rougher figures.
+        The undo log and the tracking of changed levels are on. Times are CPU time of one thread unless \
+        stated otherwise; engine and reference take turns, and medians are given. A whole run takes one or two \
+        minutes and up to 2 GB of memory; --quick takes less of both and gives rougher figures.
 
         A workload file is one of flash1-dev/matching-engine-benchmark.
 
@@ -50,12 +38,11 @@ extension BenchCommand {
           rialto bench engine --quick --skip scale --skip hash
           rialto bench engine --workload orders_normal_s23_n1000000.bin --json
 
-        Exit codes: 0 all results are as they should be (the same each time, equal to the reference's and to the \
+        Exit codes: 0 all results are correct (the same each time, equal to the reference's and to the \
         recomputed hash, no allocation); 1 one is not; 2 could not.
         """)
 
-    @OptionGroup var files: BenchFiles
-    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+    @OptionGroup var output: BenchOutput
     @Flag(help: "Measure less, and so less precisely.") var quick = false
     @Option(help: "Seed of the flows and of the books.") var seed: UInt64 = 1
     @Option(
@@ -70,30 +57,20 @@ extension BenchCommand {
 
     static let partNames = EnginePart.allCases.map(\.rawValue).joined(separator: ", ")
 
-    func validate() throws {
-      guard (1...1_000).contains(repetitions ?? 1) else {
-        throw ValidationError("--repetitions must be between 1 and 1,000.")
-      }
-    }
+    func validate() throws { try require("--repetitions", repetitions, in: 1...1_000) }
 
-    func run() throws {
-      // Whoever writes to a process that has ended is to get an error.
+    func run() async throws {
+      // Writing to a child that has ended must fail with an error, not a signal.
       signal(SIGPIPE, SIG_IGN)
-      try explaining {
-        let output = try files.opened(inputs: workloads)
-        var plan = EngineBenchPlan(seed: seed, repetitions: repetitions ?? (quick ? 3 : 5))
-        plan.workloads = workloads
-        plan.parts = EnginePart.allCases.filter { !skipped.contains($0) }
-        if quick { plan.makeQuick() }
-        let report = try EngineBenchRun(plan: plan).run()
-        try output.tell(report.json, report.lines, .engine, asJSON: json, of: Self.self, seed: seed)
-        for failure in report.failures { Output.errorLine(failure) }
-        if !report.failures.isEmpty { throw ExitCode.notGood }
-      }
+      var plan = EngineBenchPlan(seed: seed, repetitions: repetitions ?? (quick ? 3 : 5))
+      plan.workloads = workloads
+      plan.parts = EnginePart.allCases.filter { !skipped.contains($0) }
+      if quick { plan.makeQuick() }
+      try await output.report(seed: seed, inputs: workloads) { try EngineBenchRun(plan: plan).run() }
     }
   }
 
-  /// Processes that `bench engine` starts: what they measure must not be mixed with anything else.
+  /// The child processes of `bench engine`, which isolate a measurement.
   struct EngineChild: ParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "engine-child", abstract: "A process of `bench engine`.", shouldDisplay: false,

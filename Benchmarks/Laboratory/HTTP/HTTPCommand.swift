@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import Foundation
+import Load
 import PeerSystems
 import RialtoClient
 import Server
@@ -15,7 +16,7 @@ extension BenchCommand {
   struct HTTP: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "http",
-      abstract: "Measure the gateway: signed orders a second, added latency, and what followers cost.",
+      abstract: "Measure the gateway: signed orders a second, added latency, and the cost of followers.",
       discussion: """
         Starts three nodes; the first one has a gateway. Parts, each of which --skip leaves out:
           latency    one order at a time until it is final: over HTTP and over
@@ -31,32 +32,20 @@ extension BenchCommand {
         nginx comes from Scripts/peers, or is on the PATH.
 
         Goals: 15,000 orders a second; 0.3 ms more than the native protocol (p50); followers cost at most a tenth. A \
-        goal that is missed is shown, and is a failure with --strict only.
+        missed goal is shown, but is a failure only with --strict. A skipped part is null in the JSON.
 
-        Fields of --json, times in microseconds; null for a part that was left out:
-          latency    native_p50_us, native_p99_us, http_p50_us, http_p99_us,
-                     added_p50_us
-          rate       connections, orders_per_second, p50_us, p99_us,
-                     cpu_ns_per_order (of the process with node and gateway)
-          nginx      as rate, and single_p50_us (one request at a time)
-          followers  sockets, stalled, orders_per_second_without and
-                     orders_per_second_with (medians), cost_per_mille (median of
-                     the rounds), bytes_per_socket_min, workload
-          workload   of latency and rate
-          goals      each: name, limit, value, met
-          book_hash  of all nodes, at the end
-          failures   what must hold and did not; good: whether there is none
+        \(HTTPReport.fields.help)
 
         Examples:
           rialto bench http
           rialto bench http --skip followers --skip nginx --json
 
-        Exit codes: 0 done; 1 an order was refused or not final, a follower heard nothing, the nodes do not hold the \
-        same book at the end, or the run was interrupted; 2 could not.
+        Exit codes: 0 done; 1 an order was refused or not final, a follower received nothing, the nodes do not hold \
+        the same book at the end, or the run was interrupted; 2 could not.
         """)
 
     @Option(help: "How long each rate is measured.") var seconds = 10
-    @Option(help: "Before that.") var warmUp = 2
+    @Option(help: "Seconds of load before that, which do not count.") var warmUp = 2
     @Option(help: "Connections that send orders.") var connections = 512
     @Option(help: "Single orders over each protocol.") var orders = 2_000
     @Option(help: "WebSockets that follow the book.") var sockets = 1_000
@@ -65,40 +54,33 @@ extension BenchCommand {
       name: .customLong("skip"),
       help: ArgumentHelp("Leave a part out: latency, rate, followers or nginx; once for each.", valueName: "part"))
     var skipped: [HTTPPart] = []
-    @Option(help: "Where Scripts/peers has put the programs. (default: rialto-peers in the user's cache directory)")
-    var peers: String?
+    @Option(help: BenchCluster.peersHelp) var peers: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
-    @Option(help: "Directory for all files, kept; without it, a temporary one that is removed.") var dir: String?
-    @Flag(help: "A goal that is missed is a failure.") var strict = false
-    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+    @Option(help: BenchCluster.directoryHelp) var dir: String?
+    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @OptionGroup var output: BenchOutput
 
     func validate() throws {
-      let ranges = [
-        ("seconds", seconds, 1...3_600), ("warm-up", warmUp, 0...3_600), ("connections", connections, 1...8_000),
-        ("orders", orders, 1...1_000_000), ("sockets", sockets, 1...8_000), ("rounds", rounds, 1...100),
-      ]
-      for (name, value, range) in ranges where !range.contains(value) {
-        throw ValidationError("--\(name) must be \(range.lowerBound) to \(range.upperBound.grouped).")
-      }
+      try require("--seconds", seconds, in: 1...3_600)
+      try require("--warm-up", warmUp, in: 0...3_600)
+      try require("--connections", connections, in: 1...8_000)
+      try require("--orders", orders, in: 1...1_000_000)
+      try require("--sockets", sockets, in: 1...8_000)
+      try require("--rounds", rounds, in: 1...100)
     }
 
     func run() async throws {
-      try await explaining {
+      try await output.report(seed: seed, isStrict: strict) {
         ConnectionLimits.raiseFilesMax()
-        let path = BenchFiles.place(dir)
+        let path = dir ?? BenchCluster.temporary
         let nginx =
           skipped.contains(.nginx)
           ? nil : try NginxServer(programs: PeerPrograms(directory: peers), directory: path + "/nginx")
-        let cluster = LocalCluster(directory: ClusterDirectory(path: path))
-        let report = try await BenchCluster.cleaningUp { [self] in
-          try await HTTPRun(options: self, cluster: cluster, nginx: nginx).run()
-        } finally: {
-          nginx?.stop()
-          await cluster.end(removing: dir == nil)
-        }
-        if json { Output.result(report.json.text) } else { report.lines.forEach(Output.result) }
-        for failure in report.failures { Output.errorLine(failure) }
-        if !report.failures.isEmpty || strict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
+        let limit = "2000000000"
+        let http = ["--http", "127.0.0.1:0", "--requests-per-minute", limit, "--orders-per-ten-seconds", limit]
+        return try await BenchCluster.run(
+          nodes: 3, seed: seed, directory: dir, logLevel: "warning", further: { $0 == "n1" ? http : [] },
+          stopOthers: { nginx?.stop() }, work: { try await HTTPRun(options: self, cluster: $0, nginx: nginx).run() })
       }
     }
   }
@@ -106,14 +88,16 @@ extension BenchCommand {
 
 struct HTTPRun {
   private static let block = 100
-  private static let limit = "2000000000"
 
   let options: BenchCommand.HTTP
   let cluster: LocalCluster
   let nginx: NginxServer?
 
   func run() async throws -> HTTPReport {
-    let (gateway, pid, instrument) = try await start()
+    let instrument = try await cluster.instrument()
+    guard let process = cluster.process(cluster.names[0]), let gateway = process.http.flatMap({ Address($0) }) else {
+      throw CommandError("the first node has no gateway")
+    }
     var report = HTTPReport(connections: options.connections, sockets: options.sockets)
     var orders = SignedOrders(instrument, seed: options.seed)
     // The first order of an account opens its connection to the node.
@@ -122,7 +106,7 @@ struct HTTPRun {
     if !options.skipped.contains(.latency) { report.latency = try await latency(gateway, instrument) }
     if !options.skipped.contains(.rate) {
       Output.note("signed orders on \(options.connections.counted("connection"))")
-      report.rate = try await rate(gateway, pid, instrument)
+      report.rate = try await rate(gateway, process.pid, instrument)
     }
     let watch = ClusterWatch(cluster)
     _ = try await watch.statuses(cluster.names)
@@ -131,37 +115,22 @@ struct HTTPRun {
       Output.note("the same to nginx")
       let address = Address(host: "127.0.0.1", port: try await nginx.start(answer: first.text))
       let (socket, request) = (try HTTPSockets(address, count: 1), orders.next())
-      let single = try await LatencyRun.repeated(options.orders) { _ = try socket.ask(request) }
+      let single = try await Timing.repeated(options.orders) { _ = try socket.ask(request) }
       report.nginx = (try await rate(address, nginx.pid, instrument), single.median / 1_000)
       nginx.stop()
     }
     // Last: it leaves the tables far behind.
     if !options.skipped.contains(.followers) { try await followers(gateway, &report) }
-    report.failures += try await watch.disagreement(cluster.names).map { [$0] } ?? []
+    report.failures += try await watch.disagreement()
     report.bookHash = try await watch.status(cluster.names[0])?.bookHash ?? ""
     return report
-  }
-
-  private func start() async throws -> (gateway: Address, pid: Int32, InstrumentRecord) {
-    Output.note("starting 3 nodes")
-    try cluster.directory.create(.init(nodes: 3, fanout: 3, seed: options.seed, logLevel: "warning"))
-    let http = ["--http", "127.0.0.1:0", "--requests-per-minute", Self.limit, "--orders-per-ten-seconds", Self.limit]
-    for name in ClusterDirectory.names(3) { try await cluster.start(name, further: cluster.names.isEmpty ? http : []) }
-    let clients = try await cluster.connectAll(account: BenchCluster.account)
-    let instrument = try await Instruments.findOrDefine(
-      try Instruments.standard(parseSymbol(Instruments.defaultSymbol)), at: clients)
-    for client in clients { await client.close() }
-    guard let process = cluster.process(cluster.names[0]), let gateway = process.http.flatMap({ Address($0) }) else {
-      throw CommandError("the first node has no gateway")
-    }
-    return (gateway, process.pid, instrument)
   }
 
   private func latency(
     _ gateway: Address, _ instrument: InstrumentRecord
   ) async throws -> (native: [UInt64], http: [UInt64]) {
     Output.note("one order at a time: \(options.orders.grouped) over each protocol")
-    let native = try await SingleOrders(cluster: cluster, seed: options.seed)
+    let native = try await cluster.singleOrders(seed: options.seed)
     let socket = try HTTPSockets(gateway, count: 1)
     let orders = Mutex(SignedOrders(instrument, seed: options.seed))
     var http: [UInt64] = []
@@ -169,7 +138,7 @@ struct HTTPRun {
     for done in stride(from: -Self.block, to: options.orders, by: Self.block) {
       let count = min(Self.block, options.orders - done)
       try await native.trade(count)
-      http += try await LatencyRun.repeated(count) {
+      http += try await Timing.repeated(count) {
         let answer = try socket.ask(orders.withLock { $0.next() })
         guard answer.isFinalOrder else { throw BenchFailure("an order was answered with \(answer.text)") }
       }
@@ -211,7 +180,7 @@ struct HTTPRun {
       report.rounds.append(rates)
     }
     report.bytesPerSocketMin = bytes
-    if bytes == 0 { report.failures.append("a socket that follows the book heard nothing") }
+    if bytes == 0 { report.failures.append("a WebSocket that follows the book received nothing") }
   }
 
   private func nativeRate(_ report: inout HTTPReport) async throws -> UInt64 {

@@ -1,8 +1,9 @@
-import Commands
+import Load
 import RialtoClient
 import Workloads
 
-struct HTTPReport: Sendable {
+/// The result of `bench http`.
+struct HTTPReport: BenchReport, Sendable {
   static let ordersPerSecondMin = 15_000
 
   let connections: Int
@@ -21,15 +22,13 @@ struct HTTPReport: Sendable {
   /// In the last run of the native flow.
   var followedTables: Workload.Tables?
 
-  private var workload: Workload {
+  var workload: Workload {
     let tables = tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: rate?.perSecond ?? 0) }
     var workload = Workload.paired(route: .http, gateways: 1, tables: tables)
     // The gateway gives each order an id.
     workload.hasClientOrderIDs = true
     return workload
   }
-
-  private var followedWorkload: Workload { .paired(gateways: 1, tables: followedTables) }
 
   var stalled: Int { sockets / 10 }
 
@@ -53,66 +52,56 @@ struct HTTPReport: Sendable {
     ].compactMap { $0 }
   }
 
-  var json: JSONLine {
-    let single = latency.map { native, http in
-      JSONLine([
-        "native_p50_us": native.median / 1_000, "native_p99_us": native.percentile(permille: 990) / 1_000,
-        "http_p50_us": http.median / 1_000, "http_p99_us": http.percentile(permille: 990) / 1_000,
-        "added_p50_us": addedMicroseconds,
-      ])
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.group("latency", "One order at a time, until it is final", of: { $0.latency == nil ? nil : $0 }) { fields in
+      func add(_ key: String, _ label: String, _ permille: Int, times: @escaping (Self) -> [UInt64]?) {
+        fields.add(key, label, .us) { times($0).map { $0.percentile(permille: permille) / 1_000 } }
+      }
+      add("native_p50_us", "native protocol, p50", 500) { $0.latency?.native }
+      add("native_p99_us", "native protocol, p99", 990) { $0.latency?.native }
+      add("http_p50_us", "HTTP, p50", 500) { $0.latency?.http }
+      add("http_p99_us", "HTTP, p99", 990) { $0.latency?.http }
+      fields.add("added_p50_us", "added by HTTP, p50", .us) { $0.addedMicroseconds }
     }
-    let peer = nginx.map { rate, single in
-      var line = json(rate)
-      line.add("single_p50_us", single)
-      return line
-    }
-    let followers = costPerMille.map { cost in
-      JSONLine([
-        "sockets": sockets, "stalled": stalled, "orders_per_second_without": rounds.map(\.without).median,
-        "orders_per_second_with": rounds.map(\.with).median, "cost_per_mille": cost,
-        "bytes_per_socket_min": bytesPerSocketMin, "workload": followedWorkload.json,
-      ])
-    }
-    return JSONLine([
-      "latency": single, "rate": rate.map(json), "nginx": peer, "followers": followers, "goals": goals.map(\.json),
-      "book_hash": bookHash, "failures": failures, "good": failures.isEmpty, "workload": workload.json,
-    ])
-  }
-
-  private func json(_ rate: HTTPRate) -> JSONLine {
-    JSONLine([
-      "connections": connections, "orders_per_second": rate.perSecond,
-      "p50_us": rate.latency.percentile(permille: 500).microseconds,
-      "p99_us": rate.latency.percentile(permille: 990).microseconds, "cpu_ns_per_order": rate.cpuNanoseconds,
-    ])
-  }
-
-  var lines: [String] {
-    var lines = latency == nil && rate == nil ? [] : workload.lines
-    func times(_ all: [UInt64]) -> String {
-      "\((all.median / 1_000).grouped) µs (p50), \((all.percentile(permille: 990) / 1_000).grouped) µs (p99)"
-    }
-    func words(_ rate: HTTPRate) -> String {
-      "\(rate.perSecond.grouped) a second, answered after \(rate.latency.percentile(permille: 500).short) (p50), "
-        + "\(rate.latency.percentile(permille: 990).short) (p99); "
-        + "\((rate.cpuNanoseconds / 1_000).grouped) µs of CPU each"
-    }
-    if let latency {
-      lines += [
-        "one order, final over the native protocol: \(times(latency.native))",
-        "one order, final over HTTP: \(times(latency.http))",
+    let signed: (Self) -> (Self, HTTPRate)? = { all in all.rate.map { (all, $0) } }
+    fields.group("rate", "Signed orders, each answered when it is final", of: signed) { fields in
+      describeRate(&fields)
+      fields.table.charts = [
+        Chart(
+          picture: "http", title: "Signed orders at the full rate", x: ["orders_per_second"], y: ["p50_us", "p99_us"],
+          quantity: "time until final")
       ]
     }
-    if let rate { lines.append("signed orders: \(words(rate))") }
-    if let nginx {
-      lines += ["nginx, a constant: \(words(nginx.rate))", "nginx, one request: \(nginx.singleMicroseconds) µs (p50)"]
+    fields.group("nginx", "nginx, with a constant answer", of: { all in all.nginx.map { (all, $0.rate) } }) { fields in
+      describeRate(&fields)
+      fields.add("single_p50_us", "one request at a time, p50", .us) { $0.0.nginx?.singleMicroseconds }
     }
-    if !rounds.isEmpty { lines += followedWorkload.lines }
-    for (without, with) in rounds {
-      lines.append(
-        "native flow: \(without.grouped) orders a second; \(with.grouped) with \(sockets.counted("follower")), "
-          + "of which \(stalled.grouped) never read")
+    let followed: (Self) -> Self? = { $0.rounds.isEmpty ? nil : $0 }
+    fields.group("followers", "The native flow while WebSockets follow the book", of: followed) { fields in
+      fields.add("sockets", "WebSockets") { $0.sockets }
+      fields.add("stalled", "those that never read") { $0.stalled }
+      fields.add("orders_per_second_without", "orders a second without them, median") {
+        $0.rounds.map(\.without).median
+      }
+      fields.add("orders_per_second_with", "orders a second with them, median") { $0.rounds.map(\.with).median }
+      fields.add("cost_per_mille", "cost in the median round, per mille") { $0.costPerMille }
+      fields.add("bytes_per_socket_min", "fewest bytes that a reader received") { $0.bytesPerSocketMin }
+      fields.detail("workload") { Workload.paired(gateways: 1, tables: $0.followedTables).json }
     }
-    return lines + goals.map(\.text) + ["book \(bookHash.prefix(16))…"]
+    var workload = Table("") { [$0["followers"]["workload"]] }
+    workload.show("text", "workload of the native flow", .text)
+    fields.parts.append(workload)
+    fields.addGoals()
+    fields.add("book_hash", "book hash of all nodes", .hash) { $0.bookHash }
+    fields.addFailures()
+    fields.addGood()
+  }
+
+  private static func describeRate(_ fields: inout Fields<(Self, HTTPRate)>) {
+    fields.add("connections", "connections") { $0.0.connections }
+    fields.add("orders_per_second", "answers a second") { $0.1.perSecond }
+    fields.add("p50_us", "p50", .usAsMs) { $0.1.latency.percentile(permille: 500).microseconds }
+    fields.add("p99_us", "p99", .usAsMs) { $0.1.latency.percentile(permille: 990).microseconds }
+    fields.add("cpu_ns_per_order", "CPU of the server's process for each", .ns) { $0.1.cpuNanoseconds }
   }
 }

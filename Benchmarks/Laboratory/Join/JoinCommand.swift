@@ -2,6 +2,7 @@ import ArgumentParser
 import Commands
 import Flow
 import Foundation
+import Load
 import OrderBook
 import Primitives
 import RialtoClient
@@ -18,51 +19,30 @@ extension BenchCommand {
   struct Join: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "join",
-      abstract: "Measure how soon a new node is a member, and what that costs the others.",
+      abstract: "Measure how soon a new node becomes a member, and the cost to the others.",
       discussion: """
-        Starts nodes as processes of their own on this machine, fills their log, and keeps up a steady flow of orders. \
-        Then, one after the other:
-          joins     a new node is started, becomes a member, and leaves again; so many
-                    --rounds
-          lease     a joiner kills itself as soon as it has the join mutex; then
+        Starts node processes on this machine, fills their log, and keeps up a steady flow of orders. Then it runs \
+        these parts in order; --skip leaves out any but the first:
+          joins     a new node starts, becomes a member and leaves, --rounds times
+          lease     a joiner kills itself as soon as it holds the join mutex; then
                     another one joins
           decided   a joiner kills itself as soon as it knows that it is a member,
-                    before it has said anything
-          storm     so many --storm steps: a member is killed, or stopped until it is
-                    sealed, and comes back, while one or two others join, or die
-                    joining; then there must be as many leases of the mutex that made a
-                    member as others have seen members come: as joiners have counted
-                    the votes that they got, and as all nodes have it in their views; a
-                    joiner that died with the mutex has one that made nobody a member
-        Parts but the first can be left out with --skip.
+                    before it has sent anything
+          storm     in each of --storm steps a member is killed, or stopped until it
+                    is sealed, and returns, while one or two others join, or die
+                    joining. The joins that members saw must equal the leases that
+                    made a member, both as joiners counted their votes and as the
+                    views record them. The lease of a joiner that died with the
+                    mutex made no member.
 
-        Times of joining and of pauses are from the nodes' own records; a pause is a time in which something waited \
-        and nothing became final, as a member has seen it, and 0 if none was 20 ms long. Latencies are those of the \
-        flow.
+        Join times and pauses come from the nodes' own records. In a pause, entries waited at a member and none became \
+        final; pauses under 20 ms count as 0. Latencies are those of the flow.
 
-        Goals: a member within 1 s (median), no order accepted later than 100 ms while others join, the next joiner \
-        delayed by at most 2 s by one that dies with the mutex, finality stopped for at most 1 s by one that dies once \
-        it is a member. A goal that is missed is shown, and is a failure with --strict only.
+        Goals: a node joins within 1 s (median); every order is accepted within 100 ms meanwhile; a joiner that dies \
+        with the mutex delays the next by at most 2 s; one that dies as a member pauses finality for at most 1 s. A \
+        missed goal is shown, but is a failure only with --strict.
 
-        Fields of --json:
-          nodes, entries, rate, seed  as asked for; entries_held: of each node when the
-                                      first round began
-          rounds                each: joined_ms (from the start of the process),
-                                pause_ms, accepted_ms_max, final_ms_max
-          joined_ms_median, joined_ms_max, pause_ms_max, accepted_ms_max
-          lease                 held (a member had lent its vote), next_joined_ms,
-                                delay_ms (beyond the median round)
-          decided               pause_ms, sealed_ms (from its death until all went on
-                                without it)
-          storm                 steps, kills, stops, deaths, joins (as members saw them
-                                that were there all along), grants_total (leases that
-                                made a member meanwhile, as all have them in their
-                                views), and as joiners have counted: leases_taken,
-                                leases_used (made a member), leases_lost (their holder
-                                died with them); accepted_ms_max, pause_ms_max
-          orders, unanswered    of the flow
-          goals                 each: name, limit, value, met
-          failures              what must hold and did not; good: whether there is none
+        \(JoinReport.fields.help)
 
         Examples:
           rialto bench join --entries 100000 --nodes 5 --json
@@ -82,44 +62,26 @@ extension BenchCommand {
       help: ArgumentHelp("Leave a part out: lease, decided or storm; once for each.", valueName: "part"))
     var skipped: [JoinPart] = []
     @Option(help: "Seed of the flow and of the storm.") var seed: UInt64 = 1
-    @Option(help: "Directory for the nodes' files, kept; without it, a temporary one that is removed.") var dir: String?
-    @Flag(help: "A goal that is missed is a failure.") var strict = false
-    @OptionGroup var files: BenchFiles
-    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+    @Option(help: BenchCluster.directoryHelp) var dir: String?
+    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @OptionGroup var output: BenchOutput
 
     func validate() throws {
-      guard (3...32).contains(nodes) else { throw ValidationError("--nodes must be between 3 and 32.") }
-      guard (0...10_000_000).contains(entries) else { throw ValidationError("--entries must be at most 10,000,000.") }
-      guard (1...50_000).contains(rate) else { throw ValidationError("--rate must be between 1 and 50,000.") }
-      guard (1...100).contains(rounds) else { throw ValidationError("--rounds must be between 1 and 100.") }
-      guard (1...100).contains(storm) else { throw ValidationError("--storm must be between 1 and 100.") }
+      try require("--nodes", nodes, in: 3...32)
+      try require("--entries", entries, in: 0...10_000_000)
+      try require("--rate", rate, in: 1...50_000)
+      try require("--rounds", rounds, in: 1...100)
+      try require("--storm", storm, in: 1...100)
     }
 
     func run() async throws {
-      try await explaining {
-        let output = try files.opened()
-        let plan = JoinPlan(
-          nodes: nodes, entries: entries, rate: rate, rounds: rounds, stormSteps: storm, seed: seed,
-          parts: JoinPart.allCases.filter { !skipped.contains($0) })
-        let report = try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster in
-          try await JoinRun(plan: plan, cluster: cluster).run()
+      try await output.report(seed: seed, isStrict: strict) {
+        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster in
+          try await JoinRun(plan: self, cluster: cluster).run()
         }
-        try output.tell(report.json, report.lines, report.workload, asJSON: json, of: Self.self, seed: seed)
-        for failure in report.failures { Output.errorLine(failure) }
-        if !report.failures.isEmpty || strict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
       }
     }
   }
-}
-
-struct JoinPlan: Hashable, Sendable {
-  var nodes: Int
-  var entries: Int
-  var rate: Int
-  var rounds: Int
-  var stormSteps: Int
-  var seed: UInt64
-  var parts: [BenchCommand.JoinPart]
 }
 
 /// Joins on a cluster that runs.
@@ -134,12 +96,12 @@ struct JoinRun: Sendable {
   /// The flow goes to these; the storm leaves them alone.
   static let tradingNodes = 3
 
-  let plan: JoinPlan
+  let plan: BenchCommand.Join
   let cluster: LocalCluster
   let watch: ClusterWatch
   let load = SteadyLoad()
 
-  init(plan: JoinPlan, cluster: LocalCluster) {
+  init(plan: BenchCommand.Join, cluster: LocalCluster) {
     self.plan = plan
     self.cluster = cluster
     watch = ClusterWatch(cluster)
@@ -148,14 +110,13 @@ struct JoinRun: Sendable {
   func run() async throws -> JoinReport {
     var report = JoinReport(plan: plan)
     try await settle()
+    let record = try await cluster.instrument()
     let clients = try await cluster.connectAll(account: BenchCluster.account)
-    let record = try await Instruments.findOrDefine(
-      try Instruments.standard(parseSymbol(Instruments.defaultSymbol)), at: clients)
     report.entriesHeld = try await fill(record.dot, clients)
     for client in clients { await client.close() }
     Output.note("\(report.entriesHeld.grouped) entries; \(plan.rate) orders a second from here on")
     try await load.start(
-      cluster, Array(cluster.names.prefix(Self.tradingNodes)), record.dot, plan.rate, seed: plan.seed)
+      cluster.names.prefix(Self.tradingNodes).map(cluster.address), record.dot, plan.rate, seed: plan.seed)
     do {
       try await measure(&report)
     } catch {
@@ -164,7 +125,7 @@ struct JoinRun: Sendable {
     }
     report.tablesBehind = try await watch.statuses(cluster.names).map(\.status.auditLag).max()
     await load.stop()
-    report.mishaps = try await watch.disagreement(cluster.names).map { [$0] } ?? []
+    report.mishaps = try await watch.disagreement()
     (report.orders, report.unanswered) = load.counts
     return report
   }
@@ -177,17 +138,14 @@ struct JoinRun: Sendable {
       Output.note("round \(number) of \(plan.rounds): \(round.text)")
       try await leave("j\(number)")
     }
-    if plan.parts.contains(.lease) { try await dieWithLease(&report) }
-    if plan.parts.contains(.decided) { try await dieDecided(&report) }
-    if plan.parts.contains(.storm) { try await JoinStorm(self).run(&report) }
+    if !plan.skipped.contains(.lease) { try await dieWithLease(&report) }
+    if !plan.skipped.contains(.decided) { try await dieDecided(&report) }
+    if !plan.skipped.contains(.storm) { try await JoinStorm(self).run(&report) }
   }
 
-  func settle(_ milliseconds: Int = JoinRun.settleMilliseconds) async throws {
-    let names = cluster.names
-    try await BenchCluster.wait(for: "all \(names.count) nodes members of one view, linked to each other") {
-      try await watch.areMembers(names)
-    }
-    try await Task.sleep(for: .milliseconds(milliseconds))
+  func settle() async throws {
+    try await watch.waitForMembers()
+    try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
   }
 
   /// - Returns: entries that a node holds then.
@@ -219,7 +177,7 @@ struct JoinRun: Sendable {
   /// Starts a node and waits until it is a member.
   /// - Returns: microseconds from the start of its process.
   func start(_ name: String) async throws -> UInt64 {
-    let start = BenchCluster.wallMicroseconds()
+    let start = Timing.wallMicroseconds()
     try await cluster.add(name)
     return try await member(name, since: start) - start
   }
@@ -235,7 +193,7 @@ struct JoinRun: Sendable {
   }
 
   private func join(_ name: String) async throws -> JoinReport.Round {
-    let start = BenchCluster.wallMicroseconds()
+    let start = Timing.wallMicroseconds()
     var round = JoinReport.Round(joinedMicroseconds: try await self.start(name))
     try await Task.sleep(for: .milliseconds(Self.aftermathMilliseconds))
     round.pauseMicroseconds = try await pause(since: start)
@@ -254,7 +212,7 @@ struct JoinRun: Sendable {
     try await settle()
   }
 
-  /// The longest pause of finality that a member of the first hour has seen since then; 0 if there was none.
+  /// The longest pause of finality that one of the trading nodes has seen since `start`; 0 if there was none.
   func pause(since start: UInt64) async throws -> UInt64 {
     let statuses = try await watch.statuses(Array(cluster.names.prefix(Self.tradingNodes)))
     return statuses.flatMap(\.status.pauses).filter { $0.from + $0.microseconds >= start }.map(\.microseconds).max()
@@ -275,10 +233,10 @@ struct JoinRun: Sendable {
     try await BenchCluster.wait(for: "\(name) dead", everyMilliseconds: 2) {
       cluster.process(name)?.isRunning != true
     }
-    let died = BenchCluster.wallMicroseconds()
+    let died = Timing.wallMicroseconds()
     guard let process = cluster.process(name), process.wasKilled else {
       let said = cluster.directory.node(name).logTail(lines: 5).joined(separator: "; ")
-      throw BenchFailure("\(name), which was to kill itself, has ended otherwise: \(said)")
+      throw BenchFailure("\(name), which should have killed itself, ended in another way: \(said)")
     }
     try cluster.forget(name)
     return died
@@ -296,9 +254,9 @@ struct JoinRun: Sendable {
 
   private func dieDecided(_ report: inout JoinReport) async throws {
     Output.note("a joiner dies as a member")
-    let started = BenchCluster.wallMicroseconds()
+    let started = Timing.wallMicroseconds()
     let died = try await startDying("decided", at: .decided)
-    // It knew, so somebody else does, or will.
+    // The joiner knew that it was a member, so another node knows too, or soon will.
     let names = cluster.names
     var sealed: UInt64 = 0
     try await BenchCluster.wait(for: "the others without it", everyMilliseconds: Self.pollMilliseconds) {
@@ -306,7 +264,7 @@ struct JoinRun: Sendable {
       let removals = found.compactMap { _, status in status.events.last { $0.kind == .removed }?.at }
         .filter { $0 >= started }
       sealed = removals.max() ?? 0
-      // Who enters the view without it before it has heard of the one with it has removed nobody.
+      // A node that skips the view with the joiner records no removal.
       return !removals.isEmpty && found.count == names.count
         && found.allSatisfy { $0.status.members.count == names.count && $0.status.view == found[0].status.view }
     }

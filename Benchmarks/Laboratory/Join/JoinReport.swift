@@ -1,9 +1,9 @@
-import Commands
+import Load
 import RialtoClient
 import Workloads
 
-/// What `bench join` found out. Times in microseconds.
-struct JoinReport: Sendable {
+/// The result of `bench join`.
+struct JoinReport: BenchReport, Sendable {
   struct Round: Sendable {
     /// From the start of the process.
     var joinedMicroseconds: UInt64
@@ -31,7 +31,7 @@ struct JoinReport: Sendable {
     var pauseMicrosecondsMax: UInt64 = 0
     var acceptedMicrosecondsMax: UInt64 = 0
 
-    /// Takes in what others have recorded of those who joined.
+    /// Collects the joins that these nodes have recorded.
     mutating func see(_ statuses: [NodeStatus], since start: UInt64) {
       let added = statuses.flatMap(\.events).filter { $0.kind == .added && $0.at >= start }
       joined.formUnion(added.compactMap(\.origin))
@@ -55,12 +55,7 @@ struct JoinReport: Sendable {
     }
   }
 
-  static let joinedGoalMilliseconds: UInt64 = 1_000
-  static let acceptedGoalMilliseconds: UInt64 = 100
-  static let leaseGoalMilliseconds: UInt64 = 2_000
-  static let pauseGoalMilliseconds: UInt64 = 1_000
-
-  let plan: JoinPlan
+  let plan: BenchCommand.Join
   /// At the end of the steady load.
   var tablesBehind: UInt64?
   var entriesHeld: UInt64 = 0
@@ -75,31 +70,28 @@ struct JoinReport: Sendable {
   /// Found during the run.
   var mishaps: [String] = []
 
-  init(plan: JoinPlan) { self.plan = plan }
-
   private var joined: [UInt64] { rounds.map { $0.joinedMicroseconds / 1_000 } }
   private var accepted: UInt64 { (rounds.map(\.acceptedMicrosecondsMax).max() ?? 0) / 1_000 }
   private var pause: UInt64 { (rounds.map(\.pauseMicroseconds).max() ?? 0) / 1_000 }
-  /// How much longer than others the joiner took that came after a dead holder of the mutex.
+  /// The extra time that a joiner took after the holder of the mutex had died.
   private var delay: UInt64? {
     nextJoinedMicroseconds.map { $0 / 1_000 }.map { $0 - min($0, joined.median) }
   }
 
   var goals: [BenchGoal] {
     var goals = [
-      BenchGoal(name: "joined_ms_median", limit: Self.joinedGoalMilliseconds, value: joined.median),
-      BenchGoal(name: "accepted_ms_max", limit: Self.acceptedGoalMilliseconds, value: accepted),
+      BenchGoal(name: "joined_ms_median", limit: 1_000, value: joined.median),
+      BenchGoal(name: "accepted_ms_max", limit: 100, value: accepted),
     ]
     if let delay {
-      goals.append(BenchGoal(name: "lease, delay_ms", limit: Self.leaseGoalMilliseconds, value: delay))
+      goals.append(BenchGoal(name: "lease, delay_ms", limit: 2_000, value: delay))
     }
     if let pause = decidedPauseMicroseconds {
-      goals.append(BenchGoal(name: "decided, pause_ms", limit: Self.pauseGoalMilliseconds, value: pause / 1_000))
+      goals.append(BenchGoal(name: "decided, pause_ms", limit: 1_000, value: pause / 1_000))
     }
     return goals
   }
 
-  /// What must hold and does not.
   var failures: [String] {
     var found = mishaps
     if leaseWasHeld == false { found.append("the joiner that was to die with the mutex did not hold it") }
@@ -120,102 +112,56 @@ struct JoinReport: Sendable {
     .limitOrders("\(plan.rate.grouped) a second, after a random flow", behind: tablesBehind, perSecond: plan.rate)
   }
 
-  var lines: [String] {
-    var table = TextTable([
-      ("round", .left), ("a member after ms", .right), ("finality paused ms", .right),
-      ("accepted after ms, max", .right), ("final after ms, max", .right),
-    ])
-    for (index, round) in rounds.enumerated() {
-      table.add([
-        "\(index + 1)", (round.joinedMicroseconds / 1_000).grouped, (round.pauseMicroseconds / 1_000).grouped,
-        (round.acceptedMicrosecondsMax / 1_000).grouped, (round.finalMicrosecondsMax / 1_000).grouped,
-      ])
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.add("nodes", "nodes") { $0.plan.nodes }
+    fields.detail("entries", help: "as requested") { $0.plan.entries }
+    fields.add("rate", "orders a second") { $0.plan.rate }
+    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.add("entries_held", "entries before the first round") { $0.entriesHeld }
+    fields.list("rounds", "A node joins", of: \.rounds) { fields in
+      fields.table.show("#", "round")
+      fields.add("joined_ms", "joined", .ms, help: "since its process started") { $0.joinedMicroseconds / 1_000 }
+      fields.add("pause_ms", "finality paused", .ms) { $0.pauseMicroseconds / 1_000 }
+      fields.add("accepted_ms_max", "slowest acceptance", .ms) { $0.acceptedMicrosecondsMax / 1_000 }
+      fields.add("final_ms_max", "slowest finality", .ms) { $0.finalMicrosecondsMax / 1_000 }
+      fields.table.charts = [
+        Chart(
+          picture: "members", title: "A node joins while orders arrive", x: ["#"],
+          y: ["joined_ms", "pause_ms", "accepted_ms_max"], quantity: "time")
+      ]
     }
-    table.add(["median", joined.median.grouped, "", "", ""])
-    table.add(["max", (joined.max() ?? 0).grouped, pause.grouped, accepted.grouped, ""])
-    var lines = table.lines
-    lines.append(
-      "\(plan.nodes) nodes, \(entriesHeld.grouped) entries before the first round, \(plan.rate) orders a second")
-    if let next = nextJoinedMicroseconds, let delay {
-      lines.append("after a joiner died with the mutex: the next one a member after \(next / 1_000) ms, \(delay) later")
+    fields.add("joined_ms_median", "joined, median", .ms) { $0.joined.median }
+    fields.add("joined_ms_max", "joined, max", .ms) { $0.joined.max() ?? 0 }
+    fields.add("pause_ms_max", "longest pause", .ms) { $0.pause }
+    fields.add("accepted_ms_max", "slowest acceptance", .ms) { $0.accepted }
+    fields.group("lease", "A joiner dies with the mutex", isOptional: true, of: { $0.delay == nil ? nil : $0 }) {
+      fields in
+      fields.add("held", "a member had granted it the lease", .yesOrNo) { $0.leaseWasHeld }
+      fields.add("next_joined_ms", "the next node joined after", .ms) { $0.nextJoinedMicroseconds.map { $0 / 1_000 } }
+      fields.add("delay_ms", "later than the median round by", .ms) { $0.delay }
     }
-    if let pause = decidedPauseMicroseconds, let sealed = sealedMicroseconds {
-      lines.append(
-        "a joiner died as a member: sealed after \(sealed / 1_000) ms, finality paused for \(pause / 1_000) ms")
+    let decided: (Self) -> Self? = { $0.sealedMicroseconds == nil ? nil : $0 }
+    fields.group("decided", "A joiner dies as a member", isOptional: true, of: decided) { fields in
+      fields.add("pause_ms", "finality paused", .ms) { $0.decidedPauseMicroseconds.map { $0 / 1_000 } }
+      fields.add("sealed_ms", "until all had removed it", .ms) { $0.sealedMicroseconds.map { $0 / 1_000 } }
     }
-    if let storm {
-      lines.append(
-        "storm: \(storm.steps.counted("step")), \(storm.kills) killed, \(storm.stops) stopped, "
-          + "\(storm.deaths) died joining; \(storm.joined.count.counted("join")) as others saw them, "
-          + "leases for that in the views: \(storm.grants.max() ?? 0)")
-      let leases = storm.leases
-      lines.append(
-        "       as joiners count, \(leases.taken.counted("lease")): \(leases.used) made a member, "
-          + "\(leases.lost) died with its holder, \(leases.taken - leases.used - leases.lost) ended unused")
-      lines.append(
-        "       finality paused for at most \(storm.pauseMicrosecondsMax / 1_000) ms, orders were accepted after at "
-          + "most \(storm.acceptedMicrosecondsMax / 1_000) ms")
+    fields.group("storm", "Storm", isOptional: true, of: \.storm) { fields in
+      fields.add("steps", "steps") { $0.steps }
+      fields.add("kills", "members killed") { $0.kills }
+      fields.add("stops", "members stopped") { $0.stops }
+      fields.add("deaths", "joiners that died") { $0.deaths }
+      fields.add("joins", "joins, as undisturbed members saw them") { $0.joined.count }
+      fields.add("grants_total", "leases that made a member, by the views") { $0.grants.max() ?? 0 }
+      fields.add("leases_taken", "leases, as joiners counted them") { $0.leases.taken }
+      fields.add("leases_used", "those that made a member") { $0.leases.used }
+      fields.add("leases_lost", "those whose holder died") { $0.leases.lost }
+      fields.add("accepted_ms_max", "slowest acceptance", .ms) { $0.acceptedMicrosecondsMax / 1_000 }
+      fields.add("pause_ms_max", "longest pause", .ms) { $0.pauseMicrosecondsMax / 1_000 }
     }
-    lines.append("\(orders.grouped) orders, \(unanswered.grouped) of them refused or not answered")
-    return lines + goals.map(\.text)
-  }
-
-  var json: JSONLine {
-    var line = JSONLine()
-    line.add("nodes", plan.nodes)
-    line.add("entries", plan.entries)
-    line.add("rate", plan.rate)
-    line.add("seed", plan.seed)
-    line.add("entries_held", entriesHeld)
-    line.add(
-      "rounds",
-      rounds.map { round in
-        var line = JSONLine()
-        line.add("joined_ms", round.joinedMicroseconds / 1_000)
-        line.add("pause_ms", round.pauseMicroseconds / 1_000)
-        line.add("accepted_ms_max", round.acceptedMicrosecondsMax / 1_000)
-        line.add("final_ms_max", round.finalMicrosecondsMax / 1_000)
-        return line
-      })
-    line.add("joined_ms_median", joined.median)
-    line.add("joined_ms_max", joined.max() ?? 0)
-    line.add("pause_ms_max", pause)
-    line.add("accepted_ms_max", accepted)
-    if let leaseWasHeld, let next = nextJoinedMicroseconds, let delay {
-      var lease = JSONLine()
-      lease.add("held", leaseWasHeld)
-      lease.add("next_joined_ms", next / 1_000)
-      lease.add("delay_ms", delay)
-      line.add("lease", lease)
-    }
-    if let pause = decidedPauseMicroseconds, let sealed = sealedMicroseconds {
-      var decided = JSONLine()
-      decided.add("pause_ms", pause / 1_000)
-      decided.add("sealed_ms", sealed / 1_000)
-      line.add("decided", decided)
-    }
-    if let storm { line.add("storm", json(storm)) }
-    line.add("orders", orders)
-    line.add("unanswered", unanswered)
-    line.add("goals", goals.map(\.json))
-    line.add("failures", failures)
-    line.add("good", failures.isEmpty)
-    return line
-  }
-
-  private func json(_ storm: Storm) -> JSONLine {
-    var line = JSONLine()
-    line.add("steps", storm.steps)
-    line.add("kills", storm.kills)
-    line.add("stops", storm.stops)
-    line.add("deaths", storm.deaths)
-    line.add("joins", storm.joined.count)
-    line.add("grants_total", storm.grants.max() ?? 0)
-    line.add("leases_taken", storm.leases.taken)
-    line.add("leases_used", storm.leases.used)
-    line.add("leases_lost", storm.leases.lost)
-    line.add("accepted_ms_max", storm.acceptedMicrosecondsMax / 1_000)
-    line.add("pause_ms_max", storm.pauseMicrosecondsMax / 1_000)
-    return line
+    fields.add("orders", "orders") { $0.orders }
+    fields.add("unanswered", "refused or not answered") { $0.unanswered }
+    fields.addGoals()
+    fields.addFailures()
+    fields.addGood()
   }
 }

@@ -1,5 +1,6 @@
 import Commands
 import Foundation
+import Load
 import Primitives
 import RialtoClient
 import Server
@@ -21,16 +22,16 @@ struct JoinStorm {
 
   func run(_ report: inout JoinReport) async throws {
     var generator = SeededGenerator(seed: run.plan.seed ^ 0x73746f726d)
-    let start = BenchCluster.wallMicroseconds()
+    let start = Timing.wallMicroseconds()
     var storm = JoinReport.Storm()
     let before = try await count()
-    for step in 1...run.plan.stormSteps {
+    for step in 1...run.plan.storm {
       // Those that trade stay, so that a majority always does: of three to five there is one victim at a time.
       let victims = cluster.names.dropFirst(JoinRun.tradingNodes)
       let victim = victims.isEmpty ? nil : Array(victims)[Int(generator.below(UInt64(victims.count)))]
       let isKill = generator.below(2) == 0
       let arrival = Arrival(rawValue: generator.below(4)) ?? .one
-      Output.note("storm \(step) of \(run.plan.stormSteps): " + Self.words(victim, isKill, arrival))
+      Output.note("storm \(step) of \(run.plan.storm): " + Self.words(victim, isKill, arrival))
       storm.steps += 1
       async let back = disturb(victim, isKill: isKill)
       let arrived = try await arrive(arrival, step)
@@ -86,7 +87,7 @@ struct JoinStorm {
     guard let victim, let status = try await run.watch.status(victim), let origin = status.origin else {
       return JoinReport.LeaseTally()
     }
-    let start = BenchCluster.wallMicroseconds()
+    let start = Timing.wallMicroseconds()
     if isKill { cluster.kill(victim) } else { cluster.signal(victim, SIGSTOP) }
     await run.watch.forget(victim)
     let others = Array(cluster.names.prefix(JoinRun.tradingNodes))
@@ -95,7 +96,7 @@ struct JoinStorm {
         status.events.contains { $0.kind == .removed && $0.origin == origin && $0.at >= start }
       }
     }
-    let back = BenchCluster.wallMicroseconds()
+    let back = Timing.wallMicroseconds()
     if isKill { try await cluster.restart(victim) } else { cluster.signal(victim, SIGCONT) }
     _ = try await run.member(victim, since: back)
     return isKill ? Self.leases(status) : JoinReport.LeaseTally()

@@ -1,9 +1,8 @@
-import Commands
 import RialtoClient
 import Workloads
 
-/// What `bench latency` found out. Times in nanoseconds.
-struct OrderLatencyReport: Sendable {
+/// The result of `bench latency`. Times are in nanoseconds.
+struct OrderLatencyReport: BenchReport, Sendable {
   struct Peer: Sendable {
     var name: String
     var title: String
@@ -12,27 +11,19 @@ struct OrderLatencyReport: Sendable {
     var pings: [UInt64] = []
   }
 
-  static let title = "Rialto, three nodes"
-  static let client = "native protocol over one blocking socket to one node"
-  static let syncForGoalMicroseconds: UInt64 = 50
-  static let finalGoalMicroseconds: UInt64 = 400
-  static let finalTailGoalMicroseconds: UInt64 = 1_500
-
-  let plan: LatencyPlan
+  let plan: BenchCommand.Latency
   var sync: [UInt64] = []
   var syncInPlace: [UInt64] = []
   var accepted: [UInt64] = []
   var final: [UInt64] = []
   var pings: [UInt64] = []
-  /// Of each node, the one that is asked first: its median commit, sync included, in microseconds.
+  /// Each node's median commit with its sync, in microseconds. The author comes first.
   var commits: [UInt64] = []
   var peers: [Peer] = []
   var failures: [String] = []
   var tablesBehind: UInt64?
 
   var workload: Workload { .limitOrders("one at a time", behind: tablesBehind) }
-
-  init(plan: LatencyPlan) { self.plan = plan }
 
   private static func p50(_ values: [UInt64]) -> UInt64 { values.percentile(permille: 500) / 1_000 }
   private static func p99(_ values: [UInt64]) -> UInt64 { values.percentile(permille: 990) / 1_000 }
@@ -41,8 +32,8 @@ struct OrderLatencyReport: Sendable {
 
   var goals: [BenchGoal] {
     var goals = [
-      BenchGoal(name: "final_p50_us", limit: Self.finalGoalMicroseconds, value: Self.p50(final)),
-      BenchGoal(name: "final_p99_us", limit: Self.finalTailGoalMicroseconds, value: Self.p99(final)),
+      BenchGoal(name: "final_p50_us", limit: 400, value: Self.p50(final)),
+      BenchGoal(name: "final_p99_us", limit: 1_500, value: Self.p99(final)),
     ]
     for peer in peers {
       goals.append(
@@ -56,84 +47,68 @@ struct OrderLatencyReport: Sendable {
     return goals
   }
 
-  var lines: [String] {
-    var table = TextTable([
-      ("µs", .left), ("p50", .right), ("p99", .right), ("by sync", .right), ("by Rialto final", .right),
-      ("client's ping", .right),
-    ])
-    let (unit, unitTail, sync) = (Self.p50(final), Self.p99(final), Self.p50(sync))
-    func times(_ hundredths: UInt64) -> String {
-      "\(hundredths / 100).\(hundredths % 100 / 10)\(hundredths % 10)"
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.add("orders", "operations of each system") { $0.plan.orders }
+    fields.detail("warm_up") { $0.plan.warmUp }
+    fields.add("block", "operations in a turn") { $0.plan.block }
+    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.group("sync", "The disk", of: { $0 }) { fields in
+      fields.detail("p50_us", help: "100 bytes appended, and fdatasync") { p50($0.sync) }
+      fields.detail("p99_us") { p99($0.sync) }
+      fields.add("in_place_p50_us", "200 bytes in place and fdatasync, p50", .us) { p50($0.syncInPlace) }
     }
-    func add(_ title: String, _ values: [UInt64], _ pings: [UInt64]) {
-      let (p50, p99) = (Self.p50(values), Self.p99(values))
-      table.add([
-        title, p50.grouped, p99.grouped, times(Self.ratio(p50, sync)),
-        "\(times(Self.ratio(p50, unit))), \(times(Self.ratio(p99, unitTail)))",
-        pings.isEmpty ? "" : Self.p50(pings).grouped,
-      ])
+    fields.group("rialto", "Rialto", of: { $0 }) { fields in
+      fields.detail("title") { _ in "Rialto, three nodes" }
+      fields.detail("client") { _ in "native protocol over one blocking socket to one node" }
+      fields.detail("accepted_p50_us") { p50($0.accepted) }
+      fields.detail("accepted_p99_us") { p99($0.accepted) }
+      fields.detail("final_p50_us") { p50($0.final) }
+      fields.detail("final_p99_us") { p99($0.final) }
+      fields.detail("ping_p50_us") { p50($0.pings) }
+      fields.detail("final_per_sync", help: "p50 ÷ p50, in hundredths") { ratio(p50($0.final), p50($0.sync)) }
+      fields.add("author_commit_p50_us", "write and sync at the author, p50", .us) { $0.commits.first ?? 0 }
+      fields.add("first_other_commit_p50_us", "the same at the fastest other node", .us) {
+        $0.commits.dropFirst().min() ?? 0
+      }
     }
-    add("100 bytes and fdatasync", self.sync, [])
-    add("200 bytes in place and fdatasync", syncInPlace, [])
-    add("Rialto, accepted: one disk", accepted, pings)
-    add("Rialto, final: a majority", final, pings)
-    for peer in peers { add(peer.title, peer.writes, peer.pings) }
-    var lines = table.lines
-    lines.append("\(plan.orders.grouped) each, one at a time, in blocks of \(plan.block) in turn; seed \(plan.seed)")
-    lines.append("Rialto's client: \(Self.client)")
-    for peer in peers { lines.append("\(peer.name)'s client: \(peer.client)") }
-    if let author = commits.first, let other = commits.dropFirst().min() {
-      lines.append(
-        "on the way to final: a commit at the author, \(author.grouped) µs, and at another node, \(other.grouped) µs"
-      )
-    }
-    if sync > Self.syncForGoalMicroseconds {
-      lines.append("the goals in µs are for a sync of \(Self.syncForGoalMicroseconds) µs; here it takes \(sync)")
-    }
-    return lines + goals.map(\.text)
+    fields.list("peers", "One operation at a time", of: { all in all.peers.map { (all, $0) } }, describePeer)
+    var systems = Table("", rows: { [$0["rialto"]] + $0["peers"].items })
+    systems.show("title", "system", .text)
+    systems.show("client", "client", .text)
+    fields.parts.append(systems)
+    fields.addGoals()
+    fields.addFailures()
+    fields.addGood()
   }
 
-  var json: JSONLine {
-    var line = JSONLine()
-    line.add("orders", plan.orders)
-    line.add("warm_up", plan.warmUp)
-    line.add("block", plan.block)
-    line.add("seed", plan.seed)
-    var probe = JSONLine()
-    probe.add("p50_us", Self.p50(sync))
-    probe.add("p99_us", Self.p99(sync))
-    probe.add("in_place_p50_us", Self.p50(syncInPlace))
-    line.add("sync", probe)
-    var own = JSONLine()
-    own.add("title", Self.title)
-    own.add("client", Self.client)
-    own.add("accepted_p50_us", Self.p50(accepted))
-    own.add("accepted_p99_us", Self.p99(accepted))
-    own.add("final_p50_us", Self.p50(final))
-    own.add("final_p99_us", Self.p99(final))
-    own.add("ping_p50_us", Self.p50(pings))
-    own.add("final_per_sync", Self.ratio(Self.p50(final), Self.p50(sync)))
-    own.add("author_commit_p50_us", commits.first ?? 0)
-    own.add("first_other_commit_p50_us", commits.dropFirst().min() ?? 0)
-    line.add("rialto", own)
-    line.add(
-      "peers",
-      peers.map { peer in
-        var line = JSONLine()
-        line.add("system", peer.name)
-        line.add("title", peer.title)
-        line.add("client", peer.client)
-        line.add("p50_us", Self.p50(peer.writes))
-        line.add("p99_us", Self.p99(peer.writes))
-        line.add("ping_p50_us", Self.p50(peer.pings))
-        line.add("per_sync", Self.ratio(Self.p50(peer.writes), Self.p50(sync)))
-        line.add("per_rialto_p50", Self.ratio(Self.p50(peer.writes), Self.p50(final)))
-        line.add("per_rialto_p99", Self.ratio(Self.p99(peer.writes), Self.p99(final)))
-        return line
-      })
-    line.add("goals", goals.map(\.json))
-    line.add("failures", failures)
-    line.add("good", failures.isEmpty)
-    return line
+  private static func describePeer(_ fields: inout Fields<(all: Self, peer: Peer)>) {
+    fields.add("system", "system", .text) { $0.peer.name }
+    fields.detail("title") { $0.peer.title }
+    fields.detail("client") { $0.peer.client }
+    fields.add("p50_us", "p50", .us) { p50($0.peer.writes) }
+    fields.add("p99_us", "p99", .us) { p99($0.peer.writes) }
+    fields.add("ping_p50_us", "ping", .us) { p50($0.peer.pings) }
+    fields.add("per_sync", "÷ sync", .hundredths, help: "p50 ÷ that of the sync, in hundredths") {
+      ratio(p50($0.peer.writes), p50($0.all.sync))
+    }
+    fields.add("per_rialto_p50", "÷ final p50", .hundredths, help: "p50 ÷ that of a final order, in hundredths") {
+      ratio(p50($0.peer.writes), p50($0.all.final))
+    }
+    fields.add("per_rialto_p99", "÷ final p99", .hundredths) { ratio(p99($0.peer.writes), p99($0.all.final)) }
+    fields.table.rows = { result in
+      let own = ["accepted", "final"].map { kind in
+        let copies = ["p50_us": "\(kind)_p50_us", "p99_us": "\(kind)_p99_us", "per_sync": "\(kind)_per_sync"]
+        return result["rialto"].adding(["system": "Rialto, \(kind)"], copies: copies)
+      }
+      return [result["sync"].adding(["system": "sync of 100 bytes"])] + own + result["peers"].items
+    }
+    fields.table.note =
+      "An accepted order is on one disk; a final order and a peer's write are on a majority's. The goals in µs assume "
+      + "a sync of 50 µs."
+    fields.table.charts = [
+      Chart(
+        picture: "one-by-one", title: "Until it is on a majority's disks; accepted: on one", x: ["system"],
+        y: ["p50_us", "p99_us"], quantity: "time", scale: .logarithmic)
+    ]
   }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import Foundation
+import Load
 import OrderBook
 import PeerSystems
 import Primitives
@@ -19,59 +20,31 @@ extension BenchCommand {
   struct Replicate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "replicate",
-      abstract: "Measure how many orders a second a cluster matches, keeps and makes final, and what each costs.",
+      abstract: "Measure how many orders a second a cluster makes final, and the cost of each.",
       discussion: """
-        Starts nodes as processes of their own on this machine, with a sync before every acknowledgement, and sends \
-        orders to all of them from one more process, over the native protocol. An order counts once every node has \
-        said that it is final: matched in its place in the total order, on the disks of a majority, never to change.
+        Starts node processes on this machine, with a sync before every acknowledgement. One more process sends orders \
+        to all of them over the native protocol. An order counts once every node has reported it final: matched in its \
+        place in the total order, on the disks of a majority, never to change.
 
-        Without --rate there are two runs: one with --window orders of each node under way, whose rate is the peak, \
-        and one at half of that rate (leave it out with --no-latency), whose latencies are what a client sees. With \
-        --rate there is one run. With --search the highest rate is looked for at which 99 % of orders are final within \
-        --limit-ms.
+        Without --rate there are two runs. The first keeps --window orders outstanding at each node, and gives the \
+        peak. The second runs at half that rate, and gives the latencies that a client sees; --no-latency leaves it \
+        out. With --rate there is one run. --search looks for the highest rate at which 99 % of orders are final \
+        within --limit-ms.
 
-        Throughput is what becomes final while it is measured. Latency is of all orders that are due in that time, \
-        also of those that are final later. At a rate an order's time counts from when it was due, whatever held it \
-        up. For the peak an order is sent when there is room for it among those under way, and its time counts from \
-        then: how long it would have waited for that is not in it. An order that is not final 60 seconds after the end \
-        is lost, and counts as 60 seconds.
+        Throughput counts the orders that become final during the measurement. Latency covers all orders that are due \
+        in that time, even if they become final later. At a fixed rate, an order's time starts when it is due, \
+        whatever delays it. At the peak, it starts when the window has room and the order is sent. An order that is \
+        not final 60 seconds after the end is lost, and counts as 60 seconds.
 
-        Half of the orders are limit orders that rest, half are immediate and trade with them. Orders have no client \
-        order ids. The tables for audit are written behind; when sending ends it is told how far behind, and what the \
-        rest of it costs.
+        Half of the orders are limit orders that rest; half are immediate and trade with them. Orders have no client \
+        order ids. The audit tables are written in the background: the report says how far behind they are when \
+        sending ends, and what catching up costs.
 
-        With --peer another system of three members takes values of 100 bytes afterwards, on the same machine, from \
-        one client with as many unanswered as serves it best; a write counts when it is acknowledged. After that it \
-        takes values as long as an order is on its way to one of Rialto's nodes. The programs come from Scripts/peers, \
-        or are on the PATH.
+        With --peer, another system of three members then takes values of 100 bytes on the same machine, from one \
+        client with the window that suits it best; a write counts when it is acknowledged. After that it takes values \
+        as long as an order on the wire between Rialto's nodes. The programs come from Scripts/peers, or from the PATH.
 
-        Fields of --json; times in microseconds, sums over all nodes; null is what cannot be told:
-          nodes, seed           as asked for
-          runs                  each: rate (0: as much as goes), seconds,
-                                orders_per_second (final everywhere), accepted (of all
-                                orders, those before and after measuring too), refused,
-                                lost, accepted_us_p50, _p99, _p999, _max, final_us_p50,
-                                _p99, _p999, _max, cpu_ns_per_order,
-                                load_cpu_ns_per_order, disk_bytes_per_order; from
-                                before the first order until the last is final:
-                                wire_bytes_per_order, reapplications_per_1000 (entries
-                                applied again after a rollback), fills, entries
-                                (orders, and the fills that nodes publish), sealed
-                                (members that were sealed meanwhile: then these four
-                                are null); peak_rss (bytes, each node), audit_lag
-                                (entries at the end of sending, each node), drain_us,
-                                drain_cpu_ns_per_entry, reads, read_us_p50,
-                                read_us_p99, commit_us_p99 (of the last thousand
-                                commits, at the node where it was most), audit_lag_max
-                                (looked at every 5 s), journal_bytes_per_order and
-                                file_bytes (of one node), tables_kept_up
-          peers                 each: system, title, writes_per_second,
-                                cpu_ns_per_write, encoded_bytes,
-                                encoded_writes_per_second, per_rialto (rate of the peak
-                                by its rate, in hundredths)
-          goals                 each: name, limit, value, met
-          book_hash, trades_hash  of all nodes, at the end
-          failures              what must hold and did not; good: whether there is none
+        \(ReplicateReport.fields.help)
 
         Examples:
           rialto bench replicate --nodes 3 --seconds 30
@@ -84,7 +57,7 @@ extension BenchCommand {
 
     @Option(help: "Nodes.") var nodes = 3
     @Option(help: "How long each run is measured.") var seconds = 30
-    @Option(help: "Before that.") var warmUp = 3
+    @Option(help: "Seconds of load before that, which do not count.") var warmUp = 3
     @Option(help: "Orders a second to all nodes together.") var rate: Int?
     @Option(
       help: """
@@ -102,31 +75,28 @@ extension BenchCommand {
       help: ArgumentHelp(
         "Another system beside it: nats, nats-synced, redis or etcd; once for each.", valueName: "system"))
     var beside: [ReplicatePeer] = []
-    @Option(help: "Where Scripts/peers has put the programs. (default: rialto-peers in the user's cache directory)")
-    var peers: String?
+    @Option(help: BenchCluster.peersHelp) var peers: String?
     @Flag(help: BenchCluster.secureHelp) var secure = false
     @Option(help: "Peers that a batch is pushed to.") var fanout = 3
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
-    @Option(help: "Directory for the nodes' files, kept; without it, a temporary one that is removed.") var dir: String?
-    @OptionGroup var files: BenchFiles
-    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+    @Option(help: BenchCluster.directoryHelp) var dir: String?
+    @OptionGroup var output: BenchOutput
 
     func validate() throws {
-      guard (1...32).contains(nodes) else { throw ValidationError("--nodes must be between 1 and 32.") }
-      guard (1...86_400).contains(seconds) else { throw ValidationError("--seconds must be between 1 and 86,400.") }
-      guard (0...3_600).contains(warmUp) else { throw ValidationError("--warm-up must be at most 3,600.") }
-      guard (1...100_000_000).contains(rate ?? 1) else { throw ValidationError("--rate must be at least 1.") }
-      guard (512...300_000).contains(window ?? 512) else { throw ValidationError("--window must be 512 to 300,000.") }
-      guard (0...10_000).contains(reads) else { throw ValidationError("--reads must be at most 10,000.") }
+      try require("--nodes", nodes, in: 1...32)
+      try require("--seconds", seconds, in: 1...86_400)
+      try require("--warm-up", warmUp, in: 0...3_600)
+      try require("--rate", rate, in: 1...100_000_000)
+      try require("--window", window, in: 512...300_000)
+      try require("--reads", reads, in: 0...10_000)
       guard !search || rate == nil else {
         throw ValidationError("--search looks for a rate: leave --rate out.")
       }
-      guard (1...10_000).contains(limitMs) else { throw ValidationError("--limit-ms must be 1 to 10,000.") }
+      try require("--limit-ms", limitMs, in: 1...10_000)
     }
 
     func run() async throws {
-      try await explaining {
-        let output = try files.opened()
+      try await output.report(seed: seed) {
         let plan = ReplicatePlan(
           nodes: nodes, seconds: seconds, warmUp: warmUp, rate: rate,
           window: window ?? max(512, ReplicatePlan.underWay / nodes), reads: reads,
@@ -139,6 +109,7 @@ extension BenchCommand {
         }
         let encodedBytes = report.bytesPerCopy
         for (name, system) in systems {
+          Output.note("measuring \(name)")
           report.peers.append(
             try await BenchCluster.cleaningUp {
               try await PeerRate.measure(name, system, seconds: Double(plan.seconds), encodedBytes: encodedBytes)
@@ -147,14 +118,12 @@ extension BenchCommand {
               if dir == nil { try? FileManager.default.removeItem(atPath: directory(of: name)) }
             })
         }
-        try output.tell(report.json, report.lines, report.workload, asJSON: json, of: Self.self, seed: seed)
-        for failure in report.failures { Output.errorLine(failure) }
-        if !report.failures.isEmpty { throw ExitCode.notGood }
+        return report
       }
     }
 
     private func directory(of peer: String) -> String {
-      (dir ?? BenchFiles.temporary) + "-" + peer
+      (dir ?? BenchCluster.temporary) + "-" + peer
     }
 
     private func peerSystems() throws -> [(name: String, system: any PeerSystem)] {
@@ -189,12 +158,12 @@ extension BenchCommand {
       try explaining {
         guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
         var load = try ReplicateLoad(
-          ReplicateLoadPlan(
-            addresses: to.addresses, instrument: dot, ratePerSecond: rate > 0 ? rate : nil, window: window,
-            warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed))
+          to.addresses, credential: ClientKey.given()?.credential, instrument: dot,
+          symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
+          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed)
         let outcome = try load.run(Output.result)
         Output.result(outcome.words)
-        // What this process took of the processor is read from outside, by somebody who may be late.
+        // Stay alive until the parent has read this process's CPU time.
         while readLine() != nil {}
       }
     }
@@ -202,8 +171,8 @@ extension BenchCommand {
 }
 
 struct ReplicatePlan: Hashable, Sendable {
-  /// Orders under way at all nodes together, unless somebody says how many a node may have: the more nodes share a
-  /// machine, the later each of them is, and what is late is asked for again.
+  /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes share
+  /// a machine, the later each of them is, and peers request late batches again.
   static let underWay = 98_304
 
   var nodes: Int
@@ -238,10 +207,7 @@ struct ReplicateRun: Sendable {
 
   func run() async throws -> ReplicateReport {
     var report = ReplicateReport(plan: plan)
-    let clients = try await cluster.connectAll(account: BenchCluster.account)
-    let record = try await Instruments.findOrDefine(
-      try Instruments.standard(parseSymbol(Instruments.defaultSymbol)), at: clients)
-    for client in clients { await client.close() }
+    let record = try await cluster.instrument()
     if let rate = plan.rate {
       report.runs.append(try await measure(record.dot, rate: rate, plan.seconds))
     } else {
@@ -256,11 +222,11 @@ struct ReplicateRun: Sendable {
       }
     }
     report.failures = report.runs.flatMap(\.failures)
-    report.failures += try await watch.disagreement(cluster.names).map { [$0] } ?? []
+    report.failures += try await watch.disagreement()
     let statuses = try await watch.statuses(cluster.names).map(\.status)
     report.bookHash = statuses.first?.bookHash ?? ""
     report.tradesHash = statuses.first?.tradesHash ?? ""
-    // It speaks of what is in the tables.
+    // The hash covers only the fills that are in the tables.
     if plan.drains, Set(statuses.map(\.tradesHash)).count != 1 {
       report.failures.append("the nodes hold different fills")
     }
@@ -336,7 +302,7 @@ struct ReplicateRun: Sendable {
     run.note(cluster.names, statusesBefore, statusesAfter)
     run.commitMicroseconds = statusesAfter.map(\.status.fsyncP99Microseconds).max() ?? 0
     Output.note(
-      "\(run.ordersPerSecond.grouped) orders a second, final after \(run.finality?.text ?? "?"); "
+      "\(run.ordersPerSecond.grouped) orders a second, final after \(run.finality?.p50.grouped ?? "?") µs (p50); "
         + "the audit tables lag by \(run.auditLag.max() ?? 0)")
     if plan.drains { try await drain(&run) }
     run.fileBytes = DiskFigures.bytes(in: cluster.directory.node(cluster.names[0]).path)

@@ -1,10 +1,10 @@
-import Commands
+import Load
 import Primitives
 import RialtoClient
 import Workloads
 
-/// What `bench replicate` has measured.
-struct ReplicateReport: Sendable {
+/// The result of `bench replicate`.
+struct ReplicateReport: BenchReport, Sendable {
   /// Microseconds.
   struct Latency: Hashable, Sendable {
     var count: Int
@@ -14,7 +14,7 @@ struct ReplicateReport: Sendable {
     var max: UInt64
   }
 
-  /// What the nodes themselves have counted, from before the first order until all were final.
+  /// The nodes' own counts, from before the first order until all were final.
   struct Counts: Hashable, Sendable {
     /// At one node: orders, and the fills that nodes publish.
     var entries: UInt64 = 0
@@ -29,9 +29,9 @@ struct ReplicateReport: Sendable {
     /// How much less than its rate may become final, in per cent.
     static let missedPercentMax = 10
 
-    /// 0: as much as goes.
+    /// 0 for the peak.
     var rate: Int
-    /// One of a search, which is for finding out whether the rate can be held.
+    /// A step of a search, which may miss its rate.
     var isTrial = false
     var microseconds: UInt64 = 0
     /// Final everywhere while it was measured.
@@ -40,7 +40,7 @@ struct ReplicateReport: Sendable {
     var accepted = 0
     var refused = 0
     var lost = 0
-    /// Of the orders that were due while it was measured; nil if there were none.
+    /// Latencies of the orders that were due during the measurement; nil if there were none.
     var acceptance: Latency?
     var finality: Latency?
     var read: Latency?
@@ -52,23 +52,21 @@ struct ReplicateReport: Sendable {
     var counts: Counts?
     /// Names of members that were sealed meanwhile.
     var sealed: [String] = []
-    /// What one of a hundred of the last commits took, at the node where that was most.
+    /// The p99 of the last commits, at the slowest node.
     var commitMicroseconds: UInt64 = 0
     var peakResidentBytes: [UInt64] = []
     var auditLag: [UInt64] = []
     /// The most of any node, looked at every five seconds.
     var auditLagMax: UInt64 = 0
-    /// Of all nodes together.
+    /// The sum over all nodes.
     var journalBytes: UInt64?
-    /// Of the first node's directory, at the end.
+    /// The size of the first node's directory at the end.
     var fileBytes: UInt64 = 0
     var drainMicroseconds: UInt64 = 0
     var drainNanosecondsPerEntry: UInt64 = 0
 
-    init(rate: Int) { self.rate = rate }
-
     var ordersPerSecond: Int { microseconds == 0 ? 0 : orders * 1_000_000 / Int(microseconds) }
-    /// Of something that was counted while it was measured; nil if nothing became final.
+    /// Divides a count of the measured time by its orders; nil if nothing became final.
     func perOrder(_ value: UInt64) -> UInt64? { orders == 0 ? nil : value / UInt64(orders) }
     var cpuNanosecondsPerOrder: UInt64? { perOrder(cpuMicroseconds * 1_000) }
     var wireBytesPerOrder: UInt64? { accepted == 0 ? nil : counts.map { $0.wireBytes / UInt64(accepted) } }
@@ -82,7 +80,7 @@ struct ReplicateReport: Sendable {
 
     var tables: Workload.Tables { Workload.Tables(behind: auditLagMax, operationsPerSecond: ordersPerSecond) }
 
-    var title: String { rate == 0 ? "as much as goes" : "at \(rate.grouped) orders a second" }
+    var title: String { rate == 0 ? "at the peak" : "at \(rate.grouped) orders a second" }
 
     /// Whether less became final than the rate says. One order more or less may be under way at either end.
     var missesRate: Bool {
@@ -90,11 +88,10 @@ struct ReplicateReport: Sendable {
       return (orders + 1) * 100 < wanted * (100 - Self.missedPercentMax)
     }
 
-    /// What must hold and did not.
     var failures: [String] {
       var failures: [String] = []
       if orders == 0 {
-        failures.append("nothing became final while it was measured")
+        failures.append("nothing became final during the measurement")
       } else if missesRate, !isTrial {
         failures.append(
           "only \(ordersPerSecond.grouped) orders a second became final, over \(Self.missedPercentMax) % less")
@@ -108,9 +105,9 @@ struct ReplicateReport: Sendable {
       if !sealed.isEmpty {
         failures.append(
           "sealed meanwhile: \(sealed.joined(separator: ", ")); the last orders there may count as final before they "
-            + "are, and what the nodes have counted is left out")
+            + "are, and the nodes' counters are left out")
       } else if counts == nil {
-        failures.append("a node did not say what it has counted, or began to count again")
+        failures.append("a node did not report its counters, or reset them")
       }
       return failures.map { "\(title): \($0)" }
     }
@@ -124,9 +121,7 @@ struct ReplicateReport: Sendable {
   var tradesHash = ""
   var failures: [String] = []
 
-  init(plan: ReplicatePlan) { self.plan = plan }
-
-  /// Of the first run; each run says what became of its own tables.
+  /// Names the tables of the first run; each run also reports its own.
   var workload: Workload { .paired(tables: runs.first?.tables) }
 
   /// Bytes that an order takes on its way to one node, with what is sent around it.
@@ -136,14 +131,14 @@ struct ReplicateReport: Sendable {
 
   /// CPU time of all nodes together.
   static let nanosecondsPerOrderGoal: UInt64 = 1_600
-  /// Of the run at half the peak.
+  /// For the run at half the peak.
   static let finalTailGoalMicroseconds: UInt64 = 20_000
   static let journalBytesGoal: UInt64 = 20
   static let reapplicationsGoal: UInt64 = 500
-  /// Rialto is to take eight times what NATS JetStream takes as it comes.
+  /// Rialto should reach eight times the rate of NATS JetStream with its default settings.
   static let natsPerThousandGoal: UInt64 = 125
 
-  /// Of three nodes: others have others to wait for.
+  /// The goals apply to three nodes only.
   var goals: [BenchGoal] {
     guard plan.nodes == 3, plan.rate == nil, plan.reads == 0, let peak = runs.first, peak.orders > 0 else { return [] }
     var goals: [BenchGoal] = []
@@ -166,19 +161,9 @@ struct ReplicateReport: Sendable {
   }
 }
 
-extension ReplicateLedger.Outcome {
-  /// As `ReplicateReport.Run.read` reads them.
-  var words: String {
-    let latencies = [acceptance, finality, reads].flatMap { histogram in
-      [histogram.count] + [500, 990, 999, 1_000].map { Int(histogram.percentile(permille: $0).microseconds) }
-    }
-    return ([finals, accepted, refused, lost, readsFailed] + latencies).map { "\($0)" }.joined(separator: " ")
-  }
-}
-
 extension ReplicateReport.Run {
-  /// What the load has seen, in its own words.
-  /// - Returns: false if they make no sense.
+  /// Parses `ReplicateLedger.Outcome.words`.
+  /// - Returns: false if they are malformed.
   mutating func read(_ words: [String]) -> Bool {
     let numbers = words.compactMap { Int($0) }
     guard words.count == 20, numbers.count == 20, numbers.allSatisfy({ $0 >= 0 }) else { return false }
@@ -198,14 +183,13 @@ extension ReplicateReport.Run {
     return true
   }
 
-  /// What the kernel has counted for the nodes' processes while it was measured.
+  /// Takes the kernel's counters for the nodes, before and after the measurement.
   mutating func note(_ before: [ProcessFigures], _ after: [ProcessFigures]) {
     cpuMicroseconds = zip(before, after).reduce(0) { $0 + $1.1.cpuMicroseconds - $1.0.cpuMicroseconds }
     diskBytes = zip(before, after).reduce(0) { $0 + $1.1.writtenBytes - $1.0.writtenBytes }
   }
 
-  /// What the nodes say before the first order and after the last: in between they answer when they come to it, which
-  /// may be seconds later.
+  /// Takes the nodes' statuses before the first order and after the last. Under load they may answer seconds late.
   mutating func note(_ names: [String], _ before: [ClusterWatch.Answer], _ after: [ClusterWatch.Answer]) {
     func byName(_ answers: [ClusterWatch.Answer]) -> [String: NodeStatus] {
       Dictionary(answers.map { ($0.name, $0.status) }, uniquingKeysWith: { $1 })
@@ -214,10 +198,10 @@ extension ReplicateReport.Run {
     let members = new.values.max { $0.view < $1.view }?.members ?? []
     sealed = names.filter { name in
       guard let old = old[name], let new = new[name] else { return false }
-      // Who has come back since then is another member.
+      // A node that has rejoined since is another member.
       return old.origin != new.origin || !members.contains(name)
     }
-    /// Nil if one did not answer, or has made its book anew and counts anew.
+    /// Nil if a node did not answer, or has rebuilt its book and reset its counters.
     func sum(_ names: [String], _ value: (NodeStatus) -> UInt64) -> UInt64? {
       names.reduce(0) { sum, name in
         guard let sum, let old = old[name].map(value), let new = new[name].map(value), new >= old else { return nil }
@@ -232,105 +216,102 @@ extension ReplicateReport.Run {
     else { return }
     counts = .init(entries: entries, fills: fills, undone: undone, wireBytes: wireBytes)
   }
-
-  var json: JSONLine {
-    var line = JSONLine()
-    func add(_ name: String, _ value: UInt64?) { line.add(name, json: value.map { "\($0)" }) }
-    line.add("rate", rate)
-    line.add("seconds", seconds: .microseconds(Int64(microseconds)))
-    line.add("orders_per_second", ordersPerSecond)
-    line.add("accepted", accepted)
-    line.add("refused", refused)
-    line.add("lost", lost)
-    for (name, latency) in [("accepted", acceptance), ("final", finality)] {
-      add("\(name)_us_p50", latency?.p50)
-      add("\(name)_us_p99", latency?.p99)
-      add("\(name)_us_p999", latency?.p999)
-      add("\(name)_us_max", latency?.max)
-    }
-    add("cpu_ns_per_order", cpuNanosecondsPerOrder)
-    add("load_cpu_ns_per_order", perOrder(loadCPUMicroseconds * 1_000))
-    add("wire_bytes_per_order", wireBytesPerOrder)
-    add("disk_bytes_per_order", perOrder(diskBytes))
-    add("journal_bytes_per_order", journalBytesPerOrder)
-    add("file_bytes", fileBytes)
-    add("reapplications_per_1000", reapplicationsPerThousand)
-    add("commit_us_p99", commitMicroseconds)
-    add("fills", counts?.fills)
-    add("entries", counts?.entries)
-    line.add("sealed", sealed)
-    line.add("peak_rss", peakResidentBytes.map { "\($0)" })
-    line.add("audit_lag", auditLag.map { "\($0)" })
-    add("audit_lag_max", auditLagMax)
-    line.add("drain_us", drainMicroseconds)
-    line.add("drain_cpu_ns_per_entry", drainNanosecondsPerEntry)
-    line.add("reads", read?.count ?? 0)
-    add("read_us_p50", read?.p50)
-    add("read_us_p99", read?.p99)
-    line.add("tables_kept_up", tables.keptUp)
-    return line
-  }
-
-  var lines: [String] {
-    func text(_ value: UInt64?) -> String { value?.grouped ?? "?" }
-    let since = rate == 0 ? "it was sent, once there was room for it" : "it was due"
-    var lines = [
-      "\(title): \(ordersPerSecond.grouped) orders a second final at all nodes",
-      "  from when \(since):",
-      "  accepted after \(acceptance?.text ?? "?")",
-      "  final after    \(finality?.text ?? "?")",
-      "  an order: \(text(cpuNanosecondsPerOrder)) ns of CPU (all nodes), \(text(wireBytesPerOrder)) B on the wire, "
-        + "\(text(perOrder(diskBytes))) B written to disk; the load: \(text(perOrder(loadCPUMicroseconds * 1_000))) ns",
-      "  \(text(counts?.entries)) entries, \(text(counts?.fills)) fills; applied again: "
-        + "\(text(reapplicationsPerThousand)) of 1,000; "
-        + "peak memory a node \(peakResidentBytes.map { "\($0 >> 20)" }.joined(separator: ", ")) MiB",
-      "  a node: \(text(journalBytesPerOrder)) B an order in its journal; \((fileBytes >> 20).grouped) MiB of files",
-      "  tables \(tables.keptUp ? "kept up" : "did not keep up"): "
-        + "\(auditLag.map(\.grouped).joined(separator: ", ")) entries behind, "
-        + "at most \(auditLagMax.grouped)"
-        + (drainMicroseconds == 0
-          ? ""
-          : "; the rest took \(drainMicroseconds / 1_000) ms and \(drainNanosecondsPerEntry.grouped) ns of CPU an "
-            + "entry (all nodes)"),
-    ]
-    if let read { lines.append("  \(read.count.grouped) final books read: \(read.text)") }
-    return lines
-  }
-}
-
-extension ReplicateReport.Latency {
-  var text: String {
-    "\(p50.grouped) µs (p50), \(p99.grouped) (p99), \(p999.grouped) (p99.9), \(max.grouped) (max)"
-  }
 }
 
 extension ReplicateReport {
-  var lines: [String] {
-    var lines = runs.flatMap(\.lines)
-    if let highestWithinLimit, let limit = plan.searchMilliseconds {
-      lines.append("highest rate found with p99 within \(limit) ms: \(highestWithinLimit.grouped) orders a second")
-    }
-    let peak = runs.first?.ordersPerSecond ?? 0
-    for peer in peers where peer.writesPerSecond > 0 {
-      let ratio = peak * 100 / peer.writesPerSecond
-      lines.append("\(peer.text); the peak is \(ratio / 100).\(ratio % 100 < 10 ? "0" : "")\(ratio % 100) times that")
-    }
-    lines.append("book \(bookHash), fills \(tradesHash)")
-    return lines + goals.map(\.text)
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.add("nodes", "nodes") { $0.plan.nodes }
+    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.list("runs", "Runs", of: \.runs, describeRun)
+    fields.add("highest_within_limit", "highest rate within --limit-ms", isOptional: true) { $0.highestWithinLimit }
+    fields.list(
+      "peers", "Systems", of: { all in all.peers.map { ($0, all.runs.first?.ordersPerSecond ?? 0) } }, describePeer)
+    fields.addGoals()
+    fields.add("book_hash", "book hash of all nodes", .hash) { $0.bookHash }
+    fields.add("trades_hash", "hash of the fills", .hash) { $0.tradesHash }
+    fields.addFailures()
+    fields.addGood()
   }
 
-  var json: JSONLine {
-    var line = JSONLine()
-    line.add("nodes", plan.nodes)
-    line.add("seed", plan.seed)
-    line.add("runs", runs.map(\.json))
-    if let highestWithinLimit { line.add("highest_within_limit", highestWithinLimit) }
-    line.add("peers", peers.map { $0.json(peak: runs.first?.ordersPerSecond ?? 0) })
-    line.add("goals", goals.map(\.json))
-    line.add("book_hash", bookHash)
-    line.add("trades_hash", tradesHash)
-    line.add("failures", failures)
-    line.add("good", failures.isEmpty)
-    return line
+  private static func describeRun(_ fields: inout Fields<Run>) {
+    fields.table.isTransposed = true
+    fields.add("rate", "rate requested (0: the peak)") { $0.rate }
+    fields.detail("seconds") { Duration.microseconds(Int64($0.microseconds)) }
+    fields.add("orders_per_second", "orders a second, final everywhere") { $0.ordersPerSecond }
+    fields.detail("accepted", help: "all orders, also before and after the measurement") { $0.accepted }
+    fields.detail("refused") { $0.refused }
+    fields.detail("lost") { $0.lost }
+    for (name, latency) in [("accepted", \Run.acceptance), ("final", \Run.finality)] {
+      fields.add("\(name)_us_p50", "\(name) p50", .usAsMs) { $0[keyPath: latency]?.p50 }
+      fields.add("\(name)_us_p99", "\(name) p99", .usAsMs) { $0[keyPath: latency]?.p99 }
+      fields.add("\(name)_us_p999", "\(name) p99.9", .usAsMs) { $0[keyPath: latency]?.p999 }
+      fields.add("\(name)_us_max", "\(name) max", .usAsMs) { $0[keyPath: latency]?.max }
+    }
+    fields.add("cpu_ns_per_order", "CPU an order, all nodes", .ns) { $0.cpuNanosecondsPerOrder }
+    fields.add("load_cpu_ns_per_order", "CPU an order, the load", .ns) { $0.perOrder($0.loadCPUMicroseconds * 1_000) }
+    fields.add("wire_bytes_per_order", "bytes an order on the wire, all nodes") { $0.wireBytesPerOrder }
+    fields.add("disk_bytes_per_order", "bytes an order to disk, all nodes") { $0.perOrder($0.diskBytes) }
+    fields.add("journal_bytes_per_order", "bytes an order in one journal") { $0.journalBytesPerOrder }
+    fields.add("file_bytes", "files of one node", .bytesAsMiB) { $0.fileBytes }
+    fields.add("reapplications_per_1000", "entries applied again after a rollback, of 1,000") {
+      $0.reapplicationsPerThousand
+    }
+    fields.add("commit_us_p99", "commit p99", .usAsMs, help: "the last 1,000 commits, at the slowest node") {
+      $0.commitMicroseconds
+    }
+    fields.add("fills", "fills") { $0.counts?.fills }
+    fields.add("entries", "entries: orders and published fills") { $0.counts?.entries }
+    let sealed =
+      "members sealed meanwhile. Then wire bytes, reapplications, fills and entries are null; otherwise they count "
+      + "from before the first order until the last is final"
+    fields.detail("sealed", help: sealed) { $0.sealed }
+    fields.add("peak_rss", "peak memory of a node", .bytesAsMiB, help: "bytes, each node") {
+      $0.peakResidentBytes.map { "\($0)" }
+    }
+    fields.add("audit_lag", "tables behind at the end, entries", help: "entries when sending ends, each node") {
+      $0.auditLag.map { "\($0)" }
+    }
+    fields.add("audit_lag_max", "tables behind at most, sampled every 5 s") { $0.auditLagMax }
+    fields.add("drain_us", "catching up", .usAsMs) { $0.drainMicroseconds }
+    fields.add("drain_cpu_ns_per_entry", "catching up: CPU an entry, all nodes", .ns) { $0.drainNanosecondsPerEntry }
+    fields.add("reads", "reads of the final book") { $0.read?.count ?? 0 }
+    fields.add("read_us_p50", "read p50", .usAsMs) { $0.read?.p50 }
+    fields.add("read_us_p99", "read p99", .usAsMs) { $0.read?.p99 }
+    fields.add("tables_kept_up", "tables kept up", .yesOrNo) { $0.tables.keptUp }
+    fields.table.note = "An order's time starts when it is due; at the peak, when the window has room and it is sent."
+    fields.table.charts = [
+      Chart(
+        picture: "latency-and-rate", title: "Until one disk has an order (accepted), and until it is final everywhere",
+        x: ["orders_per_second"],
+        y: ["accepted_us_p50", "accepted_us_p99", "final_us_p50", "final_us_p99", "final_us_p999", "final_us_max"],
+        quantity: "time", scale: .logarithmic)
+    ]
+  }
+
+  private static func describePeer(_ fields: inout Fields<(peer: PeerRate, peak: Int)>) {
+    fields.add("system", "system", .text) { $0.peer.name }
+    fields.detail("title") { $0.peer.title }
+    fields.add("writes_per_second", "operations/s") { $0.peer.writesPerSecond }
+    fields.add("cpu_ns_per_write", "server CPU each", .ns) { $0.peer.cpuNanosecondsPerWrite }
+    fields.add("encoded_bytes", "short value, bytes") { $0.peer.encodedBytes }
+    fields.add("encoded_writes_per_second", "short values/s") { $0.peer.encodedWritesPerSecond }
+    fields.add("per_rialto", "Rialto ÷ this", .hundredths, help: "Rialto's peak ÷ its rate, in hundredths") {
+      $0.peer.writesPerSecond == 0 ? 0 : $0.peak * 100 / $0.peer.writesPerSecond
+    }
+    fields.table.show("title", "settings", .text)
+    fields.table.rows = { result in
+      let copies = ["writes_per_second": "orders_per_second", "cpu_ns_per_write": "cpu_ns_per_order"]
+      let own = result["runs"].items.first?.adding(["system": "Rialto", "title": "every log synced"], copies: copies)
+      return [own ?? .null] + result["peers"].items
+    }
+    fields.table.charts = [
+      Chart(
+        picture: "throughput",
+        title: "Rialto: matched, on disk and final on all nodes; others: written to three members",
+        x: ["system"], y: ["writes_per_second"], quantity: "operations a second"),
+      Chart(
+        picture: "throughput", title: "CPU of all servers, without the load", x: ["system"], y: ["cpu_ns_per_write"],
+        quantity: "CPU an operation", scale: .logarithmic),
+    ]
   }
 }

@@ -1,10 +1,12 @@
 import Foundation
 
-/// JSON that was read, asked by names; what is not there is nothing, not an error.
+/// Parsed JSON. A missing key reads as `null`.
 struct JSONTree {
   private let value: Any?
 
-  /// - Returns: nil if it is no JSON object.
+  static var null: JSONTree { JSONTree(value: nil) }
+
+  /// - Returns: nil unless the text is a JSON object.
   init?(_ text: String) {
     guard let object = try? JSONSerialization.jsonObject(with: Data(text.utf8)), object is [String: Any] else {
       return nil
@@ -12,17 +14,35 @@ struct JSONTree {
     value = object
   }
 
+  init(number: Double?) { value = number.map { NSNumber(value: $0) } }
   private init(value: Any?) { self.value = value is NSNull ? nil : value }
 
   subscript(name: String) -> JSONTree { JSONTree(value: (value as? [String: Any])?[name]) }
 
-  /// Of a list; empty otherwise.
+  /// This object with further texts, and with `copies`: new keys for the values of old ones. `null` stays `null`.
+  func adding(_ texts: [String: String], copies: [String: String] = [:]) -> JSONTree {
+    guard var object = value as? [String: Any] else { return self }
+    for (key, text) in texts { object[key] = text }
+    for (key, old) in copies { object[key] = self[old].value }
+    return JSONTree(value: object)
+  }
+
+  /// The elements of an array; empty otherwise.
   var items: [JSONTree] { (value as? [Any])?.map { JSONTree(value: $0) } ?? [] }
   var text: String? { value as? String }
-  /// Numbers are written as text here and there.
+  /// A text, or a number with all of its digits; empty otherwise.
+  var literal: String { text ?? (value as? NSNumber)?.stringValue ?? "" }
+  /// Some fields write their numbers as text.
   var number: Double? { (value as? NSNumber)?.doubleValue ?? text.flatMap { Double($0) } }
   var integer: Int? { number.flatMap { Int(exactly: $0.rounded()) } }
-  /// Again as JSON; names ascending.
+
+  /// The quotient of two members; nil if one is missing, or the divisor is 0.
+  func ratio(_ key: String, _ divisor: String, times factor: Double = 1) -> Double? {
+    guard let value = self[key].number, let divisor = self[divisor].number, divisor != 0 else { return nil }
+    return value * factor / divisor
+  }
+
+  /// The value as JSON again, with sorted keys.
   var json: String? {
     guard let value, JSONSerialization.isValidJSONObject(value),
       let data = try? JSONSerialization.data(withJSONObject: value, options: [.sortedKeys, .withoutEscapingSlashes])

@@ -1,4 +1,3 @@
-import Commands
 import Flow
 import Pipeline
 import Workloads

@@ -1,5 +1,5 @@
-import Commands
 import OrderBook
+import Pipeline
 import Primitives
 import RialtoClient
 import Synchronization
@@ -7,10 +7,10 @@ import Wire
 import Workloads
 
 /// A steady flow of orders, each followed until it is final.
-final class SteadyLoad: Sendable {
+package final class SteadyLoad: Sendable {
   private static let stepMilliseconds = 5
   private static let answersMillisecondsMax = 10_000
-  /// Orders whose fate is kept; of more, the oldest are forgotten.
+  /// Beyond this many orders, the times of the oldest are dropped.
   private static let ordersMax = 1_000_000
 
   private struct Sent {
@@ -26,9 +26,8 @@ final class SteadyLoad: Sendable {
     var forgotten = 0
     /// Places of orders that are accepted and not final.
     var tentative: [Dot: Int] = [:]
-    /// Told to be final before they were known to be accepted.
+    /// Orders whose final update arrived before their acceptance.
     var early: Set<Dot> = []
-    var refused = 0
     var isStopped = false
     var clients: [RialtoClient] = []
     var task: Task<Void, Never>?
@@ -36,18 +35,15 @@ final class SteadyLoad: Sendable {
 
   private let state = Mutex(State())
 
-  /// Starts to send, to these nodes in turn.
-  func start(
-    _ cluster: LocalCluster, _ names: [String], _ instrument: Dot, _ rate: Int, seed: UInt64
-  ) async throws {
+  package init() {}
+
+  /// Starts sending `rate` orders a second, to these nodes in turn.
+  package func start(_ addresses: [Address], _ instrument: Dot, _ rate: Int, seed: UInt64) async throws {
     var clients: [RialtoClient] = []
-    for name in names {
-      guard let address = cluster.process(name).flatMap({ Address($0.address) }) else {
-        throw CommandError("there is no node \(name)")
-      }
+    for address in addresses {
       clients.append(
         try await RialtoClient.connect(
-          to: address, account: BenchCluster.account, name: "bench", onUpdates: { [weak self] in self?.take($0) }))
+          to: address, account: PairedFlow.account, name: "bench", onUpdates: { [weak self] in self?.take($0) }))
     }
     let all = clients
     let task = Task {
@@ -57,7 +53,7 @@ final class SteadyLoad: Sendable {
       while !state.withLock({ $0.isStopped }) {
         let due = Int(begun.duration(to: .now).microseconds) * rate / 1_000_000
         while count < due {
-          send(Self.order(instrument, &generator), to: all[count % all.count])
+          send(.nearTheMiddle(instrument, &generator), to: all[count % all.count])
           count += 1
         }
         try? await Task.sleep(for: .milliseconds(Self.stepMilliseconds))
@@ -69,16 +65,8 @@ final class SteadyLoad: Sendable {
     }
   }
 
-  private static func order(_ instrument: Dot, _ generator: inout SeededGenerator) -> Command {
-    .order(
-      Order(
-        instrument: instrument, account: BenchCluster.account, side: generator.below(2) == 0 ? .buy : .sell,
-        type: .limit, timeInForce: .goodTillCancel, priceTicks: 6_000_000 + Int64(generator.below(100)) - 50,
-        quantityLots: 1_000 * (1 + Int64(generator.below(100)))))
-  }
-
   private func send(_ command: Command, to client: RialtoClient) {
-    let start = BenchCluster.wallMicroseconds()
+    let start = Timing.wallMicroseconds()
     let place = state.withLock { state in
       if state.sent.count == Self.ordersMax {
         state.sent.removeFirst(Self.ordersMax / 2)
@@ -88,12 +76,9 @@ final class SteadyLoad: Sendable {
       return state.forgotten + state.sent.count - 1
     }
     client.submit([command]) { [self] _, outcome in
-      let took = BenchCluster.wallMicroseconds() - start
+      guard case .accepted(let acceptance) = outcome else { return }
+      let took = Timing.wallMicroseconds() - start
       state.withLock { state in
-        guard case .accepted(let acceptance) = outcome else {
-          state.refused += 1
-          return
-        }
         let index = place - state.forgotten
         guard index >= 0 else { return }
         state.sent[index].accepted = took
@@ -107,11 +92,11 @@ final class SteadyLoad: Sendable {
   }
 
   private func take(_ updates: [OrderUpdate]) {
-    let now = BenchCluster.wallMicroseconds()
+    let now = Timing.wallMicroseconds()
     state.withLock { state in
       for update in updates where update.flags.contains(.final) {
         guard let place = state.tentative.removeValue(forKey: update.entry) else {
-          // It may be one of long ago, which a later order has changed.
+          // The update may also concern an old order that a later one has traded with.
           if state.early.count < 1_000 { state.early.insert(update.entry) }
           continue
         }
@@ -121,9 +106,9 @@ final class SteadyLoad: Sendable {
     }
   }
 
-  /// The slowest orders of those sent since then, in microseconds; one that waits still counts as far as it has come.
-  func worst(since start: UInt64) -> (accepted: UInt64, final: UInt64) {
-    let now = BenchCluster.wallMicroseconds()
+  /// The longest latencies since `start`, in microseconds. A pending order counts with its age.
+  package func worst(since start: UInt64) -> (accepted: UInt64, final: UInt64) {
+    let now = Timing.wallMicroseconds()
     return state.withLock { state in
       var worst: (accepted: UInt64, final: UInt64) = (0, 0)
       for sent in state.sent.reversed() {
@@ -136,34 +121,34 @@ final class SteadyLoad: Sendable {
   }
 
   /// Orders sent, and those of them that were refused or have no answer.
-  var counts: (orders: Int, unanswered: Int) {
+  package var counts: (orders: Int, unanswered: Int) {
     state.withLock { state in
       (state.forgotten + state.sent.count, state.sent.count { $0.accepted == nil })
     }
   }
 
-  /// Sends no more and closes the connections, whatever is unanswered.
-  func abandon() async {
+  /// Stops sending and closes the connections, after waiting for outstanding answers if `waits`.
+  package func stop(waits: Bool = true) async {
     let (clients, task) = state.withLock { state in
       state.isStopped = true
       defer { (state.clients, state.task) = ([], nil) }
       return (state.clients, state.task)
     }
     await task?.value
-    for client in clients { await client.close() }
-  }
-
-  /// Sends no more, and waits for the answers that are due; then the connections are closed.
-  func stop() async {
-    let (clients, task) = state.withLock { state in
-      state.isStopped = true
-      defer { (state.clients, state.task) = ([], nil) }
-      return (state.clients, state.task)
-    }
-    await task?.value
-    for _ in 0..<Self.answersMillisecondsMax / Self.stepMilliseconds where counts.unanswered > 0 {
+    for _ in 0..<Self.answersMillisecondsMax / Self.stepMilliseconds where waits && counts.unanswered > 0 {
       do { try await Task.sleep(for: .milliseconds(Self.stepMilliseconds)) } catch { break }
     }
     for client in clients { await client.close() }
+  }
+}
+
+extension Command {
+  /// A limit order on a random side, within 50 ticks of the middle: about every second one trades.
+  static func nearTheMiddle(_ instrument: Dot, _ generator: inout SeededGenerator) -> Command {
+    .order(
+      Order(
+        instrument: instrument, account: PairedFlow.account, side: generator.below(2) == 0 ? .buy : .sell,
+        type: .limit, timeInForce: .goodTillCancel, priceTicks: 6_000_000 + Int64(generator.below(100)) - 50,
+        quantityLots: 1_000 * (1 + Int64(generator.below(100)))))
   }
 }

@@ -1,43 +1,38 @@
-import Commands
+import EngineBenchmark
 import Foundation
 
-/// What the kernel has counted for one process, from `/proc`.
-struct ProcessFigures: Hashable, Sendable {
+/// The kernel's counters for one process, from `/proc`.
+package struct ProcessFigures: Hashable, Sendable {
   /// User and system time of all threads, to within 10 ms.
-  var cpuMicroseconds: UInt64
+  package var cpuMicroseconds: UInt64
   /// The most memory that it has had resident.
-  var peakResidentBytes: UInt64
-  /// Bytes of the pages that it made dirty; 0 where the kernel does not tell. Of large pages, the whole of them for
-  /// each byte: up to ten times what goes to the disk.
-  var writtenBytes: UInt64
+  package var peakResidentBytes: UInt64
+  /// The bytes of the pages that it made dirty; 0 if the kernel does not say. A large page counts in full, so this can
+  /// be ten times what reaches the disk.
+  package var writtenBytes: UInt64
 
-  /// - Throws: `CommandError` if there is no such process.
-  init(_ pid: Int32) throws {
-    let stat = try Files.read("/proc/\(pid)/stat")
+  /// - Throws: `LoadError` if there is no such process.
+  package init(_ pid: Int32) throws {
     // `pid (name) state …`; the name may hold anything.
-    let text = String(decoding: stat, as: UTF8.self)
+    let text = SystemText.read("/proc/\(pid)/stat") ?? ""
     let fields = text[(text.lastIndex(of: ")") ?? text.startIndex)...].split(separator: " ")
     guard fields.count > 13, let user = UInt64(fields[12]), let system = UInt64(fields[13]) else {
-      throw CommandError("/proc/\(pid)/stat cannot be read")
+      throw LoadError("/proc/\(pid)/stat cannot be read")
     }
     cpuMicroseconds = (user + system) * 1_000_000 / UInt64(max(1, sysconf(Int32(_SC_CLK_TCK))))
-    peakResidentBytes = Self.value("VmHWM:", in: "/proc/\(pid)/status") * 1_024
-    writtenBytes = Self.value("write_bytes:", in: "/proc/\(pid)/io")
+    peakResidentBytes = Self.value("VmHWM", in: "/proc/\(pid)/status") * 1_024
+    writtenBytes = Self.value("write_bytes", in: "/proc/\(pid)/io")
   }
 
   private static func value(_ name: String, in path: String) -> UInt64 {
-    guard let data = try? Files.read(path) else { return 0 }
-    for line in String(decoding: data, as: UTF8.self).split(separator: "\n") where line.hasPrefix(name) {
-      return line.dropFirst(name.count).split(whereSeparator: \.isWhitespace).first.flatMap { UInt64($0) } ?? 0
-    }
-    return 0
+    UInt64(SystemText.read(path).flatMap { SystemText.number(name, in: $0) } ?? 0)
   }
 }
 
-/// What the kernel has counted for one disk, whoever used it.
-enum DiskFigures {
-  /// Of all files in a directory and below it.
-  static func bytes(in directory: String) -> UInt64 {
+/// Sizes of files, and the kernel's counters for a whole disk.
+package enum DiskFigures {
+  /// The size of all files in a directory and below it.
+  package static func bytes(in directory: String) -> UInt64 {
     let names = (try? FileManager.default.subpathsOfDirectory(atPath: directory)) ?? []
     return names.reduce(0) { sum, name in
       var information = stat()
@@ -47,15 +42,14 @@ enum DiskFigures {
 
   /// Bytes written since the machine started to the device on which a file is; nil if that is no disk or the kernel
   /// does not tell.
-  static func writtenBytes(under path: String) -> UInt64? {
+  package static func writtenBytes(under path: String) -> UInt64? {
     var information = stat()
     guard stat(path, &information) == 0 else { return nil }
     let device = UInt64(information.st_dev)
     // As `gnu_dev_major` and `gnu_dev_minor` take it apart, which are macros.
     let major = (device >> 8 & 0xfff) | (device >> 32 & ~0xfff)
     let minor = (device & 0xff) | (device >> 12 & ~0xff)
-    guard let data = try? Files.read("/sys/dev/block/\(major):\(minor)/stat") else { return nil }
-    return writtenBytes(Array(data))
+    return SystemText.read("/sys/dev/block/\(major):\(minor)/stat").flatMap { writtenBytes(Array($0.utf8)) }
   }
 
   /// - Parameter line: of `/sys/dev/block/…/stat`; its seventh number counts sectors of 512 bytes.

@@ -1,13 +1,14 @@
-import Commands
 import Foundation
 import Pipeline
+import Primitives
 import RialtoClient
 import Synchronization
+import Wire
 import Workloads
 
 /// Signed orders, as a trading program sends them. With a demo key and no client order id, each is new when it comes
 /// again.
-struct SignedOrders {
+package struct SignedOrders: Sendable {
   static let account = 7
   /// Their timestamps are good for a minute.
   private static let renewalSeconds = 30
@@ -19,13 +20,13 @@ struct SignedOrders {
   private var made = ContinuousClock.now
   private var place = 0
 
-  init(_ instrument: InstrumentRecord, seed: UInt64) {
+  package init(_ instrument: InstrumentRecord, seed: UInt64) {
     self.instrument = instrument
     flow = PairedFlow(seed: seed)
     renew()
   }
 
-  mutating func next() -> [UInt8] {
+  package mutating func next() -> [UInt8] {
     place = (place + 1) % Self.count
     if place == 0, made.duration(to: .now) > .seconds(Self.renewalSeconds) { renew() }
     return requests[place]
@@ -40,7 +41,7 @@ struct SignedOrders {
         "symbol=\(units.symbol)&side=\(order.side == .buy ? "BUY" : "SELL")&type=LIMIT"
         + "&timeInForce=\(order.timeInForce == .goodTillCancel ? "GTC" : "IOC")"
         + "&quantity=\(units.lot.decimal(order.quantityLots))&price=\(units.tick.decimal(order.priceTicks))"
-        + "&recvWindow=60000&timestamp=\(BenchCluster.wallMicroseconds() / 1_000)"
+        + "&recvWindow=60000&timestamp=\(Timing.wallMicroseconds() / 1_000)"
       let body = payload + "&signature=\(hmac.code(of: [Array(payload.utf8)[...]], secret: Array(key.utf8)))"
       let head =
         "POST /api/v3/order HTTP/1.1\r\nHost: 127.0.0.1\r\nX-MBX-APIKEY: \(key)\r\n"
@@ -50,16 +51,17 @@ struct SignedOrders {
   }
 }
 
-/// What a server did with as many orders as it took.
-struct HTTPRate: Sendable {
-  var perSecond = 0
-  var latency = LatencyHistogram()
-  /// Of the server's process, for each answer.
-  var cpuNanoseconds: UInt64 = 0
+/// The rate and latency of a server at full load.
+package struct HTTPRate: Sendable {
+  package var perSecond = 0
+  package var latency = LatencyHistogram()
+  /// The server's CPU time for each answer.
+  package var cpuNanoseconds: UInt64 = 0
 
   /// Keeps one order under way on each connection.
   /// - Throws: `BenchFailure` at the first answer that is no final order.
-  init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, orders: SignedOrders) throws {
+  package init(_ address: Address, pid: Int32, connections: Int, warmUp: Int, seconds: Int, orders: SignedOrders) throws
+  {
     var orders = orders
     let sockets = try HTTPSockets(address, count: connections)
     let start = ContinuousClock.now + .seconds(warmUp)
@@ -94,12 +96,12 @@ struct HTTPRate: Sendable {
 }
 
 /// WebSockets that follow the changes of a book. Some of them never read.
-final class BookFollowers: Sendable {
+package final class BookFollowers: Sendable {
   private let reading: HTTPSockets
   private let stalled: HTTPSockets
   private let isOver = Atomic(false)
 
-  init(_ address: Address, stream: String, count: Int, stalled: Int) throws {
+  package init(_ address: Address, stream: String, count: Int, stalled: Int) throws {
     reading = try HTTPSockets(address, count: count - stalled)
     // With a small buffer they stall within the run.
     self.stalled = try HTTPSockets(address, count: stalled, receiveBytes: 4_096)
@@ -115,8 +117,8 @@ final class BookFollowers: Sendable {
   }
 
   /// Reads until `stop`.
-  /// - Returns: how many bytes the socket got that got the fewest.
-  func read() throws -> Int {
+  /// - Returns: the fewest bytes that any socket received.
+  package func read() throws -> Int {
     var bytes = [Int](repeating: 0, count: reading.count)
     var ponged = ContinuousClock.now
     while !isOver.load(ordering: .relaxed) {
@@ -131,5 +133,5 @@ final class BookFollowers: Sendable {
     return bytes.min() ?? 0
   }
 
-  func stop() { isOver.store(true, ordering: .relaxed) }
+  package func stop() { isOver.store(true, ordering: .relaxed) }
 }

@@ -1,34 +1,29 @@
-import Commands
-import Foundation
 import PeerSystems
-import RialtoClient
 import Synchronization
-import Workloads
 
 /// How many values a second another system takes, and what each costs its processes.
-struct PeerRate: Sendable {
+package struct PeerRate: Sendable {
   static let valueBytes = 100
   /// No smaller value is written: a node has an order with some bytes around it, too.
   static let encodedBytesMin = 8
   /// Unanswered writes that are tried; the best counts.
   static let windows = [512, 2_048, 8_192, 32_768]
 
-  var name: String
-  var title: String
-  var writesPerSecond = 0
-  var cpuNanosecondsPerWrite: UInt64 = 0
-  /// Of the values that are as long as an order of Rialto on its way to one node.
-  var encodedBytes = 0
-  var encodedWritesPerSecond = 0
+  package var name: String
+  package var title: String
+  package var writesPerSecond = 0
+  package var cpuNanosecondsPerWrite: UInt64 = 0
+  /// The second measurement uses values as long as one of Rialto's orders on the wire.
+  package var encodedBytes = 0
+  package var encodedWritesPerSecond = 0
 
   /// Starts it, looks for the window that serves it best, and measures that for so many seconds; then for half as long
   /// with values of `encodedBytes`.
   /// - Parameter now: microseconds of a clock that only goes forward.
-  static func measure(
+  package static func measure(
     _ name: String, _ system: any PeerSystem, seconds: Double, roundSeconds: Double = 1, encodedBytes: Int,
-    now: @escaping @Sendable () -> Int64 = microseconds
+    now: @escaping @Sendable () -> Int64 = { Int64(Timing.microseconds()) }
   ) async throws -> PeerRate {
-    Output.note("starting \(name)")
     try await system.start()
     let value = [UInt8](repeating: 0x61, count: valueBytes)
     var best = (window: windows[0], rate: 0.0)
@@ -46,7 +41,6 @@ struct PeerRate: Sendable {
     let short = [UInt8](repeating: 0x61, count: result.encodedBytes)
     let (more, longer) = try await run(system, short, best.window, seconds: seconds / 2, now)
     result.encodedWritesPerSecond = Int(Double(more) / longer)
-    Output.note("\(result.text)")
     return result
   }
 
@@ -62,35 +56,14 @@ struct PeerRate: Sendable {
   ) async throws -> (writes: Int, seconds: Double) {
     let writes = Mutex(0)
     let start = now()
-    // Not all at once, so that who is told to stop does.
+    // Short calls let a cancelled task stop.
     while now() - start < Int64(seconds * 1_000_000) {
-      try await LatencyRun.repeated(1) {
+      try await Timing.repeated(1) {
         let end = min(start + Int64(seconds * 1_000_000), now() + callMicroseconds)
         let count = try system.write(value, window: window) { now() < end }
         writes.withLock { $0 += count }
       }
     }
     return (writes.withLock { $0 }, Double(now() - start) / 1_000_000)
-  }
-
-  private static let start = ContinuousClock.now
-
-  @Sendable static func microseconds() -> Int64 { start.duration(to: .now).microseconds }
-
-  var text: String {
-    "\(title): \(writesPerSecond.grouped) writes a second, \(cpuNanosecondsPerWrite.grouped) ns of server CPU each; "
-      + "\(encodedWritesPerSecond.grouped) of \(encodedBytes) bytes"
-  }
-
-  func json(peak: Int) -> JSONLine {
-    var line = JSONLine()
-    line.add("system", name)
-    line.add("title", title)
-    line.add("writes_per_second", writesPerSecond)
-    line.add("cpu_ns_per_write", cpuNanosecondsPerWrite)
-    line.add("encoded_bytes", encodedBytes)
-    line.add("encoded_writes_per_second", encodedWritesPerSecond)
-    line.add("per_rialto", writesPerSecond == 0 ? 0 : peak * 100 / writesPerSecond)
-    return line
   }
 }

@@ -1,13 +1,9 @@
-import Commands
 import Glibc
-import NIOCore
 import RialtoClient
 
 /// Many connections to one HTTP server, served by one thread that does as little as it can: it shares the processors
 /// with what it measures.
-final class HTTPSockets: @unchecked Sendable {
-  private static let patienceSeconds = 10
-
+package final class HTTPSockets: @unchecked Sendable {
   private var descriptors: [Int32] = []
   /// By connection, the start of an answer that is not whole yet.
   private var begun: [[UInt8]]
@@ -15,24 +11,10 @@ final class HTTPSockets: @unchecked Sendable {
 
   var count: Int { descriptors.count }
 
-  /// - Parameter receiveBytes: how much the system may hold for each; nil lets it choose.
-  init(_ address: Address, count: Int, receiveBytes: Int32? = nil) throws {
+  /// - Parameter receiveBytes: the size of each receive buffer; nil lets the system choose.
+  package init(_ address: Address, count: Int, receiveBytes: Int32? = nil) throws {
     begun = Array(repeating: [], count: count)
-    let place = try SocketAddress(ipAddress: address.host, port: Int(address.port))
-    for _ in 0..<count {
-      let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-      guard descriptor >= 0 else { throw Files.failure("no more sockets", advice: "Raise `ulimit -n`.") }
-      descriptors.append(descriptor)
-      var (on, patience) = (Int32(1), timeval(tv_sec: Self.patienceSeconds, tv_usec: 0))
-      setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
-      setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
-      if var receiveBytes {
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &receiveBytes, socklen_t(MemoryLayout<Int32>.size))
-      }
-      guard place.withSockAddr({ connect(descriptor, $0, socklen_t($1)) == 0 }) else {
-        throw Files.failure("cannot connect to \(address)")
-      }
-    }
+    for _ in 0..<count { descriptors.append(try connectedSocket(to: address, receiveBytes: receiveBytes)) }
   }
 
   deinit { for descriptor in descriptors { close(descriptor) } }
@@ -69,19 +51,19 @@ final class HTTPSockets: @unchecked Sendable {
   }
 
   /// Sends a request and waits for its answer.
-  func ask(_ request: [UInt8], on index: Int = 0) throws -> HTTPAnswer {
+  package func ask(_ request: [UInt8], on index: Int = 0) throws -> HTTPAnswer {
     try send(request, on: index)
     while true { if let answer = try receive(on: index) { return answer } }
   }
 }
 
-struct HTTPAnswer {
+package struct HTTPAnswer {
   let status: Int
   let body: ArraySlice<UInt8>
 
-  var text: String { String(decoding: body, as: UTF8.self) }
+  package var text: String { String(decoding: body, as: UTF8.self) }
   /// An order that is not final in time has status 200, too.
-  var isFinalOrder: Bool { status == 200 && body.suffix(14).elementsEqual(#""final":true}}"#.utf8) }
+  package var isFinalOrder: Bool { status == 200 && body.suffix(14).elementsEqual(#""final":true}}"#.utf8) }
 
   /// - Returns: nil unless head and body are whole.
   init?(_ bytes: [UInt8]) {

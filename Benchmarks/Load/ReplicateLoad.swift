@@ -1,28 +1,9 @@
-import Commands
-import Flow
 import Glibc
-import NIOCore
 import OrderBook
 import Pipeline
 import Primitives
 import RialtoClient
 import Wire
-import Workloads
-
-/// What a load is, and for how long.
-struct ReplicateLoadPlan: Hashable, Sendable {
-  var addresses: [Address]
-  var instrument: Dot
-  /// Orders a second to all nodes together; nil keeps `window` orders of each node under way.
-  var ratePerSecond: Int?
-  /// Orders a node that are not final everywhere, at most, without a rate.
-  var window: Int
-  var warmUpSeconds: Int
-  var seconds: Int
-  /// Final books a second that are asked for while orders come.
-  var readsPerSecond: Int
-  var seed: UInt64
-}
 
 /// Orders for several nodes from one thread, each followed until it is final at all of them.
 ///
@@ -30,8 +11,7 @@ struct ReplicateLoadPlan: Hashable, Sendable {
 /// and what comes back is runs. Half of the orders rest beside the middle, half are immediate and take what rests, so
 /// that the book stays as it is. With a rate an order is due when the rate says, whatever holds it up; without one,
 /// when there is room for it among those under way.
-struct ReplicateLoad: ~Copyable {
-  static let account = PairedFlow.account
+package struct ReplicateLoad: ~Copyable {
   private static let ordersPerFrame = 512
   private static let framesPerNode = 32
   /// How often a node is asked how far everything is final, at most; and how long it may take to answer.
@@ -40,33 +20,39 @@ struct ReplicateLoad: ~Copyable {
   private static let sendMicroseconds: UInt64 = 500
   /// Without a rate, how long a node that refuses orders gets no more.
   private static let refusedMicroseconds: UInt64 = 100_000
-  /// With a rate: what the network does not take waits here no longer than that, though it stays due.
+  /// With a rate, no more orders are queued behind this many unsent bytes. They stay due.
   private static let unsentBytesMax = 1 << 20
   private static let bookDepth = 10
 
-  private let plan: ReplicateLoadPlan
+  private let symbol: Symbol
+  private let outstandingMax: Int
   private var lanes: [ReplicateLane] = []
   private var ledger: ReplicateLedger
-  /// Of each node's orders, with a rate; and of reads.
+  /// When each node's orders are due (only with a rate), and when reads are.
   private let orders: ReplicateSchedule?
   private let reads: ReplicateSchedule?
   private var readsSent = 0
 
-  /// Connects; time begins to run.
-  init(_ plan: ReplicateLoadPlan) throws {
-    self.plan = plan
-    for (index, address) in plan.addresses.enumerated() {
-      var flow = PairedFlow(seed: plan.seed &+ UInt64(index))
-      let bodies = (0..<Self.framesPerNode).map { _ in Self.body(plan.instrument, &flow) }
-      lanes.append(try ReplicateLane(address, bodies))
+  /// Connects and starts the clock.
+  /// - Parameters:
+  ///   - rate: orders a second to all nodes together; nil keeps `window` orders outstanding at each node.
+  ///   - readsPerSecond: how often the final book of `symbol` is requested meanwhile.
+  package init(
+    _ addresses: [Address], credential: Credential?, instrument: Dot, symbol: Symbol, rate: Int?, window: Int,
+    warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64
+  ) throws {
+    self.symbol = symbol
+    outstandingMax = window
+    for (index, address) in addresses.enumerated() {
+      var flow = PairedFlow(seed: seed &+ UInt64(index))
+      let bodies = (0..<Self.framesPerNode).map { _ in Self.body(instrument, &flow) }
+      lanes.append(try ReplicateLane(address, credential, bodies))
     }
-    let start = Self.microseconds()
-    let measured = start + UInt64(plan.warmUpSeconds) * 1_000_000
-    ledger = ReplicateLedger(nodes: lanes.count, window: measured..<measured + UInt64(plan.seconds) * 1_000_000)
-    orders = plan.ratePerSecond.map { [count = lanes.count] in
-      ReplicateSchedule(start: start, perSecond: $0, among: count)
-    }
-    reads = plan.readsPerSecond > 0 ? ReplicateSchedule(start: start, perSecond: plan.readsPerSecond) : nil
+    let start = Timing.microseconds()
+    let measured = start + UInt64(warmUpSeconds) * 1_000_000
+    ledger = ReplicateLedger(nodes: lanes.count, window: measured..<measured + UInt64(seconds) * 1_000_000)
+    orders = rate.map { ReplicateSchedule(start: start, perSecond: $0, among: addresses.count) }
+    reads = readsPerSecond > 0 ? ReplicateSchedule(start: start, perSecond: readsPerSecond) : nil
   }
 
   /// Commands as they are in a frame, and where each ends: a frame may end after any of them.
@@ -83,20 +69,14 @@ struct ReplicateLoad: ~Copyable {
     return (writer.bytes, ends)
   }
 
-  static func microseconds() -> UInt64 {
-    var now = timespec()
-    clock_gettime(CLOCK_MONOTONIC, &now)
-    return UInt64(now.tv_sec) * 1_000_000 + UInt64(now.tv_nsec) / 1_000
-  }
-
-  /// Sends for the time of the plan, then waits until everything is final.
+  /// Sends until the window ends, then waits until everything is final.
   /// - Parameter note: told when measuring begins and ends.
-  mutating func run(_ note: (String) -> Void) throws -> ReplicateLedger.Outcome {
+  package mutating func run(_ note: (String) -> Void) throws -> ReplicateLedger.Outcome {
     let window = ledger.window
     let deadline = window.upperBound + ReplicateLedger.patienceMicroseconds
     var notes = [(window.lowerBound, "measuring"), (window.upperBound, "measured")]
     while true {
-      let now = Self.microseconds()
+      let now = Timing.microseconds()
       while let next = notes.first, now >= next.0 { note(notes.removeFirst().1) }
       if notes.isEmpty, now >= deadline || ledger.isDone && unsent.isEmpty { break }
       var didSomething = false
@@ -118,16 +98,11 @@ struct ReplicateLoad: ~Copyable {
     }
   }
 
-  private static let symbol: Symbol = {
-    guard let symbol = Symbol(Instruments.defaultSymbol) else { preconditionFailure("no symbol") }
-    return symbol
-  }()
-
-  /// Sends what is due to a node: with a rate also after the end what was due before, or the latest would be left out.
+  /// Sends a node its due orders. With a rate it catches up after the window, so that the latest orders count too.
   private mutating func submit(_ index: Int, _ now: UInt64) -> Bool {
     guard let orders else {
       let isResting = ledger.lanes[index].refusedAt.map { now - $0 < Self.refusedMicroseconds } ?? false
-      let room = plan.window - ledger.lanes[index].outstanding
+      let room = outstandingMax - ledger.lanes[index].outstanding
       guard now < ledger.window.upperBound, !isResting, room >= Self.ordersPerFrame, lanes[index].unsentBytes == 0
       else { return false }
       send(ReplicateFrame(firstRequest: 0, count: Self.ordersPerFrame, firstDue: Double(now)), index)
@@ -154,7 +129,7 @@ struct ReplicateLoad: ~Copyable {
     guard let reads else { return }
     while readsSent < reads.count(before: min(now + 1, ledger.window.upperBound)) {
       let index = readsSent % lanes.count
-      let request = lanes[index].ask(.book(Self.symbol, depth: Self.bookDepth, .final))
+      let request = lanes[index].ask(.book(symbol, depth: Self.bookDepth, .final))
       ledger.read(request, due: UInt64(reads.due(readsSent)), from: index)
       readsSent += 1
     }
@@ -175,8 +150,8 @@ struct ReplicateLoad: ~Copyable {
     let ready = poll(&sockets, nfds_t(sockets.count), waitMilliseconds)
     guard ready > 0 else { return }
     for index in lanes.indices where sockets[index].revents & Int16(POLLIN | POLLHUP | POLLERR) != 0 {
-      for message in try lanes[index].receive() { try ledger.take(message, from: index, now: Self.microseconds()) }
+      for message in try lanes[index].receive() { try ledger.take(message, from: index, now: Timing.microseconds()) }
     }
-    ledger.settle(now: Self.microseconds())
+    ledger.settle(now: Timing.microseconds())
   }
 }

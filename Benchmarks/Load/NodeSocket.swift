@@ -1,12 +1,32 @@
-import Commands
 import Glibc
 import NIOCore
 import OrderBook
+import Pipeline
 import Primitives
 import RialtoClient
 import Wire
 
-/// A connection to a node without the client library: one socket and the native protocol, for whoever measures.
+/// Opens a blocking TCP connection on which a read or a write times out after 10 seconds.
+/// - Parameter receiveBytes: the size of the receive buffer; nil lets the system choose.
+func connectedSocket(to address: Address, receiveBytes: Int32? = nil) throws -> Int32 {
+  let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
+  let family = place.protocol == .inet6 ? AF_INET6 : AF_INET
+  let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+  guard descriptor >= 0 else { throw LoadError.system("cannot open a socket (see `ulimit -n`)") }
+  var (on, timeout) = (Int32(1), timeval(tv_sec: 10, tv_usec: 0))
+  setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
+  for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
+    setsockopt(descriptor, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
+  }
+  if var receiveBytes {
+    setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &receiveBytes, socklen_t(MemoryLayout<Int32>.size))
+  }
+  if place.withSockAddr({ connect(descriptor, $0, socklen_t($1)) == 0 }) { return descriptor }
+  defer { close(descriptor) }
+  throw LoadError.system("cannot connect to \(address)")
+}
+
+/// A connection to a node that speaks the native protocol without the cost of the client library.
 struct NodeSocket {
   private static let readBytes = 1 << 18
 
@@ -22,41 +42,26 @@ struct NodeSocket {
 
   var unsentBytes: Int { output.count - outputStart + plain.count }
 
-  /// Connects and shakes hands. Blocks until told otherwise, and never longer than `patienceSeconds` at a time.
-  init(_ address: Address, account: AccountID, name: String, patienceSeconds: Int) throws {
+  /// Connects and completes the handshake, over TLS if there is a credential. The socket blocks until `stopBlocking`.
+  init(_ address: Address, credential: Credential?, name: String) throws {
     self.address = address
-    let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
-    let family = place.protocol == .inet6 ? AF_INET6 : AF_INET
-    descriptor = socket(family, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { throw Self.failure("no socket") }
+    descriptor = try connectedSocket(to: address)
     do {
-      try connect(to: place, patienceSeconds: patienceSeconds)
-      try shakeHands(address, account, name)
+      try shakeHands(credential, name)
     } catch {
       close()
       throw error
     }
   }
 
-  private func connect(to place: SocketAddress, patienceSeconds: Int) throws {
-    let isConnected = place.withSockAddr { Glibc.connect(descriptor, $0, socklen_t($1)) == 0 }
-    guard isConnected else { throw Self.failure(address.description) }
-    var on: Int32 = 1
-    setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
-    var patience = timeval(tv_sec: patienceSeconds, tv_usec: 0)
-    for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
-      setsockopt(descriptor, SOL_SOCKET, option, &patience, socklen_t(MemoryLayout<timeval>.size))
-    }
-  }
-
-  private mutating func shakeHands(_ address: Address, _ account: AccountID, _ name: String) throws {
+  private mutating func shakeHands(_ credential: Credential?, _ name: String) throws {
     var generator = SystemRandomNumberGenerator()
     let nonce = (0..<32).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
-    guard let signatures = Ed25519(seed: nonce) else { throw CommandError("no key could be made") }
+    guard let signatures = Ed25519(seed: nonce) else { throw LoadError("cannot generate a key") }
     var handshake = Handshake.client(
-      clusterID: nil, account: account.value, name: name, nonce: nonce, signatures: signatures)
-    if let key = try ClientKey.given() {
-      handshake.gate = key.credential
+      clusterID: nil, account: PairedFlow.account.value, name: name, nonce: nonce, signatures: signatures)
+    if let credential {
+      handshake.gate = credential
       handshake.binding = try beginTLS()
     }
     var actions = handshake.start()
@@ -67,7 +72,7 @@ struct NodeSocket {
         case .established:
           splitter.bytesMax = PeerRole.client.frameBytesMax
           return
-        case .refuse(let refusal), .fail(let refusal): throw CommandError("\(address) refused: \(refusal)")
+        case .refuse(let refusal), .fail(let refusal): throw LoadError("\(address) refused: \(refusal)")
         }
       }
       try flush()
@@ -76,7 +81,7 @@ struct NodeSocket {
         if let frame = try splitter.next() {
           actions = frame.body.withUnsafeReadableBytes { handshake.receive(type: frame.type, body: $0) }
         } else if try !fill() {
-          throw CommandError("\(address) does not answer")
+          throw LoadError("\(address) does not answer")
         }
       }
     }
@@ -91,23 +96,21 @@ struct NodeSocket {
       output += session.takeOutput().readableBytesView
       try flush()
       if let binding = session.binding { return binding }
-      guard try fill() else { throw CommandError("\(address) does not answer") }
+      guard try fill() else { throw LoadError("\(address) does not answer") }
     }
   }
 
   func stopBlocking() throws {
-    guard fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0 else { throw Self.failure("a socket that blocks") }
+    guard fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0 else {
+      throw LoadError.system("cannot make a socket non-blocking")
+    }
   }
 
   func close() { _ = Glibc.close(descriptor) }
 
-  private static func failure(_ what: String) -> CommandError {
-    CommandError("\(what): \(String(cString: strerror(errno)))")
-  }
-
   // MARK: Out
 
-  /// Puts frames behind what waits to be sent.
+  /// Queues frames for `flush`.
   mutating func put(_ write: (inout ByteWriter) -> Void) {
     var writer = ByteWriter()
     if tls == nil { swap(&writer.bytes, &output) } else { swap(&writer.bytes, &plain) }
@@ -115,7 +118,7 @@ struct NodeSocket {
     if tls == nil { swap(&writer.bytes, &output) } else { swap(&writer.bytes, &plain) }
   }
 
-  /// Sends what waits, or as much of it as there is room for.
+  /// Sends as much of the queue as the socket takes.
   mutating func flush() throws {
     if let tls, !plain.isEmpty {
       try tls.send(ByteBuffer(bytes: plain)).withUnsafeReadableBytes { output += $0 }
@@ -128,7 +131,7 @@ struct NodeSocket {
       if count < 0 {
         if errno == EINTR { continue }
         if errno == EAGAIN { return forgetSent() }
-        throw Self.failure("the connection to \(address) is lost")
+        throw LoadError.system("the connection to \(address) is lost")
       }
       outputStart += count
     }
@@ -145,7 +148,7 @@ struct NodeSocket {
 
   // MARK: In
 
-  /// - Returns: false if nothing came: at once, or while it had patience.
+  /// - Returns: false if the read would block or has timed out.
   private mutating func fill() throws -> Bool {
     while true {
       let count = chunk.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress, $0.count, 0) }
@@ -157,11 +160,11 @@ struct NodeSocket {
       if count < 0, errno == EINTR { continue }
       if count < 0, errno == EAGAIN { return false }
       throw count == 0
-        ? CommandError("\(address) closed the connection") : Self.failure("the connection to \(address) is lost")
+        ? LoadError("\(address) closed the connection") : LoadError.system("the connection to \(address) is lost")
     }
   }
 
-  /// What one read gives; that may be no whole message yet.
+  /// Reads once and returns the complete messages, if any.
   mutating func receive() throws -> [NodeMessage] {
     var messages: [NodeMessage] = []
     guard try fill() else { return messages }

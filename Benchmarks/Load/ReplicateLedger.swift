@@ -1,11 +1,10 @@
-import Commands
 import DequeModule
 import OrderBook
 import Primitives
 import RialtoClient
 import Workloads
 
-/// When things are due that are to be done so many times a second: evenly, the first of them at once.
+/// Due times at a fixed rate: evenly spaced, the first at the start.
 struct ReplicateSchedule {
   /// Monotonic microseconds.
   let start: UInt64
@@ -52,17 +51,17 @@ struct ReplicateFrame: Hashable {
   }
 }
 
-/// What becomes of a load's orders, told by what its nodes say. It knows no socket and no clock.
+/// Follows a load's orders through the nodes' answers. It uses no socket and no clock.
 ///
-/// Throughput is what becomes final at all nodes within the window. Latency is of the orders that are due within it,
-/// whenever they become final: those that take long would be missing otherwise.
-struct ReplicateLedger {
+/// Throughput counts the orders that become final at all nodes within the window. Latency covers the orders that are
+/// due within it, whenever they become final; otherwise it would miss the slow ones.
+package struct ReplicateLedger {
   /// A node may wait for so many answers about finality.
   static let questionsMax = 64
   /// Orders that are not final so long after the window are given up.
-  static let patienceMicroseconds: UInt64 = 60_000_000
+  package static let patienceMicroseconds: UInt64 = 60_000_000
 
-  struct Outcome {
+  package struct Outcome {
     var accepted = 0
     var refused = 0
     /// Orders that became final everywhere within the window.
@@ -75,9 +74,17 @@ struct ReplicateLedger {
     var readsFailed = 0
     /// Orders that were given up; in the latencies they count as `patienceMicroseconds`.
     var lost = 0
+
+    /// One line, which the load's process prints for the benchmark's.
+    package var words: String {
+      let latencies = [acceptance, finality, reads].flatMap { histogram in
+        [histogram.count] + [500, 990, 999, 1_000].map { Int(histogram.percentile(permille: $0).microseconds) }
+      }
+      return ([finals, accepted, refused, lost, readsFailed] + latencies).map { "\($0)" }.joined(separator: " ")
+    }
   }
 
-  /// What is under way at one node.
+  /// The outstanding requests at one node.
   struct Lane {
     /// Ascending by request number.
     fileprivate var unanswered: Deque<ReplicateFrame> = []
@@ -86,7 +93,7 @@ struct ReplicateLedger {
     fileprivate var questions: Set<UInt64> = []
     /// When each read was due.
     fileprivate var reads: [UInt64: UInt64] = [:]
-    /// The node's word on how far everything is final, and how far it was asked for.
+    /// The final frontier that the node reported, and the stamp that it was last asked about.
     fileprivate var frontier = Stamp.zero
     fileprivate var asked = Stamp.zero
     /// Orders that were sent and are neither refused nor final everywhere.
@@ -131,7 +138,7 @@ struct ReplicateLedger {
 
   // MARK: Answered
 
-  /// - Throws: `CommandError` if the connection is over, or the node answers what it was not asked.
+  /// - Throws: `LoadError` if the connection is over, or the node answers what it was not asked.
   mutating func take(_ message: NodeMessage, from lane: Int, now: UInt64) throws {
     switch message {
     case .accepted(let runs):
@@ -164,7 +171,7 @@ struct ReplicateLedger {
       if let due = lanes[lane].reads.removeValue(forKey: request), window.contains(due) {
         outcome.reads.record(microseconds: now - min(now, due))
       }
-    case .goodbye(let reason): throw CommandError("a node ended the connection: \(reason)")
+    case .goodbye(let reason): throw LoadError("a node ended the connection: \(reason)")
     case .answer, .updates, .marketSnapshot, .marketChange, .pong: break
     }
   }
@@ -180,7 +187,7 @@ struct ReplicateLedger {
     }
   }
 
-  /// Nobody waits any longer for what has no answer, or is not final.
+  /// Counts every order that is unanswered or not final as lost.
   /// - Parameter unsent: further orders, which were due and could not even be sent.
   mutating func giveUp(unsent: [ReplicateFrame] = []) {
     let unanswered = (lanes.flatMap(\.unanswered) + unsent).reduce(0) { $0 + $1.places(dueIn: window).count }
@@ -208,7 +215,7 @@ extension ReplicateLedger.Lane {
     while next < end {
       guard let place = unanswered.firstIndex(where: { $0.endRequest > next }),
         unanswered[place].firstRequest <= next
-      else { throw CommandError("a node answers what it was not asked, or twice") }
+      else { throw LoadError("a node answers what it was not asked, or twice") }
       let frame = unanswered[place]
       let places = Int(next - frame.firstRequest)..<Int(min(end, frame.endRequest) - frame.firstRequest)
       let rest = [frame.part(0..<places.lowerBound), frame.part(places.upperBound..<frame.count)]

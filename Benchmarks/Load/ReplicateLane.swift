@@ -3,10 +3,8 @@ import Primitives
 import RialtoClient
 import Wire
 
-/// One connection of a `ReplicateLoad`, which does not block. What is under way on it, the ledger knows.
+/// One connection of a `ReplicateLoad`, which does not block. The ledger tracks its outstanding requests.
 struct ReplicateLane {
-  private static let patienceSeconds = 10
-
   private var socket: NodeSocket
   private let bodies: [(bytes: [UInt8], ends: [Int])]
   private var nextRequest: UInt64 = 1
@@ -17,10 +15,9 @@ struct ReplicateLane {
   var descriptor: Int32 { socket.descriptor }
   var unsentBytes: Int { socket.unsentBytes }
 
-  init(_ address: Address, _ bodies: [(bytes: [UInt8], ends: [Int])]) throws {
+  init(_ address: Address, _ credential: Credential?, _ bodies: [(bytes: [UInt8], ends: [Int])]) throws {
     self.bodies = bodies
-    socket = try NodeSocket(
-      address, account: ReplicateLoad.account, name: "load", patienceSeconds: Self.patienceSeconds)
+    socket = try NodeSocket(address, credential: credential, name: "load")
     try socket.stopBlocking()
     socket.put { ClientRequest.ownUpdates(false).write(to: &$0) }
   }
@@ -52,6 +49,6 @@ struct ReplicateLane {
 
   mutating func flush() throws { try socket.flush() }
 
-  /// What has come and can be read without waiting.
+  /// The messages that can be read without waiting.
   mutating func receive() throws -> [NodeMessage] { try socket.receive() }
 }

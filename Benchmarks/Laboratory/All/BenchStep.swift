@@ -1,0 +1,109 @@
+/// One command of `bench all`.
+struct BenchStep: Hashable, Sendable {
+  var name: String
+  /// After `rialto`; files are relative to the report.
+  var arguments: [String]
+  /// The time limit.
+  var secondsMax: Int
+
+  var command: String { "rialto " + arguments.joined(separator: " ") }
+
+  /// - Parameter peers: systems that are there to be measured beside Rialto.
+  static func plan(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
+    let longest = isQuick ? 300 : 900
+    var steps: [BenchStep] = []
+    func add(
+      _ name: String, _ words: String, quick: String? = nil, onlyFull: Bool = false, of command: String = "bench"
+    ) {
+      if isQuick, onlyFull { return }
+      let chosen = isQuick ? quick ?? words : words
+      let arguments = [command] + chosen.split(separator: " ").map(String.init) + ["--seed", "\(seed)", "--json"]
+      steps.append(BenchStep(name: name, arguments: arguments, secondsMax: longest))
+    }
+    // First, while the disk has nothing to do yet.
+    let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
+    add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
+    add("cluster", "run --nodes 3 --seconds 20", quick: "run --nodes 3 --seconds 3", of: "cluster")
+    add("cluster-no-http", "run --nodes 3 --seconds 20 --no-http", onlyFull: true, of: "cluster")
+    let beside = ["nats", "nats-synced", "redis", "etcd"].filter(peers.contains).map { " --peer \($0)" }.joined()
+    add(
+      "replicate", "replicate --nodes 3 --seconds 15 --no-drain" + beside,
+      quick: "replicate --nodes 3 --seconds 3 --warm-up 1 --no-drain" + beside)
+    add("reads", "replicate --nodes 3 --seconds 5 --reads 100 --no-drain", onlyFull: true)
+    add("five", "replicate --nodes 5 --seconds 5 --no-drain", onlyFull: true)
+    add("ten", "replicate --nodes 10 --seconds 5 --no-drain", onlyFull: true)
+    add("audit", "replicate --nodes 3 --seconds 2 --warm-up 1 --no-latency", onlyFull: true)
+    add("secure", "replicate --nodes 3 --seconds 5 --no-drain --no-latency --secure", onlyFull: true)
+    let withoutNginx = peers.contains("nginx") ? "" : " --skip nginx"
+    add(
+      "http", "http --seconds 4 --rounds 2" + withoutNginx,
+      quick: "http --seconds 1 --warm-up 1 --orders 200 --skip followers" + withoutNginx)
+    add(
+      "stages", "stages --history 100000,300000,1000000,3000000,10000000",
+      quick: "stages --operations 200000 --repetitions 1 --history 100000,300000,1000000")
+    add("engine", "engine", quick: "engine --quick --skip instructions --skip hash")
+    add("spread", "converge --nodes 25,100,1000 --check --svg spread.svg")
+    add("loss", "converge --nodes 100 --loss 0,1,5,20 --svg loss.svg")
+    add("loss-by-size", "converge --nodes 25,1000 --loss 0,20", onlyFull: true)
+    add("partition", "converge --nodes 50 --partition-start 1s --partition-length 1s --svg partition.svg")
+    add("sizes", "converge --nodes 3..1000", quick: "converge --nodes 3..200 --entries 100")
+    add("fanout", "converge --nodes 100 --fanout 1,2,3,4,6,8")
+    add("latencies", "converge --nodes 100 --latency 1,5,10,20,33,50,100")
+    add("rates", "converge --nodes 100 --rate 1,10,100,1000")
+    add("topology", "converge --nodes 49 --topology full,random-4,grid,tree-3,ring")
+    add("repair", "converge --nodes 3 --entries 10 --repair")
+    add(
+      "real", "converge --real --nodes 25 --svg real.svg",
+      quick: "converge --real --nodes 25 --entries 50 --svg real.svg")
+    add("detect", "detect --nodes 25 --rounds 3", quick: "detect --nodes 5 --rounds 1")
+    add(
+      "join", "join --entries 100000 --skip storm",
+      quick: "join --entries 1000 --rounds 1 --skip storm --skip lease --skip decided")
+    add("join-short", "join --entries 1000 --skip storm --skip lease --skip decided", onlyFull: true)
+    add(
+      "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
+      quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
+    return steps
+  }
+}
+
+/// The result of one command.
+struct BenchStepResult: Sendable {
+  var name: String
+  var command: String
+  /// ISO 8601, UTC; nil if it never began, or an older version wrote the results.
+  var began: String?
+  /// nil if it did not end by itself.
+  var exitCode: Int?
+  var seconds = 0
+  /// The machine's load average just before it.
+  var loadHundredths: Int
+  /// Why it is not good, in one line; nil if it is.
+  var error: String?
+  /// The last line that it printed; empty if there is none.
+  var output = ""
+
+  var isGood: Bool { error == nil }
+  /// An interrupted command has measured nothing.
+  var isInterrupted: Bool { error?.hasSuffix(BenchStepRunner.interrupted) == true }
+
+  /// The picture that the command drew itself, beside the report; nil if it draws none.
+  var picture: String? {
+    let words = command.split(separator: " ")
+    guard let option = words.firstIndex(of: "--svg"), option + 1 < words.count else { return nil }
+    let name = words[option + 1]
+    return name.contains("/") ? nil : String(name)
+  }
+
+  var loadText: String { DisplayUnit.hundredths.format(loadHundredths) }
+  /// The word after `rialto bench` or `rialto cluster`.
+  var benchmark: String { command.split(separator: " ").dropFirst(2).first.map(String.init) ?? "" }
+  var workload: String? { JSONTree(output)?["workload"]["text"].text }
+
+  /// The start of the result's hash; nil if the result has only times.
+  var hash: String? {
+    guard let tree = JSONTree(output) else { return nil }
+    let hash = tree["result"].text ?? tree["book_hash"].text ?? tree["flows"].items.first?["book_hash"].text
+    return hash.map { $0.prefix(16) + "…" }
+  }
+}

@@ -1,0 +1,73 @@
+import Commands
+import EngineBenchmark
+import Primitives
+import RialtoClient
+import Workloads
+
+/// The result of a benchmark. It declares its `Fields`; text, JSON, CSV, pictures and Markdown follow from them.
+///
+/// To add a benchmark, conform its result, pass that to `BenchOutput`, and give it a step and a section in `bench all`.
+protocol BenchReport {
+  static func describe(_ fields: inout Fields<Self>)
+  var workload: Workload { get }
+  /// One line for each thing that must hold and did not.
+  var failures: [String] { get }
+  var goals: [BenchGoal] { get }
+  var isGood: Bool { get }
+  /// A picture of more than the JSON holds; nil draws the charts of the tables.
+  var ownPicture: String? { get }
+}
+
+extension BenchReport {
+  var goals: [BenchGoal] { [] }
+  var isGood: Bool { failures.isEmpty }
+  var ownPicture: String? { nil }
+
+  static var fields: Fields<Self> {
+    Fields(Table("", isTransposed: true) { [$0] }) { fields in
+      describe(&fields)
+      fields.detail("workload", help: "what the figures were measured with") { $0.workload.json }
+    }
+  }
+
+  var json: JSONLine { Self.fields.json(self) }
+
+  /// The report for a terminal.
+  var lines: [String] {
+    let result = JSONTree(json.text) ?? .null
+    let verdicts = goals.map {
+      "\($0.name) \($0.value.grouped), goal \($0.limit.grouped): \($0.isMet ? "met" : "MISSED")"
+    }
+    return workload.lines + Self.fields.tables.flatMap { $0.lines(result) } + (goals.isEmpty ? [] : [""] + verdicts)
+  }
+}
+
+extension Fields where Subject: BenchReport {
+  mutating func addGoals() {
+    detail("goals", help: "each: name, limit, value, met") { report in
+      report.goals.map { JSONLine(["name": $0.name, "limit": $0.limit, "value": $0.value, "met": $0.isMet]) }
+    }
+  }
+
+  mutating func addFailures() { detail("failures", help: "each thing that must hold and did not") { $0.failures } }
+  mutating func addGood() { add("good", "all checks passed", .yesOrNo) { $0.isGood } }
+}
+
+/// A limit that a figure should not exceed.
+struct BenchGoal: Hashable, Sendable {
+  var name: String
+  var limit: UInt64
+  var value: UInt64
+  var isMet: Bool { value <= limit }
+}
+
+extension Machine {
+  var json: JSONLine {
+    JSONLine([
+      "processor": processor, "processors": processors, "memory_bytes": memoryBytes, "kernel": kernel,
+      "architecture": architecture, "release_build": isOptimised,
+    ])
+  }
+
+  var text: String { "\(processor), \(processors) cores, \(memoryBytes >> 30) GiB, Linux \(kernel)" }
+}

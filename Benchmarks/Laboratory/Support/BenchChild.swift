@@ -1,0 +1,66 @@
+import Commands
+import Foundation
+
+/// A process that this program starts to measure something, and talks to line by line.
+final class BenchChild {
+  private let process = Process()
+  private let input = Pipe()
+  private let output = Pipe()
+  private var pending: [UInt8] = []
+  private let purpose: String
+
+  /// - Parameters:
+  ///   - purpose: what it measures, for error messages.
+  ///   - executable: nil for this program itself.
+  init(_ purpose: String, executable: String? = nil, _ arguments: [String]) throws {
+    self.purpose = purpose
+    process.executableURL = URL(fileURLWithPath: try executable ?? Program.ownPath())
+    process.arguments = arguments
+    process.standardInput = input
+    process.standardOutput = output
+    try process.run()
+  }
+
+  /// It does not outlive this object.
+  deinit { if process.isRunning { process.terminate() } }
+
+  var pid: Int32 { process.processIdentifier }
+
+  /// Tells it to continue.
+  func poke() throws {
+    do { try input.fileHandleForWriting.write(contentsOf: Data("\n".utf8)) } catch { throw endedEarly() }
+  }
+
+  /// The words of its next line.
+  func nextWords() throws -> [String] {
+    while true {
+      if let end = pending.firstIndex(of: UInt8(ascii: "\n")) {
+        let line = String(decoding: pending[..<end], as: UTF8.self)
+        pending.removeSubrange(...end)
+        return line.split(separator: " ").map(String.init)
+      }
+      let data = output.fileHandleForReading.availableData
+      if data.isEmpty { throw endedEarly() }
+      pending += data
+    }
+  }
+
+  /// Closes its input and waits for its end.
+  func finish() throws {
+    try? input.fileHandleForWriting.close()
+    process.waitUntilExit()
+    if process.terminationStatus != 0 { throw endedEarly() }
+  }
+
+  func nonsense(_ words: [String]) -> CommandError {
+    CommandError("the process for \(purpose) printed an unexpected line: '\(words.joined(separator: " "))'")
+  }
+
+  private func endedEarly() -> CommandError {
+    process.waitUntilExit()
+    let isSignal = process.terminationReason == .uncaughtSignal
+    let reason = "\(isSignal ? "signal" : "exit code") \(process.terminationStatus)"
+    let advice = isSignal && process.terminationStatus == 9 ? "Perhaps memory was short: try --quick." : nil
+    return CommandError("the process for \(purpose) ended early: \(reason)", advice: advice)
+  }
+}
