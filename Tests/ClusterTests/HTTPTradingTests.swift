@@ -20,7 +20,7 @@ import Testing
     try await withCluster(1) { cluster in
       let server = try await cluster.start("n1", auditBacklogMax: 10)
       let instrument = try await cluster.defineInstrument()
-      try await server.loop.submit { server.present.state.bounds.endedOrders = 5 }.get()
+      try await server.loop.submit { server.present.bounds.endedOrders = 5 }.get()
       let lock = try SQLiteConnection(cluster.directory("n1") + "/" + Store.fileName)
       lock.wait(milliseconds: CInt(Patience.milliseconds))
       try lock.run("BEGIN IMMEDIATE")

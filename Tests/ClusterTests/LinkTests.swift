@@ -66,7 +66,7 @@ import Wire
         let stays = try await isConnected(client, to: "n2")
         old.finish()
         // On a busy machine it may have been silent for so long that it is rightly replaced.
-        let mayBeSilent = ContinuousClock.now - started >= .milliseconds(NodeServer.twinMilliseconds)
+        let mayBeSilent = ContinuousClock.now - started >= .milliseconds(PeerLinks.twinMilliseconds)
         if mayBeSilent, refused == nil || !stays { return nil }
         return (refused, stays)
       }

@@ -137,7 +137,7 @@ import Testing
       _ = try await agreement(cluster, cluster.names)
       let locked = try lock(cluster, "n3")
       let server = try cluster.server("n3")
-      try await server.loop.submit { server.stepAside() }.get()
+      try await server.loop.submit { server.becomeReadOnly(.locked) }.get()
       try await eventually("the others go on without it") {
         try await others[0].status().members.sorted() == ["n1", "n2"]
       }

@@ -1,3 +1,4 @@
+import Logging
 import NIOCore
 import OrderBook
 import Primitives
@@ -17,52 +18,85 @@ final class ClientSession {
   let name: String
   /// Nil if it may do everything.
   let key: AccountKey?
-  var wantsReports = true
-  /// Where it wants no reports: of what the book has rejected for good, it does.
-  var wantsRejections = false
-  var lastRequest: UInt64 = 0
-  var arrivals = Arrivals()
-  var isDropped = false
-  /// The copy of the node's present that it fetches piece by piece.
-  var present: [UInt8] = []
-  private unowned let server: NodeServer
+  private(set) var wantsReports = true
+  /// Whether the client gets final rejections even while reports are off.
+  private(set) var wantsRejections = false
+  /// Whether the node has said goodbye.
+  private(set) var isDropped = false
+  private(set) var isClosed = false
+  private var lastRequest: UInt64 = 0
+  private var arrivals = Arrivals()
+  /// The copy of the node's present that the client fetches piece by piece.
+  private var present: [UInt8] = []
+  private let outbox: Outbox
+  private let logger: Logger
 
-  init(id: SessionID, connection: Connection, account: AccountID, name: String, server: NodeServer) {
-    self.id = id
-    self.connection = connection
-    self.account = account
-    self.name = name
-    self.server = server
+  fileprivate init(
+    id: SessionID, _ connection: Connection, account: AccountID, name: String, _ outbox: Outbox, _ logger: Logger
+  ) {
+    (self.id, self.connection, self.account, self.name) = (id, connection, account, name)
+    (self.outbox, self.logger) = (outbox, logger)
     key = if case .account(let key)? = connection.authenticator?.principal { key } else { nil }
   }
 
-  func say(_ message: NodeMessage) {
+  fileprivate func close() { (isClosed, present) = (true, []) }
+  func setReports(_ isOn: Bool) { wantsReports = isOn }
+  func subscribeToRejections() { wantsRejections = true }
+
+  /// - Returns: false if the request numbers do not ascend.
+  func claimNumbers(of submit: SubmitRequest) -> Bool {
+    guard submit.firstRequest > lastRequest else { return false }
+    lastRequest = submit.firstRequest + UInt64(submit.commands.count) - 1
+    return true
+  }
+
+  func noteArrival(of requests: Range<UInt64>) { arrivals.add(requests, at: .now()) }
+  func takeArrivals(of requests: Range<UInt64>) -> [(at: NIODeadline, count: Int)] { arrivals.answer(requests) }
+
+  func hold(present bytes: [UInt8]) { present = bytes }
+
+  /// Releases the copy with its last piece.
+  func presentPiece(at offset: UInt64) -> [UInt8] {
+    let piece = Array(present.dropFirst(Int(clamping: offset)).prefix(PresentQuestion.pieceBytes))
+    if piece.count < PresentQuestion.pieceBytes { present = [] }
+    return piece
+  }
+
+  // MARK: Sending
+
+  func send(_ message: NodeMessage) {
     guard !isDropped else { return }
     var writer = ByteWriter(reserving: 256)
     message.write(to: &writer)
-    send(writer.bytes)
+    write(writer.bytes)
   }
 
-  private func send(_ bytes: [UInt8]) {
-    connection.write(ByteBuffer(bytes: bytes))
-    server.network.touched.append(connection)
-    if !connection.isWritable { server.dropIfSlow(self) }
+  private func write(_ bytes: [UInt8]) {
+    outbox.write(ByteBuffer(bytes: bytes), toClient: connection)
+    if !connection.isWritable { dropIfSlow() }
   }
 
-  func say(_ reports: [OrderReport]) {
-    // Orders may still be followed that came before reports were turned off.
+  func send(_ reports: [OrderReport]) {
+    // The replica still reports on orders that arrived before reports were turned off.
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
     var writer = ByteWriter(reserving: 64 * reports.count)
     writer.write(updates: reports.map(\.update))
-    send(writer.bytes)
+    write(writer.bytes)
   }
 
-  func refuse(_ request: UInt64, count: Int = 1, _ code: RequestRefusalCode, _ text: String) {
-    say(.refused(RefusedRun(firstRequest: request, count: count, refusal: RequestRefusal(code, text))))
+  func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
+    send(.refused(RefusedRun(firstRequest: request, count: count, refusal: refusal)))
   }
 
-  /// Says why, then closes; nothing more is said.
+  /// A client that does not read must not make the node buffer without limit.
+  func dropIfSlow() {
+    guard connection.queuedBytes > Limits.clientQueueBytesMax else { return }
+    logger.warning("slow client dropped", metadata: ["client": "\(name)"])
+    drop("too slow: \(Limits.clientQueueBytesMax >> 20) MiB wait to be read")
+  }
+
+  /// Sends the reason and closes the connection.
   func drop(_ reason: String) {
     guard !isDropped else { return }
     isDropped = true
@@ -73,8 +107,67 @@ final class ClientSession {
   }
 }
 
+/// A client's request that has not been answered yet.
+struct ClientCall {
+  let session: ClientSession
+  let number: UInt64
+
+  var isOpen: Bool { !session.isClosed }
+
+  func answer(_ answer: ClientAnswer) { session.send(.answer(request: number, answer)) }
+  func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
+  func refuse(_ code: RequestRefusalCode, _ text: String) { refuse(RequestRefusal(code, text)) }
+
+  /// - Parameter answer: nil if it is too long for a frame.
+  func answerIfFits(_ answer: ClientAnswer?) {
+    if let answer { self.answer(answer) } else { refuse(.tooMany, "the answer is too long for a frame") }
+  }
+}
+
+/// The open sessions of a node. A client connection's `tag` is its session id.
+final class ClientSessions {
+  /// Clients ping when idle.
+  static let silenceMilliseconds: Int64 = 60_000
+
+  private let outbox: Outbox
+  private let logger: Logger
+  private var sessions: [SessionID: ClientSession] = [:]
+  private var lastID: UInt64 = 0
+
+  init(outbox: Outbox, logger: Logger) { (self.outbox, self.logger) = (outbox, logger) }
+
+  var all: some Collection<ClientSession> { sessions.values }
+
+  subscript(id: SessionID) -> ClientSession? { sessions[id] }
+
+  subscript(connection: Connection) -> ClientSession? {
+    sessions[SessionID(connection.tag)].flatMap { $0.connection === connection ? $0 : nil }
+  }
+
+  func open(_ connection: Connection, account: AccountID, name: String) {
+    lastID += 1
+    connection.tag = lastID
+    let id = SessionID(lastID)
+    sessions[id] = ClientSession(id: id, connection, account: account, name: name, outbox, logger)
+    logger.debug("client connected", metadata: ["client": "\(name)", "account": "\(account)"])
+  }
+
+  func close(_ session: ClientSession) {
+    session.close()
+    sessions[session.id] = nil
+  }
+
+  func dropAll(_ reason: String) { for session in all { session.drop(reason) } }
+
+  func dropSilent(at now: NIODeadline) {
+    for session in all where now - session.connection.lastRead > .milliseconds(Self.silenceMilliseconds) {
+      session.drop("nothing heard for \(Self.silenceMilliseconds / 1000) s; send pings when idle")
+    }
+  }
+}
+
 extension OrderReport {
-  var update: OrderUpdate {
+  fileprivate var update: OrderUpdate {
     var flags: OrderUpdate.Flags = []
     if isCorrection { flags.insert(.correction) }
     if isFinal { flags.insert(.final) }

@@ -4,71 +4,115 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// Clients that follow what becomes final: the orders of an account, or all trades.
-struct FinalSubscriptions {
+/// Subscriptions to final events: the orders of an account, or all trades.
+final class FinalSubscriptions {
   /// Updates that may wait for a slow connection, besides its account's open orders.
-  static let updatesWaitingMax = 4_096
+  private static let updatesWaitingMax = 4_096
+  /// A connection gets no more updates while it has this much queued.
+  private static let queuedBytesMax = Limits.clientQueueBytesMax / 4
 
-  struct Follower {
-    let session: SessionID
-    let number: UInt64
+  private final class Subscription {
+    let call: ClientCall
     /// Nil for all trades.
     let account: AccountID?
     /// Updates that wait for room on the connection: open orders may be many.
     var waiting: ArraySlice<AccountUpdate> = []
     var waitingMax = 0
+
+    init(_ call: ClientCall, _ account: AccountID?) { (self.call, self.account) = (call, account) }
   }
 
-  private(set) var followers: [Follower] = []
+  private let present: NodePresent
+  private var subscriptions: [Subscription] = []
 
-  var isEmpty: Bool { followers.isEmpty }
+  init(present: NodePresent) { self.present = present }
 
-  /// The follower of an account is told its open orders first.
-  mutating func add(_ session: SessionID, _ number: UInt64, _ account: AccountID?, _ present: inout PresentState) {
-    var follower = Follower(session: session, number: number, account: account)
+  func count(of session: ClientSession) -> Int { subscriptions.count { $0.call.session === session } }
+
+  /// Confirms the subscription, and sends the account's open orders or the number of the last trade.
+  func add(_ call: ClientCall, account: AccountID?) {
+    let subscription = Subscription(call, account)
     if let account {
       present.follow(account)
-      let orders = present.openOrders(of: account).map {
-        AccountOrder($0, present.symbol(of: $0.state.order.instrument))
-      }
-      follower.waiting = AccountUpdate.open(orders, present.fills, through: present.position.stamp)[...]
-      follower.waitingMax = follower.waiting.count + Self.updatesWaitingMax
+      let state = present.state
+      let orders = state.openOrders(of: account).map { AccountOrder($0, state.symbol(of: $0.state.order.instrument)) }
+      subscription.waiting = AccountUpdate.open(orders, state.fills, through: state.position.stamp)[...]
+      subscription.waitingMax = subscription.waiting.count + Self.updatesWaitingMax
     }
-    followers.append(follower)
+    subscriptions.append(subscription)
+    call.answer(.subscribed)
+    if account != nil { return sendWaiting() }
+    call.answer(.inspection(TapeUpdate(through: present.state.fills).bytes))
   }
 
-  func count(of session: SessionID) -> Int { followers.count { $0.session == session } }
-
-  mutating func remove(_ session: SessionID, _ number: UInt64? = nil, _ present: inout PresentState) {
-    func isMeant(_ follower: Follower) -> Bool {
-      follower.session == session && (number == nil || follower.number == number)
-    }
-    let accounts = followers.filter(isMeant).compactMap(\.account)
-    followers.removeAll(where: isMeant)
-    for account in accounts where !followers.contains(where: { $0.account == account }) { present.unfollow(account) }
+  /// - Parameter number: nil for all subscriptions of the session.
+  func remove(_ session: ClientSession, _ number: UInt64? = nil) {
+    remove { $0.call.session === session && (number == nil || $0.call.number == number) }
   }
 
-  mutating func tell(_ changes: [PresentState.Change], symbol: (Dot) -> Symbol?) {
-    guard !changes.isEmpty else { return }
+  /// - Returns: the sessions that had subscribed.
+  @discardableResult
+  func removeAll() -> [ClientSession] {
+    defer { remove { _ in true } }
+    return subscriptions.map(\.call.session)
+  }
+
+  private func remove(where isMeant: (Subscription) -> Bool) {
+    let accounts = subscriptions.filter(isMeant).compactMap(\.account)
+    subscriptions.removeAll(where: isMeant)
+    for account in accounts where !subscriptions.contains(where: { $0.account == account }) {
+      present.unfollow(account)
+    }
+  }
+
+  /// Another present has replaced `before`. A client whose open orders differ in it must subscribe again.
+  func resubscribe(after before: PresentState) {
+    for subscription in subscriptions {
+      guard let account = subscription.account else { continue }
+      present.follow(account)
+      guard present.state.openOrders(of: account) != before.openOrders(of: account) else { continue }
+      subscription.call.session.drop("this node has learned more about the account's orders; reconnect")
+    }
+  }
+
+  func publish(_ news: PresentState.News) {
+    guard !subscriptions.isEmpty else { return }
     var entries: [AccountID: [AccountEntry]] = [:]
-    for change in changes {
-      if let entry = AccountEntry(change, symbol: symbol) { entries[change.account, default: []].append(entry) }
+    for change in news.changes {
+      guard let entry = AccountEntry(change, symbol: { present.state.symbol(of: $0) }) else { continue }
+      entries[change.account, default: []].append(entry)
     }
-    for place in followers.indices {
-      guard let account = followers[place].account, let entries = entries[account] else { continue }
-      followers[place].waiting += AccountUpdate.entries(inParts: entries)
+    for subscription in subscriptions {
+      guard let account = subscription.account, let entries = entries[account] else { continue }
+      subscription.waiting += AccountUpdate.entries(inParts: entries)
+    }
+    var fills = subscriptions.contains { $0.account == nil } ? news.fills[...] : []
+    sendWaiting()
+    while let last = fills.prefix(TapeUpdate.tradesMax).last {
+      let bytes = TapeUpdate(through: last.number, trades: Array(fills.prefix(TapeUpdate.tradesMax))).bytes
+      fills = fills.dropFirst(TapeUpdate.tradesMax)
+      for subscription in subscriptions where subscription.account == nil {
+        subscription.call.answer(.inspection(bytes))
+      }
     }
   }
 
-  /// The next update that waits for a follower; nil also if it is no longer at that place.
-  mutating func next(_ place: Int, _ session: SessionID, _ number: UInt64) -> AccountUpdate? {
-    guard place < followers.count, followers[place].session == session, followers[place].number == number else {
-      return nil
+  /// Sends the waiting updates, as far as the connections have room.
+  func sendWaiting() {
+    for subscription in subscriptions where !subscription.waiting.isEmpty {
+      let call = subscription.call
+      guard subscription.waiting.count <= subscription.waitingMax else {
+        call.session.drop("too slow: \(subscription.waiting.count) order updates wait to be read")
+        continue
+      }
+      while call.isOpen, call.session.connection.queuedBytes < Self.queuedBytesMax,
+        let update = subscription.waiting.popFirst()
+      {
+        call.answer(.inspection(update.bytes))
+      }
+      // An empty slice would keep its whole buffer alive.
+      if subscription.waiting.isEmpty { subscription.waiting = [] }
     }
-    let update = followers[place].waiting.popFirst()
-    // An empty slice would keep all that was in it.
-    if followers[place].waiting.isEmpty { followers[place].waiting = [] }
-    return update
   }
 }
 

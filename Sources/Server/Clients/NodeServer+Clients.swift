@@ -4,40 +4,22 @@ import OrderBook
 import Primitives
 import Replica
 import RialtoClient
-import Storage
 import Transport
 import Wire
 
-/// What clients ask.
+/// Routes the requests of clients.
 extension NodeServer {
-  func openSession(_ connection: Connection, account: UInt64, name: String) {
-    let id = SessionID(clients.nextSession)
-    clients.nextSession += 1
-    connection.tag = id.value
-    clients.sessions[id] = ClientSession(
-      id: id, connection: connection, account: AccountID(account), name: name, server: self)
-    logger.debug("client connected", metadata: ["client": "\(name)", "account": "\(account)"])
-  }
-
   func closeSession(_ connection: Connection) {
-    let id = SessionID(connection.tag)
-    guard clients.sessions[id]?.connection === connection else { return }
-    clients.sessions[id] = nil
-    clients.market.close(id)
-    clients.followers.remove(id, nil, &present.state)
-    clients.reads.close(id)
-    if !phase.isStopping { input(.sessionClosed(id)) }
-  }
-
-  /// A client that does not read must not make this node hold what it was told for ever.
-  func dropIfSlow(_ session: ClientSession) {
-    guard session.connection.queuedBytes > Limits.clientQueueBytesMax else { return }
-    logger.warning("slow client dropped", metadata: ["client": "\(session.name)"])
-    session.drop("too slow: \(Limits.clientQueueBytesMax >> 20) MiB wait to be read")
+    guard let session = sessions[connection] else { return }
+    sessions.close(session)
+    market.remove(session)
+    followers.remove(session)
+    reads.remove(session)
+    if !phase.isStopping { input(.sessionClosed(session.id)) }
   }
 
   func receiveRequest(_ frame: Frame, on connection: Connection) {
-    guard let session = clients.sessions[SessionID(connection.tag)], !session.isDropped else { return }
+    guard let session = sessions[connection], !session.isDropped else { return }
     let request: ClientRequest
     do throws(CodecError) {
       request = try ClientRequest.decode(frame)
@@ -45,47 +27,85 @@ extension NodeServer {
       session.drop("protocol error: \(error)")
       return
     }
-    dropIfSlow(session)
+    session.dropIfSlow()
     defer { scheduleTurn() }
-    guard permits(request, session) else { return }
+    guard access.permits(request, session) else { return }
     switch request {
     case .submit(let submit): receive(submit, session)
-    case .query(let number, let query): receive(query, number, session)
-    case .subscribe(let subscribe): open(subscribe, session)
-    case .unsubscribe(let subscription):
-      clients.market.unsubscribe(session.id, subscription)
-      clients.followers.remove(session.id, subscription, &present.state)
+    case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
+    case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
+    case .unsubscribe(let number):
+      market.remove(session, number)
+      followers.remove(session, number)
     case .ping(let nonce):
-      // Whoever hears the answer has heard of everything that was in the book before it.
-      if clients.market.subscriptions.contains(where: { $0.session == session.id }) { publishNow() }
-      session.say(.pong(nonce: nonce))
-    case .ownUpdates(let isOn): session.wantsReports = isOn
+      // A subscriber that gets the pong has seen every earlier change of the book.
+      if market.count(of: session) > 0 { publishMarket() }
+      session.send(.pong(nonce: nonce))
+    case .ownUpdates(let isOn): session.setReports(isOn)
     }
   }
 
   private func receive(_ submit: SubmitRequest, _ session: ClientSession) {
-    let count = submit.commands.count
-    guard submit.firstRequest > session.lastRequest else {
-      session.refuse(submit.firstRequest, count: count, .malformed, "request numbers must ascend")
-      return
+    func refuse(_ code: RequestRefusalCode, _ text: String) {
+      session.refuse(submit.firstRequest, count: submit.commands.count, RequestRefusal(code, text))
     }
-    session.lastRequest = submit.firstRequest + UInt64(count) - 1
-    guard !phase.isDiskFull else { return session.refuse(submit.firstRequest, count: count, .storage, silenceText) }
-    guard submit.commands.allSatisfy({ $0.account == nil || $0.account == session.account }) else {
-      self.count(.scope, from: session.connection)
-      session.refuse(
-        submit.firstRequest, count: count, .wrongAccount,
-        "this connection acts for account \(session.account); a command names another one")
-      return
+    let account = session.account
+    guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
+    if let outage = phase.outage { return refuse(.storage, outage.text) }
+    guard submit.commands.allSatisfy({ $0.account == nil || $0.account == account }) else {
+      access.count(.scope, from: session.connection)
+      return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
-    for run in runsWithinLimits(submit, session) {
-      let first = submit.firstRequest + UInt64(run.lowerBound)
-      session.arrivals.add(first..<first + UInt64(run.count), at: .now())
-      self.submit(
-        Submission(
-          session: session.id, firstRequest: first, after: submit.after,
-          commands: run.count == count ? submit.commands : Array(submit.commands[run]),
-          wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
+    let runs = access.runsWithinLimits(submit, session) {
+      replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
+    }
+    for run in runs { orders.add(run, of: submit, from: session) }
+  }
+
+  // MARK: Subscriptions
+
+  private func subscribe(_ request: SubscribeRequest, _ call: ClientCall) {
+    let (session, content) = (call.session, request.content)
+    if content == .ownRejections {
+      session.subscribeToRejections()
+      return call.answer(.subscribed)
+    }
+    guard replica.healthState.serves else { return call.refuse(.rebuilding) }
+    if let outage = phase.outage { return call.refuse(.storage, outage.text) }
+    if content.contains(.accountOrders), content != .accountOrders || request.symbol != nil {
+      return call.refuse(.unsupported, "a subscription to an account's orders takes neither a symbol nor market data")
+    }
+    if let symbol = request.symbol, replica.instrument(symbol) == nil {
+      return call.refuse(.unknownSymbol, "no instrument \(symbol)")
+    }
+    guard market.count(of: session) + followers.count(of: session) < ClientSession.subscriptionsMax else {
+      return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
+    }
+    if content == .accountOrders || content == .tape {
+      guard !health.isFetchingLog(replica) else { return call.refuse(.fetchingLog) }
+      collectFinal()
+      return followers.add(call, account: content == .accountOrders ? session.account : nil)
+    }
+    // The snapshot includes all earlier changes, so the new subscriber must not get them again.
+    publishMarket()
+    let subscription = market.add(call, request)
+    call.answer(.subscribed)
+    publish(MarketRound(instruments: replica.instruments), to: subscription)
+  }
+
+  /// Sends every subscriber the changes since the last round, including those that the time alone has caused.
+  func publishMarket() {
+    guard let round = market.takeRound(&replica) else { return }
+    for subscription in market.subscriptions {
+      subscription.call.session.dropIfSlow()
+      publish(round, to: subscription)
+    }
+  }
+
+  private func publish(_ round: MarketRound, to subscription: MarketSubscription) {
+    for (dot, instrument) in round.instruments {
+      let messages = subscription.messages(of: round, dot, instrument.symbol, &replica)
+      for message in messages { subscription.call.session.send(message) }
     }
   }
 }

@@ -2,11 +2,11 @@ import NIOCore
 import NIOPosix
 import Storage
 
-/// Reads this node's file beside the node: a long answer keeps no order waiting.
+/// Reads this node's file on another thread, so that a long read delays no order.
 ///
-/// Has a connection of its own, which sees what was committed last, and one thread.
+/// It has its own SQLite connection, which sees the latest commit.
 final class BackgroundReader: @unchecked Sendable {
-  /// Questions that may wait.
+  /// Reads that may wait.
   static let queueMax = 64
 
   private let directory: String
@@ -24,7 +24,7 @@ final class BackgroundReader: @unchecked Sendable {
   /// - Parameter then: called on the loop.
   func read<Value: Sendable>(
     on loop: any EventLoop, _ body: @escaping @Sendable (Store) throws -> Value,
-    _ then: @escaping @Sendable (Result<Value, any Error>) -> Void
+    then: @escaping (Result<Value, any Error>) -> Void
   ) {
     waiting += 1
     let result = pool.runIfActive(eventLoop: loop) { [self] in
@@ -32,13 +32,13 @@ final class BackgroundReader: @unchecked Sendable {
       self.store = store
       return try body(store)
     }
-    result.whenComplete { [self] result in
+    result.assumeIsolated().whenComplete { [self] result in
       waiting -= 1
       then(result)
     }
   }
 
-  /// Another file has taken its place: the next question opens that.
+  /// The file was replaced: the next read opens the new one.
   func forgetFile() {
     pool.submit { [self] _ in
       store?.close()
@@ -46,12 +46,9 @@ final class BackgroundReader: @unchecked Sendable {
     }
   }
 
-  /// Ends after what is under way.
+  /// Closes after the reads that are under way.
   func close() {
-    pool.submit { [self] _ in
-      store?.close()
-      store = nil
-    }
+    forgetFile()
     pool.shutdownGracefully { _ in }
   }
 }

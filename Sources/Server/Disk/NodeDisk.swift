@@ -11,30 +11,31 @@ import Replica
 import Runtime
 import Storage
 
-/// A node's journal and its SQLite file, as its runtime uses them. What cannot be written is told to the node, which
-/// decides.
+/// A node's journal and its SQLite file, as its runtime uses them. It reports failed writes to the node, which
+/// decides what follows.
 ///
-/// Commits go into the journal, on the node's loop. The file is written by a thread of its own and read here, so that
-/// whoever holds its write lock delays the tables and nothing else.
+/// Commits go into the journal, on the node's loop. The file is written by a thread of its own and read here, so a
+/// program that holds its write lock delays only the tables.
 package final class NodeDisk {
   /// Batches that are dropped from the log at once.
   private static let compactionBatches = 128
+  /// If the tables lack more of the journal, the node is read-only until they have caught up.
+  private static let journalBytesMax = 4 << 30
+  private static let unfiledBatchesMax = 2_000_000
 
   private(set) var journal: OpenJournal
-  private(set) var thread: TableThread
-  /// As it was heard last.
+  private var thread: TableThread
+  /// The thread's progress at the last `poll`.
   private(set) var report: TableThread.Report
   private var replayFailure: String?
   private var reader: Store
-  /// Whether `reader` holds a moment of the file.
+  /// Whether `reader` has a read transaction open.
   private var isReading = false
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   private(set) var commits = CommitTimes()
-  /// Told of every failed write but those of the thread.
-  var onFailure: (_ what: String, any Error) -> Void = { _, _ in }
-  /// The node's present, which is saved with each snapshot.
-  var present: () -> PresentState = { PresentState() }
+  private var onFailure: (String, any Error) -> Void = { _, _ in }
+  private var present: () -> PresentState = { PresentState() }
   private var logger: Logger { configuration.logger }
 
   init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
@@ -42,7 +43,7 @@ package final class NodeDisk {
     self.loop = loop
     (journal, reader, thread) = try Self.begin(store, configuration)
     report = thread.takeReport()
-    hear()
+    poll()
   }
 
   private static func begin(
@@ -52,11 +53,18 @@ package final class NodeDisk {
     return (journal, try Store.openReadOnly(directory: configuration.dataDirectory), TableThread(store))
   }
 
-  /// Another file has taken the place of a damaged one.
+  /// - Parameters:
+  ///   - present: the node's present, which is saved with each snapshot.
+  ///   - onFailure: called for every failed write, except those of the thread.
+  func connect(present: @escaping () -> PresentState, onFailure: @escaping (String, any Error) -> Void) {
+    (self.present, self.onFailure) = (present, onFailure)
+  }
+
+  /// Replaces a damaged file.
   func replace(by make: () throws -> Store) throws {
     close()
     (journal, reader, thread) = try Self.begin(try make(), configuration)
-    hear()
+    poll()
   }
 
   func close() {
@@ -67,15 +75,16 @@ package final class NodeDisk {
 
   // MARK: The tables
 
-  /// How far they have come at least.
+  /// A lower bound of their progress.
   var tables: StoreProgress { report.tables }
   /// Whether they have every commit.
   var isFiled: Bool { tables.filed == journal.number }
-  /// What was said when damaged pages were first met, by whomever.
+  var isJournalFull: Bool { journal.byteCount > Self.journalBytesMax || journal.batchCount > Self.unfiledBatchesMax }
+  /// The first page damage that any reader or writer has met.
   var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
 
-  /// Takes note of how far the thread has come, unless an earlier moment of the file is being read.
-  func hear() {
+  /// Fetches the thread's progress, unless a read transaction still shows an earlier state of the file.
+  func poll() {
     guard !isReading else { return }
     report = thread.takeReport()
     replayFailure = report.replayFailure ?? replayFailure
@@ -89,13 +98,13 @@ package final class NodeDisk {
     report.isAwake = true
   }
 
-  /// The file, to be read. It shows one moment until the loop has done what it is doing.
+  /// The file, for reading. It shows one consistent state until the loop's current task ends.
   var store: Store {
     guard !isReading else { return reader }
-    hear()
+    poll()
     isReading = true
     loop.assumeIsolated().execute { [self] in endReading() }
-    // What fails here fails again for who reads.
+    // A failure here recurs in the read that follows.
     try? reader.beginReading(behind: tables)
     return reader
   }
@@ -103,34 +112,40 @@ package final class NodeDisk {
   /// The log, whether it is filed or not.
   var log: WholeLog { WholeLog(store, journal) }
 
-  func endReading() {
+  private func endReading() {
     guard isReading else { return }
     isReading = false
     reader.endReading()
   }
 
-  /// The file, to be written here and now. The node stands still meanwhile: this is for what is rare.
-  /// - Parameter filing: the file gets every commit first, for which another program's lock is awaited some seconds.
+  /// The file, for writing on the loop. This blocks the node, so use it only for rare work.
+  /// - Parameter filing: files every commit first, and waits a few seconds for another program's lock if necessary.
   func withFile<Value>(filing: Bool = true, _ body: (Store) throws -> Value) throws -> Value {
     endReading()
     defer {
       endReading()
-      hear()
+      poll()
     }
     return try thread.borrow(filing: filing, body)
   }
 
   /// Writes at once or not at all.
   /// - Returns: nil if another program holds the lock, or the write has failed.
-  func ifUnlocked<Value>(_ what: String, _ body: (Store) throws(StoreError) -> Value) -> Value? {
+  func ifUnlocked<Value>(_ failure: String, _ body: (Store) throws(StoreError) -> Value) -> Value? {
     do {
       return try withFile(filing: false) { store in
         try store.withoutWaiting { () throws(StoreError) in try body(store) }
       }
     } catch {
-      if (error as? StoreError)?.isLocked != true { onFailure(what, error) }
+      if (error as? StoreError)?.isLocked != true { onFailure(failure, error) }
       return nil
     }
+  }
+
+  /// Whether the tables have every commit, and no other program holds the write lock.
+  func isUnlocked() -> Bool {
+    isFiled && report.lock == nil
+      && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.checkUnlocked() } != nil
   }
 
   func forgetAudit() {
@@ -141,7 +156,7 @@ package final class NodeDisk {
     do {
       return try withFile(body)
     } catch {
-      onFailure("the log cannot be written", error)
+      onFailure("cannot write the log", error)
       return nil
     }
   }
@@ -153,7 +168,7 @@ package struct NodeLogReader: LogReader {
   fileprivate var recovery: LogRecovery<WholeLog>
 
   package mutating func next() throws -> Batch? {
-    // Journal and tables must be of one moment.
+    // The journal and the tables must show the same state.
     _ = disk.store
     return try recovery.next()
   }
@@ -200,7 +215,7 @@ extension NodeDisk: Disk {
     try withFile { try $0.voidBatches(of: origin, from: first, through: last) }
   }
 
-  /// Of orders the tables know the newest dot. Fills and attestations are no orders: of these they know the last entry.
+  /// The tables know each origin's newest order. For other kinds of entries they know only the very last one.
   package func lostEnds(besides holes: [LogHole]) -> [LogHole] {
     let (store, heads) = (store, tables.heads)
     var lost: [LogHole] = []
@@ -231,13 +246,13 @@ extension NodeDisk: Disk {
     do throws(StoreError) {
       thread.add(try journal.append(commit))
     } catch {
-      onFailure("the log cannot be written", error)
+      onFailure("cannot write the log", error)
       return .failed
     }
     commits.add(microseconds: UInt64((NIODeadline.now() - started).nanoseconds / 1000))
-    // What became of the orders that are cut off is answered from the tables.
+    // Queries about void orders are answered from the tables.
     if !write.ends.isEmpty {
-      _ = ifUnlocked("the log cannot be written") { (_) throws(StoreError) in try thread.file(parts: 1) }
+      _ = ifUnlocked("cannot write the log") { (_) throws(StoreError) in try thread.file(parts: 1) }
     }
     return .durable
   }
@@ -249,7 +264,7 @@ extension NodeDisk: Disk {
     do throws(StoreError) {
       return try log.soundBatches(of: range.origin, from: range.from, through: range.through, bytesMax: bytesMax)
     } catch {
-      logger.error("the log cannot be read: \(error)")
+      logger.error("cannot read the log: \(error)")
       return []
     }
   }
@@ -263,14 +278,14 @@ extension NodeDisk: Disk {
     isSigned: (OriginIndex, LogRow) -> Bool, bytesMax: Int
   ) -> [LogHole]? {
     do throws(StoreError) {
-      // A disk that has lost a page says so only if it is read.
+      // A lost page shows only when it is read from disk, not from the cache.
       if scrubber.bytes == 0 { try reader.forgetPages() }
       return try log.scrub(&scrubber, start: start, isSigned: isSigned, bytesMax: bytesMax)
     } catch {
       if error.needsSalvage {
-        onFailure("the log cannot be read", error)
+        onFailure("cannot read the log", error)
       } else {
-        logger.error("the stored log cannot be read: \(error)")
+        logger.error("cannot read the stored log: \(error)")
       }
       return nil
     }
@@ -285,7 +300,7 @@ extension NodeDisk: Disk {
     do throws(StoreError) {
       return try store.piece(of: info, at: offset)
     } catch {
-      logger.error("a snapshot cannot be read: \(error)")
+      logger.error("cannot read a snapshot: \(error)")
       return nil
     }
   }
@@ -296,7 +311,7 @@ extension NodeDisk: Disk {
 
   /// False until the thread has done it.
   package func finish(_ snapshot: Snapshot) -> Bool {
-    hear()
+    poll()
     if snapshots.contains(snapshot.info) { return true }
     _ = thread.offer { [present = present()] (store) throws(StoreError) in
       guard !store.snapshots.contains(snapshot.info) else { return }

@@ -14,8 +14,7 @@ public enum KeyFile {
   /// Reads the key at `path`; makes one there if there is no file.
   public static func loadOrCreate(_ path: String) throws(StartError) -> Ed25519 {
     if !FileManager.default.fileExists(atPath: path) {
-      var generator = SystemRandomNumberGenerator()
-      let seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
+      let seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
       if try create(path, seed: seed), let key = Ed25519(seed: seed) { return key }
     }
     SecretFile.warnIfExposed(path)
@@ -43,6 +42,8 @@ public enum KeyFile {
 }
 
 extension StoreToken {
+  static func random() -> StoreToken { StoreToken(UInt64.random(in: 1 ... .max)) }
+
   /// 16 hexadecimal digits.
   public var digits: String {
     let text = String(value, radix: 16)

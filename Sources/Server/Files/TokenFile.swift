@@ -4,7 +4,7 @@ import Primitives
 import Storage
 
 /// The token of a store that is not there yet: a file of 16 hexadecimal digits, which the member list names. It is used
-/// once. A store that was lost is made anew with another token, and its node is not the same member any more.
+/// once. A lost store is recreated with another token, so its node becomes a different member.
 public enum TokenFile {
   public static let name = "token"
 
@@ -15,14 +15,13 @@ public enum TokenFile {
   public static func loadOrCreate(_ directory: String) throws(StartError) -> StoreToken {
     guard !FileManager.default.fileExists(atPath: directory + "/" + Store.fileName) else {
       throw StartError(
-        "\(directory) has a store already: the member list must have been written before its first start")
+        "\(directory) already has a store: write the member list before the node's first start")
     }
     if let token = try load(directory) {
       SecretFile.warnIfExposed(path(directory))
       return token
     }
-    var generator = SystemRandomNumberGenerator()
-    let token = StoreToken(UInt64.random(in: 1 ... .max, using: &generator))
+    let token = StoreToken.random()
     if try SecretFile.create(path(directory), token.digits + "\n") { return token }
     // Another process was faster.
     guard let token = try load(directory) else { throw StartError("\(path(directory)) cannot be read") }

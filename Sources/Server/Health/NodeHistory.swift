@@ -5,12 +5,12 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// When this node has seen what, by its own clock: whoever measures need not ask often to know it exactly.
+/// Membership events and pauses of finality, by this node's clock. A benchmark gets exact times without polling often.
 struct NodeHistory {
-  /// Of what happened, the newest are kept.
+  /// The newest ones are kept.
   static let eventsMax = 96
   static let pausesMax = 64
-  /// Shorter ones are no pauses.
+  /// A shorter wait does not count as a pause.
   static let pauseMicrosecondsMin: UInt64 = 20_000
 
   private(set) var events: [NodeEvent] = []

@@ -7,23 +7,26 @@ import Replica
 import RialtoClient
 import Storage
 
-/// What a node says of itself.
+/// Collects a node's status from its parts.
 extension NodeServer {
-  /// - Parameter isOnSameHost: whether who asks is on this host, and can dial loopback addresses.
+  /// A status names at most this many dropped nodes.
+  private static let droppedMax = 64
+
+  /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
   func status(isOnSameHost: Bool) throws -> NodeStatus {
-    restoreTables()
+    tableReader.restoreChangedRows()
     let inner = replica.status
-    // Before the hash: the tables may go on meanwhile, and no lag must mean that the hash is of everything.
-    let auditLag = pendingAudit
-    // From the first time on, the thread of the tables keeps it up.
+    // Before the hash: the tables may advance meanwhile, and a lag of 0 must mean that the hash covers everything.
+    let auditLag = tables.lag(replica)
+    // After the first request, the thread of the tables keeps it up to date.
     let trades = try disk.tables.tradesHash ?? disk.withFile(filing: false) { try $0.tradesHash().hash }
-    if !replica.isBusy { tables.isUrgent = true }
+    if !replica.isBusy { tables.hurry() }
     let now = now()
-    // By the time that stamps go by: this node's clock may be off, and what waits may have come from another one.
+    // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
     let time = replica.time(now).wallMilliseconds
     let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
-    // What is stamped ahead of the time has no age, and waits all the same.
-    let lag = inner.tentative > 0 ? max(age, history.waitingMilliseconds) : 0
+    // An entry with a stamp in the future has no age, but it still waits.
+    let lag = inner.tentative > 0 ? max(age, health.history.waitingMilliseconds) : 0
     var status = NodeStatus(
       name: inner.me.flatMap { replica.registered($0)?.name } ?? name,
       nodeID: configuration.key.publicKey.nodeID.description, clusterID: cluster.description,
@@ -37,7 +40,7 @@ extension NodeServer {
     status.auditLag = auditLag
     status.journalBytes = disk.journal.writtenBytes
     status.journalLag = disk.journal.number - disk.tables.filed
-    status.tablesLock = tables.isLockLogged ? disk.report.lock.map { "\($0.error)" } : nil
+    status.tablesLock = tables.others.lockText
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries
@@ -48,16 +51,18 @@ extension NodeServer {
     status.rollbackDepthMax = inner.rollbackDepthMax
     status.bookMismatches = inner.bookMismatches
     status.duplicateBatches = inner.duplicateBatches
-    status.ready = inner.isReady && !phase.isDiskFull
+    status.ready = inner.isReady && phase.outage == nil
     status.members = inner.members.map { replica.registered($0)?.name ?? "\($0)" }
-    status.obstacle = obstacle
+    status.obstacle = health.obstacle(replica, phase, now: now, leaving)
     status.isObserver = !configuration.wantsMembership && inner.me == nil
-    status.dropped = droppedNodes(isOnSameHost: isOnSameHost)
-    status.clockLeadMilliseconds = clockLeadMilliseconds
+    status.dropped = roster.dropped.prefix(Self.droppedMax).reversed().map { origin, node in
+      MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")
+    }
+    status.clockLeadMilliseconds = replica.clockLeadMilliseconds(now)
     status.walBytes = disk.tables.walBytes
-    status.longReader = longReaderText
+    status.longReader = tables.others.longReaderText
     status.isWedged = inner.isWedged
-    status.isFinalityStopped = watch.isFinalityStopped
+    status.isFinalityStopped = health.isFinalityStopped
     status.awaited = replica.awaitedNodes(now)?.description
     status.viewChanges = inner.viewChanges
     status.quarantined = inner.quarantined
@@ -75,33 +80,33 @@ extension NodeServer {
     status.queues.uncommitted = UInt64(runtime.uncommitted)
     status.queues.audit = status.auditLag
     status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
-    status.queues.clientBytes = clients.sessions.values.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
-    status.queues.reads = UInt64(clients.reads.count)
-    status.cutFrom = cutNames
-    status.health = phase.isDiskFull && !phase.isLockedOut ? NodeStatus.diskFull : replica.healthState.description
+    status.queues.clientBytes = sessions.all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
+    status.queues.reads = UInt64(reads.count)
+    status.cutFrom = links.cutNames(in: replica.viewValue)
+    status.health = phase.outage == .full ? NodeStatus.diskFull : replica.healthState.description
     let scrub = replica.scrubProgress
     status.scrubPerMille = scrub.perMille
     status.scrubPasses = scrub.passes
     status.scrubEndedMilliseconds = scrub.endedMilliseconds ?? 0
     status.findingsOpen = replica.findings.open
     status.findingsTotal = replica.findings.total
-    status.lastFinding = replica.findings.findings.last.map { text(of: $0) } ?? ""
-    status.bytesSent = figures.bytesSent
-    status.messagesSent = figures.messagesSent
-    status.viewEnteredAt = history.viewEnteredAt
-    status.events = history.events.map { event in
+    status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, disk).text(of: $0) } ?? ""
+    status.bytesSent = links.bytesSent
+    status.messagesSent = links.messagesSent
+    status.viewEnteredAt = health.history.viewEnteredAt
+    status.events = health.history.events.map { event in
       var event = event
       event.member = event.origin.flatMap { replica.registered(OriginIndex($0))?.name }
       return event
     }
     status.latencies = latencies
-    status.refusals = trust.refusals.totals
+    status.refusals = access.refusals.totals
     status.isSecure = configuration.isSecure
     status.exposure = exposure
     if configuration.isSecure {
-      status.formerMembers = formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
+      status.formerMembers = roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
     }
-    status.pauses = history.pauses
+    status.pauses = health.history.pauses
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true
     status.tellsAccounts = true
@@ -110,13 +115,13 @@ extension NodeServer {
 
   private var latencies: NodeLatencies {
     var latencies = NodeLatencies()
-    latencies.accepted = figures.commands.accepted
-    latencies.final = figures.commands.final
+    latencies.accepted = orders.times.accepted
+    latencies.final = orders.times.final
     latencies.sync = disk.commits.all
     return latencies
   }
 
-  /// Of every origin that was ever admitted, those that have written nothing, too.
+  /// Includes every origin that was ever admitted, even one that has written nothing.
   private func sequences(_ vector: VersionVector) -> [UInt64] {
     let count = max(vector.sequences.count, replica.viewValue.origins.count)
     return (0..<count).map { vector[OriginIndex(UInt32($0))] }
@@ -124,11 +129,7 @@ extension NodeServer {
 
   func peers(isOnSameHost: Bool) -> [PeerStatus] {
     let me = replica.member
-    var linked: [(origin: OriginIndex?, bytes: Int)] = []
-    for (index, link) in network.links.enumerated() {
-      guard let link else { continue }
-      linked.append((replica.origin(of: PeerIndex(UInt32(index))), link.queuedBytes))
-    }
+    let linked = links.all.map { (origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes) }
     return replica.viewValue.members.map(\.origin).filter { $0 != me }.map { origin in
       let link = linked.first { $0.origin == origin }
       return PeerStatus(

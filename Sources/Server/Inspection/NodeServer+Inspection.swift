@@ -8,88 +8,66 @@ import Replica
 import RialtoClient
 import Storage
 
-/// What somebody asks who compares this node with another one.
+/// Dispatches the tunnelled protocols, and serves comparisons and injected faults.
 extension NodeServer {
-  func inspect(_ bytes: [UInt8], _ number: UInt64, _ session: ClientSession) {
-    let question: Question
-    do throws(CodecError) {
-      if bytes.first == LogFault.mark {
-        return inject(try bytes.withReader { (reader) throws(CodecError) in try LogFault(&reader) }, number, session)
-      }
-      let read = ClientRead(session: session, number: number)
-      if bytes.first == HistoryQuestion.mark { return answer(try HistoryQuestion(bytes: bytes), read) }
-      if bytes.first == PresentQuestion.mark { return answer(try PresentQuestion(bytes: bytes), read) }
-      if bytes.first == MemberRequest.mark { return answer(try MemberRequest(bytes: bytes), number, session) }
-      question = try Question(bytes: bytes)
-    } catch {
-      return session.refuse(number, .unsupported, "not a question that this version knows: \(error)")
-    }
-    switch question {
-    case .overview: sayOverview(number, session.id)
-    case .checkpoints(let after, let through):
-      let kept = replica.checkpoints.kept.filter { $0.number > after && $0.number <= through }
-      say(
-        .checkpoints(CheckpointName.spread(kept).map { CheckpointName(number: $0.number, hash: $0.hash) }), number,
-        session)
-    case .checkpoint(let name):
-      var found: Checkpoint?
-      if case .kept(let checkpoint) = replica.checkpoints.find(name) { found = checkpoint }
-      say(.checkpoint(found), number, session)
-    case .checkpointHashes(let numbers):
-      let hashes = numbers.map { number -> Hash256? in
-        switch replica.checkpoints.find(number) {
-        case .kept(let checkpoint): checkpoint.hash
-        case .never: .zero
-        case .notYet, .dropped: nil
-        }
-      }
-      say(.checkpointHashes(hashes), number, session)
-    case .instruments:
-      let instruments = replica.withBook { book in
-        book.instruments.map { NamedInstrument(dot: $0.dot, instrument: $0.instrument) }
-      }
-      say(.instruments(instruments), number, session)
-    case .book(let point, let hashing, let levels): capture(point, hashing, levels, number, session)
-    case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _):
-      let answer = clients.inspections.book(book)?.answer(question)
-      say(answer ?? .unavailable("that book is not held any more; ask for it again"), number, session)
-    case .trace(let dot, let stamp): say(.trace(trace(dot, stamp)), number, session)
-    case .fork(let origin): say(.fork(fork(from: origin)), number, session)
-    case .heads: readFileOnceDurable(question, number, session.id)
-    case .places, .batch, .fillHashes, .fills, .fate, .damaged, .rowStamps: readFile(question, number, session)
-    case .derivedFills:
-      say(.unavailable("\(name) is running: only a directory derives its fills again"), number, session)
-    case .past(let dot): say(.past(past(dot, session.account)), number, session)
-    }
-  }
-
-  private func say(_ answer: Answer, _ number: UInt64, _ session: ClientSession) {
-    let bytes = answer.bytes
-    guard bytes.count <= ClientLimits.inspectionBytesMax else {
-      return session.refuse(number, .tooMany, "the answer is too long for a frame")
-    }
-    session.say(.answer(request: number, .inspection(bytes)))
-  }
-
+  /// An overview waits for tables that lack at most this many entries.
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000
+  /// How often, and at what interval, a read checks whether all final entries are on disk.
+  private static let durableChecksMax = 200
+  private static let durableCheckMilliseconds: Int64 = 5
 
-  /// It names fills and the newest checkpoint: what the one counts the other one has, unless the tables are far behind.
-  private func sayOverview(_ number: UInt64, _ id: SessionID) {
-    restoreTables()
-    wantTables()
-    let isNear = !tables.backlog.isBehind(disk.tables.auditPosition) && pendingAudit <= Self.overviewEntriesAwaitedMax
-    let (whole, milliseconds) = (overview(), isNear ? Self.tablesWaitedMilliseconds / 2 : 0)
-    onceTables(milliseconds: milliseconds) {
+  func dispatch(_ bytes: [UInt8], _ call: ClientCall) throws(RequestRefusal) {
+    let request: TunnelledRequest
+    do { request = try TunnelledRequest(bytes: bytes) } catch {
+      throw RequestRefusal(.unsupported, "this version does not support the request: \(error)")
+    }
+    switch request {
+    case .leave: leave(call)
+    case .fault(let fault): call.answer(try inject(fault))
+    case .comparison(let question): answer(question, call)
+    case .present(let question): answer(question, call)
+    case .members(let request): call.answer(.inspection(try perform(request)))
+    case .history(let question): answer(question, call)
+    }
+  }
+
+  // MARK: Comparisons
+
+  private func answer(_ question: Question, _ call: ClientCall) {
+    switch inspector.handle(question, call, &replica) {
+    case .answer(let answer): call.send(answer)
+    case .wait: break
+    case .sendOverview: sendOverview(call)
+    case .lookUpVoid(let dot): call.send(.past(voidEntry(dot, call.session.account)))
+    case .readFile: readFile(question, call, durableChecks: 0)
+    case .readFileOnceDurable: readFile(question, call, durableChecks: Self.durableChecksMax)
+    }
+  }
+
+  /// Called at the end of every turn.
+  func serveInspections() {
+    guard inspector.isWaiting else { return }
+    for (call, answer) in inspector.takeFinished(&replica) { call.send(answer) }
+  }
+
+  /// Waits briefly for the tables, so that they have the fills of the newest checkpoint unless they are far behind.
+  private func sendOverview(_ call: ClientCall) {
+    tableReader.restoreChangedRows()
+    tables.prioritize()
+    let isNear =
+      !tables.backlog.isBehind(disk.tables.auditPosition) && tables.lag(replica) <= Self.overviewEntriesAwaitedMax
+    let whole = overview()
+    waitForTables(call, milliseconds: isNear ? TableKeeper.waitMilliseconds / 2 : 0) {
       $0.counts.entries >= whole.finalEntries
     } then: { [self] _ in
       var overview = whole
       overview.fills = min(whole.fills, disk.tables.counts.fills)
       overview.tables = min(whole.tables, disk.tables.auditPosition)
-      if let session = clients.sessions[id] { say(.overview(overview), number, session) }
+      call.send(.overview(overview))
     }
   }
 
-  /// As if the tables had all that is final.
+  /// As if the tables had every final entry.
   private func overview() -> Overview {
     let status = replica.status
     return Overview(
@@ -103,155 +81,123 @@ extension NodeServer {
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
 
-  private func trace(_ dot: Dot, _ stamp: Stamp) -> EntryTrace {
-    let arrival = replica.arrivals.arrival(of: dot)
-    return EntryTrace(
-      name: name, arrivedMilliseconds: arrival?.milliseconds,
-      source: arrival?.source.map { replica.registered($0)?.name ?? "origin \($0)" } ?? "",
-      isHeld: replica.holds(dot), isFinal: replica.isFinal(dot),
-      finalMilliseconds: replica.isFinal(dot) ? replica.arrivals.finalMilliseconds(of: stamp) : nil,
-      rollbacks: replica.arrivals.rollbacks(of: OrderKey(stamp: stamp, origin: dot.origin))
-        .suffix(EntryTrace.rollbacksMax).map {
-          EntryTrace.Rollback(milliseconds: $0.milliseconds, entries: $0.depth)
-        })
-  }
-
-  /// - Parameter account: whose order it is, if its entry is not kept here.
-  private func past(_ dot: Dot, _ account: AccountID) -> VoidEntry? {
+  /// - Parameter account: the order's owner, if its entry is not kept here.
+  private func voidEntry(_ dot: Dot, _ account: AccountID) -> VoidEntry? {
     guard let end = replica.end(ofSealed: dot.origin), dot.sequence > end else { return nil }
     var past = VoidEntry(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
-    let inspector = StoreInspector(disk.store, register: replica.viewValue.register, cluster: cluster)
-    past.batch = try? inspector.voidBatch(with: dot)
+    let stored = StoreInspector(disk.store, register: replica.viewValue.register, cluster: cluster)
+    past.batch = try? stored.voidBatch(with: dot)
     var owner = account
     if case .command(.order(let order))? = (try? disk.store.voidEntry(dot))?.payload { owner = order.account }
-    if let now = try? resolve(dot, owner).dot, now != dot { past.again = now }
+    if let now = try? lookup(for: owner).resolve(dot, replica).dot, now != dot { past.again = now }
     return past
   }
 
-  private func fork(from origin: OriginIndex) -> ForkedLog? {
-    replica.forkProofs.first { $0.origin >= origin }.flatMap { proof in
-      replica.registered(proof.origin).flatMap { author in
-        ForkedLog(
-          proof, author: author.origin, name: author.name, publicKey: author.publicKey,
-          end: replica.logEnd(of: proof.origin))
+  /// Reads the file once it has everything that the journal has now.
+  private func readFile(_ question: Question, _ call: ClientCall, durableChecks: Int) {
+    guard call.isOpen else { return }
+    if durableChecks > 0, !replica.isFinalDurable {
+      loop.assumeIsolated().scheduleTask(in: .milliseconds(Self.durableCheckMilliseconds)) { [weak self] in
+        self?.readFile(question, call, durableChecks: durableChecks - 1)
       }
+      return
     }
-  }
-
-  // MARK: The book
-
-  private func capture(
-    _ point: BookPoint, _ hashing: BookHashing, _ levels: [LevelName], _ number: UInt64, _ session: ClientSession
-  ) {
-    let stamp: Stamp?
-    switch point {
-    case .now: stamp = nil
-    case .at(let wanted): stamp = wanted
-    case .snapshot, .tables, .derivedSnapshot, .derivedTables:
-      return say(
-        .unavailable("\(name) is running: snapshots and tables are compared when it is stopped, or in a copy"),
-        number, session)
-    }
-    let isSmall = replica.status.restingOrders <= Question.ordersHashedMax
-    let isRaw = hashing == .raw || hashing == .rawIfSmall && isSmall
-    let book = clients.inspections.nextBook()
-    switch replica.capture(book, at: stamp, isRaw: isRaw, levels: levels) {
-    case .ready(let captured): answer(captured, number, session)
-    case .pending:
-      clients.inspections.wait(
-        BookCaptures.Waiting(
-          book: book, session: session.id, number: number,
-          deadline: .now() + .milliseconds(BookCaptures.waitMilliseconds)))
-    case .passed(let stamp): say(.unavailable("\(name) is at stamp \(stamp) already"), number, session)
-    case .tooMany: say(.unavailable("\(name) is asked for too many books at once"), number, session)
-    }
-  }
-
-  private func answer(_ captured: Replica.CapturedBook, _ number: UInt64, _ session: ClientSession) {
-    let capture = BookCapture(
-      captured.image, id: captured.id, stamp: captured.stamp, finalVector: captured.finalVector)
-    clients.inspections.hold(capture)
-    say(.book(capture.summary), number, session)
-  }
-
-  /// Books that have come, and those that have not come in time. Called at the end of every turn.
-  func serveInspections() {
-    guard !clients.inspections.waiting.isEmpty else { return }
-    for captured in replica.takeCaptures() {
-      guard let waiting = clients.inspections.take(captured.id), let session = clients.sessions[waiting.session] else {
-        continue
-      }
-      answer(captured, waiting.number, session)
-    }
-    for late in clients.inspections.takeLate(.now()) {
-      replica.dropCapture(late.book)
-      guard let session = clients.sessions[late.session] else { continue }
-      say(.unavailable("nothing has become final at \(name) up to that stamp in time"), late.number, session)
-    }
-  }
-
-  // MARK: The file
-
-  /// How often, and after how long each time, it is looked whether what is final is on disk.
-  private static let durableAsksMax = 200
-  private static let durableAskMilliseconds: Int64 = 5
-
-  /// What is final here may be on the disks of others only, for a moment: the file would seem to lack it.
-  private func readFileOnceDurable(
-    _ question: Question, _ number: UInt64, _ id: SessionID, asks: Int = NodeServer.durableAsksMax
-  ) {
-    guard let session = clients.sessions[id] else { return }
-    if replica.isFinalDurable || asks == 0 { return readFile(question, number, session) }
-    loop.scheduleTask(in: .milliseconds(Self.durableAskMilliseconds)) { [weak self] in
-      self?.readFileOnceDurable(question, number, id, asks: asks - 1)
-    }
-  }
-
-  /// Once the file has what the journal has now.
-  private func readFile(_ question: Question, _ number: UInt64, _ session: ClientSession) {
-    let (id, commit, final) = (session.id, disk.journal.number, replica.finalThrough)
-    onceTables {
+    let (commit, final) = (disk.journal.number, replica.finalThrough)
+    waitForTables(call) {
       $0.filed >= commit
-    } then: { [self] isThere in
-      guard let session = clients.sessions[id] else { return }
-      guard isThere else {
-        let reason = disk.report.lock.map { "\($0.error)" } ?? "ask again in a few seconds"
-        return say(.unavailable("the file of \(name) is behind its journal: \(reason)"), number, session)
+    } then: { [self] isFiled in
+      guard isFiled else {
+        let reason = disk.report.lock.map { "\($0.error)" } ?? "retry in a few seconds"
+        return call.send(.unavailable("the file of \(name) is behind its journal: \(reason)"))
       }
-      readFile(question, through: final, number, session)
+      readInBackground(call) { [register = replica.viewValue.register, cluster] store in
+        // Origins may have been added, and logs compacted, since the last read.
+        try store.refresh()
+        return try StoreInspector(store, register: register, cluster: cluster).answer(question, through: final)
+      } then: {
+        call.send($0 ?? .unavailable("not a question about a file"))
+      }
     }
   }
 
-  private func readFile(_ question: Question, through final: Stamp, _ number: UInt64, _ session: ClientSession) {
-    let (register, cluster) = (replica.viewValue.register, cluster)
-    readFile(for: session, number) { store in
-      // Origins may have come since, and logs may begin elsewhere.
-      try store.refresh()
-      return try StoreInspector(store, register: register, cluster: cluster).answer(question, through: final)
-    } then: { [self] answer, session in
-      say(answer ?? .unavailable("not a question about a file"), number, session)
+  // MARK: Faults
+
+  private func checkDemo(needsSoundBook: Bool) throws(RequestRefusal) {
+    guard configuration.isDemo else { throw RequestRefusal(.notADemo, "fault injection needs `--demo`") }
+    guard needsSoundBook, replica.healthState != .sound else { return }
+    throw RequestRefusal(.busy, "this node is \(replica.healthState): wait until it is sound")
+  }
+
+  func inject(_ fault: InjectedFault) throws(RequestRefusal) -> ClientAnswer {
+    try checkDemo(needsSoundBook: false)
+    switch fault {
+    case .links(let cuts):
+      logger.notice("links cut", metadata: ["nodes": "\(cuts.count)"])
+      links.cut(cuts)
+    case .corrupt(let kind, let seed): return try corrupt(kind, seed: seed)
+    case .pause(let milliseconds):
+      input(.inject(.pause(milliseconds: milliseconds)))
+      turn()
+      logger.notice("repairs are paused", metadata: ["ms": "\(milliseconds)"])
+    }
+    return .done
+  }
+
+  private func corrupt(_ kind: Corruption, seed: UInt64) throws(RequestRefusal) -> ClientAnswer {
+    try checkDemo(needsSoundBook: true)
+    switch kind {
+    case .bitflipBook:
+      _ = health.takeInjectedFlip()
+      input(.inject(.flipBookBit(seed: seed)))
+      // A notice among the effects describes the flip.
+      turn()
+      if let flip = health.takeInjectedFlip() { return injected(flip) }
+      throw RequestRefusal(.notFound, "no order rests here: there is no bit to flip")
+    case .bitflipLog: return try inject(LogFault(.bitflipLog, run: 1, seed: seed))
+    case .dropEntry: return try inject(LogFault(.dropEntry, run: 1, seed: seed))
+    case .alterEntry: return try inject(LogFault(.alterEntry, run: 1, seed: seed))
+    case .equivocate:
+      guard replica.canBeExpelled else {
+        throw RequestRefusal(.notFound, "fewer than three members: nobody could expel this one for it")
+      }
+      input(.inject(.equivocate))
+      return injected(
+        "the next batch with a limit order goes out in two versions, both signed: every second peer gets the other one")
+    case .skipFill:
+      input(.inject(.skipFill))
+      return injected("the next final fill is left out of ledger, checkpoint and audit tables")
     }
   }
 
-  /// Reads this node's file beside the node; if that fails, the request is refused.
-  /// - Parameter then: called on the loop, unless the client has gone.
-  func readFile<Value: Sendable>(
-    for session: ClientSession, _ number: UInt64, _ body: @escaping @Sendable (Store) throws -> Value,
-    then: @escaping @Sendable (Value, ClientSession) -> Void
-  ) {
-    guard clients.backgroundReader.waiting < BackgroundReader.queueMax else {
-      return session.refuse(number, .busy, "\(BackgroundReader.queueMax) questions about the file wait already")
-    }
-    let id = session.id
-    clients.backgroundReader.read(on: loop, body) { [weak self] result in
-      guard let self else { return }
-      if case .failure(let error as StoreError) = result { _ = reloads(after: error) }
-      guard let session = clients.sessions[id] else { return }
-      switch result {
-      case .success(let value): then(value, session)
-      case .failure(let error): session.refuse(number, .storage, "the file cannot be read: \(error)")
+  private func inject(_ fault: LogFault) throws(RequestRefusal) -> ClientAnswer {
+    try checkDemo(needsSoundBook: true)
+    let done: String?
+    do {
+      done = try disk.withFile { store in
+        switch fault.kind {
+        case .bitflipLog: try store.damageLog(.flippedBit, seed: fault.seed, run: fault.run)
+        case .dropEntry: try store.damageLog(.droppedRow, seed: fault.seed, run: fault.run)
+        case .alterEntry: try store.damageLog(.alteredOrder, seed: fault.seed, run: fault.run)
+        case .badSector: try store.damageSector(seed: fault.seed, run: fault.run)
+        case .lostPage: try store.losePages(seed: fault.seed, count: fault.run)
+        }
       }
-      scheduleTurn()
+    } catch {
+      throw RequestRefusal(.storage, "cannot damage the store: \(error)")
     }
+    guard let done else { throw RequestRefusal(.notFound, "too few batches are stored: there is nothing to damage") }
+    return injected(done)
+  }
+
+  private func injected(_ damage: String) -> ClientAnswer {
+    logger.warning("fault injected", metadata: ["what": "\(damage)"])
+    return .damaged(damage)
+  }
+}
+
+extension ClientCall {
+  fileprivate func send(_ answer: Answer) {
+    let bytes = answer.bytes
+    answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .inspection(bytes) : nil)
   }
 }

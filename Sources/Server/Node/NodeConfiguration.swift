@@ -71,6 +71,11 @@ public struct NodeConfiguration: Sendable {
     self.logger = logger
   }
 
+  /// The credential for this node's own requests; nil if the cluster needs none.
+  func credential(expecting peer: PublicKey? = nil) -> Credential? {
+    isSecure || keys != nil ? Credential(node: key, expected: peer) : nil
+  }
+
   /// The time of day by the system's clock.
   public static func systemMilliseconds() -> UInt64 {
     var wall = timespec()

@@ -3,51 +3,58 @@ import Primitives
 import Replica
 import Runtime
 
-/// Turns and ticks: when the node does what.
+/// Turns and ticks. A turn is what the loop does between two waits: inputs go to the replica as they arrive, and the
+/// end of the turn commits them all at once.
 extension NodeServer {
   private static let tickMilliseconds: Int64 = 5
-  /// In a large cluster, where every node is one of many that tick.
-  private static let patientTickMilliseconds: Int64 = 10
-  /// While nothing goes on for which a few milliseconds matter: a cluster that rests leaves the machine alone.
-  private static let easyTickMilliseconds: Int64 = 25
+  /// In a large cluster, where many nodes tick.
+  private static let slowTickMilliseconds: Int64 = 10
+  /// An idle cluster should leave the machine alone.
+  private static let idleTickMilliseconds: Int64 = 25
   /// A turn that takes longer is logged, at level info.
-  static let longTurnMilliseconds: Int64 = 50
+  private static let longTurnMilliseconds: Int64 = 50
+  /// Bytes of the stored log that one tick checks against its chain. An idle node reads at most 1.3 MB a second.
+  private static let scrubBytesIdle = 64 * 1024
+  private static let scrubBytesBusy = 24 * 1024
 
   // MARK: Turns
 
-  /// Gives the replica one input; its effects are carried out at the end of the turn, of the next tick's if there is no
-  /// hurry.
+  /// Gives the replica one input. Its effects follow at the end of this turn, or at the next tick if none is urgent.
   func input(_ input: Input) {
-    guard !phase.isStartingAnew, !phase.isDiskFull else { return }
-    if runtime.input(input) { scheduleTurn() }
+    if phase.isActive, runtime.input(input) { scheduleTurn() }
   }
 
   func scheduleTurn() {
-    guard !ticks.isTurnScheduled else { return }
-    ticks.isTurnScheduled = true
     // Runs when everything that is readable now has been read.
-    loop.execute { [self] in turn() }
+    if timer.requestTurn() { loop.execute { [self] in turn() } }
   }
 
   func turn() {
-    ticks.isTurnScheduled = false
-    guard !phase.hasStopped, !phase.hasFailed, !phase.isStartingAnew else { return }
-    guard !phase.isDiskFull else {
-      if returnIfUnlocked() { return }
+    timer.beginTurn()
+    switch phase {
+    case .running, .stopping(nil): activeTurn()
+    case .readOnly, .stopping(.some):
+      if resumeIfUnlocked() { return }
       serveReads()
       serveInspections()
-      return flushTouched()
+      outbox.flush()
+    case .reloading, .halted, .stopped: break
     }
+  }
+
+  private func activeTurn() {
     let started = NIODeadline.now()
-    expectAudit()
-    takeSubmissions()
+    tables.anticipate(replica)
+    for var submission in orders.takeAll() {
+      if sessions[submission.session] == nil { submission.wantsReports = false }
+      runtime.input(.submit(submission))
+    }
     runtime.endTurn()
-    history.endTurn(final: replica.finalStamp, isWaiting: replica.isBusy)
-    watchHealth()
+    if health.endTurn(replica) == .bookFailed { distrustBook() }
     serveReads()
     serveInspections()
     let ended = NIODeadline.now()
-    figures.commands.finalize(through: replica.finalStamp, now: ended)
+    orders.finalize(through: replica.finalStamp, now: ended)
     if ended - started > .milliseconds(Self.longTurnMilliseconds) {
       logger.info(
         "long turn",
@@ -55,84 +62,51 @@ extension NodeServer {
           "ms": "\((ended - started).nanoseconds / 1_000_000)", "commit_ms": "\(disk.commits.lastMicroseconds / 1000)",
         ])
     }
-    flushTouched()
-    tickSoonIfDue()
-  }
-
-  func submit(_ submission: Submission) { clients.orders.add(submission) }
-
-  private func takeSubmissions() {
-    for var submission in clients.orders.takeAll() {
-      if clients.sessions[submission.session] == nil { submission.wantsReports = false }
-      runtime.input(.submit(submission))
-    }
-  }
-
-  /// What was said leaves now.
-  func flushTouched() {
-    // A flush may tell this node something, which makes it say more.
-    let links = network.touchedLinks.count
-    for index in 0..<links { network.touchedLinks[index].flush() }
-    network.touchedLinks.removeFirst(links)
-    let count = network.touched.count
-    for index in 0..<count { network.touched[index].flush() }
-    network.touched.removeFirst(count)
+    outbox.flush()
+    // New work should not wait for an idle tick.
+    if timer.isIdle, !phase.isStopping, !isIdle { scheduleTick(milliseconds: Self.tickMilliseconds) }
   }
 
   // MARK: Ticks
 
-  func startTicking() { scheduleTick(milliseconds: 0) }
+  private var isIdle: Bool { replica.isAtEase && !runtime.isKeepingSnapshot && reads.isEmpty }
 
-  private func scheduleTick(milliseconds: Int64) {
-    // One that is due already cannot be cancelled any more, and may not go on beside the next one.
-    ticks.number += 1
-    ticks.next = loop.scheduleTask(in: .milliseconds(milliseconds)) { [self, number = ticks.number] in
-      if number == ticks.number { tickAndGoOn() }
+  func scheduleTick(milliseconds: Int64, isIdle: Bool = false) {
+    timer.scheduleTick(milliseconds: milliseconds, isIdle: isIdle) { [self] in
+      tick()
+      guard !phase.isStopping else { return }
+      if self.isIdle { return scheduleTick(milliseconds: Self.idleTickMilliseconds, isIdle: true) }
+      scheduleTick(milliseconds: replica.isPrompt ? Self.tickMilliseconds : Self.slowTickMilliseconds)
     }
-  }
-
-  private func tickAndGoOn() {
-    ticks.isEasy = false
-    tick()
-    guard !phase.isStopping else { return }
-    ticks.isEasy = isAtEase
-    scheduleTick(
-      milliseconds: ticks.isEasy
-        ? Self.easyTickMilliseconds : replica.isPrompt ? Self.tickMilliseconds : Self.patientTickMilliseconds)
   }
 
   private func tick() {
-    guard !phase.isStopping, !phase.isStartingAnew else { return }
-    // Before the turn, which may sync for long: the loop has just read what there was.
+    guard phase.isServing else { return }
+    // Before the turn, which may sync for long: the loop has just read all sockets.
     closeSilentConnections()
-    guard !phase.isDiskFull else {
+    guard phase.outage == nil else {
       tendTables()
       return turn()
     }
-    if startsAnewIfDamaged() { return }
-    watchFinality()
-    watchClock()
+    // The store records page damage seen by any reader.
+    if let damage = disk.pageDamage, salvages(after: damage) { return }
+    health.tick(&replica, now: now(), awaitedByReads: reads.nextStamp)
     runtime.input(.tick)
     turn()
+    // Each step can fail, and end the active phase.
     if isRunning { runtime.keepSnapshots() }
     if isRunning { tendPresent() }
     tendTables()
-    if isRunning { stepAsideIfJournalIsFull() }
-    scrubLog()
-    publishMarket()
-    sendWaiting()
-    flushTouched()
-  }
-
-  private var isAtEase: Bool {
-    replica.isAtEase && !runtime.isKeepingSnapshot && clients.reads.isEmpty
-  }
-
-  /// Something may have begun that does not wait for an easy tick.
-  private func tickSoonIfDue() {
-    guard ticks.isEasy, !phase.isStopping, !isAtEase else { return }
-    ticks.isEasy = false
-    ticks.next?.cancel()
-    scheduleTick(milliseconds: Self.tickMilliseconds)
+    if isRunning, disk.isJournalFull {
+      logger.error("the journal has reached its limit")
+      becomeReadOnly(.locked)
+    }
+    if isRunning, configuration.scrubMicroseconds > 0 {
+      let bytes = tables.isNodeIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy
+      runtime.scrubLog(bytesMax: bytes, passMicroseconds: configuration.scrubMicroseconds)
+    }
+    if market.isRoundDue { publishMarket() }
+    followers.sendWaiting()
+    outbox.flush()
   }
 }

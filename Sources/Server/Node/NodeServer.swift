@@ -1,8 +1,5 @@
 import CMemory
-import EventLog
-import Gossip
 import Logging
-import Membership
 import NIOCore
 import NIOPosix
 import Primitives
@@ -13,19 +10,15 @@ import Storage
 import Transport
 import Wire
 
-/// One running node: a runtime on a file, sockets and the system's clock, and what clients ask of it.
+/// One running node: a runtime on a file, sockets and the system's clock.
 ///
-/// Everything below is touched on one event loop only. A turn is what the loop does between two waits: inputs go to the
-/// replica as they come, then the turn ends, with at most a commit or two for all of it.
+/// Each part owns its state, and none refers back to the server. The extensions pass events to the parts and carry out
+/// what they return. Only this file changes the phase. Everything runs on one event loop.
+///
+/// A write to a socket can close it, and the server hears of that during the write. So code that borrows the replica
+/// must not write to a socket: it returns its answer instead.
 public final class NodeServer: @unchecked Sendable {
-  /// A process that was heard so lately runs.
-  static let twinMilliseconds: Int64 = 600
-  /// So long a node that everybody refuses goes on asking.
-  static let refusedPatienceMilliseconds: Int64 = 3_000
-  /// Clients ping when idle.
-  static let clientSilenceMilliseconds: Int64 = 60_000
-
-  // First, at a place that does not move when other parts change size.
+  // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.
   public let address: Address
   let configuration: NodeConfiguration
@@ -33,49 +26,71 @@ public final class NodeServer: @unchecked Sendable {
   let group: MultiThreadedEventLoopGroup
   let loop: any EventLoop
   let logger: Logger
-  let boot: UInt64
+  /// Tells this process from others with the same key.
+  let boot = UInt64.random(in: 1 ... .max)
   let started = NIODeadline.now()
-  let stopped: EventLoopPromise<String?>
+  private let stopped: EventLoopPromise<String?>
+  private(set) var phase = NodePhase.running
+
+  let runtime: Runtime<NodeServer>
+  let timer: TurnTimer
+  let health: HealthMonitor
+  let inspector: NodeInspector
 
   package let disk: NodeDisk
-  let runtime: Runtime<NodeServer>
-  var network: NodeNetwork
-  var clients: NodeClients
-  var trust: NodeTrust
-  var present = NodePresent()
-  var tables = NodeTables()
-  var phase = NodePhase()
-  var ticks = NodeTicks()
-  var watch = NodeWatch()
-  var figures = NodeFigures()
-  var history = NodeHistory(view: 0, members: [], me: nil)
+  let backgroundReader: BackgroundReader
+  let tables: TableKeeper
+  let present = NodePresent()
+
+  let addresses: NodeAddresses
+  let outbox = Outbox()
+  let connections: ConnectionTable
+  let links: PeerLinks
+  let dials: DialHistory
+  let access: AccessControl
+  let leaving = PendingLeave()
+
+  let sessions: ClientSessions
+  let orders = OrderIntake()
+  let market = MarketSubscriptions()
+  let followers: FinalSubscriptions
+  let reads = WaitingReads()
+  let peerQueries: PeerQueries
 
   private init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, disk: NodeDisk,
-    settings: ReplicaConfiguration, listeners: Listeners, expelled: [PublicKey]
+    settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey]
   ) {
-    self.configuration = configuration
-    self.group = group
-    loop = group.next()
-    logger = configuration.logger
-    cluster = configuration.genesis.clusterID
-    var generator = SystemRandomNumberGenerator()
-    boot = UInt64.random(in: 1 ... .max, using: &generator)
-    address = configuration.reachedLocally(port: listeners.port)
+    (self.configuration, self.group, self.disk, self.addresses) = (configuration, group, disk, addresses)
+    (loop, logger, cluster) = (group.next(), configuration.logger, configuration.genesis.clusterID)
+    address = addresses.local
     stopped = loop.makePromise(of: String?.self)
-    self.disk = disk
     runtime = Runtime(settings, signatures: configuration.key)
     runtime.retainedEntries = configuration.retainedEntries
-    network = NodeNetwork(listeners: listeners, advertised: configuration.advertised(port: listeners.port))
-    clients = NodeClients(backgroundReader: BackgroundReader(directory: configuration.dataDirectory))
-    trust = NodeTrust(configuration, expelled: expelled)
+    timer = TurnTimer(on: loop)
+    health = HealthMonitor(configuration)
+    inspector = NodeInspector(name: configuration.name)
+    sessions = ClientSessions(outbox: outbox, logger: logger)
+    connections = ConnectionTable(sessions: sessions, logger: logger)
+    links = PeerLinks(outbox: outbox)
+    dials = DialHistory(logger: logger)
+    access = AccessControl(configuration, expelled: expelled, sessions: sessions)
+    backgroundReader = BackgroundReader(directory: configuration.dataDirectory)
+    tables = TableKeeper(disk, configuration)
+    followers = FinalSubscriptions(present: present)
+    peerQueries = PeerQueries(configuration, group: group)
     runtime.host = self
-    disk.present = { [unowned self] in present.state }
-    disk.onFailure = { [unowned self] in cannotWrite($0, $1) }
+    disk.connect(present: { [present] in present.state }, onFailure: { [unowned self] in cannotWrite($0, $1) })
   }
 
   public var name: String { configuration.name }
   public var clusterID: Hash256 { cluster }
+  /// Where this node listens, as text for people.
+  public var listening: String { addresses.listening }
+  /// A warning about what other hosts can do; nil if they cannot reach this node or must authenticate.
+  package var exposure: String? { addresses.exposure }
+  /// The credential for this node's own requests; nil if the cluster needs none.
+  package var credential: Credential? { configuration.credential() }
 
   var replica: Replica {
     _read { yield runtime.replica }
@@ -84,7 +99,7 @@ public final class NodeServer: @unchecked Sendable {
 
   // MARK: Starting
 
-  /// Opens the store, reads the log, listens.
+  /// Opens the store, reads the log and listens.
   /// - Throws: `StartError`; nothing is left running.
   public static func start(_ configuration: NodeConfiguration) async throws -> NodeServer {
     rialto_memory_keep()
@@ -101,7 +116,7 @@ public final class NodeServer: @unchecked Sendable {
           "cannot listen on \(configuration.listen): \(Sockets.reason(error)). Try another --listen, or port 0")
       }
       let opening = group.next().submit {
-        let server = try open(configuration, group: group, listeners: listeners)
+        let server = try open(configuration, group: group, addresses: NodeAddresses(listeners, configuration))
         relay.server = server
         return server
       }
@@ -112,98 +127,201 @@ public final class NodeServer: @unchecked Sendable {
     }
   }
 
-  /// On the event loop: a store belongs to one thread.
+  /// Runs on the event loop, because a store belongs to one thread.
   private static func open(
-    _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, listeners: Listeners
+    _ configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, addresses: NodeAddresses
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
     if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
-    let (disk, settings) = try openWhole(configuration, on: group.next()) {
-      try replicaSettings(configuration, $0, listeners)
-    }
+    let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
     let server = NodeServer(
-      configuration: configuration, group: group, disk: disk, settings: settings, listeners: listeners,
+      configuration: configuration, group: group, disk: disk, settings: settings, addresses: addresses,
       expelled: expelled)
     do {
-      try server.recoverWhole(settings)
+      try server.recoverAtStart(settings)
     } catch {
-      server.phase.hasStopped = true
+      _ = server.closeFiles()
       server.stopped.fail(error)
-      server.clients.backgroundReader.close()
-      disk.close()
       throw error
     }
-    server.watch.isNew = disk.tables.heads.isEmpty && server.replica.member == nil
-    server.checkListening()
+    server.health.start(isNew: disk.tables.heads.isEmpty && server.replica.member == nil)
+    addresses.warnIfOnlyLoopback()
     server.endTransitionIfDone()
-    if server.trust.policy.isInTransition {
+    if server.access.policy.isInTransition {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
     }
-    server.startTicking()
+    server.scheduleTick(milliseconds: 0)
     return server
+  }
+
+  /// Page damage may show only while the log is read.
+  private func recoverAtStart(_ settings: ReplicaConfiguration) throws {
+    do {
+      try recover(settings)
+    } catch {
+      guard let damage = DiskLoader.damage(error) ?? disk.pageDamage else { throw error }
+      try replaceStore(after: damage)
+      phase.endReload()
+      try recover(try loader.settings(from: disk))
+    }
+  }
+
+  private var loader: DiskLoader { DiskLoader(configuration, addresses) }
+
+  private func recover(_ settings: ReplicaConfiguration) throws {
+    tableReader.restoreChangedRows()
+    try runtime.begin(without: try runtime.recover(settings))
+    health.resetHistory(replica.status)
+  }
+
+  // MARK: Reloading
+
+  package func mustRecover() {
+    phase.beginReload()
+    loop.execute { [self] in reloadFromDisk() }
+  }
+
+  /// Replaces the replica with one that is loaded from disk, as a restart would.
+  func reloadFromDisk() {
+    guard !phase.isStopping else { return }
+    sessions.dropAll("this node is reloading from disk; reconnect")
+    for link in links.removeAll() { link.close(reason: "reloading") }
+    runtime.dropEverything()
+    market.removeAll()
+    market.dropTrades()
+    followers.removeAll()
+    phase.endReload()
+    do {
+      try recover(try loader.settings(from: disk))
+    } catch {
+      fail("cannot read the log: \(error)")
+    }
+  }
+
+  /// Schedules a salvage of the file and a reload, if the error means that pages are damaged.
+  /// - Returns: whether it does.
+  func salvages(after error: StoreError) -> Bool {
+    // After page damage a store refuses all writes, and that error hides the cause.
+    let error = disk.pageDamage ?? error
+    guard error.needsSalvage, !phase.isStopping else { return false }
+    guard !phase.isReloading else { return true }
+    phase.beginReload()
+    loop.execute { [self] in
+      // The start may have salvaged the file meanwhile.
+      guard phase.isReloading else { return }
+      do {
+        try replaceStore(after: error)
+      } catch {
+        return fail("\(error)")
+      }
+      reloadFromDisk()
+    }
+    return true
+  }
+
+  private func replaceStore(after error: StoreError) throws {
+    runtime.dropEverything()
+    backgroundReader.forgetFile()
+    try disk.replace { try loader.salvage(after: error) }
+  }
+
+  // MARK: Disk outages
+
+  /// After a failed write or sync the disk's content is unknown, so the node stops: it might acknowledge lost entries.
+  /// A full or locked disk still holds all earlier writes, so the node only becomes read-only.
+  func cannotWrite(_ failure: String, _ error: any Error) {
+    // The other writes of the same turn fail as well.
+    guard phase.outage == nil else { return }
+    if let error = error as? StoreError, salvages(after: error) { return }
+    switch error as? StoreError {
+    case .full?:
+      logger.critical("\(failure): \(error)")
+      becomeReadOnly(.full)
+      logger.critical("Unanswered orders may or may not be there after the restart.")
+    case .locked?:
+      logger.error("\(failure): \(error)")
+      becomeReadOnly(.locked)
+    default: fail("\(failure): \(error)")
+    }
+  }
+
+  /// The thread of the tables has given up, so a node that waits for a lock would wait forever.
+  func tableThreadFailed(_ error: StoreError) {
+    if phase.outage == .locked { phase.setOutage(nil) }
+    cannotWrite("cannot write the tables", error)
+  }
+
+  /// Discards everything unsent and drops all connections. Peers then seal this node's log.
+  func becomeReadOnly(_ outage: DiskOutage) {
+    phase.setOutage(outage)
+    logger.critical("\(outage.text)")
+    runtime.dropEverything()
+    _ = orders.takeAll()
+    for link in links.removeAll() { link.abort(reason: outage.text) }
+    // Some clients wait for answers that will never come. After reconnecting they are told to use another node.
+    sessions.dropAll(outage.text)
+  }
+
+  /// - Returns: whether the lock is released; the node then reloads.
+  func resumeIfUnlocked() -> Bool {
+    guard phase.outage == .locked, disk.isUnlocked() else { return false }
+    phase.setOutage(nil)
+    logger.notice("the lock is released; reloading from disk")
+    mustRecover()
+    return true
   }
 
   // MARK: Stopping
 
-  /// Completes when the node has stopped: nil if it was asked to, else why it had to. To be called once: it ends the
-  /// node's threads, too.
+  /// Completes when the node has stopped, and ends its threads. Call it once.
+  /// - Returns: nil if the node was asked to stop, else why it had to.
   public func waitUntilStopped() async throws -> String? {
     let reason = try await stopped.futureResult.get()
     try await group.shutdownGracefully()
     return reason
   }
 
-  /// Ends the turn that is under way, tells the clients, closes everything.
+  /// Finishes the current turn, tells the clients and closes everything.
   public func stop() { loop.execute { self.stopNow(nil) } }
 
-  func stopNow(_ failure: String?) {
-    guard !phase.isStopping else { return }
-    phase.isStopping = true
-    // The tables may stay behind: what they lack is derived from the log again at the next start.
-    if failure == nil {
+  /// Stops without writing or sending anything more, because the node cannot keep a promise.
+  func fail(_ reason: String) { stopNow(reason, hasFailed: true) }
+
+  /// - Parameter reason: nil if the node was asked to stop.
+  func stopNow(_ reason: String?, hasFailed: Bool = false) {
+    if let reason { logger.critical("stopping: \(reason)") }
+    guard phase.beginStop(hasFailed: hasFailed) else { return }
+    // The tables may stay behind: the next start derives the missing rows from the log.
+    if reason == nil {
       runtime.input(.stop)
       turn()
     }
-    ticks.next?.cancel()
-    network.listeners.close()
-    for session in clients.sessions.values {
-      session.say(.goodbye(failure == nil ? "the node is stopping" : "the node failed"))
-    }
-    for connection in network.connections.values { connection.close(reason: "stopping") }
-    // What clients were told has left the process when the sockets are flushed; a moment is enough.
+    timer.cancelTick()
+    addresses.listeners.close()
+    for session in sessions.all { session.send(.goodbye(reason == nil ? "the node is stopping" : "the node failed")) }
+    for connection in connections.all { connection.close(reason: "stopping") }
+    // The sockets need a moment to send the goodbyes.
     loop.scheduleTask(in: .milliseconds(50)) { [self] in
-      for connection in network.connections.values { connection.abort(reason: "stopping") }
-      if !phase.hasStopped {
-        phase.hasStopped = true
-        clients.backgroundReader.close()
-        disk.close()
-        stopped.succeed(failure)
-      }
+      for connection in connections.all { connection.abort(reason: "stopping") }
+      if closeFiles() { stopped.succeed(reason) }
     }
   }
 
-  /// A promise cannot be kept: nothing more is written, sent or said.
-  func fail(_ reason: String) {
-    phase.hasFailed = true
-    logger.critical("stopping: \(reason)")
-    stopNow(reason)
+  /// - Returns: false if they were already closed.
+  private func closeFiles() -> Bool {
+    guard phase.endStop() else { return false }
+    backgroundReader.close()
+    disk.close()
+    return true
   }
 }
 
-/// Hands accepted channels to the server; before there is one, they are closed and come again.
-final class AcceptRelay: @unchecked Sendable {
+/// Hands accepted channels to the server. Until it exists they are closed, and the other side retries.
+private final class AcceptRelay: @unchecked Sendable {
   /// Set and read on the event loop only.
   weak var server: NodeServer?
 
   func accept(_ channel: any Channel) {
     if let server { server.accept(channel) } else { channel.close(promise: nil) }
   }
-}
-
-/// Running totals for the status.
-struct NodeFigures {
-  var accepted: UInt64 = 0
-  var messagesSent: UInt64 = 0
-  var bytesSent: UInt64 = 0
-  var commands = CommandTimes()
 }

@@ -1,13 +1,13 @@
 import Foundation
 import Primitives
 
-/// How many connections a node has room for, and what it keeps free for members.
+/// How many connections a node has room for, and how many it reserves for members.
 public struct ConnectionLimits {
   /// Files that the store, its readers and the system open later on.
   private static let otherFiles = 16
   private static let least = 8
 
-  /// Files that this process may have open; nil if that is no limit here.
+  /// The limit of open files; nil if it does not limit connections.
   let files: Int?
   let count: Int
 
@@ -38,10 +38,9 @@ public struct ConnectionLimits {
     count = min(free, Limits.connectionsMax)
   }
 
-  /// Places that clients leave free.
-  /// - Parameter members: of the present view.
-  func forMembers(_ members: Int) -> Int {
-    // Links may be made twice for a moment, and somebody may join.
-    min(count / 2, max(count * Limits.membersMax / Limits.connectionsMax, 2 * members + 2))
+  /// How many clients fit beside the slots that are reserved for members.
+  func forClients(members: Int) -> Int {
+    // A link may exist twice for a moment, and a node may join.
+    count - min(count / 2, max(count * Limits.membersMax / Limits.connectionsMax, 2 * members + 2))
   }
 }

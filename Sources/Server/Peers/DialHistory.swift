@@ -1,42 +1,46 @@
+import Logging
 import NIOCore
 import Primitives
 import Wire
 
-/// What a node remembers of the places that it has dialled.
-struct DialHistory {
+/// What a node has learned about the addresses that it has dialled.
+final class DialHistory {
   /// An address that led back to this node may lead to another one by then.
-  static let ownSeconds: Int64 = 60
+  private static let ownSeconds: Int64 = 60
 
-  /// Who was met at an address in figures.
+  private let logger: Logger
+  /// The node that was last met at each numeric address.
   private var met: [Address: (key: PublicKey, at: NIODeadline)] = [:]
   /// Which of several addresses of a name was tried last.
   private var turns: [String: Int] = [:]
-  /// What was last said of an address that leads nowhere: once is enough.
-  private var complaints: [String: String] = [:]
-  /// Where a node of an earlier version has answered, which speaks no TLS.
+  /// The last warning about each address, so that it is not repeated.
+  private var warnings: [String: String] = [:]
+  /// Addresses of nodes whose version predates TLS.
   private var plain: Set<String> = []
 
-  mutating func tryPlain(_ text: String) {
+  init(logger: Logger) { self.logger = logger }
+
+  func tryPlain(_ text: String) {
     if plain.count >= Limits.peerAddressesMax { plain.removeAll() }
     plain.insert(text)
   }
 
   /// True once after `tryPlain`: by the next time, that node may have been upgraded.
-  mutating func takePlain(_ text: String) -> Bool { plain.remove(text) != nil }
+  func takePlain(_ text: String) -> Bool { plain.remove(text) != nil }
 
-  mutating func meet(_ key: PublicKey, at place: Address?) {
-    guard let place else { return }
+  func meet(_ key: PublicKey, at address: Address?) {
+    guard let address else { return }
     if met.count >= Limits.peerAddressesMax { met.removeAll() }
-    met[place] = (key, .now())
+    met[address] = (key, .now())
   }
 
-  /// The next address of a name at which somebody else may be found; nil if all of them are known.
+  /// The next address of a name at which an unlinked node may be found; nil if all of them are known.
   /// - Parameter isLinked: whether the node with this key is connected.
-  mutating func next(
-    of places: [Address], called text: String, own: PublicKey, isLinked: (PublicKey) -> Bool
+  func next(
+    of addresses: [Address], called text: String, own: PublicKey, isLinked: (PublicKey) -> Bool
   ) -> Address? {
-    let open = places.filter { place in
-      guard let known = met[place] else { return true }
+    let open = addresses.filter { address in
+      guard let known = met[address] else { return true }
       guard known.key == own else { return !isLinked(known.key) }
       return NIODeadline.now() - known.at > .seconds(Self.ownSeconds)
     }
@@ -47,11 +51,12 @@ struct DialHistory {
     return open[turn % open.count]
   }
 
-  /// - Returns: false if the same was said of this address last.
-  mutating func mayComplain(_ complaint: String, of text: String) -> Bool {
-    if complaints.count >= Limits.peerAddressesMax { complaints.removeAll() }
-    return complaints.updateValue(complaint, forKey: text) != complaint
+  /// Warns about an address once for each reason. Repetitions are logged at level debug.
+  func warn(_ message: Logger.Message, _ reason: String, about text: String) {
+    if warnings.count >= Limits.peerAddressesMax { warnings.removeAll() }
+    let isNew = warnings.updateValue(reason, forKey: text) != reason
+    logger.log(level: isNew ? .warning : .debug, message, metadata: ["address": "\(text)", "reason": "\(reason)"])
   }
 
-  mutating func succeeded(_ text: String) { complaints[text] = nil }
+  func succeeded(_ text: String) { warnings[text] = nil }
 }

@@ -1,32 +1,78 @@
 import EventLog
+import Logging
 import NIOCore
+import OrderBook
 import Present
+import Primitives
+import Replica
+import RialtoClient
+import Storage
 
-/// A node's present, and its way from one that began with a snapshot's book to a whole one.
-struct NodePresent {
-  /// Final entries that are kept while a member is asked for its present; with more, the attempt is given up.
+/// Owns a node's present. One that began with a snapshot's book is completed from a peer.
+final class NodePresent {
+  /// Final entries that are kept while a member is asked for its present; with more, the attempt is abandoned.
   private static let keptEntriesMax = 500_000
+  private static let pauseMillisecondsMin: Int64 = 125
   private static let pauseMillisecondsMax: Int64 = 30_000
 
   private enum Completion {
     case waiting(until: NIODeadline)
     /// With the runs that have become final since `entries`; nil if they are too many.
     case asking(entries: UInt64, kept: [AppliedRun]?)
-    /// It takes the place of `state` once that has come as far.
+    /// Replaces `state` once that has caught up with it.
     case fetched(PresentState)
   }
 
-  var state: PresentState
-  /// It could not be had again from the snapshot and the log alone.
-  var needsSaving: Bool
+  private(set) var state = PresentState()
+  /// Whether the snapshot and the log alone could not restore it.
+  private var needsSaving = false
   private var completion = Completion.waiting(until: .now())
-  private var pauseMilliseconds: Int64 = 125
+  private var pauseMilliseconds = NodePresent.pauseMillisecondsMin
 
-  init(_ state: PresentState = PresentState(), needsSaving: Bool = false) {
-    (self.state, self.needsSaving) = (state, needsSaving)
+  var bounds: PresentState.Bounds {
+    get { state.bounds }
+    set { state.bounds = newValue }
   }
 
-  mutating func take(_ run: AppliedRun) -> PresentState.News {
+  func follow(_ account: AccountID) { state.follow(account) }
+  func unfollow(_ account: AccountID) { state.unfollow(account) }
+
+  func reset(to state: PresentState, needsSaving: Bool) {
+    (self.state, self.needsSaving) = (state, needsSaving)
+    (completion, pauseMilliseconds) = (.waiting(until: .now()), Self.pauseMillisecondsMin)
+  }
+
+  /// Loads the present for a replica that has restored its snapshot and is about to replay the log after it.
+  /// - Returns: false if neither a saved present nor the tables can be read.
+  func load(restoredEntries: UInt64, _ tables: TableReader, logger: Logger) -> Bool {
+    reset(to: PresentState(), needsSaving: false)
+    guard restoredEntries > 0 else { return true }
+    do {
+      let bytes = try tables.disk.store.savedPresent()
+      if !bytes.isEmpty {
+        let saved = try PresentState(bytes: bytes)
+        if try saved.beginning == nil || tables.beginning() != nil, saved.entries >= restoredEntries {
+          state = saved
+          return true
+        }
+      }
+    } catch {
+      logger.warning("cannot read the saved present; reading the tables instead: \(error)")
+    }
+    do {
+      logger.info("reading open orders, balances and candles from the tables")
+      reset(to: try PresentState(tables: tables.store, beginning: try tables.beginning()), needsSaving: true)
+      return true
+    } catch {
+      logger.warning("cannot read the tables; fetching balances and candles from another member: \(error)")
+      return false
+    }
+  }
+
+  func markUnsaved() { needsSaving = true }
+  func saveIfNeeded(to disk: NodeDisk) { if needsSaving, disk.save(state) { needsSaving = false } }
+
+  func take(_ run: AppliedRun) -> PresentState.News {
     let news = state.take(run)
     switch exchange(&completion, with: .waiting(until: .distantFuture)) {
     case .waiting(let until): completion = .waiting(until: until)
@@ -41,15 +87,15 @@ struct NodePresent {
     return news
   }
 
-  /// - Returns: whether members are to be asked now.
-  mutating func beginAsking(at now: NIODeadline) -> Bool {
+  /// - Returns: whether to ask the members now.
+  func beginAsking(at now: NIODeadline) -> Bool {
     guard state.beginning != nil, case .waiting(let until) = completion, now >= until else { return false }
     completion = .asking(entries: state.entries, kept: [])
     return true
   }
 
-  /// - Parameter fetched: nil if no member has a whole one.
-  mutating func endAsking(with fetched: PresentState?, at now: NIODeadline) {
+  /// - Parameter fetched: nil if no member has a complete one.
+  func endAsking(with fetched: PresentState?, at now: NIODeadline) {
     guard case .asking(let entries, let kept) = completion else { return }
     // It needs every entry after its own last one, unless it is ahead of this node.
     guard var whole = fetched, whole.entries >= (kept == nil ? state.entries : entries) else {
@@ -60,11 +106,46 @@ struct NodePresent {
     completion = .fetched(whole)
   }
 
-  /// Puts a fetched present in its place if it is time.
-  /// - Returns: the one before.
-  mutating func adopt() -> PresentState? {
+  /// Switches to a fetched present if it is time.
+  /// - Returns: the previous one.
+  func adopt() -> PresentState? {
     guard case .fetched(let whole) = completion, whole.entries == state.entries else { return nil }
-    defer { self = NodePresent(whole, needsSaving: true) }
+    defer { reset(to: whole, needsSaving: true) }
     return state
+  }
+}
+
+extension PresentState {
+  /// Only the open orders of the final book. Another member has the rest.
+  init(finalBookOf replica: inout Replica) {
+    let (key, fills) = (replica.finalKey, replica.status.finalFills)
+    let (instruments, open) = replica.withFinalBook { ($0.instruments, $0.openOrders) }
+    self.init(
+      position: key, entries: replica.finalEntries, fills: fills,
+      instruments: instruments.map { ($0.dot, $0.instrument.symbol) }, open: open.map { OrderState($0, at: key.stamp) },
+      beginning: TradeMark(number: fills, stamp: key.stamp))
+  }
+
+  /// As of where the tables end.
+  /// - Complexity: O(orders + fills).
+  init(tables store: Store, beginning: HistoryBeginning?) throws {
+    let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Symbol)? in
+      if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument.symbol) } else { nil }
+    }
+    self.init(
+      position: store.auditPosition, entries: store.counts().entries, fills: store.counts().fills,
+      instruments: instruments, open: try store.openOrders(),
+      beginning: beginning.map { TradeMark(number: $0.fills, stamp: $0.stamp) })
+    for (account, since) in try store.accounts() { note(account, since: since) }
+    try store.forEachFill(after: beginning?.fills ?? 0) { replay($0) }
+  }
+
+  func candlePage(of instrument: Dot, _ length: CandleLength, before period: UInt64) -> CandlePage {
+    let (all, isCut) = candles(of: instrument, length)
+    let before = all.prefix { $0.period < period }
+    let older: CandlePage.Older = before.count > CandlePage.candlesMax ? .candles : isCut ? .trades : .nothing
+    return CandlePage(
+      through: fills, firstStamp: firstTrade(of: instrument) ?? .zero, older: older,
+      candles: before.suffix(CandlePage.candlesMax))
   }
 }

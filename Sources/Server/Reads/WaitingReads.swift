@@ -3,23 +3,22 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// Reads that wait: for a stamp to become final, or for their turn at the book without its tentative tail.
-struct WaitingReads {
-  /// Of either kind; further ones are refused.
+/// Reads that wait: for a stamp to become final, or for the next look at the book without its tentative tail.
+final class WaitingReads {
+  /// For each kind; further ones are refused.
   static let waitingMax = 4_096
-  /// Looks at the final book rest for so many times as long as the last one took.
-  static let restFactor: Int64 = 9
+  /// The pause after a look at the final book, as a multiple of the time that the look took.
+  private static let restFactor: Int64 = 9
 
   struct Read {
-    let session: SessionID
-    let number: UInt64
+    let call: ClientCall
     let query: ClientQuery
   }
 
   /// Ascending by stamp.
   private var waiting: [(read: Read, stamp: Stamp, deadline: NIODeadline)] = []
-  private(set) var ofBook: [Read] = []
-  private(set) var nextLook = NIODeadline.now()
+  private var ofBook: [Read] = []
+  private var nextLook = NIODeadline.now()
 
   var isEmpty: Bool { waiting.isEmpty && ofBook.isEmpty }
   var count: Int { waiting.count + ofBook.count }
@@ -27,7 +26,7 @@ struct WaitingReads {
   var nextStamp: Stamp? { waiting.first?.stamp }
 
   /// - Returns: false if too many wait.
-  mutating func wait(_ read: Read, for stamp: Stamp, until deadline: NIODeadline) -> Bool {
+  func wait(_ read: Read, for stamp: Stamp, until deadline: NIODeadline) -> Bool {
     guard waiting.count < Self.waitingMax else { return false }
     let place = waiting.firstIndex { $0.stamp > stamp } ?? waiting.count
     waiting.insert((read, stamp, deadline), at: place)
@@ -35,36 +34,35 @@ struct WaitingReads {
   }
 
   /// - Returns: false if too many wait.
-  mutating func add(ofBook read: Read) -> Bool {
+  func add(ofBook read: Read) -> Bool {
     guard ofBook.count < Self.waitingMax else { return false }
     ofBook.append(read)
     return true
   }
 
-  mutating func takeReached(_ stamp: Stamp) -> [Read] {
+  func takeReached(_ stamp: Stamp) -> [Read] {
     let end = waiting.firstIndex { $0.stamp > stamp } ?? waiting.count
     defer { waiting.removeFirst(end) }
     return waiting[..<end].map(\.read)
   }
 
-  mutating func takeLate(_ now: NIODeadline) -> [(Read, Stamp)] {
+  func takeLate(_ now: NIODeadline) -> [(Read, Stamp)] {
     guard waiting.contains(where: { $0.deadline <= now }) else { return [] }
     let late = waiting.filter { $0.deadline <= now }
     waiting.removeAll { $0.deadline <= now }
     return late.map { ($0.read, $0.stamp) }
   }
 
-  mutating func takeOfBook() -> [Read] {
-    defer { ofBook.removeAll(keepingCapacity: true) }
-    return ofBook
+  /// Serves all reads of the final book in one look. The pauses bound the share of the time that looks take.
+  func serveBook(at now: NIODeadline, _ serve: (Read) -> Void) {
+    guard !ofBook.isEmpty, now >= nextLook else { return }
+    exchange(&ofBook, with: []).forEach(serve)
+    let end = NIODeadline.now()
+    nextLook = end + .nanoseconds((end - now).nanoseconds * Self.restFactor)
   }
 
-  mutating func looked(from start: NIODeadline, to end: NIODeadline) {
-    nextLook = end + .nanoseconds((end - start).nanoseconds * Self.restFactor)
-  }
-
-  mutating func close(_ session: SessionID) {
-    waiting.removeAll { $0.read.session == session }
-    ofBook.removeAll { $0.session == session }
+  func remove(_ session: ClientSession) {
+    waiting.removeAll { $0.read.call.session === session }
+    ofBook.removeAll { $0.call.session === session }
   }
 }

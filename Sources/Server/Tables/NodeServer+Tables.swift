@@ -1,207 +1,115 @@
 import EventLog
 import NIOCore
-import OrderBook
+import Present
 import Primitives
 import Replica
 import RialtoClient
 import Storage
 
-/// What the tables lack, when they were last seen to, and who waits for them.
-struct NodeTables {
-  struct Waiter {
-    let isThere: (StoreProgress) -> Bool
-    let deadline: NIODeadline
-    let then: (_ isThere: Bool) -> Void
-  }
-
-  var backlog = AuditBacklog()
-  var pace = TablePace()
-  var waiters: [Waiter] = []
-  var acceptedBefore: UInt64 = 0
-  var lastWaking = NIODeadline.now()
-  /// Somebody would like them to be written now.
-  var isUrgent = false
-  /// Orders and fills are not made from the log before.
-  var nextReplay = NIODeadline.now()
-  /// When to look next whether other programs have changed them, if nobody asks.
-  var nextLook = NIODeadline.now()
-  var isLockLogged = false
-  /// Since when a reader keeps much in the write-ahead log.
-  var heldSince: NIODeadline?
-  var isReaderLogged = false
-  /// Outer nil until somebody has asked.
-  var beginning: HistoryBeginning??
-}
-
-/// The node's side of its tables: it wakes their thread, and lets reads wait for them.
+/// Passes final entries to the present, the subscribers and the tables.
 extension NodeServer {
-  /// What is to be written waits so long for more: few long transactions write fewer pages than many short ones.
-  private static let lingerMilliseconds: Int64 = 250
-  /// Whether other programs have changed the tables is looked at this often.
-  private static let lookMilliseconds: Int64 = 1_000
-  /// After they could not be made from the log.
-  private static let retryMilliseconds: Int64 = 10_000
-  /// How long a client waits for them.
-  static let tablesWaitedMilliseconds: Int64 = 5_000
+  var tableReader: TableReader { TableReader(keeper: tables, isReadOnly: phase.outage != nil) }
 
-  // MARK: Writing
-
-  /// Takes what has become final; tables and trade subscribers get it later.
   func collectFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
     if run.rewind != nil { return rebuildTables(run) }
-    present.state.bounds.areTablesNear = tables.backlog.isKeeping
+    present.bounds.areTablesNear = tables.backlog.isKeeping
     let news = present.take(run)
-    clients.market.collect(run)
-    tables.backlog.append(run)
-    if !tables.backlog.isKeeping { replica.reuse(consume run) }
-    tellFollowers(news)
-    fallBehind(ifOver: 2 * configuration.auditBacklogMax)
+    market.collect(run)
+    if !tables.append(run) { replica.reuse(consume run) }
+    followers.publish(news)
   }
 
-  /// Before so much becomes final that the tables fall behind anyway: then nothing of it is kept for them. A joining
-  /// node fetches history, which comes in pieces.
-  func expectAudit() {
-    guard replica.isBusy else { return }
-    fallBehind(
-      ifOver: replica.member == nil ? configuration.auditBacklogMax / 5 : 2 * configuration.auditBacklogMax,
-      expecting: Int(clamping: replica.unappliedEntries))
+  // MARK: A wrong book
+
+  /// The book has failed verification: drops everything that was derived from it.
+  func distrustBook() {
+    market.dropTrades()
+    _ = disk.ifUnlocked("cannot drop the saved present") { (store) throws(StoreError) in try store.forgetPresent() }
+    present.markUnsaved()
+    dropSubscribers()
   }
 
-  private func fallBehind(ifOver most: Int, expecting more: Int = 0) {
-    guard tables.backlog.isKeeping else { return }
-    let backlog = tables.backlog.count(after: disk.tables.auditPosition) + more
-    if backlog > most { fallBehind(backlog) }
+  /// Rewrites the audit tables from the log, because some rows came from a wrong book. If the log is compacted, the
+  /// tables keep these rows, and the node logs an error.
+  private func rebuildTables(_ run: AppliedRun) {
+    dropSubscribers()
+    let isCompacted = disk.isCompacted
+    tables.reset()
+    guard !isCompacted else {
+      logger.error(
+        "audit tables may be wrong above \(run.rewind?.above ?? .zero): the log does not reach back to rewrite them")
+      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: true)
+      return tables.fallBehind(by: run.items.count)
+    }
+    do {
+      try disk.withFile { try $0.eraseAudit() }
+    } catch {
+      return cannotWrite("cannot erase the audit tables", error)
+    }
+    logger.notice("rewriting the audit tables from the log")
+    mustRecover()
   }
 
-  /// More waits than memory should hold: what the tables lack is made from the log.
-  func fallBehind(_ backlog: Int) {
-    if tables.backlog.gap == nil { logger.info("audit tables fall behind", metadata: ["entries": "\(backlog)"]) }
-    tables.backlog.fallBehind()
+  private func dropSubscribers() {
+    for session in market.removeAll() + followers.removeAll() {
+      session.drop("this node's book failed verification and is being rebuilt; connect to another node")
+    }
   }
 
-  /// Another replica begins, whose final entries go on from the tables.
-  func forgetBacklog() {
-    tables.backlog = AuditBacklog()
-    tables.beginning = nil
-    disk.forgetAudit()
+  // MARK: Ticks
+
+  /// Saves the present, and fetches a complete one from a peer if this one began with a snapshot.
+  func tendPresent() {
+    collectFinal()
+    guard replica.healthState.serves, isRunning else { return }
+    if present.state.entries < replica.finalEntries {
+      logger.warning("the book's repair skipped final entries; fetching balances and candles from another member")
+      dropSubscribers()
+      present.reset(to: PresentState(finalBookOf: &replica), needsSaving: true)
+    }
+    if present.beginAsking(at: .now()) {
+      peerQueries.fetchPresent(from: reachablePeers) { [self] fetched in
+        present.endAsking(with: fetched, at: .now())
+        scheduleTurn()
+      }
+    }
+    if let before = present.adopt() {
+      logger.info("balances, candles and the times of open orders have come from another member")
+      followers.resubscribe(after: before)
+    }
+    present.saveIfNeeded(to: disk)
   }
 
-  /// Hears how far the tables have come, tells who waits for that, and wakes their thread if it is time.
+  /// Polls the thread of the tables, serves the reads that wait for it, and wakes it if it is time.
   func tendTables() {
-    guard !phase.isStopping, !phase.isStartingAnew else { return }
+    guard phase.isServing else { return }
     let now = NIODeadline.now()
-    if figures.accepted != tables.acceptedBefore || replica.isBusy { tables.pace.noteWork(at: now) }
-    tables.acceptedBefore = figures.accepted
-    disk.hear()
-    if let failure = disk.report.failure {
-      // It waits for the tables in vain.
-      if phase.isLockedOut { (phase.isLockedOut, phase.isDiskFull) = (false, false) }
-      cannotWrite("the tables cannot be written", failure)
+    tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
+    disk.poll()
+    if let failure = disk.report.failure { tableThreadFailed(failure) }
+    tables.noteProgress(at: now)
+    guard phase.isServing else { return }
+    if tables.serveWaiters(at: now) { scheduleTurn() }
+    if tables.takeCheck(at: now) { tableReader.restoreChangedRows() }
+    tables.wakeIfDue(replica, isReadOnly: phase.outage != nil, at: now) { [weak self, loop] in
+      loop.execute { [weak self] in self?.tendTablesBetweenTicks() }
     }
-    if let failure = disk.takeReplayFailure() {
-      logger.error("the audit tables cannot be made from the log yet: \(failure)")
-      tables.nextReplay = now + .milliseconds(Self.retryMilliseconds)
-    }
-    if tables.backlog.forget(through: disk.tables.auditPosition) { logger.info("audit tables have caught up") }
-    watchLock(now)
-    watchReaders(now)
-    guard !phase.isStopping, !phase.isStartingAnew else { return }
-    serveWaiters(now)
-    if now >= tables.nextLook {
-      tables.nextLook = now + .milliseconds(Self.lookMilliseconds)
-      restoreTables()
-    }
-    wakeTablesIfDue(now)
   }
 
   private func tendTablesBetweenTicks() {
-    if ticks.isTurnScheduled { turn() }
+    // The scheduled turn may write what a read waits for.
+    if timer.isTurnScheduled { turn() }
     tendTables()
   }
 
-  private func wakeTablesIfDue(_ now: NIODeadline) {
-    fallBehind(ifOver: configuration.auditBacklogMax)
-    let report = disk.report
-    let isBehind = tables.backlog.isBehind(report.tables.auditPosition)
-    var time = tables.pace.allowance(at: now, spent: report.auditTime)
-    if !isBehind, !tables.waiters.isEmpty { time = max(time, .nanoseconds(1)) }
-    // Of a node that has fallen silent, the log may lack what was final last.
-    if phase.isDiskFull || isBehind && now < tables.nextReplay { time = .zero }
-    let lacking = isBehind ? AuditWriter.runItems : tables.backlog.count(after: report.tables.auditPosition)
-    guard lacking > 0 || !disk.isFiled || report.hasChore || report.lock != nil else {
-      tables.lastWaking = now
-      return
-    }
-    let isPressing =
-      report.hasChore || tables.isUrgent && !disk.isFiled
-      || time > .zero && lacking >= (tables.isUrgent ? 1 : AuditWriter.runItems)
-    guard
-      now - tables.lastWaking >= .milliseconds(Self.lingerMilliseconds)
-        || isPressing && !report.isAwake && report.lock == nil
-    else { return }
-    tables.lastWaking = now
-    tables.isUrgent = false
-    if !tables.backlog.isKeeping {
-      let keeps = pendingAudit <= configuration.auditBacklogMax / 2
-      tables.backlog.skip(through: replica.finalKey, keeps: keeps)
-    }
-    let starts = isBehind ? (0..<replica.originCount).map { replica.chainStart(of: OriginIndex(UInt32($0))) } : []
-    var onProgress: (@Sendable () -> Void)?
-    if !tables.waiters.isEmpty {
-      onProgress = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
-    }
-    disk.wake(TableThread.Audit(backlog: tables.backlog, chainStarts: starts, time: time), onProgress: onProgress)
-  }
-
-  // MARK: Reading
-
-  /// Final entries that are not in the audit tables yet.
-  var pendingAudit: UInt64 {
-    let position = disk.tables.auditPosition
-    guard tables.backlog.isBehind(position) else { return UInt64(tables.backlog.count(after: position)) }
-    return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
-  }
-
-  /// Somebody has asked for what the tables lack: they get more time for a while.
-  func wantTables() {
-    tables.isUrgent = true
-    tables.pace.want(at: .now())
-  }
-
-  // MARK: Waiting
-
-  /// Calls `then` once the tables have come far enough, at once if they have, or when that takes too long.
-  func onceTables(
-    milliseconds: Int64 = tablesWaitedMilliseconds, _ isThere: @escaping (StoreProgress) -> Bool,
-    then: @escaping (_ isThere: Bool) -> Void
+  /// Calls `then` when the tables have come far enough or the time is up, unless the client has gone.
+  func waitForTables(
+    _ call: ClientCall, milliseconds: Int64 = TableKeeper.waitMilliseconds,
+    until isReached: @escaping (StoreProgress) -> Bool, then: @escaping (_ isReached: Bool) -> Void
   ) {
-    disk.hear()
-    if isThere(disk.tables) { return then(true) }
-    // A lock that has lasted is not gone in a moment.
-    guard tables.waiters.count < Self.waitersMax, !tables.isLockLogged else { return then(false) }
-    tables.waiters.append(
-      NodeTables.Waiter(isThere: isThere, deadline: .now() + .milliseconds(milliseconds), then: then))
-    tables.pace.want(at: .now())
-    // What this turn writes may be what it waits for.
-    if tables.waiters.count == 1 { loop.execute { [self] in tendTablesBetweenTicks() } }
-  }
-
-  private static let waitersMax = 10_000
-
-  private func serveWaiters(_ now: NIODeadline) {
-    let (waiters, progress) = (tables.waiters, disk.tables)
-    tables.waiters = []
-    for waiter in waiters {
-      let isThere = waiter.isThere(progress)
-      if isThere || now >= waiter.deadline {
-        waiter.then(isThere)
-        scheduleTurn()
-      } else {
-        tables.waiters.append(waiter)
-        tables.isUrgent = true
-      }
-    }
+    let isFirst = tables.wait(milliseconds: milliseconds, until: isReached) { if call.isOpen { then($0) } }
+    if isFirst { loop.execute { [self] in tendTablesBetweenTicks() } }
   }
 }

@@ -1,12 +1,11 @@
-import Foundation
 import Membership
 import Primitives
 import RialtoClient
 import Wire
 
-/// As what somebody was let in.
+/// The identity under which a connection was admitted.
 enum Principal: Hashable {
-  /// Has shown nothing, at a node that asks for nothing. May do everything.
+  /// Has shown no credential, at a node that requires none. May do everything.
   case anonymous
   /// A node that a view has admitted, or a client with the key of one. May do everything.
   case node(PublicKey)
@@ -26,9 +25,9 @@ struct AccessPolicy {
   private let own: Ed25519
   let isSecure: Bool
   /// The cluster is becoming secure node by node, so members that are not secure yet may connect.
-  var isInTransition: Bool
+  private(set) var isInTransition: Bool
   private let introduction: Introduction?
-  /// What this node shows to others: that it is not secure, or else its pass if it was invited.
+  /// Sent to peers: that this node is not secure, or else its join proof if it was invited.
   let evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
@@ -43,6 +42,8 @@ struct AccessPolicy {
     self.expelled = expelled
     if let keys = configuration.keys { setKeys(keys) }
   }
+
+  mutating func endTransition() { isInTransition = false }
 
   mutating func setKeys(_ keys: [AccountKey]) {
     self.keys = Dictionary(keys.map { ($0.key, $0) }) { first, _ in first }
@@ -88,7 +89,7 @@ struct AccessPolicy {
     return try review(.invitee(node, proof.grant), view, now: now)
   }
 
-  /// What it has become since it was let in.
+  /// Re-evaluates a principal that was admitted earlier.
   func review(_ principal: Principal, _ view: ViewValue, now: UInt64) throws(Denial) -> Principal {
     switch principal {
     case .anonymous: break
@@ -111,7 +112,7 @@ struct AccessPolicy {
     return principal
   }
 
-  /// A guest asks to join for nobody else, and under no other name.
+  /// An invitee may ask to join only for itself, and only under the invited name.
   func denial(of message: SignedViewMessage, from principal: Principal, _ view: ViewValue) -> Denial? {
     guard case .invitee(let node, let grant) = principal, case .join(_, _, let name, _, _) = message.message,
       !knows(node, view)
@@ -146,26 +147,5 @@ struct AccessPolicy {
       return (.anonymous, [])
     case nil: throw .wrongKey
     }
-  }
-}
-
-/// The keys of expelled nodes as a file: 64 hexadecimal digits on each line.
-enum ExpelledFile {
-  private static func path(_ directory: String) -> String { directory + "/expelled" }
-
-  static func load(_ directory: String) throws(StartError) -> [PublicKey] {
-    let path = path(directory)
-    guard FileManager.default.fileExists(atPath: path) else { return [] }
-    let words = FileManager.default.contents(atPath: path).map {
-      TextFile.trimmed($0).split(whereSeparator: \.isWhitespace)
-    }
-    guard let words, case let keys = words.compactMap({ PublicKey(hex: String($0)) }), keys.count == words.count else {
-      throw StartError("\(path) is damaged or cannot be read; copy it from another member")
-    }
-    return keys
-  }
-
-  static func save(_ keys: [PublicKey], in directory: String) throws(StartError) {
-    try SecretFile.replace(path(directory), keys.map { "\($0)\n" }.joined())
   }
 }

@@ -3,7 +3,7 @@ import Primitives
 import RialtoClient
 
 extension ClientRequest {
-  /// What a key must be good for. The market and the node's state are for every key.
+  /// The scopes that a key needs. Every key may read the market and the node's state.
   var scopes: AccountKey.Scopes {
     switch self {
     case .submit(let submit): submit.commands.contains { $0.account == nil } ? .admin : .trade
@@ -32,20 +32,18 @@ extension ClientQuery {
     // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
     case .log(_, let from, _): from == .max >> 1 ? [] : .admin
     case .fault: .admin
-    case .inspect(let bytes) where bytes.first == PresentQuestion.mark:
-      if case .candles? = try? PresentQuestion(bytes: bytes) { [] } else { .admin }
     case .inspect(let bytes):
-      switch bytes.first == HistoryQuestion.mark ? try? HistoryQuestion(bytes: bytes) : nil {
-      case .trades, .checkpoints: []
-      case .order, .orders, .accountTrades, .holdings: .read
-      case nil: .admin
+      switch try? TunnelledRequest(bytes: bytes) {
+      case .present(.candles), .history(.trades), .history(.checkpoints): []
+      case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
+      case .present(.piece), .leave, .fault, .comparison, .members, nil: .admin
       }
     }
   }
 }
 
 extension AccountKey {
-  /// Why it is not good for this on a connection that acts for an account; nil if it is.
+  /// Why the key does not allow these scopes on a connection that acts for an account; nil if it does.
   func lack(of needed: Scopes, for acting: AccountID) -> String? {
     if needed.isEmpty || scopes.isSuperset(of: .admin) { return nil }
     guard scopes.isSuperset(of: needed) else {

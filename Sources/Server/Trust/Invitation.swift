@@ -145,7 +145,7 @@ package enum MemberRequest: Hashable, Sendable {
   /// 3: a node that is down has left for good. The answer is empty.
   case leave(name: String)
 
-  static let mark: UInt8 = 254
+  static let mark = TunnelledProtocol.members.rawValue
   /// Ten years.
   package static let millisecondsMax: UInt64 = 3_650 * 86_400_000
 

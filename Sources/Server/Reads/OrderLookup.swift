@@ -9,68 +9,85 @@ import Storage
 /// An order that a client has named, as it stands now.
 struct FoundOrder {
   var order: FinalOrder
-  /// The dot by which the client goes on to know it: the one that it asked for, unless that only repeats the order.
+  /// The dot by which the client knows it from now on: the one that it asked for, unless that only repeats the order.
   var name: Dot
   /// No rollback can change it.
   var isFinal: Bool
   var tentativeFills: [OrderFill] = []
 }
 
-/// Single orders and open orders. Memory has every open order; the tables are read for orders that ended a while ago.
-extension NodeServer {
-  func answerOrder(_ reference: OrderReference, _ request: ClientRead, isFinal: Bool) throws {
-    let account = request.session.account
-    let missing = isFinal ? "no such order of account \(account) is final" : "no such order of account \(account)"
-    let elsewhere: ClientRead.Ask = { .order(try await $0.order(reference, level: isFinal ? .final : .tentative)) }
-    collectFinal()
-    if case .dot(let named) = reference, let end = replica.end(ofSealed: named.origin), named.sequence > end,
-      try resolve(named, account).dot == named, try voidOrder(named) == nil
-    {
-      let text = "\(named) is void: the log of origin \(named.origin) was sealed after entry \(end)"
-      return request.refuse(.notFound, text)
-    }
-    do {
-      guard let found = try find(reference, of: account, isFinal: isFinal) else {
-        return request.refuse(.notFound, missing)
-      }
-      let state = found.order.state
-      var detail = OrderDetail(state, as: found.name, symbol(of: state.order.instrument), isFinal: found.isFinal)
-      let (fills, gap) = try fills(of: found.order)
-      let final = fills.map { OrderFill($0.fill, of: state.dot) }
-      detail.fills = (final + found.tentativeFills).suffix(ClientLimits.fillsMax)
-      detail.fillsOmitted = found.order.fillCount + UInt64(found.tentativeFills.count) - UInt64(detail.fills.count)
-      // An order that was open in the snapshot lacks its earlier fills here, and perhaps its time.
-      if state.stamp == .zero || gap == .beforeSnapshot {
-        return askOthers(request, elsewhere, otherwise: .order(detail))
-      }
-      request.answer(.order(detail))
-    } catch let gap as HistoryGap {
-      close(gap, request, missing: missing, elsewhere: elsewhere, retry: nil)
-    }
+/// How to answer a read.
+enum ReadPlan {
+  case answer(ClientAnswer)
+  /// The answer may lack events from before this node's snapshot. It is sent if no peer has a better one.
+  case askPeers(fallback: ClientAnswer)
+  /// Read a list from the tables, on another thread.
+  case readTables(HistoryBeginning?, @Sendable (HistoryReader) throws -> ClientAnswer)
+}
+
+/// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
+///
+/// Its methods throw `HistoryGap`, `RequestRefusal` and `StoreError`.
+struct OrderLookup {
+  let account: AccountID
+  let present: NodePresent
+  let tables: TableReader
+
+  var disk: NodeDisk { tables.disk }
+
+  func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
+    present.state.symbol(of: instrument) ?? replica.instruments.first { $0.dot == instrument }?.instrument.symbol
   }
 
-  func answerOpenOrders(_ after: Dot, _ request: ClientRead, isFinal: Bool) {
-    collectFinal()
-    let (account, stamp) = (request.session.account, replica.viewStamp)
+  /// Nil if the tables have the whole history of the account.
+  func beginning() throws -> HistoryBeginning? {
+    try tables.beginning().flatMap { present.state.isNew(account, after: $0.stamp) ? nil : $0 }
+  }
+
+  func missingText(isFinal: Bool) -> String { "no such order of account \(account)\(isFinal ? " is final" : "")" }
+
+  func order(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
+    if case .dot(let named) = reference, let end = replica.end(ofSealed: named.origin), named.sequence > end,
+      try resolve(named, replica).dot == named, try voidOrder(named, replica) == nil
+    {
+      throw RequestRefusal(
+        .notFound, "\(named) is void: the log of origin \(named.origin) was sealed after entry \(end)")
+    }
+    guard let found = try find(reference, isFinal: isFinal, replica) else {
+      throw RequestRefusal(.notFound, missingText(isFinal: isFinal))
+    }
+    let state = found.order.state
+    var detail = OrderDetail(state, as: found.name, symbol(of: state.order.instrument, replica), isFinal: found.isFinal)
+    let (fills, gap) = try fills(of: found.order)
+    let final = fills.map { OrderFill($0.fill, of: state.dot) }
+    detail.fills = (final + found.tentativeFills).suffix(ClientLimits.fillsMax)
+    detail.fillsOmitted = found.order.fillCount + UInt64(found.tentativeFills.count) - UInt64(detail.fills.count)
+    // An order that was open in the snapshot lacks its earlier fills here, and perhaps its time.
+    return state.stamp == .zero || gap == .beforeSnapshot
+      ? .askPeers(fallback: .order(detail)) : .answer(.order(detail))
+  }
+
+  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> ClientAnswer {
+    let stamp = replica.viewStamp
     var orders: [(state: OrderState, isFinal: Bool)] = []
     if isFinal {
       for var order in present.state.openOrders(of: account) where after < order.state.dot {
         if !order.state.expire(asOf: stamp) { orders.append((order.state, true)) }
       }
     } else {
-      orders = replica.openOrders(of: account, asOf: stamp).filter { after < $0.dot }.map(state(of:))
+      orders = replica.openOrders(of: account, asOf: stamp).filter { after < $0.dot }.map { state(of: $0, replica) }
     }
     let page = orders.indices.sorted { orders[$0].state.dot < orders[$1].state.dot }.prefix(
       ClientLimits.ordersPerPageMax)
     let details = page.map { place in
       let (state, isFinal) = orders[place]
-      return OrderDetail(state, as: state.dot, symbol(of: state.order.instrument), isFinal: isFinal)
+      return OrderDetail(state, as: state.dot, symbol(of: state.order.instrument, replica), isFinal: isFinal)
     }
-    request.answer(.orders(details, isTruncated: page.count < orders.count))
+    return .orders(details, isTruncated: page.count < orders.count)
   }
 
   /// An order of the tentative book, with what only its entry tells.
-  private func state(of resting: RestingOrder) -> (state: OrderState, isFinal: Bool) {
+  private func state(of resting: RestingOrder, _ replica: borrowing Replica) -> (state: OrderState, isFinal: Bool) {
     var state = OrderState(resting, at: .zero)
     guard let final = present.state.order(resting.dot)?.state else {
       state.stamp = replica.entry(resting.dot)?.stamp ?? .zero
@@ -85,16 +102,13 @@ extension NodeServer {
 
   // MARK: One order
 
-  /// An account's order by any of its names.
+  /// The account's order by any of its names.
   /// - Parameter isFinal: leaves out what tentative entries have done.
   /// - Returns: nil if it is certain that there is none.
-  /// - Throws: `HistoryGap`; `StoreError`.
-  func find(_ reference: OrderReference, of account: AccountID, isFinal: Bool) throws -> FoundOrder? {
-    collectFinal()
-    let named = try dot(of: reference, account)
-    if let named {
-      let (dot, isRepetition) = try resolve(named, account)
-      if var found = try find(dot, isFinal: isFinal) {
+  func find(_ reference: OrderReference, isFinal: Bool, _ replica: borrowing Replica) throws -> FoundOrder? {
+    if let named = try dot(of: reference, replica) {
+      let (dot, isRepetition) = try resolve(named, replica)
+      if var found = try find(dot, isFinal: isFinal, replica) {
         if !isRepetition { found.name = named }
         return found.order.state.order.account == account ? found : nil
       }
@@ -102,15 +116,15 @@ extension NodeServer {
       if !replica.isFinal(dot), replica.end(ofSealed: dot.origin).map({ dot.sequence <= $0 }) ?? true { return nil }
     }
     let forgotten = present.state.entriesForgotten(of: account)
-    // Only the tables know what was cut off a log.
+    // Only the tables know void entries.
     guard disk.store.counts().entries >= forgotten, disk.tables.filed >= disk.journal.lastCut else {
       throw HistoryGap.behind(entries: forgotten)
     }
-    guard try beginning(for: account) == nil else { throw HistoryGap.beforeSnapshot }
+    guard try beginning() == nil else { throw HistoryGap.beforeSnapshot }
     return nil
   }
 
-  private func find(_ dot: Dot, isFinal: Bool) throws -> FoundOrder? {
+  private func find(_ dot: Dot, isFinal: Bool, _ replica: borrowing Replica) throws -> FoundOrder? {
     var found: FoundOrder
     if let final = try finalOrder(dot) {
       found = FoundOrder(order: final, name: dot, isFinal: true)
@@ -120,7 +134,7 @@ extension NodeServer {
       guard !isFinal, !replica.isFinal(dot), case .command(.order(let order)) = entry.payload else { return nil }
       found = FoundOrder(order: FinalOrder(OrderState(order, dot, entry.stamp)), name: dot, isFinal: false)
     } else {
-      return try voidOrder(dot)
+      return try voidOrder(dot, replica)
     }
     guard !isFinal else { return found }
     for (event, cause) in replica.tentativeEvents(of: dot, after: present.state.position) {
@@ -133,7 +147,7 @@ extension NodeServer {
 
   private func finalOrder(_ dot: Dot) throws -> FinalOrder? {
     if let order = present.state.order(dot) { return order }
-    guard let row = try tableStore.order(dot) else { return nil }
+    guard let row = try tables.store.order(dot) else { return nil }
     // Memory has every open order, so this one has ended since the row was written.
     guard row.status.isTerminal || disk.store.counts().entries >= present.state.entries else {
       throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.order.account))
@@ -142,12 +156,12 @@ extension NodeServer {
   }
 
   /// An order that was cut off with the end of its node's log.
-  private func voidOrder(_ dot: Dot) throws -> FoundOrder? {
+  private func voidOrder(_ dot: Dot, _ replica: borrowing Replica) throws -> FoundOrder? {
     guard let entry = try disk.store.voidEntry(dot), case .command(.order(let order)) = entry.payload else {
       return nil
     }
     var state = OrderState(order, dot, entry.stamp)
-    // A node sends nothing again of a log that was signed twice.
+    // A node resubmits nothing from a forked log.
     if order.isResubmittable, !replica.forkProofs.contains(where: { $0.origin == dot.origin }) {
       state.expire(asOf: replica.viewStamp)
     } else {
@@ -164,7 +178,7 @@ extension NodeServer {
     let recent = present.state.recentFills(of: terms.instrument, for: terms.account)
     let newest = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
     if newest.count >= order.fillCount { return (newest.suffix(Int(order.fillCount)), nil) }
-    let held = tableStore.counts().fills
+    let held = tables.store.counts().fills
     let all = try disk.store.ownedFills(of: dot) + newest.filter { $0.fill.number > held }
     if all.count >= order.fillCount { return (Array(all.prefix(Int(order.fillCount))), nil) }
     return held >= recent.forgotten.number
@@ -173,21 +187,21 @@ extension NodeServer {
 
   // MARK: Names
 
-  private func dot(of reference: OrderReference, _ account: AccountID) throws -> Dot? {
+  private func dot(of reference: OrderReference, _ replica: borrowing Replica) throws -> Dot? {
     switch reference {
     case .dot(let named): named
     case .client(let id) where id.isNone: nil
     case .client(let id):
       // The book remembers the order that has the id. Then comes an order that asked for it.
       try replica.withBook { $0.order(account: account, clientOrderID: id) }
-        ?? namesake(tableStore.order(account: account, clientOrderID: id), of: account) { $0.clientOrderID == id }?.dot
+        ?? namesake(tables.store.order(account: account, clientOrderID: id)) { $0.clientOrderID == id }?.dot
         ?? disk.store.voidOrder(account: account, clientOrderID: id)
     }
   }
 
   /// The order that a dot stands for now: another one if that was void and was sent again, or only repeats it.
-  func resolve(_ dot: Dot, _ account: AccountID) throws -> (dot: Dot, isRepetition: Bool) {
-    let known = try present.state.order(dot)?.state ?? tableStore.order(dot)
+  func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
+    let known = try present.state.order(dot)?.state ?? tables.store.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
     if known != nil || replica.entry(dot) != nil {
       let first = known?.rejectReason == .repeated ? known?.refersTo : remembered
@@ -196,13 +210,13 @@ extension NodeServer {
     }
     if let remembered { return (remembered, false) }
     guard !dot.isNone,
-      let again = namesake(try disk.store.order(account: account, firstDot: dot), of: account, { $0.firstDot == dot })
+      let again = namesake(try disk.store.order(account: account, firstDot: dot), { $0.firstDot == dot })
     else { return (dot, false) }
     return (again.rejectReason == .repeated ? again.refersTo : again.dot, false)
   }
 
   /// The order that a name stands for, among the tables' best one and those that are newer than the tables.
-  private func namesake(_ stored: OrderState?, of account: AccountID, _ hasName: (Order) -> Bool) -> OrderState? {
+  private func namesake(_ stored: OrderState?, _ hasName: (Order) -> Bool) -> OrderState? {
     let newer = present.state.orders(of: account, changedAfter: disk.store.counts().entries) { hasName($0.order) }
     return (newer.map(\.state) + [stored].compactMap(\.self)).min {
       ($0.namesakeRank, $1.stamp, $1.dot) < ($1.namesakeRank, $0.stamp, $0.dot)

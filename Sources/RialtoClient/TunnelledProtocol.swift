@@ -1,0 +1,17 @@
+/// The protocols that travel in the bytes of an `inspect` query. The raw value is the first byte.
+///
+/// They are not cases of `ClientQuery`, so that a program that switches over all queries still compiles.
+package enum TunnelledProtocol: UInt8 {
+  /// `LogFault`. The byte alone is `ClientQuery.leave`.
+  case fault = 0
+  /// The `Question`s that compare two nodes. It has all first bytes that no other protocol has.
+  case comparison = 1
+  /// `PresentQuestion`.
+  case present = 253
+  /// `MemberRequest`.
+  case members = 254
+  /// `HistoryQuestion`.
+  case history = 255
+
+  package init(of bytes: [UInt8]) { self = bytes.first.flatMap(Self.init(rawValue:)) ?? .comparison }
+}

@@ -1,0 +1,23 @@
+import Foundation
+import Primitives
+
+/// The keys of expelled nodes as a file: 64 hexadecimal digits on each line.
+enum ExpelledFile {
+  private static func path(_ directory: String) -> String { directory + "/expelled" }
+
+  static func load(_ directory: String) throws(StartError) -> [PublicKey] {
+    let path = path(directory)
+    guard FileManager.default.fileExists(atPath: path) else { return [] }
+    let words = FileManager.default.contents(atPath: path).map {
+      TextFile.trimmed($0).split(whereSeparator: \.isWhitespace)
+    }
+    guard let words, case let keys = words.compactMap({ PublicKey(hex: String($0)) }), keys.count == words.count else {
+      throw StartError("\(path) is damaged or cannot be read; copy it from another member")
+    }
+    return keys
+  }
+
+  static func save(_ keys: [PublicKey], in directory: String) throws(StartError) {
+    try SecretFile.replace(path(directory), keys.map { "\($0)\n" }.joined())
+  }
+}

@@ -1,0 +1,108 @@
+import EventLog
+import Membership
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+
+/// Describes a replica's findings with names, symbols and decimal prices, as far as they are known.
+struct FindingFormatter {
+  private let instruments: [(dot: Dot, instrument: Instrument)]
+  private let register: Register
+  private let disk: NodeDisk
+
+  init(_ replica: borrowing Replica, _ disk: NodeDisk) {
+    (instruments, register, self.disk) = (replica.instruments, replica.viewValue.register, disk)
+  }
+
+  func report(_ finding: Finding) -> NodeFinding {
+    var report = NodeFinding(
+      number: finding.number, cause: finding.cause.word, state: "\(finding.state)",
+      noticedAt: finding.noticedMilliseconds, changedAt: finding.changedMilliseconds, text: text(of: finding))
+    report.origin = finding.origin?.value
+    report.checkpoint = finding.checkpoint
+    if finding.checkpoint > 0 || finding.mine != finding.theirs {
+      report.mine = finding.mine.description
+      report.theirs = finding.theirs.description
+    }
+    report.damage = finding.damage.map { "\($0)" } ?? ""
+    let instrument = instrument(finding.instrument)
+    report.symbol = instrument?.symbol.description ?? ""
+    report.side = finding.side.map { "\($0)" } ?? ""
+    report.price = finding.priceTicks > 0 ? price(finding.priceTicks, of: instrument) : ""
+    report.orders = finding.orders.map(\.description)
+    report.entry = finding.entry.isNone ? "" : finding.entry.description
+    report.attempts = finding.attempts
+    report.differences = finding.differences.map { difference in
+      NodeFinding.Difference(
+        order: difference.dot.description, here: difference.here.map { order($0) },
+        rebuilt: difference.other.map { order($0) })
+    }
+    report.differencesTotal = finding.differencesTotal
+    report.member = finding.origin.flatMap { register[$0]?.name }
+    report.fill = finding.fill.map { fill in
+      NodeFinding.Fill(
+        maker: fill.maker.description, taker: fill.taker.description, priceTicks: fill.priceTicks,
+        quantityLots: fill.quantityLots)
+    }
+    return report
+  }
+
+  func text(of finding: Finding) -> String {
+    var place: String?
+    if let instrument = instrument(finding.instrument) {
+      place = "\(instrument.symbol)"
+      if let side = finding.side { place? += side == .buy ? " buy" : " sell" }
+      if finding.priceTicks > 0 { place? += " at \(price(finding.priceTicks, of: instrument))" }
+    }
+    let missed = finding.fill.flatMap { fill in
+      instrument(ofOrder: fill.maker).map {
+        "\($0.lot.decimal(fill.quantityLots)) \($0.symbol) at \($0.tick.decimal(fill.priceTicks))"
+      }
+    }
+    return finding.text(
+      member: finding.origin.flatMap { register[$0]?.name }, place: place, missed: missed)
+  }
+
+  /// From the tables: the order may be gone from the book.
+  private func instrument(ofOrder dot: Dot) -> Instrument? {
+    (try? disk.store.order(dot))?.flatMap { instrument($0.order.instrument) }
+  }
+
+  private func order(_ order: RestingOrder) -> NodeFinding.Side {
+    let instrument = instrument(order.instrument)
+    let ticks = order.priceTicks > 0 ? order.priceTicks : order.stopPriceTicks
+    return NodeFinding.Side(
+      symbol: instrument?.symbol.description ?? "", side: "\(order.side)", price: price(ticks, of: instrument),
+      openLots: order.openLots, filledLots: order.filledLots)
+  }
+
+  private func instrument(_ dot: Dot) -> Instrument? { instruments.first { $0.dot == dot }?.instrument }
+
+  /// A price in decimals; in ticks if the instrument is not known.
+  private func price(_ ticks: Int64, of instrument: Instrument?) -> String {
+    guard let tick = instrument?.tick else { return "\(ticks) ticks" }
+    let (units, overflow) = UInt64(clamping: ticks).multipliedReportingOverflow(by: tick.mantissa)
+    guard !overflow else { return "\(ticks) ticks" }
+    let digits = Int(tick.scale)
+    guard digits > 0 else { return "\(units)" }
+    let text = String(repeating: "0", count: max(0, digits + 1 - "\(units)".count)) + "\(units)"
+    return "\(text.dropLast(digits)).\(text.suffix(digits))"
+  }
+}
+
+extension Finding.Cause {
+  /// In JSON.
+  fileprivate var word: String {
+    switch self {
+    case .bookDamage: "book_damage"
+    case .contradicted: "contradicted"
+    case .replayDiffers: "replay_differs"
+    case .wrongAttestation: "wrong_attestation"
+    case .wrongDigest: "wrong_digest"
+    case .logDamage: "log_damage"
+    case .equivocation: "equivocation"
+    }
+  }
+}

@@ -1,0 +1,182 @@
+import Logging
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+
+/// Watches a node's book, finality and clock, logs their changes, and explains why the node takes no orders.
+final class HealthMonitor {
+  /// Finality counts as stopped after this long without progress and without a majority.
+  private static let stoppedMilliseconds: UInt64 = 2_000
+  /// A view change pauses finality for less than this, even if a silent member must time out first.
+  private static let pauseMillisecondsMax: UInt64 = 5_000
+
+  enum Change { case bookFailed }
+
+  private let logger: Logger
+  private let wantsMembership: Bool
+  private(set) var history = NodeHistory(view: 0, members: [], me: nil)
+  /// Whether the log was empty at the start, and the node has not caught up since.
+  private(set) var isNew = false
+  private var health = Health.sound
+  /// While no majority is heard: a stamp that should become final soon.
+  private var probe: Stamp?
+  /// Whether a probe has become final, which shows that other nodes relay for the silent members.
+  private var isRelayed = false
+  private(set) var isFinalityStopped = false
+  /// Since when the node is between two views.
+  private var wedgedSince: NIODeadline?
+  private var isClockLogged = false
+  private var injectedFlip: String?
+
+  init(_ configuration: NodeConfiguration) {
+    (logger, wantsMembership) = (configuration.logger, configuration.wantsMembership)
+  }
+
+  // MARK: Events
+
+  func start(isNew: Bool) { self.isNew = isNew }
+  func noteCaughtUp() { isNew = false }
+
+  func resetHistory(_ status: ReplicaStatus) {
+    history = NodeHistory(view: status.view, members: status.members, me: status.me)
+  }
+
+  func note(_ notice: Notice) {
+    if case .injected(let flip) = notice { injectedFlip = "\(flip)" }
+    if case .entered(_, me: .some) = notice { isNew = false }
+    history.note(notice)
+  }
+
+  /// Describes the bit flip that was injected since the last call, if any.
+  func takeInjectedFlip() -> String? { injectedFlip.take() }
+
+  func endTurn(_ replica: borrowing Replica) -> Change? {
+    history.endTurn(final: replica.finalStamp, isWaiting: replica.isBusy)
+    let before = exchange(&health, with: replica.healthState)
+    guard health != before else { return nil }
+    logger.notice("health", metadata: ["is": "\(health)"])
+    return before.serves && !health.serves ? .bookFailed : nil
+  }
+
+  /// Tells the replica which stamp is awaited, and checks finality and the clock.
+  ///
+  /// An idle cluster would not show that finality has stopped. So while too few members are heard, the node waits for
+  /// its current time as a reader would. If other nodes relay for the silent members, that time becomes final.
+  func tick(_ replica: inout Replica, now: LogicalTime, awaitedByReads: Stamp?) {
+    let time = replica.time(now).wallMilliseconds
+    if replica.hearsMajority {
+      (probe, isRelayed) = (nil, false)
+    } else if probe.map({ replica.viewStamp >= $0 }) ?? true {
+      (probe, isRelayed) = (Stamp(milliseconds: time), probe != nil)
+    }
+    wedgedSince = replica.isWedged ? wedgedSince ?? .now() : nil
+    replica.awaitedStamp = [awaitedByReads, probe].compactMap(\.self).min()
+    let isStopped = probe.map { time > $0.milliseconds + Self.stoppedMilliseconds } ?? false
+    if isStopped, !isFinalityStopped {
+      let missing = replica.awaitedNodes(now).map { ": waiting for \($0)" } ?? ""
+      let orders = replica.status.isReady ? "orders are accepted but stay tentative" : "orders are refused"
+      logger.warning("finality has stopped\(missing); \(orders)")
+    } else if !isStopped, isFinalityStopped {
+      logger.notice("finality has resumed")
+    }
+    isFinalityStopped = isStopped
+    watchClock(lead: replica.clockLeadMilliseconds(now))
+  }
+
+  /// Logs when the cluster's time diverges from this node's clock, and when they agree again.
+  private func watchClock(lead: Int64) {
+    if !isClockLogged, let warning = NodeStatus.clockWarning(lead: lead) {
+      isClockLogged = true
+      logger.warning("\(warning)")
+    } else if isClockLogged, lead.magnitude < NodeStatus.clockLeadMillisecondsMax / 2 {
+      isClockLogged = false
+      logger.notice("the cluster's time agrees with this node's clock again")
+    }
+  }
+
+  // MARK: Readiness
+
+  /// Whether the node has started without a log and has not caught up with its peers.
+  func isFetchingLog(_ replica: borrowing Replica) -> Bool { isNew && replica.member == nil && wantsMembership }
+
+  /// Why an order that arrives now could not become final; nil if it could.
+  func obstacle(_ replica: borrowing Replica, _ phase: NodePhase, now: LogicalTime, _ leave: PendingLeave) -> String? {
+    if phase.isStopping { return "this node is stopping" }
+    if let outage = phase.outage { return outage.text }
+    if replica.healthState == .unreconciled {
+      return "this node failed verification and could not repair itself; use another node (details: `rialto findings`)"
+    }
+    if !replica.healthState.serves { return RequestRefusal.rebuilding.text }
+    if !replica.status.isReady { return notReady(replica, now: now, leave).text }
+    if isFinalityStopped || !replica.hearsMajority && !isRelayed {
+      let awaited = replica.awaitedNodes(now).map { " and waits for \($0)" } ?? ""
+      return "this node hears no majority of the members\(awaited); start what is down, or repair the network"
+    }
+    let wedged = wedgedSince.map { UInt64((NIODeadline.now() - $0).nanoseconds / 1_000_000) } ?? 0
+    let paused = max(wedged, history.waitingMilliseconds)
+    guard paused > Self.pauseMillisecondsMax else { return nil }
+    let cause = replica.isWedged ? "the members have not agreed on the next view" : "a member is slow or unreachable"
+    return "nothing has become final at this node for \((paused / 1_000).grouped) s: \(cause); see `rialto status "
+      + "--cluster`"
+  }
+
+  /// Why this node takes no orders now.
+  func notReady(_ replica: borrowing Replica, now: LogicalTime, _ leave: PendingLeave) -> RequestRefusal {
+    func refusal(_ text: String) -> RequestRefusal { RequestRefusal(.notReady, text) }
+    if replica.member == nil, !wantsMembership {
+      return refusal("this node only follows the others; send orders to a member")
+    }
+    if leave.isUnderWay { return refusal("this node is leaving the cluster; send orders to another member") }
+    if let awaited = replica.awaitedNodes(now) {
+      return refusal("this node takes no orders before it hears from \(awaited); start what is down")
+    }
+    if replica.member == nil {
+      return refusal("this node is catching up and is not a member yet; try again in a second, or use another node")
+    }
+    let milliseconds = replica.promisedAhead(now)
+    guard milliseconds > 1_000 else { return RefusalReason.notReady.refusal }
+    return refusal(
+      "this node's clock went back: it takes no orders for another \(milliseconds / 1_000) s, until the clock has "
+        + "reached its time from before the restart; use another node")
+  }
+}
+
+extension Replica {
+  /// How far the time of stamps is ahead of this node's own clock.
+  func clockLeadMilliseconds(_ now: LogicalTime) -> Int64 {
+    Int64(clamping: time(now).wallMilliseconds) - Int64(clamping: now.wallMilliseconds)
+  }
+}
+
+extension RefusalReason {
+  var refusal: RequestRefusal {
+    switch self {
+    case .notReady:
+      RequestRefusal(
+        .notReady,
+        "this node is starting and has not heard from its peers, or is resubmitting orders after it was sealed; "
+          + "try again in a second")
+    case .tailFull:
+      RequestRefusal(
+        .tailFull, "too many entries are tentative: finality has stopped; is a majority of members running?")
+    case .stampAhead:
+      RequestRefusal(.stampAhead, "the stamp to follow is ahead of this node's time; is a clock wrong?")
+    case .rebuilding: .rebuilding
+    }
+  }
+}
+
+extension RequestRefusal {
+  static var fetchingLog: RequestRefusal {
+    RequestRefusal(
+      .notReady,
+      "this node started without a log and is fetching it from its peers; retry in a moment, or ask another node")
+  }
+
+  static var rebuilding: RequestRefusal {
+    RequestRefusal(
+      .rebuilding,
+      "this node's book failed verification and is being rebuilt; retry on another node (details: `rialto findings`)")
+  }
+}

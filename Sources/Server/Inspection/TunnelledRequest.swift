@@ -1,0 +1,24 @@
+import Inspect
+import Primitives
+import RialtoClient
+
+/// A decoded `inspect` query.
+enum TunnelledRequest {
+  case leave
+  case fault(LogFault)
+  case comparison(Question)
+  case present(PresentQuestion)
+  case members(MemberRequest)
+  case history(HistoryQuestion)
+
+  init(bytes: [UInt8]) throws(CodecError) {
+    switch TunnelledProtocol(of: bytes) {
+    case .fault where ClientQuery.inspect(bytes) == .leave: self = .leave
+    case .fault: self = .fault(try bytes.withReader { (reader) throws(CodecError) in try LogFault(&reader) })
+    case .comparison: self = .comparison(try Question(bytes: bytes))
+    case .present: self = .present(try PresentQuestion(bytes: bytes))
+    case .members: self = .members(try MemberRequest(bytes: bytes))
+    case .history: self = .history(try HistoryQuestion(bytes: bytes))
+    }
+  }
+}

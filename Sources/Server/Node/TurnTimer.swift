@@ -1,0 +1,40 @@
+import NIOCore
+
+/// Schedules a node's turns and ticks, at most one of each at a time.
+final class TurnTimer {
+  private let loop: any EventLoop
+  private(set) var isTurnScheduled = false
+  /// Whether the next tick was scheduled late because the node is idle.
+  private(set) var isIdle = false
+  private var tick: Scheduled<Void>?
+  private var tickNumber: UInt64 = 0
+  private var lastSweep = NIODeadline.now()
+
+  init(on loop: any EventLoop) { self.loop = loop }
+
+  /// - Returns: false if a turn is already scheduled; otherwise the caller schedules one.
+  func requestTurn() -> Bool { !exchange(&isTurnScheduled, with: true) }
+  func beginTurn() { isTurnScheduled = false }
+
+  /// Replaces the scheduled tick.
+  func scheduleTick(milliseconds: Int64, isIdle: Bool, _ body: @escaping () -> Void) {
+    cancelTick()
+    self.isIdle = isIdle
+    // A task that is already due cannot be cancelled. Its number keeps it from running beside its successor.
+    tickNumber += 1
+    tick = loop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) { [self, number = tickNumber] in
+      guard number == tickNumber else { return }
+      (tick, self.isIdle) = (nil, false)
+      body()
+    }
+  }
+
+  func cancelTick() { tick.take()?.cancel() }
+
+  /// True once a second.
+  func takeSweep(at now: NIODeadline) -> Bool {
+    guard now - lastSweep > .seconds(1) else { return false }
+    lastSweep = now
+    return true
+  }
+}

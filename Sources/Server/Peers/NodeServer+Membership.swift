@@ -1,0 +1,131 @@
+import EventLog
+import Logging
+import Membership
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Transport
+import Wire
+
+/// Inviting, expelling and leaving, and the review of who may stay connected.
+extension NodeServer {
+  var roster: Roster { Roster(view: replica.viewValue, expelled: access.policy.expelled) }
+
+  /// Milliseconds since 1970 in the cluster's time, on which most members agree.
+  var timeOfDay: UInt64 { replica.time(now()).wallMilliseconds }
+
+  /// - Returns: the bytes of the answer.
+  func perform(_ request: MemberRequest) throws(RequestRefusal) -> [UInt8] {
+    guard replica.member != nil else {
+      throw RequestRefusal(.notReady, "this node is not a member now: ask another one")
+    }
+    let keys: [PublicKey]
+    switch request {
+    case .invite(let name, let milliseconds, let ticket): return try invite(name, milliseconds, ticket).bytes
+    case .leave(let name): keys = try roster.departureMarks(named: name)
+    case .expel(let name):
+      guard configuration.isSecure else {
+        throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
+      }
+      let peers = links.all.map { ($0.link.established?.publicKey, $0.link.authenticator?.principal) }
+      keys = try roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)
+    }
+    do { try expel(keys) } catch { throw RequestRefusal(.storage, "\(error)") }
+    return []
+  }
+
+  private func invite(
+    _ name: String, _ milliseconds: UInt64, _ ticket: PublicKey
+  ) throws(RequestRefusal) -> Introduction {
+    let members = roster.members
+    guard !members.contains(where: { $0.node.name == name }) else {
+      throw RequestRefusal(.malformed, "a member has that name: choose another one")
+    }
+    endTransitionIfDone()
+    // The new node would refuse the members that are still open.
+    guard !access.policy.isInTransition else {
+      throw RequestRefusal(.notReady, "not all members are secure yet: restart the others with --secure first")
+    }
+    let own = addresses.initial ?? address
+    let isLocal = HostReach(host: own.host) == .sameHost
+    let grant = InvitationGrant(
+      name: name, view: replica.viewValue.number, expiry: timeOfDay + milliseconds, ticket: ticket, cluster: cluster,
+      by: configuration.key)
+    logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
+    return Introduction(
+      grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,
+      members: members.map { index, node in
+        let address = index == replica.member ? own.description : replica.address(of: index, onSameHost: isLocal)
+        return Introduction.Member(key: node.publicKey, address: address ?? "")
+      })
+  }
+
+  /// Members stop talking to these nodes, and then drop them like any failed member.
+  private func expel(_ keys: [PublicKey]) throws(StartError) {
+    guard access.expel(keys) else { return }
+    reviewConnections()
+    for (_, link) in links.all { access.sendExpelled(over: link) }
+    try ExpelledFile.save(access.policy.expelled, in: configuration.dataDirectory)
+  }
+
+  func expelOrLog(_ keys: [PublicKey]) {
+    do { try expel(keys) } catch { logger.error("\(error)") }
+  }
+
+  // MARK: Access
+
+  /// Replaces the keys of accounts, and drops the clients whose key is gone or has changed.
+  public func setKeys(_ keys: [AccountKey]) {
+    loop.execute { [self] in
+      access.setKeys(keys)
+      reviewConnections()
+    }
+  }
+
+  func reviewConnections() {
+    endTransitionIfDone()
+    let view = replica.viewValue
+    access.review(connections.all, view, now: timeOfDay)
+  }
+
+  /// Ends the transition to a secure cluster once every other member is connected and secure.
+  func endTransitionIfDone() {
+    guard access.policy.isInTransition else { return }
+    let principals = links.all.map { $0.link.authenticator?.principal }
+    let others = roster.members.map(\.node.publicKey).filter { $0 != configuration.key.publicKey }
+    if others.allSatisfy({ principals.contains(.node($0)) }) { access.endTransition() }
+  }
+
+  // MARK: Leaving
+
+  /// Asks for a view without this node, and stops once it is decided. Without a majority the node stays.
+  func leave(_ call: ClientCall) {
+    if let reason = leaving.begin(call, replica, outage: phase.outage) { return call.refuse(.notReady, reason) }
+    logger.notice("leaving")
+    input(.leave)
+    waitToLeave(as: replica.member)
+  }
+
+  private func waitToLeave(as member: OriginIndex?) {
+    loop.scheduleTask(in: .milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
+      guard !phase.isStopping, leaving.isUnderWay else { return }
+      // The members had already dropped this node. It rejoins, sends what they lack, and then leaves.
+      if replica.member != member { return waitToLeave(as: replica.member) }
+      let call = leaving.end()
+      input(.stay)
+      turn()
+      let missing = replica.awaitedNodes(now()).map { ": it hears nothing from \($0)" } ?? ""
+      call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
+      logger.warning("no majority has let this node go; it stays a member")
+    }
+  }
+
+  package func left() {
+    logger.notice("this node has left the cluster")
+    // The mark tells the members not to report this node as missing.
+    if let mark = roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
+    leaving.end()?.answer(.done)
+    stopNow(nil)
+  }
+}

@@ -1,0 +1,164 @@
+import Gossip
+import Membership
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Runtime
+import Transport
+import Wire
+
+/// The links to other nodes, at most one for each, and the cuts that were injected into them.
+///
+/// A link's `tag` is the boot number of the process at its other end.
+final class PeerLinks {
+  /// A process counts as running if it was heard this recently.
+  static let twinMilliseconds: Int64 = 600
+  static let cutReason = "cut by an injected fault"
+  /// A node that every peer refuses keeps trying for this long.
+  private static let refusedMillisecondsMax: Int64 = 3_000
+
+  enum Admission {
+    case added(PeerIndex, replacing: Connection?)
+    case refused(reason: String)
+  }
+
+  private let outbox: Outbox
+  /// By peer index.
+  private var links: [Connection?] = []
+  /// The frame of the latest batch, which goes to several peers and is encoded once.
+  private var batchFrame: (signature: Signature, buffer: ByteBuffer)?
+  private(set) var messagesSent: UInt64 = 0
+  private(set) var bytesSent: UInt64 = 0
+  private var refusedSince: NIODeadline?
+  /// Looked up only.
+  private var cuts: [NodeID: CutLink.Direction] = [:]
+  private var cutSince = NIODeadline.now()
+
+  init(outbox: Outbox) { self.outbox = outbox }
+
+  subscript(peer: PeerIndex) -> Connection? { peer.int < links.count ? links[peer.int] : nil }
+
+  var all: [(peer: PeerIndex, link: Connection)] {
+    links.enumerated().compactMap { index, link in link.map { (PeerIndex(UInt32(index)), $0) } }
+  }
+
+  /// Nil if the connection is not a link, or no longer one.
+  func peer(of connection: Connection) -> PeerIndex? {
+    links.firstIndex { $0 === connection }.map { PeerIndex(UInt32($0)) }
+  }
+
+  func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
+
+  func send(_ message: PeerMessage, over link: Connection) {
+    let buffer: ByteBuffer
+    if case .batch(let sealed) = message {
+      if let last = batchFrame, last.signature == sealed.signature {
+        buffer = last.buffer
+      } else {
+        buffer = frame(message)
+        batchFrame = (sealed.signature, buffer)
+      }
+    } else {
+      buffer = frame(message)
+    }
+    messagesSent += 1
+    bytesSent += UInt64(buffer.readableBytes)
+    outbox.write(buffer, toPeer: link)
+  }
+
+  private func frame(_ message: PeerMessage) -> ByteBuffer {
+    let body = message.body
+    var buffer = ByteBufferAllocator().buffer(capacity: body.count + Frame.headerByteCount)
+    buffer.writeFrame(type: message.frameType, body: body)
+    return buffer
+  }
+
+  // MARK: Adding and removing
+
+  /// Why a node is refused during its handshake; nil if it is not.
+  func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
+    if isCut(from: key) { return Refusal(.notReady, Self.cutReason) }
+    return twin(of: key, boot: boot).map {
+      Refusal(
+        .duplicate,
+        "another process with this node's key runs, connected from \($0.remoteAddress): stop one of the two, or give "
+          + "this one a key of its own")
+    }
+  }
+
+  /// A live link to another process with the same key. The link of a killed process is closed, and that of a lost host
+  /// is silent.
+  private func twin(of key: PublicKey, boot: UInt64) -> Connection? {
+    let now = NIODeadline.now()
+    return links.lazy.compactMap { $0 }.first { link in
+      link.established?.publicKey == key && link.tag != boot && link.isOpen
+        && now - link.lastRead < .milliseconds(Self.twinMilliseconds)
+    }
+  }
+
+  /// Makes an established connection a link. The caller closes the one that is refused or replaced.
+  func add(_ connection: Connection, to key: PublicKey, boot: UInt64, own: PublicKey) -> Admission {
+    if let twin = twin(of: key, boot: boot) {
+      return .refused(reason: "another process with the same key is connected from \(twin.remoteAddress)")
+    }
+    refusedSince = nil
+    let known = links.firstIndex { $0?.established?.publicKey == key }
+    if let known, let old = links[known] {
+      let isReplaced = LinkRules.replaces(
+        isDialledHere: connection.dialedAddress != nil, isLesser: own.nodeID < key.nodeID,
+        isSameProcess: old.tag == boot)
+      guard isReplaced else { return .refused(reason: "a second connection to the same member") }
+    }
+    let index = known ?? links.firstIndex { $0 == nil } ?? links.count
+    if index == links.count { links.append(nil) }
+    connection.tag = boot
+    return .added(PeerIndex(UInt32(index)), replacing: exchange(&links[index], with: connection))
+  }
+
+  func remove(_ peer: PeerIndex) { links[peer.int] = nil }
+
+  /// - Returns: the links, for the caller to close.
+  func removeAll() -> [Connection] { exchange(&links, with: []).compactMap(\.self) }
+
+  /// Records that a peer has refused this node for a lasting reason.
+  /// - Returns: whether the node has no link, and has been refused for too long.
+  func noteRefusal() -> Bool {
+    let now = NIODeadline.now()
+    let since = refusedSince ?? now
+    refusedSince = since
+    return links.allSatisfy { $0 == nil } && now - since >= .milliseconds(Self.refusedMillisecondsMax)
+  }
+
+  /// Aborts half-open links, which show by their silence.
+  func closeSilent(at now: NIODeadline) {
+    for case let link? in links {
+      // A link that is cut one way is still read, but its frames are discarded.
+      let heard = isCut(from: link.established?.publicKey) ? min(link.lastRead, cutSince) : link.lastRead
+      guard now - heard > .microseconds(Int64(LinkRules.silenceMicroseconds)) else { continue }
+      link.abort(reason: "nothing heard for \(LinkRules.silenceMicroseconds / 1_000) ms")
+    }
+  }
+
+  // MARK: Injected cuts
+
+  /// Replaces all cuts.
+  func cut(_ list: [CutLink]) {
+    cuts = Dictionary(list.map { ($0.node, $0.direction) }) { first, _ in first }
+    cutSince = .now()
+    for case let link? in links where link.established?.publicKey.flatMap({ cuts[$0.nodeID] }) == .both {
+      link.abort(reason: Self.cutReason)
+    }
+  }
+
+  func isCut(from key: PublicKey?) -> Bool {
+    guard !cuts.isEmpty, let key else { return false }
+    return cuts[key.nodeID] != nil
+  }
+
+  /// The names of the nodes that are cut off, in the order of the view.
+  func cutNames(in view: ViewValue) -> [String] {
+    var seen = Set<String>()
+    return view.origins.filter { cuts[$0.origin.node] != nil && seen.insert($0.name).inserted }.map(\.name)
+  }
+}

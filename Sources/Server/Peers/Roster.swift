@@ -1,0 +1,112 @@
+import EventLog
+import Membership
+import Primitives
+import Replica
+import RialtoClient
+
+/// The record that an origin's node has left for good. The view does not tell a leave from a crash.
+///
+/// It has the form of a key that nobody holds, and is stored and passed on in the list of expelled keys. So earlier
+/// versions carry it along. It bars nobody, because a node that joins again has a new origin.
+enum Departure {
+  private static let prefix = Array("rialto: this origin has left: ".utf8)
+
+  static func mark(of origin: OriginIndex) -> PublicKey? {
+    PublicKey(bytes: prefix + [UInt8(truncatingIfNeeded: origin.int >> 8), UInt8(truncatingIfNeeded: origin.int)])
+  }
+
+  static func isMark(_ key: PublicKey) -> Bool {
+    key.bytes.starts(with: prefix) && Int(key.bytes[prefix.count]) << 8 < ViewLimits.admissionsMax
+  }
+}
+
+/// Current, former and dropped members, as they follow from a view and the list of expelled keys.
+struct Roster {
+  typealias Node = (origin: OriginIndex, node: RegisteredOrigin)
+
+  let view: ViewValue
+  let expelled: [PublicKey]
+
+  /// The members of the view that are not expelled.
+  var members: [Node] {
+    view.members.compactMap { member in view.register[member.origin].map { (member.origin, $0) } }
+      .filter { !expelled.contains($0.1.publicKey) }
+  }
+
+  /// One for each key that may return, oldest first.
+  var formerMembers: [RegisteredOrigin] {
+    var seen = Set(members.map(\.node.publicKey) + expelled)
+    return view.origins.reversed().filter { seen.insert($0.publicKey).inserted }.reversed()
+  }
+
+  /// The last origin of each node that the view has dropped, and that has neither left nor been expelled; newest first.
+  ///
+  /// A node that has joined under the name of an earlier one replaces it.
+  var dropped: [Node] {
+    let gone = Set(expelled)
+    var (keys, names) = (Set<PublicKey>(), Set<String>())
+    return view.origins.enumerated().reversed().compactMap { index, node in
+      let origin = OriginIndex(UInt32(index))
+      let (isLast, isReplaced) = (keys.insert(node.publicKey).inserted, names.contains(node.name))
+      if node.origin.incarnation > 0 { names.insert(node.name) }
+      guard isLast, !isReplaced, !view.contains(origin), !gone.contains(node.publicKey),
+        Departure.mark(of: origin).map(gone.contains) == false
+      else { return nil }
+      return (origin, node)
+    }
+  }
+
+  /// The mark by which the node with this key records its own departure.
+  func departureMark(of key: PublicKey) -> PublicKey? {
+    view.origins.lastIndex { $0.publicKey == key }.flatMap { Departure.mark(of: OriginIndex(UInt32($0))) }
+  }
+
+  /// The marks that record the departure of a node that is down.
+  func departureMarks(named name: String) throws(RequestRefusal) -> [PublicKey] {
+    guard view.origins.contains(where: { $0.name == name }) else {
+      throw RequestRefusal(.notFound, "no member ever had that name: see `rialto status --cluster`")
+    }
+    let marks = dropped.filter { $0.node.name == name }.compactMap { Departure.mark(of: $0.origin) }
+    guard !marks.isEmpty || !view.members.contains(where: { view.origins[$0.origin.int].name == name }) else {
+      throw RequestRefusal(
+        .notReady,
+        "it is a member. If it runs, give its own address and no name. If it is down, a majority must run and drop it "
+          + "first")
+    }
+    return marks
+  }
+
+  /// The keys of all nodes that were ever admitted under a name, and of connected invitees with their tickets. A former
+  /// member may also be named by its id.
+  /// - Parameter links: the key and principal of each linked peer.
+  func keysToExpel(
+    named name: String, own: PublicKey, links: [(key: PublicKey?, principal: Principal?)]
+  ) throws(RequestRefusal) -> [PublicKey] {
+    var keys = (view.origins.filter { $0.name == name } + formerMembers.filter { $0.shortID == name }).map(\.publicKey)
+    for case .invitee(let node, let grant)? in links.map(\.principal) where grant.name == name {
+      keys += [node, grant.ticket]
+    }
+    guard !keys.isEmpty else {
+      throw RequestRefusal(
+        .notFound, "no member, former member or connected invitee has that name: see `rialto status --cluster`")
+    }
+    guard !keys.contains(own) else {
+      throw RequestRefusal(.malformed, "a node cannot expel itself: ask another one, or use `rialto leave`")
+    }
+    let linked = links.compactMap(\.key) + [own]
+    let remaining = members.count { !keys.contains($0.node.publicKey) && linked.contains($0.node.publicKey) }
+    guard remaining > view.members.count / 2 else {
+      throw RequestRefusal(
+        .notReady, "the other connected members would have no majority and would stop: add or start one first")
+    }
+    return keys
+  }
+}
+
+extension Replica {
+  var isOnlyMember: Bool { member != nil && status.members.count == 1 }
+}
+
+extension RegisteredOrigin {
+  var shortID: String { origin.node.hash.prefix(12) }
+}

@@ -1,0 +1,291 @@
+import EventLog
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+import Wire
+
+/// Answers queries at the level of finality that they ask for.
+extension NodeServer {
+  /// Answers at once, or when the awaited stamp is final.
+  func receive(_ query: ClientQuery, _ call: ClientCall) {
+    if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
+    if query.readsBook, !query.waits, health.isFetchingLog(replica) { return call.refuse(.fetchingLog) }
+    let read = WaitingReads.Read(call: call, query: query)
+    switch query.level {
+    case .atLeast(let stamp, let wait)? where replica.viewStamp < stamp:
+      if reads.wait(read, for: stamp, until: .now() + .milliseconds(Int64(wait))) { return }
+      call.refuse(.busy, "\(WaitingReads.waitingMax) reads are already waiting at this node; try another one")
+    case .final?, .atLeast?: answerFinal(read)
+    // The tentative entries of a read-only node may never have left it.
+    case .tentative?, nil: if phase.outage == nil { answer(query, call, isFinal: false) } else { answerFinal(read) }
+    }
+  }
+
+  /// Answers the reads whose stamp is final or whose time is up. Called at the end of every turn.
+  func serveReads() {
+    guard !reads.isEmpty else { return }
+    for read in reads.takeReached(replica.viewStamp) {
+      // The client has said how far the log must reach, and it does.
+      health.noteCaughtUp()
+      if read.call.isOpen { answerFinal(read) }
+    }
+    let now = NIODeadline.now()
+    for (read, stamp) in reads.takeLate(now) {
+      read.call.refuse(
+        .timedOut,
+        "stamp \(stamp) is not final here yet, only \(replica.viewStamp) is; "
+          + "retry, and check with `rialto status` that a majority of the members is connected")
+    }
+    reads.serveBook(at: now) { answer($0.query, $0.call, isFinal: true) }
+  }
+
+  /// - Precondition: the stamp that the read asks for, if any, has been reached.
+  private func answerFinal(_ read: WaitingReads.Read) {
+    // A read of the final book must roll back the tentative tail and apply it again, so such reads share one look.
+    guard case .book = read.query, replica.hasTentative else { return answer(read.query, read.call, isFinal: true) }
+    if reads.add(ofBook: read) { return }
+    read.call.refuse(.busy, "\(WaitingReads.waitingMax) reads of the final book are already waiting")
+  }
+
+  private func answer(_ query: ClientQuery, _ call: ClientCall, isFinal: Bool) {
+    if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
+    let (lookup, level) = (lookup(for: call.session.account), isFinal ? ReadLevel.final : .tentative)
+    do {
+      switch query {
+      case .book(let symbol, let depth, _):
+        call.answer(.book(try replica.book(symbol, depth: depth, isFinal: isFinal)))
+      case .order(let reference, _):
+        let read = HistoryRead(call: call, missing: lookup.missingText(isFinal: isFinal)) {
+          .order(try await $0.order(reference, level: level))
+        }
+        serve(read) { try lookup.order(reference, isFinal: isFinal, replica) }
+      case .openOrders(let after, _):
+        collectFinal()
+        call.answer(lookup.openOrders(after: after, isFinal: isFinal, &replica))
+      case .trades(let symbol, let count, _):
+        let read = HistoryRead(call: call) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
+        serve(read) { try lookup.newestTrades(symbol, count, isFinal: isFinal, replica) }
+      case .status:
+        call.answerIfFits(ClientAnswer.status(try status(isOnSameHost: call.session.connection.isOnSameHost)))
+      case .peers: call.answerIfFits(ClientAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
+      case .instruments:
+        call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
+      case .finality: call.answer(.finality(replica.viewStamp))
+      case .findings:
+        call.answerIfFits(ClientAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
+      case .log(let origin, let from, let through):
+        call.answer(try disk.logAnswer(origin, from: from, through: through))
+      case .fault(let fault): call.answer(try inject(fault))
+      case .inspect(let bytes): try dispatch(bytes, call)
+      }
+    } catch {
+      call.refuse(RequestRefusal(reading: error))
+    }
+  }
+
+  func lookup(for account: AccountID) -> OrderLookup {
+    OrderLookup(account: account, present: present, tables: tableReader)
+  }
+
+  /// Why the node cannot answer from its present now; nil if it can.
+  private var presentRefusal: RequestRefusal? {
+    replica.healthState.serves ? health.isFetchingLog(replica) ? .fetchingLog : nil : .rebuilding
+  }
+
+  func answer(_ question: PresentQuestion, _ call: ClientCall) {
+    if let presentRefusal { return call.refuse(presentRefusal) }
+    collectFinal()
+    switch question {
+    case .candles(let instrument, let length, let period):
+      call.answer(.inspection(present.state.candlePage(of: instrument, length, before: period).bytes))
+    case .piece(offset: 0):
+      guard present.state.beginning == nil else { return call.refuse(.notFound, "this node's present is incomplete") }
+      readInBackground(call, { [state = present.state] _ in state.bytes }) { bytes in
+        call.session.hold(present: bytes)
+        call.answer(.inspection(call.session.presentPiece(at: 0)))
+      }
+    case .piece(let offset): call.answer(.inspection(call.session.presentPiece(at: offset)))
+    }
+  }
+
+  func answer(_ question: HistoryQuestion, _ call: ClientCall, mayWait: Bool = true) {
+    if let presentRefusal { return call.refuse(presentRefusal) }
+    let read = HistoryRead(call: call) { try await question.forward(to: $0) }
+    serve(read, retry: mayWait ? { [self] in answer(question, call, mayWait: false) } : nil) {
+      try lookup(for: call.session.account).answer(question, replica)
+    }
+  }
+
+  /// Reads this node's file on another thread, and refuses the call if that fails.
+  /// - Parameter then: called on the loop, unless the client has gone.
+  func readInBackground<Value: Sendable>(
+    _ call: ClientCall, _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
+  ) {
+    guard backgroundReader.waiting < BackgroundReader.queueMax else {
+      return call.refuse(.busy, "\(BackgroundReader.queueMax) reads of the file are already waiting")
+    }
+    backgroundReader.read(on: loop, body) { [weak self] result in
+      guard let self else { return }
+      if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
+      guard call.isOpen else { return }
+      switch result {
+      case .success(let value): then(value)
+      case .failure(let error): call.refuse(.storage, "cannot read the file: \(error)")
+      }
+      scheduleTurn()
+    }
+  }
+}
+
+// MARK: - History
+
+/// A read of orders or trades, which may need the tables or another member.
+private struct HistoryRead {
+  let call: ClientCall
+  /// Begins the refusal if no member knows better.
+  var missing: String?
+  /// Asks another member the same.
+  let forward: @Sendable (RialtoClient) async throws -> ClientAnswer
+}
+
+/// A read that memory and tables cannot answer completely waits for the tables, goes to another member, or is refused.
+/// It never gets a partial answer.
+extension NodeServer {
+  /// A read does not wait for tables that lack more entries: they would not catch up in time.
+  private static let awaitedEntriesMax: UInt64 = 1_000_000
+
+  /// - Parameter retry: reads again once the tables have caught up; nil if the read may not wait.
+  private func serve(_ read: HistoryRead, retry: (() -> Void)? = nil, _ plan: () throws -> ReadPlan) {
+    collectFinal()
+    do {
+      switch try plan() {
+      case .answer(let answer): read.call.answer(answer)
+      case .readTables(let beginning, let body): readTables(read, beginning, mayWait: true, body)
+      case .askPeers(let fallback):
+        forward(read) { _ in
+          guard read.call.session.name == PeerQueries.clientName else { return read.call.answer(fallback) }
+          read.call.refuse(.notFound, "this node joined from a snapshot, too")
+        }
+      }
+    } catch let gap as HistoryGap {
+      bridge(gap, read, retry: retry)
+    } catch {
+      read.call.refuse(RequestRefusal(reading: error))
+    }
+  }
+
+  private func readTables(
+    _ read: HistoryRead, _ beginning: HistoryBeginning?, mayWait: Bool,
+    _ body: @escaping @Sendable (HistoryReader) throws -> ClientAnswer
+  ) {
+    tableReader.restoreChangedRows()
+    readInBackground(read.call) { store -> Result<ClientAnswer, HistoryGap> in
+      do {
+        return .success(try store.withTables { try body(HistoryReader(store: store, beginning: beginning)) })
+      } catch let gap as HistoryGap {
+        return .failure(gap)
+      }
+    } then: { [self] result in
+      switch result {
+      case .success(let answer): read.call.answer(answer)
+      case .failure(let gap):
+        bridge(gap, read, retry: mayWait ? { [self] in readTables(read, beginning, mayWait: false, body) } : nil)
+      }
+    }
+  }
+
+  private func bridge(_ gap: HistoryGap, _ read: HistoryRead, retry: (() -> Void)?) {
+    switch gap {
+    case .behind(let entries, let fills):
+      tables.prioritize()
+      let refuse = { [self] in
+        let lag = max(tables.lag(replica), 1).counted("entry")
+        read.call.refuse(.busy, "order history is \(lag) behind here; retry in a few seconds, or ask another node")
+      }
+      // The tables of a read-only node do not advance.
+      guard let retry, phase.outage == nil, tables.lag(replica) <= Self.awaitedEntriesMax else { return refuse() }
+      waitForTables(read.call) { [cut = disk.journal.lastCut] in
+        $0.counts.entries >= entries && $0.counts.fills >= fills && $0.filed >= cut
+      } then: { isReached in
+        if isReached { retry() } else { refuse() }
+      }
+    case .beforeSnapshot:
+      let since = ((try? tableReader.beginning())?.stamp ?? .zero).utcText
+      forward(read) { outcome in
+        let (unaware, unreachable) = (outcome.unaware, outcome.unreachable)
+        var text = read.missing.map { "\($0). This" } ?? "this"
+        text += " node joined from a snapshot, and its history begins at \(since)"
+        if !unaware.isEmpty { text += "; \(unaware.joined(separator: ", ")) cannot tell either" }
+        if !unreachable.isEmpty { text += "; \(unreachable.joined(separator: ", ")) did not answer: ask there" }
+        if read.missing == nil { text += ". Ask for later times, or at a node whose history begins earlier" }
+        read.call.refuse(.notFound, text)
+      }
+    }
+  }
+
+  /// Sends the answer of the first member that knows it, or else calls `otherwise`.
+  private func forward(_ read: HistoryRead, otherwise: @escaping (PeerQueries.Outcome<ClientAnswer>) -> Void) {
+    let call = read.call
+    guard call.session.name != PeerQueries.clientName else { return otherwise(PeerQueries.Outcome()) }
+    guard peerQueries.underWay < PeerQueries.queriesMax else {
+      return call.refuse(.busy, "\(PeerQueries.queriesMax) reads of older history are already waiting for peers")
+    }
+    peerQueries.ask(reachablePeers, as: call.session.account, read.forward) { [self] outcome in
+      if let answer = outcome.value { call.answer(answer) } else { otherwise(outcome) }
+      scheduleTurn()
+    }
+  }
+
+  var reachablePeers: [PeerQueries.Peer] {
+    replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
+      guard let node = replica.registered(origin), !links.isCut(from: node.publicKey),
+        let address = replica.address(of: origin).flatMap({ Address($0) })
+      else { return nil }
+      return (node.name, address, node.publicKey)
+    }
+  }
+}
+
+extension NodeDisk {
+  /// Batches as they are on disk, as many as fit into a frame.
+  fileprivate func logAnswer(_ origin: OriginIndex, from: UInt64, through: UInt64) throws -> ClientAnswer {
+    if let base = store.base(of: origin)?.head.sequence, from <= base {
+      throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
+    }
+    let stored = try log.soundBatches(of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
+    var batches: [LoggedBatch] = []
+    var bytes = 0
+    for sealed in stored.prefix(ClientLimits.batchesMax) {
+      let batch = LoggedBatch(view: sealed.view, signature: sealed.signature, bytes: sealed.bytes)
+      bytes += batch.byteCountMax
+      guard bytes <= ClientLimits.batchBytesTarget else { break }
+      batches.append(batch)
+    }
+    if batches.isEmpty, !stored.isEmpty {
+      throw RequestRefusal(.tooMany, "the batch with entry \(origin)-\(from) is too long for a frame")
+    }
+    return .log(batches, held: end(of: origin))
+  }
+}
+
+extension RequestRefusal {
+  fileprivate init(reading error: any Error) {
+    self = error as? RequestRefusal ?? RequestRefusal(.storage, "cannot read the store: \(error)")
+  }
+}
+
+extension ClientQuery {
+  /// Whether it waits for a stamp to become final.
+  fileprivate var waits: Bool { if case .atLeast? = level { true } else { false } }
+
+  /// Whether the answer depends on the book. Other queries are answered even while the book is wrong.
+  fileprivate var readsBook: Bool {
+    switch self {
+    case .status, .peers, .fault, .findings, .inspect, .log: false
+    case .book, .order, .openOrders, .trades, .instruments, .finality: true
+    }
+  }
+}

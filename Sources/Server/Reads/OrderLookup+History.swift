@@ -1,0 +1,167 @@
+import EventLog
+import Foundation
+import OrderBook
+import Present
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+
+/// Questions about final orders and trades.
+extension OrderLookup {
+  func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
+    switch question {
+    case .checkpoints(let last): return .answer(checkpoints(through: last, replica).answer)
+    case .holdings: return .answer(try holdings().answer)
+    case .order(let reference): return try finalOrder(reference, replica)
+    case .accountTrades(let instrument, let order, let window) where !order.isNone:
+      return .answer(HistoryAnswer.accountTrades(try trades(of: order, in: instrument, window, replica)).answer)
+    case .accountTrades(let instrument, _, let window): return try accountTrades(in: instrument, window)
+    case .trades(let instrument, let window):
+      return try trades(of: instrument, window) { HistoryAnswer.trades($0).answer }
+    case .orders(let instrument, let window): return try orders(in: instrument, window, replica)
+    }
+  }
+
+  private func checkpoints(through last: UInt64, _ replica: borrowing Replica) -> HistoryAnswer {
+    let newest = replica.checkpoints.kept.reversed().drop { $0.number > last }.prefix(CheckpointHashes.countMax)
+    return .checkpoints(
+      newest.reversed().map {
+        CheckpointHashes(
+          number: $0.number, fills: $0.fills, hash: $0.hash, bookHash: $0.bookHash, logHash: $0.logHash,
+          fillsHash: $0.fillsHash)
+      })
+  }
+
+  private func holdings() throws -> HistoryAnswer {
+    if let beginning = present.state.beginning, beginning.number > 0 {
+      throw RequestRefusal(
+        .notFound,
+        "balances are unknown at this node: it lacks the trades before \(beginning.stamp.utcText), and no member has "
+          + "sent their sums. This takes seconds after a join, and is permanent if no member has them")
+    }
+    let holdings = present.state.holdings(of: account).map {
+      AccountHolding(
+        instrument: $0.instrument, boughtLots: $0.boughtLots, boughtValue: $0.boughtValue, soldLots: $0.soldLots,
+        soldValue: $0.soldValue)
+    }
+    return .holdings(holdings, through: present.state.fills)
+  }
+
+  // MARK: Orders
+
+  /// An order of the account by any of its names, with the trades that it made on arrival.
+  private func finalOrder(_ reference: OrderReference, _ replica: borrowing Replica) throws -> ReadPlan {
+    guard let found = try find(reference, isFinal: true, replica), found.isFinal else {
+      return .answer(HistoryAnswer.order(nil, []).answer)
+    }
+    let state = found.order.state
+    let (fills, gap) = try fills(of: found.order)
+    var taken = fills.filter { $0.fill.taker == state.dot && $0.fill.stamp == state.stamp }
+    if let gap, gap != .beforeSnapshot {
+      // Its first fills are the ones that count here, and tables that lack later ones may have them.
+      let held = disk.store.auditPosition.stamp
+      guard held > state.stamp else { throw gap }
+      taken = try disk.store.ownedFills(of: state.dot).filter {
+        $0.fill.taker == state.dot && $0.fill.stamp == state.stamp
+      }
+    }
+    let here = HistoryAnswer.order(
+      AccountOrder(found.order, symbol(of: state.order.instrument, replica)),
+      taken.prefix(HistoryWindow.countMax).map { AccountTrade($0, isMaker: false) })
+    return state.stamp == .zero || gap == .beforeSnapshot ? .askPeers(fallback: here.answer) : .answer(here.answer)
+  }
+
+  private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
+    let (account, symbol, stamp) = (account, symbol(of: instrument, replica), replica.viewStamp)
+    let recent = RecentOrders(
+      orders: present.state.orders(of: account, changedAfter: tables.store.counts().entries) { _ in true },
+      entriesForgotten: present.state.entriesForgotten(of: account))
+    return .readTables(try beginning()) { reader in
+      let orders = try reader.orders(of: account, in: instrument, window, recent).map { order in
+        var order = order
+        order.state.expire(asOf: stamp)
+        return AccountOrder(order, symbol)
+      }
+      return HistoryAnswer.orders(orders).answer
+    }
+  }
+
+  // MARK: Trades
+
+  private func accountTrades(in instrument: Dot, _ window: HistoryWindow) throws -> ReadPlan {
+    let account = account
+    let recent = RecentPart(present.state.recentFills(of: instrument, for: account), window) {
+      $0.fill.instrument == instrument && ($0.maker.account == account || $0.taker.account == account) ? $0 : nil
+    }
+    @Sendable func answer(_ trades: [OwnedFill]) -> ClientAnswer {
+      HistoryAnswer.accountTrades([AccountTrade](trades, of: account, window)).answer
+    }
+    if recent.isWhole { return .answer(answer(recent.rows)) }
+    return .readTables(try beginning()) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
+  }
+
+  private func trades(
+    of order: Dot, in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica
+  ) throws -> [AccountTrade] {
+    guard let found = try find(.dot(order), isFinal: true, replica)?.order,
+      found.state.order.instrument == instrument
+    else { return [] }
+    let (fills, gap) = try fills(of: found)
+    if let gap { throw gap }
+    guard found.state.stamp != .zero || found.state.filledLots == 0 else { throw HistoryGap.beforeSnapshot }
+    let meant = fills.filter { window.holds($0.fill) }
+    return (window.isFromEnd ? meant.suffix(window.count) : meant.prefix(window.count)).map {
+      AccountTrade($0, isMaker: $0.fill.maker == found.state.dot)
+    }
+  }
+
+  /// The newest trades, newest first. Those of the tentative tail come before the final ones, unless `isFinal`.
+  func newestTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
+    let dot = symbol.flatMap { replica.instrument($0) }
+    if let symbol, dot == nil { throw RequestRefusal(.unknownSymbol, "no instrument \(symbol)") }
+    let tentative = (isFinal ? [] : replica.tentativeTrades(of: dot, newest: count)).map { fill, stamp in
+      MarketTrade(StoredFill(fill, number: 0, stamp: stamp), self.symbol(of: fill.instrument, replica), isFinal: false)
+    }
+    guard tentative.count < count else { return .answer(.trades(tentative)) }
+    var window = HistoryWindow()
+    window.count = count - tentative.count
+    let symbols = Dictionary(uniqueKeysWithValues: replica.instruments.map { ($0.dot, $0.instrument.symbol) })
+    return try trades(of: dot ?? .none, window) { fills in
+      .trades(tentative + fills.reversed().map { MarketTrade($0, symbols[$0.instrument], isFinal: true) })
+    }
+  }
+
+  /// - Parameter instrument: none for all; then the window must be the newest trades.
+  private func trades(
+    of instrument: Dot, _ window: HistoryWindow, as answer: @escaping @Sendable ([StoredFill]) -> ClientAnswer
+  ) throws -> ReadPlan {
+    let recent = RecentPart(
+      instrument.isNone ? present.state.recentFills(count: window.count) : present.state.recentFills(of: instrument),
+      window, row: \.fill)
+    if recent.isWhole { return .answer(answer(recent.rows)) }
+    let beginning = try tables.beginning().flatMap {
+      !instrument.isNone && present.state.isNew(instrument: instrument, after: $0.stamp) ? nil : $0
+    }
+    return .readTables(beginning) { answer(try $0.trades(of: instrument, window, recent)) }
+  }
+}
+
+extension MarketTrade {
+  fileprivate init(_ fill: StoredFill, _ symbol: Symbol?, isFinal: Bool) {
+    self.init(
+      symbol: symbol ?? .unknown, maker: fill.maker, taker: fill.taker, takerSide: fill.takerSide,
+      priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, stamp: fill.stamp, isFinal: isFinal)
+  }
+}
+
+extension HistoryAnswer {
+  fileprivate var answer: ClientAnswer { .inspection(bytes) }
+}
+
+extension Stamp {
+  /// `2026-11-21T22:19:07Z`, rounded up.
+  var utcText: String {
+    Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double((milliseconds + 1_000) / 1_000)))
+  }
+}

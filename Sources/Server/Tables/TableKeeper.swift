@@ -1,0 +1,226 @@
+import EventLog
+import Logging
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+
+/// The node's side of its tables: keeps their backlog, wakes their thread, and lets reads wait for them.
+final class TableKeeper {
+  /// How long a client waits for the tables.
+  static let waitMilliseconds: Int64 = 5_000
+  private static let waitersMax = 10_000
+  /// Writes wait this long for more: a few long transactions write fewer pages than many short ones.
+  private static let lingerMilliseconds: Int64 = 250
+  /// The interval of checks for changes by other programs.
+  private static let checkMilliseconds: Int64 = 1_000
+  /// The pause after a replay of the log has failed.
+  private static let retryMilliseconds: Int64 = 10_000
+
+  private struct Waiter {
+    let isReached: (StoreProgress) -> Bool
+    let deadline: NIODeadline
+    let then: (_ isReached: Bool) -> Void
+  }
+
+  fileprivate let disk: NodeDisk
+  fileprivate let logger: Logger
+  private let backlogMax: Int
+  private(set) var others: OtherPrograms
+  private(set) var backlog = AuditBacklog()
+  private var pace = TablePace()
+  private var waiters: [Waiter] = []
+  private var lastAccepted: UInt64 = 0
+  /// Whether a reader wants the tables written now.
+  private var isUrgent = false
+  private var lastWaking = NIODeadline.now()
+  private var nextReplay = NIODeadline.now()
+  private var nextCheck = NIODeadline.now()
+  /// The outer optional is nil until the first read.
+  fileprivate var beginning: HistoryBeginning??
+
+  init(_ disk: NodeDisk, _ configuration: NodeConfiguration) {
+    (self.disk, logger, backlogMax) = (disk, configuration.logger, configuration.auditBacklogMax)
+    others = OtherPrograms(disk, configuration)
+  }
+
+  var isNodeIdle: Bool { pace.isIdle(at: .now()) }
+
+  // MARK: The backlog
+
+  /// Final entries that are not in the audit tables yet.
+  func lag(_ replica: borrowing Replica) -> UInt64 {
+    let position = disk.tables.auditPosition
+    guard backlog.isBehind(position) else { return UInt64(backlog.count(after: position)) }
+    return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
+  }
+
+  /// - Returns: whether the run is kept in memory.
+  func append(_ run: AppliedRun) -> Bool {
+    backlog.append(run)
+    defer { fallBehind(ifOver: 2 * backlogMax) }
+    return backlog.isKeeping
+  }
+
+  /// Stops keeping entries early if so many are about to become final that the tables fall behind anyway. The limit is
+  /// lower for a joining node, which fetches history in pieces.
+  func anticipate(_ replica: borrowing Replica) {
+    guard replica.isBusy else { return }
+    let limit = replica.member == nil ? backlogMax / 5 : 2 * backlogMax
+    fallBehind(ifOver: limit, expecting: Int(clamping: replica.unappliedEntries))
+  }
+
+  private func fallBehind(ifOver limit: Int, expecting more: Int = 0) {
+    guard backlog.isKeeping else { return }
+    let count = backlog.count(after: disk.tables.auditPosition) + more
+    if count > limit { fallBehind(by: count) }
+  }
+
+  /// Drops the backlog. The missing rows are derived from the log instead.
+  func fallBehind(by count: Int) {
+    if backlog.gap == nil { logger.info("audit tables fall behind", metadata: ["entries": "\(count)"]) }
+    backlog.fallBehind()
+  }
+
+  /// Prepares for a new replica, whose final entries continue where the tables end.
+  func reset() {
+    (backlog, beginning) = (AuditBacklog(), nil)
+    disk.forgetAudit()
+  }
+
+  // MARK: The thread
+
+  /// - Parameter accepted: the total of accepted commands.
+  func noteLoad(accepted: UInt64, isBusy: Bool, at now: NIODeadline) {
+    if exchange(&lastAccepted, with: accepted) != accepted || isBusy { pace.noteWork(at: now) }
+  }
+
+  /// Acts on the thread's latest report.
+  func noteProgress(at now: NIODeadline) {
+    if let failure = disk.takeReplayFailure() {
+      logger.error("cannot rebuild the audit tables from the log yet: \(failure)")
+      nextReplay = now + .milliseconds(Self.retryMilliseconds)
+    }
+    if backlog.forget(through: disk.tables.auditPosition) { logger.info("audit tables have caught up") }
+    others.watch(at: now)
+  }
+
+  /// Whether it is time to check for rows that other programs have changed.
+  func takeCheck(at now: NIODeadline) -> Bool {
+    guard now >= nextCheck else { return false }
+    nextCheck = now + .milliseconds(Self.checkMilliseconds)
+    return true
+  }
+
+  /// - Parameter onProgress: called on the thread after each step, if reads are waiting.
+  func wakeIfDue(
+    _ replica: borrowing Replica, isReadOnly: Bool, at now: NIODeadline, onProgress: @escaping @Sendable () -> Void
+  ) {
+    fallBehind(ifOver: backlogMax)
+    let report = disk.report
+    let isBehind = backlog.isBehind(report.tables.auditPosition)
+    var time = pace.allowance(at: now, spent: report.auditTime)
+    if !isBehind, !waiters.isEmpty { time = max(time, .nanoseconds(1)) }
+    // A read-only node's log may lack its latest final entries.
+    if isReadOnly || isBehind && now < nextReplay { time = .zero }
+    let lacking = isBehind ? AuditWriter.runItems : backlog.count(after: report.tables.auditPosition)
+    guard lacking > 0 || !disk.isFiled || report.hasChore || report.lock != nil else {
+      lastWaking = now
+      return
+    }
+    let isPressing =
+      report.hasChore || isUrgent && !disk.isFiled
+      || time > .zero && lacking >= (isUrgent ? 1 : AuditWriter.runItems)
+    guard
+      now - lastWaking >= .milliseconds(Self.lingerMilliseconds)
+        || isPressing && !report.isAwake && report.lock == nil
+    else { return }
+    lastWaking = now
+    isUrgent = false
+    if !backlog.isKeeping {
+      let keeps = lag(replica) <= backlogMax / 2
+      backlog.skip(through: replica.finalKey, keeps: keeps)
+    }
+    let starts = isBehind ? (0..<replica.originCount).map { replica.chainStart(of: OriginIndex(UInt32($0))) } : []
+    let audit = TableThread.Audit(backlog: backlog, chainStarts: starts, time: time)
+    disk.wake(audit, onProgress: waiters.isEmpty ? nil : onProgress)
+  }
+
+  /// Has the tables written at the next chance.
+  func hurry() { isUrgent = true }
+
+  /// Gives the tables more time for a while, because a client has asked for rows that they lack.
+  func prioritize() {
+    isUrgent = true
+    pace.want(at: .now())
+  }
+
+  // MARK: Waiting
+
+  /// Calls `then` when the tables have come far enough, perhaps at once, or when the time is up.
+  /// - Returns: whether this is the only waiter. The caller then tends the tables soon.
+  func wait(
+    milliseconds: Int64, until isReached: @escaping (StoreProgress) -> Bool, then: @escaping (Bool) -> Void
+  ) -> Bool {
+    disk.poll()
+    let isDone = isReached(disk.tables)
+    // A lock that has already lasted will not be released in a moment.
+    guard !isDone, waiters.count < Self.waitersMax, !others.holdsLock else {
+      then(isDone)
+      return false
+    }
+    waiters.append(Waiter(isReached: isReached, deadline: .now() + .milliseconds(milliseconds), then: then))
+    pace.want(at: .now())
+    return waiters.count == 1
+  }
+
+  /// - Returns: whether any waiter was served.
+  func serveWaiters(at now: NIODeadline) -> Bool {
+    let progress = disk.tables
+    var hasServed = false
+    for waiter in exchange(&waiters, with: []) {
+      let isReached = waiter.isReached(progress)
+      if isReached || now >= waiter.deadline {
+        waiter.then(isReached)
+        hasServed = true
+      } else {
+        waiters.append(waiter)
+        isUrgent = true
+      }
+    }
+    return hasServed
+  }
+}
+
+/// Reads the tables on the loop, after undoing any changes by other programs.
+struct TableReader {
+  let keeper: TableKeeper
+  /// A read-only node cannot undo them.
+  let isReadOnly: Bool
+
+  var disk: NodeDisk { keeper.disk }
+
+  var store: Store {
+    restoreChangedRows()
+    return disk.store
+  }
+
+  /// Nil if the tables have the whole history.
+  func beginning() throws -> HistoryBeginning? {
+    if let known = keeper.beginning { return known }
+    let beginning = try store.historyBeginning()
+    keeper.beginning = .some(beginning)
+    return beginning
+  }
+
+  /// Other programs may have changed rows, also while this node was stopped.
+  func restoreChangedRows() {
+    guard !isReadOnly, (try? disk.store.hasChangedRows()) == true else { return }
+    let rows = disk.ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in
+      try store.restoreChangedRows()
+    }
+    guard let rows, rows > 0 else { return }
+    keeper.logger.warning("another program had changed \(rows.counted("row")) of the audit tables; all are restored")
+  }
+}

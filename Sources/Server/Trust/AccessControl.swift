@@ -1,0 +1,165 @@
+import EventLog
+import Logging
+import Membership
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Transport
+import Wire
+
+/// Enforces the `AccessPolicy` and the limits of accounts, and counts refusals.
+final class AccessControl {
+  /// From member to member: `count · public key…` of all nodes that the sender knows to be expelled, and the marks of
+  /// `Departure`. Without TLS only the marks count.
+  static let expelledFrameType: UInt8 = 0x3f
+
+  private let sessions: ClientSessions
+  private let logger: Logger
+  private let secureFile: SecureFile
+  private(set) var policy: AccessPolicy
+  /// For accounts that have limits. Looked up only.
+  private var allowances: [AccountID: AccountAllowance]
+  /// How many departures were sent to each peer without TLS, by its boot number. Looked up only.
+  private var departuresSent: [UInt64: Int] = [:]
+  private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
+
+  init(_ configuration: NodeConfiguration, expelled: [PublicKey], sessions: ClientSessions) {
+    (self.sessions, logger, secureFile) = (sessions, configuration.logger, SecureFile(in: configuration.dataDirectory))
+    let isInTransition = configuration.isSecure && secureFile.isInTransition
+    policy = AccessPolicy(configuration, expelled: expelled, isInTransition: isInTransition)
+    allowances = AccountLimits.of(configuration.keys ?? []).mapValues(AccountAllowance.init)
+  }
+
+  /// Replaces the keys of accounts. An account whose limits are unchanged keeps its counts.
+  func setKeys(_ keys: [AccountKey]) {
+    policy.setKeys(keys)
+    let before = exchange(&allowances, with: AccountLimits.of(keys).mapValues(AccountAllowance.init))
+    for account in Set(keys.map(\.account)) {
+      guard let old = before[account] else { continue }
+      let limits = allowances[account]?.limits ?? AccountLimits()
+      if allowances[account]?.limits == old.limits { allowances[account] = old }
+      guard limits.completed(by: old.limits) != limits else { continue }
+      logger.warning("account \(account) has lost a limit: none of its keys names it any more")
+    }
+  }
+
+  func endTransition() {
+    policy.endTransition()
+    logger.notice("all members are secure; nodes without --secure are refused from now on")
+    do { try secureFile.endTransition() } catch { logger.error("\(error)") }
+  }
+
+  // MARK: Connections
+
+  func count(_ reason: Denial.Reason, from connection: Connection) {
+    refusals.count(reason.rawValue, times: 1, from: connection.remote?.host ?? "an unknown address")
+  }
+
+  /// Counts a handshake that failed before the policy was consulted.
+  func countFailure(of connection: Connection) {
+    if let error = connection.tlsError, error != .notSpoken { count(.tls, from: connection) }
+    if connection.ownRefusal?.code == .badProof, connection.authenticator?.isDenied == false {
+      count(.proof, from: connection)
+    }
+  }
+
+  func checkSockets(of account: AccountID) throws(Denial) {
+    guard let limit = allowances[account]?.limits.sockets,
+      sessions.all.count(where: { $0.key?.account == account && !$0.isDropped }) >= limit
+    else { return }
+    let text = "\(limit.counted("socket")); come again when one is closed"
+    throw Denial(.sockets, .busy, RequestRefusal(.busy, limitOf: account, text).text)
+  }
+
+  /// Closes the connections that have lost their right, and logs recent refusals.
+  func review(_ connections: some Collection<Connection>, _ view: ViewValue, now: UInt64) {
+    for connection in connections where connection.isOpen && connection.established != nil {
+      do { try connection.authenticator?.review(view, now: now) } catch { deny(connection, error) }
+    }
+    if let line = refusals.takeLine() { logger.warning("\(line)") }
+  }
+
+  func deny(_ connection: Connection, _ denial: Denial) {
+    count(denial.reason, from: connection)
+    guard connection.established?.role == .client else { return connection.abort(reason: denial.refusal.text) }
+    sessions[connection]?.drop(denial.refusal.text)
+  }
+
+  // MARK: Requests
+
+  /// Refuses a request that the client's key does not allow.
+  func permits(_ request: ClientRequest, _ session: ClientSession) -> Bool {
+    guard let key = session.key else { return true }
+    var needed = request.scopes
+    // A cancel or an amend begins with a look at its order.
+    if case .query(_, .order) = request, key.scopes == .trade { needed = .trade }
+    guard let lack = key.lack(of: needed, for: session.account) else { return true }
+    count(.scope, from: session.connection)
+    session.refuse(request.numbers.first, count: request.numbers.count, RequestRefusal(.wrongAccount, lack))
+    return false
+  }
+
+  /// Refuses the new orders that go beyond their account's limits. A cancel always gets through.
+  /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
+  /// - Returns: the indices of the other commands, in runs.
+  func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>] {
+    guard var allowance = allowances[session.account] else { return [submit.commands.indices] }
+    defer { allowances[session.account] = allowance }
+    let (account, now) = (session.account, NIODeadline.now())
+    var (runs, taken): ([Range<Int>], Int) = ([], 0)
+    for (index, command) in submit.commands.enumerated() {
+      if case .order = command {
+        let excess = allowance.takeOrder(of: account, now: now) { openOrders() + taken }
+        if let excess {
+          count(excess.reason, from: session.connection)
+          session.refuse(submit.firstRequest + UInt64(index), excess.refusal)
+          continue
+        }
+        taken += 1
+      } else {
+        allowance.noteCancel()
+      }
+      let first = runs.last?.upperBound == index ? runs.removeLast().lowerBound : index
+      runs.append(first..<index + 1)
+    }
+    return runs
+  }
+
+  // MARK: Expelled nodes
+
+  /// - Returns: whether any key is new.
+  func expel(_ keys: [PublicKey]) -> Bool {
+    guard policy.expel(keys) else { return false }
+    logger.notice("a node has left or is expelled", metadata: ["in_all": "\(policy.expelled.count)"])
+    return true
+  }
+
+  /// Also called for every new link, so that a member that was down learns the list.
+  func sendExpelled(over link: Connection) {
+    let keys = policy.expelled.filter { link.isSecure || Departure.isMark($0) }
+    guard !keys.isEmpty else { return }
+    if !link.isSecure {
+      // A node from before TLS ends the link at this frame. So each process is told once, not on every link.
+      if departuresSent.count >= Limits.peerAddressesMax { departuresSent = [:] }
+      guard departuresSent.updateValue(keys.count, forKey: link.tag) != keys.count else { return }
+    }
+    var writer = ByteWriter()
+    writer.writeList(keys) { $0.write($1.bytes) }
+    link.write(ByteBuffer(bytes: [UInt8].frame(type: Self.expelledFrameType, body: writer.bytes)))
+    link.flush()
+  }
+
+  /// The keys of a peer's list that this node accepts from that peer.
+  func credibleKeys(in frame: Frame, from link: Connection, _ view: ViewValue) throws(CodecError) -> [PublicKey] {
+    let nodes = try [UInt8](frame.body.readableBytesView).decode { (reader) throws(CodecError) in
+      try reader.readList("expelled nodes", max: Limits.originsMax) { (reader) throws(CodecError) in
+        try reader.readPublicKey()
+      }
+    }
+    let isKnown = link.established?.publicKey.map { policy.knows($0, view) } ?? false
+    // A joiner may not know the sender yet. Marks bar nobody, and without `--secure` anybody could join and send them.
+    return nodes.filter { link.isSecure && isKnown || !policy.isSecure && Departure.isMark($0) }
+  }
+}

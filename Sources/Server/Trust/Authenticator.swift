@@ -1,0 +1,54 @@
+import Membership
+import Primitives
+import Transport
+import Wire
+
+/// Authenticates one connection during its handshake, and remembers its principal.
+final class Authenticator: HandshakeGate, @unchecked Sendable {
+  private unowned let connection: Connection
+  private unowned let access: AccessControl
+  private let cluster: () -> (view: ViewValue, now: UInt64)
+  private(set) var principal = Principal.anonymous
+  private(set) var isDenied = false
+
+  /// - Parameter cluster: the current view, and the cluster's time in milliseconds since 1970.
+  init(_ connection: Connection, _ access: AccessControl, cluster: @escaping () -> (view: ViewValue, now: UInt64)) {
+    (self.connection, self.access, self.cluster) = (connection, access, cluster)
+  }
+
+  func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
+    peer.sender.role == .member ? access.policy.evidence : []
+  }
+
+  func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
+    let (policy, (view, now)) = (access.policy, cluster())
+    var reply: [UInt8] = []
+    do throws(Denial) {
+      switch peer.sender {
+      case .member(let key, _, _):
+        principal = try policy.admit(node: key, evidence, overTLS: binding != nil, view, now: now)
+      case .client:
+        (principal, reply) = try policy.admit(
+          client: evidence, binding: binding, isOnSameHost: connection.isOnSameHost, view)
+        if case .account(let key) = principal { try access.checkSockets(of: key.account) }
+      }
+    } catch {
+      isDenied = true
+      access.count(error.reason, from: connection)
+      throw error.refusal
+    }
+    return reply
+  }
+
+  func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {}
+
+  /// Checks that the connection may stay, and updates its principal.
+  func review(_ view: ViewValue, now: UInt64) throws(Denial) {
+    if let key = connection.established?.publicKey, access.policy.expelled.contains(key) { throw .expelled }
+    principal = try access.policy.review(principal, view, now: now)
+  }
+}
+
+extension Connection {
+  var authenticator: Authenticator? { gate as? Authenticator }
+}
