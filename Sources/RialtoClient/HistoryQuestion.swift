@@ -21,8 +21,7 @@ public enum HistoryQuestion: Hashable, Sendable {
   case holdings
   case checkpoints(through: UInt64)
 
-  /// No question about a log begins with it.
-  package static let mark: UInt8 = 255
+  package static let mark = TunnelledProtocol.history.rawValue
 
   package var bytes: [UInt8] {
     var writer = ByteWriter()

@@ -3,8 +3,7 @@
 /// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`, as the bytes of an `inspect`
 /// query. It is no case of `InjectedFault`, so that a program that switches over all of them goes on to compile.
 public struct LogFault: Hashable, Sendable {
-  /// No question about a history begins with it.
-  package static let mark: UInt8 = 0
+  package static let mark = TunnelledProtocol.fault.rawValue
 
   public var kind: LogCorruption
   /// So many batches or pages.

@@ -10,8 +10,7 @@ package enum PresentQuestion: Hashable, Sendable {
   case candles(instrument: Dot, CandleLength, before: UInt64)
   case piece(offset: UInt64)
 
-  /// No other question begins with it.
-  package static let mark: UInt8 = 253
+  package static let mark = TunnelledProtocol.present.rawValue
   /// A shorter piece is the last one.
   package static let pieceBytes = 128 * 1024
 

@@ -102,7 +102,7 @@ import Wire
       let given = try await cluster.invite("friend", by: "n4")
       try await cluster.stop("n3")
       try await cluster.waitForMembers(["n1", "n2", "n4"])
-      _ = try await cluster.administrator().inspect(MemberRequest.expel(name: "n4").bytes)
+      try await cluster.administrator().administer(.expel(name: "n4"))
       try await cluster.waitForMembers(["n1", "n2"])
       #expect(try await cluster.waitUntilStopped("n4")?.contains("was expelled") == true)
       // One remembers it over a restart, one was told, and one was down.
@@ -136,7 +136,7 @@ import Wire
       let client = try await cluster.administrator()
       let former = try #require(try await client.status().formerMembers)
       #expect(former == [FormerMember(name: "n3", id: cluster.key("n3").publicKey.nodeID.hash.prefix(12))])
-      _ = try await client.inspect(MemberRequest.expel(name: byName ? "n3" : former[0].id).bytes)
+      try await client.administer(.expel(name: byName ? "n3" : former[0].id))
       #expect(try await cluster.knock(as: "n3") == Denial.expelled.refusal)
       try await cluster.waitForMembers(byName ? ["n1", "n2"] : ["n1", "n2", "n3"])
       #expect(try await client.status().formerMembers == [])
@@ -153,7 +153,7 @@ import Wire
         })
       let client = try await cluster.administrator()
       _ = try await eventually("it is connected") {
-        try? await client.inspect(MemberRequest.expel(name: "observer").bytes)
+        try? await client.administer(.expel(name: "observer"))
       }
       #expect(try await cluster.knock(as: "observer", with: invitation) == Denial.expelled.refusal)
       #expect(try await cluster.knock(as: "another key", with: invitation) == Denial.usedInvitation.refusal)
@@ -163,7 +163,7 @@ import Wire
   @Test func nobodyIsExpelledIfTheRestWouldStop() async throws {
     try await withSecureCluster(2) { cluster in
       let error = await #expect(throws: ClientError.self) {
-        _ = try await cluster.administrator().inspect(MemberRequest.expel(name: "n2").bytes)
+        try await cluster.administrator().administer(.expel(name: "n2"))
       }
       #expect(error?.description.contains("no majority") == true)
       try await cluster.waitForMembers(["n1", "n2"])

@@ -6,6 +6,7 @@ import Load
 import OrderBook
 import Primitives
 import RialtoClient
+import Server
 import Workloads
 
 /// Runs one plan on nodes that are processes of this machine.
@@ -142,9 +143,7 @@ struct RealConvergence {
     var traces: [EntryTrace] = []
     for order in orders {
       guard let acceptance = order.acceptance else { continue }
-      guard
-        case .trace(let trace) = try Answer(
-          bytes: try await client.inspect(Question.trace(acceptance.dot, acceptance.stamp).bytes))
+      guard case .trace(let trace) = try await client.compare(.trace(acceptance.dot, acceptance.stamp))
       else { throw BenchFailure("\(client.welcome.nodeName) does not say when it had \(acceptance.dot)") }
       traces.append(trace)
     }

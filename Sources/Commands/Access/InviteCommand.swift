@@ -98,7 +98,7 @@ struct ExpelCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try await member.connect()
-    _ = try await client.inspect(MemberRequest.expel(name: name).bytes)
+    try await client.administer(.expel(name: name))
     let members = try await poll(seconds: Self.secondsMax, everyMilliseconds: 50) { () -> [String]? in
       let members = try await client.status().members
       return members.contains(name) ? nil : members

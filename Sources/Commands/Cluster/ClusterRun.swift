@@ -3,6 +3,7 @@ import Flow
 import Foundation
 import Inspect
 import RialtoClient
+import Server
 import Storage
 import Workloads
 
@@ -195,8 +196,8 @@ struct ClusterRun {
     try await poll(seconds: Self.checkpointSecondsMax, everyMilliseconds: 50) {
       var newest: [Checkpoint?] = []
       for client in clients {
-        let bytes = try await Self.answer(of: client) { try await $0.inspect(Question.overview.bytes) }
-        if case .overview(let overview) = try Answer(bytes: bytes) { newest.append(overview.checkpoint) }
+        let answer = try await Self.answer(of: client) { try await $0.compare(.overview) }
+        if case .overview(let overview) = answer { newest.append(overview.checkpoint) }
       }
       // The second of the last order has ended by then.
       let isClosed = last.duration(to: .now) >= .milliseconds(Self.closedMilliseconds)

@@ -2,6 +2,7 @@ import EventLog
 import Foundation
 import Inspect
 import RialtoClient
+import Server
 
 /// A running node, asked over the client protocol.
 package struct NodeSource: ReplicaSource {
@@ -18,7 +19,7 @@ package struct NodeSource: ReplicaSource {
 
   package func ask(_ question: Question) async throws -> Answer {
     do {
-      return try Answer(bytes: try await client.inspect(question.bytes))
+      return try await client.compare(question)
     } catch let error as CodecError {
       throw SearchError("\(label) gave an answer that this version does not understand: \(error)")
     } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {

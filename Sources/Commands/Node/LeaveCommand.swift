@@ -56,7 +56,7 @@ package enum LeaveRequest {
   /// - Returns: why the member does not record it; nil if it has.
   static func leave(for name: String, at client: RialtoClient) async throws -> RequestRefusal? {
     do {
-      _ = try await client.inspect(MemberRequest.leave(name: name).bytes)
+      try await client.administer(.leave(name: name))
       return nil
     } catch {
       guard case .requestRefused(let refusal) = error else { throw error }

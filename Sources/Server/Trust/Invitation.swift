@@ -7,7 +7,7 @@ import RialtoClient
 /// All that a new node has to know of its cluster. It holds no secret.
 ///
 /// ```
-/// Warrant · secure u8 · founders (public key · name · token u64)… · members (public key · address)…
+/// InvitationGrant · secure u8 · founders (public key · name · token u64)… · members (public key · address)…
 /// ```
 package struct Introduction: Hashable, Sendable {
   package struct Member: Hashable, Sendable {
@@ -22,7 +22,7 @@ package struct Introduction: Hashable, Sendable {
   /// Whether the inviter is. The new node is the same.
   package var isSecure: Bool
   package var genesis: Genesis
-  /// Of the warrant's view.
+  /// The members of the grant's view.
   var members: [Member]
 
   package var addresses: [Address] { members.compactMap { Address($0.address) } }
@@ -62,7 +62,7 @@ extension Introduction {
   }
 }
 
-/// What `rialto invite` prints: a secret, until it is used or expires.
+/// The output of `rialto invite`. It is a secret until it is used or expires.
 ///
 /// `rialto1:`, then in base64url: the seed of the ticket's key · `Introduction` · 4 bytes of the SHA-256 of both.
 package struct Invitation: Sendable {
@@ -73,13 +73,13 @@ package struct Invitation: Sendable {
   private let ticket: Ed25519
   package var introduction: Introduction
 
-  /// Makes a ticket, and asks a member for a warrant. The ticket's secret does not leave this process.
+  /// Makes a ticket, and asks a member for a grant. The ticket's secret does not leave this process.
   package init(name: String, milliseconds: UInt64, from client: RialtoClient) async throws {
     seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
     guard let ticket = Ed25519(seed: seed) else { throw StartError("no key can be made") }
     self.ticket = ticket
-    let request = MemberRequest.invite(name: name, milliseconds: milliseconds, ticket: ticket.publicKey)
-    introduction = try Introduction(bytes: try await client.inspect(request.bytes))
+    let answer = try await client.administer(.invite(name: name, milliseconds: milliseconds, ticket: ticket.publicKey))
+    introduction = try Introduction(bytes: answer)
   }
 
   package var line: String {
@@ -111,7 +111,7 @@ package struct Invitation: Sendable {
   }
 }
 
-/// What a node keeps of its invitation. As a file: the signature of its `JoinProof` and the `Introduction`, in hexadecimal.
+/// A node's record of its invitation. The file has the `JoinProof`'s signature and the `Introduction`, in hexadecimal.
 package struct AcceptedInvitation: Hashable, Sendable {
   private static let fileName = "invitation"
 
@@ -136,7 +136,7 @@ package struct AcceptedInvitation: Hashable, Sendable {
   }
 }
 
-/// What an administrator asks of a member, in the bytes of an `inspect` query: `254 · kind u8 · name · …`.
+/// An administrator's request to a member, in the bytes of an `inspect` query: `254 · kind u8 · name · …`.
 package enum MemberRequest: Hashable, Sendable {
   /// 1: `milliseconds · the ticket's public key`. The answer is an `Introduction`.
   case invite(name: String, milliseconds: UInt64, ticket: PublicKey)
