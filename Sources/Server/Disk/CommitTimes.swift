@@ -17,7 +17,7 @@ struct CommitTimes {
     next = (next + 1) % Self.recentMax
   }
 
-  /// Of the last commits, at `share` per mille.
+  /// The quantile of recent commits at `share` per mille.
   func microseconds(perMille share: Int) -> UInt64 {
     guard !recent.isEmpty else { return 0 }
     let sorted = recent.sorted()

@@ -10,7 +10,7 @@ public enum SecretFile {
     try write(path, text, replaces: false)
   }
 
-  /// The same, in the place of what is there.
+  /// Like `create`, but replaces an existing file.
   static func replace(_ path: String, _ text: String) throws(StartError) { _ = try write(path, text, replaces: true) }
 
   private static func write(_ path: String, _ text: String, replaces: Bool) throws(StartError) -> Bool {
@@ -29,7 +29,7 @@ public enum SecretFile {
       guard rename(temporary, path) == 0 else { throw cannotWrite(path) }
     } else if link(temporary, path) != 0 {
       guard errno != EEXIST else { return false }
-      // Some file systems know no second names.
+      // Some file systems have no hard links.
       guard access(path, F_OK) != 0, rename(temporary, path) == 0 else { throw cannotWrite(path) }
     }
     syncDirectory(directory)
@@ -66,10 +66,10 @@ public enum SecretFile {
   }
 
   private static func cannotWrite(_ path: String) -> StartError {
-    StartError("\(path) cannot be written: \(String(cString: strerror(errno))); choose another directory")
+    StartError("cannot write \(path): \(String(cString: strerror(errno))); choose another directory")
   }
 
-  /// Whether other users can read a file, apart from a group that it was handed to on purpose.
+  /// Whether other users can read a file, apart from a group that was deliberately given access.
   ///
   /// systemd and Kubernetes hand secrets over with the mode 0440, and administrators as `root:rialto` with 0640. Only a
   /// writable file of this process's own user and group has its mode from a umask.
@@ -80,10 +80,10 @@ public enum SecretFile {
     return status.st_mode & (isHandedOver ? S_IROTH : S_IRGRP | S_IROTH) != 0
   }
 
-  /// Says so on stderr if other users can read a secret.
+  /// Warns on stderr if other users can read a secret.
   public static func warnIfExposed(_ path: String) {
     guard isExposed(path) else { return }
-    let text = "warning: other users can read the secret \(path); keep it to yourself with: chmod 600 '\(path)'\n"
+    let text = "warning: other users can read the secret \(path); restrict it with: chmod 600 '\(path)'\n"
     try? FileHandle.standardError.write(contentsOf: Data(text.utf8))
   }
 }

@@ -16,7 +16,7 @@ package struct SecureFile {
   /// Whether the node must start secure even without the flag.
   ///
   /// A backup of the node's SQLite file comes without this file and without a journal. If only this file is missing,
-  /// the operator has removed it on purpose.
+  /// the operator has removed it deliberately.
   package var isRemembered: Bool {
     exists(path) || !exists(directory + "/" + JournalFiles.directoryName) && Store.isMarkedSecure(directory: directory)
   }

@@ -31,7 +31,7 @@ enum TextFile {
     case .dataCorrupted?: return syntaxFlaw(in: data)
     case .keyNotFound(let key, let context)?: return ": \(place(context.codingPath))\(key.stringValue) is missing"
     case .typeMismatch(_, let context)?, .valueNotFound(_, let context)?:
-      return ": \(place(context.codingPath))of another type"
+      return ": \(place(context.codingPath))wrong type"
     default: return ""
     }
   }

@@ -11,25 +11,25 @@ public struct NodeConfiguration: Sendable {
   public static let version = "0.2.0"
 
   public var genesis: Genesis
-  /// Under which it joins, if it is not in the member list.
+  /// The name under which it joins, if it is not in the member list.
   public var name: String
-  /// Under which it joins instead, if another member has that name; nil if only that one will do.
+  /// The fallback if another member has that name; nil for none.
   public var otherName: String?
   /// False for a node that only follows.
   public var wantsMembership = true
-  /// Of a cluster to try things with: it takes injected faults from clients.
+  /// Whether clients may inject faults.
   public var isDemo = false
   /// Lets in only members, invited nodes and clients with a key, and only over TLS.
   public var isSecure = false
-  /// Of accounts; nil without a file of them. With one, clients on other hosts need a key.
+  /// The keys of accounts; nil without a key file. With one, clients on other hosts need a key.
   public var keys: [AccountKey]?
-  /// With which it has come, if it is not in the member list.
+  /// Its invitation, if it is not in the member list.
   package var invitation: AcceptedInvitation?
   public var key: Ed25519
   public var dataDirectory: String
   /// On all addresses of its host. Port 0 lets the system pick one.
   public var listen: Address
-  /// What others should dial, where connections do not show it (its port, if 0, is the one that was picked).
+  /// The address for peers to dial, if connections do not show it. Port 0 stands for the port that it listens on.
   public var advertise: Address?
   /// Any one address of the cluster is enough. A name is looked up each time it is dialled.
   public var peers: [Address]
@@ -38,23 +38,21 @@ public struct NodeConfiguration: Sendable {
   public var snapshotSeconds: UInt64 = 60
   /// Microseconds from one whole pass of the scrubber over the book to the next; 0 for none.
   public var scrubMicroseconds: UInt64 = 10_000_000
-  /// Who joins and lacks more entries than this starts from a snapshot.
+  /// A joining node that lacks more entries than this starts from a snapshot.
   public var snapshotBehindEntries: UInt64 = 10_000_000
   /// Entries of each origin that are kept below the older of two snapshots; nil keeps all.
   public var retainedEntries: UInt64?
-  /// Final entries that may wait in memory for the audit tables; beyond it they are made from the log, when there is
-  /// time.
+  /// Final entries that may wait in memory for the audit tables; more are derived from the log later.
   public var auditBacklogMax = 200_000
   /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.
   package var walHeldBytesMax: UInt64 = 8 << 20
   /// Whether the journal gets its length at the first start: commits take half the time.
   public var reservesJournal = true
-  /// What this node's own clock shows, in milliseconds since 1970. It may jump, back as well: nothing that lasts may be
-  /// worked out from it.
+  /// This node's clock, in milliseconds since 1970. It may jump or go back, so nothing durable may depend on it.
   public var wallClock: @Sendable () -> UInt64 = NodeConfiguration.systemMilliseconds
   public var seed: UInt64
   public var logger: Logger
-  /// Where it kills itself while it joins, to be looked at; nil for a node that is to live.
+  /// The step of joining at which it kills itself, for experiments.
   public var diesAt: DeathPoint?
 
   public init(

@@ -10,7 +10,7 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// What the runtime asks of the process around it.
+/// The runtime's access to the clock, the peers and the clients.
 extension NodeServer: Host {
   /// The pause between two pieces of the log, which lets other work run.
   private static let readPauseMicroseconds: Int64 = 1_000

@@ -3,7 +3,7 @@ import NIOCore
 import Primitives
 import Wire
 
-/// What a node has learned about the addresses that it has dialled.
+/// Remembers the results of earlier dials, to choose the next address.
 final class DialHistory {
   /// An address that led back to this node may lead to another one by then.
   private static let ownSeconds: Int64 = 60

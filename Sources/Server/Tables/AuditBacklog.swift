@@ -8,9 +8,9 @@ struct AuditBacklog: Sendable {
   /// Oldest first; none is empty.
   private var runs: [AppliedRun] = []
   private var items = 0
-  /// What the tables lack through this key is in the log only.
+  /// Missing entries through this key are only in the log.
   private(set) var gap: OrderKey?
-  /// Whether what becomes final is kept.
+  /// Whether new final entries are kept.
   private(set) var isKeeping = true
 
   /// Whether tables that end there need the log.
@@ -28,14 +28,14 @@ struct AuditBacklog: Sendable {
   }
 
   /// Everything through this key is final, and was not kept.
-  /// - Parameter keeps: whether what comes after it is.
+  /// - Parameter keeps: whether later entries are.
   mutating func skip(through final: OrderKey, keeps: Bool) {
     precondition(!isKeeping)
     gap = final
     isKeeping = keeps
   }
 
-  /// The tables end there, for everybody who reads them.
+  /// Drops the entries that every reader now finds in the tables.
   /// - Returns: whether they need the log no longer.
   mutating func forget(through position: OrderKey) -> Bool {
     let written = runs.prefix { $0.lastKey ?? .zero <= position }

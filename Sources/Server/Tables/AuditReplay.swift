@@ -5,13 +5,13 @@ import Primitives
 import Replica
 import Storage
 
-/// Makes what the audit tables lack from the log: entries are read back and applied to a book of its own.
+/// Derives the missing rows of the audit tables from the log: entries are read back and applied to a book of its own.
 ///
 /// So a node under load keeps nothing in memory for the tables, however far behind they are. The book takes the memory
 /// of one more book while it is behind.
 struct AuditReplay: ~Copyable {
   private var replay: HistoryReplay
-  /// Of each origin, where reading goes on.
+  /// The position of the next read in each origin's log.
   private var bases: [LogBase]
 
   /// - Parameter state: a snapshot of which the tables have everything; nil for the beginning of the log.
@@ -27,7 +27,7 @@ struct AuditReplay: ~Copyable {
   ///   - position: what entries through it did is known.
   ///   - count: of the run, at most, but for what one more batch gives.
   /// - Returns: what entries after `position` did, in order; and whether the log has no more through `final`.
-  /// - Throws: what the store says; `AuditReplayError` if the log is damaged. Then this is of no more use.
+  /// - Throws: what the store says; `AuditReplayError` if the log is damaged. The replay is unusable afterwards.
   mutating func advance(
     _ store: Store, chainStart: (OriginIndex) -> Hash256, through final: OrderKey, after position: OrderKey,
     atMost count: Int
@@ -64,7 +64,7 @@ struct AuditReplay: ~Copyable {
   }
 }
 
-/// The log does not give the tables again.
+/// The tables cannot be derived from the log.
 struct AuditReplayError: Error, CustomStringConvertible {
   let description: String
   init(_ description: String) { self.description = description }

@@ -9,7 +9,7 @@ struct AuditWriter: ~Copyable {
   static let runItems = 5_000
 
   private var replay: AuditReplay?
-  /// What the last batches of the log have given beyond a run.
+  /// Replayed entries that did not fit into the last run.
   private var rest = AuditBacklog()
 
   /// - Parameter chainStarts: by place in the register.
@@ -52,7 +52,7 @@ struct AuditWriter: ~Copyable {
         return AuditReplay(from: state)
       }
     }
-    guard store.logBase.isEmpty else { throw AuditReplayError("it does not reach back to where they end") }
+    guard store.logBase.isEmpty else { throw AuditReplayError("the log does not reach back to the end of the tables") }
     return AuditReplay(from: nil)
   }
 }

@@ -4,11 +4,11 @@ import NIOCore
 /// How much time the tables of orders and fills get. Orders come first: while a node takes them, its tables get what
 /// the machine's processors have to spare, and a small share if that is nothing.
 struct TablePace {
-  /// Of the time, in thousandths: at least; and for some seconds after somebody has asked for what they do not have.
+  /// The least share of the time, in thousandths, and the share for a few seconds after a client has asked for more.
   private static let leastPerMille: Int64 = 20
   private static let wantedPerMille: Int64 = 300
   private static let wantedSeconds: Int64 = 10
-  /// As much is saved up, or owed.
+  /// The limit of time that is saved up or owed.
   private static let savedMax = TimeAmount.milliseconds(100)
   /// A node that had nothing to do for this long is idle.
   private static let idleMilliseconds: Int64 = 1_000
@@ -54,10 +54,10 @@ struct TablePace {
   }
 }
 
-/// What the processors of this machine have done since it started, in ticks of the kernel.
+/// The idle and total time of this machine's processors since boot, in kernel ticks.
 struct ProcessorTimes {
   private static let tickNanoseconds: Int64 = 10_000_000
-  /// Of the time of all processors: with less, orders wait for their turn.
+  /// The share of processor time that must stay idle, or else orders would wait.
   private static let freePerMille: Int64 = 200
 
   var idle: UInt64

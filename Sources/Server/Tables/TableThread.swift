@@ -19,14 +19,14 @@ final class TableThread: @unchecked Sendable {
     var lock: (since: NIODeadline, error: StoreError)?
     /// Why it writes no more.
     var failure: StoreError?
-    /// Why orders and fills could not be made from the log; told once.
+    /// Why orders and fills could not be derived from the log; reported once.
     var replayFailure: String?
     /// Whether it was woken and is not done.
     var isAwake = false
     var hasChore = false
   }
 
-  /// What it may write of orders and fills.
+  /// The orders and fills that it may write.
   struct Audit: Sendable {
     var backlog = AuditBacklog()
     var chainStarts: [Hash256] = []
@@ -39,7 +39,7 @@ final class TableThread: @unchecked Sendable {
 
   typealias Chore = @Sendable (Store) throws(StoreError) -> Void
 
-  // Of who works: this thread, or the node while it has borrowed them.
+  // Used by this thread, or by the node while it has borrowed them.
   private let store: Store
   private var writer = AuditWriter()
 
@@ -117,7 +117,7 @@ final class TableThread: @unchecked Sendable {
     return try body(store)
   }
 
-  /// The tables are to go on from where they end with another backlog.
+  /// Prepares for another backlog, which continues where the tables end.
   /// - Precondition: the store is borrowed.
   func forgetAudit() {
     writer = AuditWriter()

@@ -2,7 +2,7 @@ import NIOCore
 import Primitives
 import RialtoClient
 
-/// What an account has left of its limits at one node.
+/// Counts an account's orders against its limits at one node.
 struct AccountAllowance {
   /// The book is not asked for open orders more often than this, unless the account has cancelled something.
   private static let recountAtLimit = TimeAmount.milliseconds(1)

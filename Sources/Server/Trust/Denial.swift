@@ -1,6 +1,6 @@
 import Wire
 
-/// Why somebody may not. Its text repeats nothing that the other side has sent.
+/// Why access is denied. The text repeats nothing that the other side has sent.
 struct Denial: Error, Hashable {
   /// As metrics and the log name it.
   enum Reason: String, CaseIterable {
@@ -26,12 +26,13 @@ extension Denial {
   private static let invite = "get one with `rialto invite` at a member, and give it to --join"
   private static let key = "give a credential; commands read one from the file that RIALTO_KEY_FILE names"
 
+  /// Nodes of all versions recognise this refusal and `expelled` by their texts, which must not change.
   static let plainNode = Denial(
     .plain, .notAMember,
     "this cluster is secure: start a member with --secure; a new node needs an invitation: \(invite)")
   static let plainNodeInTransition = Denial(
     .plain, .notAMember, "this member is secure and takes only TLS; it dials the other members until they are secure")
-  static let noInvitation = Denial(.noInvitation, .notAMember, "only members and invited nodes are let in: \(invite)")
+  static let noInvitation = Denial(.noInvitation, .notAMember, "only members and invited nodes are admitted: \(invite)")
   static let falseInvitation = Denial(
     .falseInvitation, .notAMember, "the invitation is not from a member of this cluster, or not for this node's key")
   static let expiredInvitation = Denial(.expiredInvitation, .notAMember, "the invitation has expired: \(invite)")
@@ -42,7 +43,7 @@ extension Denial {
 
   static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
   static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
-  static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or its secret is another one")
+  static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
   static let noKeys = Denial(
-    .wrongKey, .badProof, "this node has no file of keys: start it with --keys, or connect without a key")
+    .wrongKey, .badProof, "this node has no key file: start it with --keys, or connect without a key")
 }

@@ -3,7 +3,7 @@ import Membership
 import Primitives
 import RialtoClient
 
-/// A member's signed word that whoever holds a ticket may join, once, under one name.
+/// A member's signed permission for the holder of a ticket to join, once, under one name.
 ///
 /// ```
 /// name · view · expiry · ticket's public key · inviter's public key · signature
@@ -11,7 +11,7 @@ import RialtoClient
 /// ```
 package struct InvitationGrant: Hashable, Sendable {
   package var name: String
-  /// In which it was given. If a later view has admitted that name, it is used.
+  /// The view in which it was issued. It counts as used once a later view has admitted that name.
   var view: UInt64
   /// Milliseconds since 1970.
   package var expiry: UInt64
@@ -59,10 +59,10 @@ package struct InvitationGrant: Hashable, Sendable {
   }
 }
 
-/// What an invited node shows in its handshakes: `InvitationGrant · the ticket's signature`.
+/// An invited node sends this in its handshakes: `InvitationGrant · the ticket's signature`.
 ///
-/// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a pass is no secret: it is of no use to
-/// another node.
+/// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a proof is no secret:
+/// another node cannot use it.
 struct JoinProof: Hashable, Sendable {
   var grant: InvitationGrant
   let signature: Signature
