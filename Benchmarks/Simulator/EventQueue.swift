@@ -1,7 +1,7 @@
 import HeapModule
 import Replica
 
-/// What is to happen, in order of virtual time; equal times in the order in which they were scheduled.
+/// Pending events in order of virtual time; equal times in the order in which they were scheduled.
 struct EventQueue {
   private struct Key: Comparable {
     var at: UInt64

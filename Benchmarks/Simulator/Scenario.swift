@@ -16,16 +16,15 @@ import Primitives
 /// at 5 s     expect n1 has bids 5 @ 100
 /// ```
 ///
-/// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or
-/// `latency 1 ms to 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`,
-/// `duplicates 5 %`. Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before
-/// they are started. What follows is **steps**, each `at` a time that is not before the last one's. Time 0 is when all
-/// nodes run, know each other and take orders. Times are whole or decimal: `300 us`, `20 ms`, `1.5 s`. `#` begins a
-/// comment.
+/// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or `latency 1 ms to
+/// 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`, `duplicates 5
+/// %`. Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
+/// started. **Steps** follow, each `at` a time that is not before the last one's. Time 0 is when all nodes run, know
+/// each other and take orders. Times are whole or decimal: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
 ///
-/// A step may wait for something, at most 20 s from its time on: `at 4 s once n1 is member 3 then crash n1`. What may
-/// stand there is what may be expected. It is looked for every 50 µs, so such a step hits what lasts less than that
-/// from run to run in the same way.
+/// A step may wait for something, at most 20 s from its time on: `at 4 s once n1 is member 3 then crash n1`. Any
+/// expectation may serve as the condition. It is checked every 50 µs, so the step hits even a short-lived state in the
+/// same way in every run.
 ///
 /// **Clients** speak to a node, which is where their words arrive:
 /// ```
@@ -54,7 +53,7 @@ import Primitives
 /// reset n1 - n2                        a connection is reset: what was on its way is lost
 /// pause n1 for 2 s                     slow n1 by 20 ms for 2 s
 /// crash n1 for 300 ms                  power loss for 300 ms         killed, and started again after that
-/// stop n1 for 300 ms                   likewise, but it ends in good order
+/// stop n1 for 300 ms                   likewise, but it shuts down cleanly
 /// clock n1 ahead 5 s for 2 s           clock n1 back 5 s
 /// slow disk n1 by 50 ms for 2 s        fail sync n1 for 300 ms       the latter ends the process
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start
@@ -82,7 +81,7 @@ import Primitives
 /// expect n4 follows                    runs, and is no member
 /// expect n1 is wedged                  has promised to change its view, and waits for the next one
 /// expect view 2 of n1 n2               they are its members, and those of them that run have entered it
-/// expect a accepted                    or: unanswered; refused: notReady. What its client was told at once
+/// expect a accepted                    or: unanswered; refused: notReady. The immediate answer to its client
 /// ```
 package struct Scenario: Equatable, Sendable {
   package static let nodesMax = 16
@@ -100,9 +99,9 @@ package struct Scenario: Equatable, Sendable {
     package var line: Int
     /// Microseconds.
     package var at: UInt64
-    /// What it says, after its time.
+    /// The text after its time.
     package var text: String
-    /// What must be so before it is done.
+    /// The step waits until this holds.
     var condition: Expectation?
     var action: Action
   }
@@ -130,7 +129,7 @@ package struct Scenario: Equatable, Sendable {
     }
   }
 
-  /// What a client asks of a node. Stamps, times and instruments are filled in when it is sent.
+  /// A client's request to a node. Stamps, times and instruments are filled in when it is sent.
   enum Request: Equatable, Sendable {
     case define(Symbol)
     case order(OrderRequest)
@@ -160,7 +159,7 @@ package struct Scenario: Equatable, Sendable {
     }
     var kind: Kind
     var node = 0
-    /// What the simulator's fault needs besides.
+    /// See `Fault.detail`.
     var detail: UInt64 = 0
     /// How slow, in microseconds.
     var slowness: UInt64?

@@ -5,7 +5,7 @@ import Replica
 
 /// Whether the world is as a script expects it.
 extension ScenarioRun {
-  /// What is otherwise than expected; nil if nothing is.
+  /// Describes how the world differs from the expectation; nil if it does not.
   func contradiction(to expectation: Scenario.Expectation) -> String? {
     switch expectation {
     case .agreement: return disagreement
@@ -42,14 +42,14 @@ extension ScenarioRun {
     case .view(let number, let members): return contradiction(toView: number, of: members)
     case .void(let name):
       guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
-      return simulation.views.isVoid(dot) ? nil : "\(recorder.name(dot)) counts"
+      return simulation.views.isVoid(dot) ? nil : "\(recorder.name(dot)) is not void"
     case .told(let name, let expected):
       guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
-      guard let told = recorder.toldByDot[dot] else { return "nothing was told of it" }
+      guard let told = recorder.toldByDot[dot] else { return "it was never reported" }
       let isSo =
         told.state.rawValue == expected.status.rawValue && (expected.openLots ?? told.openLots) == told.openLots
         && (expected.reason == nil || expected.reason?.rawValue == told.reason)
-      return isSo ? nil : "last told is \(told.state), open \(told.openLots), reason \(told.reason)"
+      return isSo ? nil : "the last report is \(told.state), open \(told.openLots), reason \(told.reason)"
     case .answer(let name, let answer):
       guard let submission = submission(name), let asked = recorder.askedBySubmission[submission] else {
         return "\(name) was not sent"

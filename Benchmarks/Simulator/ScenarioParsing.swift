@@ -120,7 +120,7 @@ extension AccountID {
   fileprivate static let unsaid = AccountID(UInt64.max)
 }
 
-// MARK: What clients ask
+// MARK: Requests
 
 extension Scenario.Request {
   fileprivate init(_ words: inout ScenarioWords, node: Int) throws(ScenarioError) {
@@ -223,7 +223,7 @@ extension Scenario.OrderRequest {
   }
 }
 
-// MARK: What goes wrong
+// MARK: Faults
 
 extension Scenario.ScenarioFault {
   private static let clockMillisecondsMax: UInt64 = 86_400_000
@@ -301,7 +301,7 @@ extension Scenario.ScenarioFault {
   private static func mask(_ nodes: [Int]) -> UInt64 { nodes.reduce(0) { $0 | 1 << UInt64($1) } }
 }
 
-// MARK: What must be so
+// MARK: Expectations
 
 extension Scenario.Expectation {
   fileprivate init(_ words: inout ScenarioWords, nodes count: Int) throws(ScenarioError) {

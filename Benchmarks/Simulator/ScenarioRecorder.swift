@@ -29,7 +29,7 @@ final class ScenarioRecorder {
     var gaveUp: Set<OriginIndex> = []
   }
 
-  /// What a client asked, by the number of its submission.
+  /// A client's request and its answer.
   struct Asked {
     var text: String
     /// How entries of it are called besides their dots.
@@ -46,13 +46,13 @@ final class ScenarioRecorder {
   private var labelByDot: [Dot: String] = [:]
   /// The newest dot of an order that came again, by the first one.
   private var presentByDot: [Dot: Dot] = [:]
-  /// What clients were told last, by the dot that they know.
+  /// The newest report of each order, by the dot that its client knows.
   private(set) var toldByDot: [Dot: OrderReport] = [:]
   /// When the script's time 0 was; nothing is written before.
   private var start: UInt64?
   weak var world: Simulation?
 
-  /// What was sent again is not written again.
+  /// View messages already written, so that a resend is not written again.
   var shownMessages: Set<String> = []
 
   init(nodes: Int, spares: Int) {
@@ -119,7 +119,7 @@ final class ScenarioRecorder {
   /// The dot with the name that its client gave it.
   func name(_ dot: Dot) -> String { labelByDot[dot].map { "\(dot) (\($0))" } ?? "\(dot)" }
 
-  /// What nodes write of their own accord has no client to name it.
+  /// Labels the entries that nodes write by themselves, which no client has named.
   private func label(_ dot: Dot, _ payload: Payload?) {
     switch payload {
     case .fill: labelByDot[dot] = "fill"
@@ -136,11 +136,11 @@ final class ScenarioRecorder {
 
   func names(_ dots: some Sequence<Dot>) -> String { dots.map { name($0) }.joined(separator: ", ") }
 
-  /// What is final at a node, as it told it.
+  /// The final state that a node has reported.
   func finals(of node: Int) -> ScenarioFinals { seen[node].finals }
 }
 
-// MARK: What nodes do
+// MARK: Steps of nodes
 
 extension ScenarioRecorder: Checker {
   var name: String { "scenario" }
@@ -165,7 +165,7 @@ extension ScenarioRecorder: Checker {
       guard sequence > before[origin] else { continue }
       let news = (before[origin] + 1...sequence).map { Dot(origin: origin, sequence: $0) }
       for dot in news { label(dot, node.process?.replica.entry(dot)?.payload) }
-      // What a node writes itself is no news to it.
+      // A node's own entries are no news to it.
       if origin != status.me { dots += news }
     }
     if !dots.isEmpty { write(node, "holds \(names(dots))") }
@@ -194,7 +194,7 @@ extension ScenarioRecorder: Checker {
   func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     for report in reports {
       toldByDot[report.entry] = report
-      // What everybody expects of a definition needs no line.
+      // The success of a definition needs no line.
       if report.state == .done, case .instrument? = node.process?.replica.entry(report.entry)?.command { continue }
       var text = "\(report.isCorrection ? "corrects" : "tells") \(name(report.entry)): "
       for fill in report.newFills {
@@ -246,7 +246,7 @@ extension ScenarioRecorder: Checker {
   }
 }
 
-// MARK: What the simulation reports
+// MARK: Events of the simulation
 
 extension ScenarioRecorder {
   func noted(_ what: Timeline.What, _ node: SimulatedNode) {
@@ -256,7 +256,7 @@ extension ScenarioRecorder {
       if let last = lines.last, last.text == "connected", last.who.contains(ends), last.at == clock() { return }
       write([ends], "connected")
     case .linkDown(let peer, let reason): write(node, "link to n\(peer + 1) is down: \(reason)")
-    // What `started` tells is more.
+    // `started` writes a fuller line for a start.
     case .noticed(let notice): show(notice, of: node)
     case .said(let text): if !text.hasPrefix("started (") { write(node, text) }
     default: break
@@ -282,7 +282,7 @@ extension ScenarioRecorder {
   }
 }
 
-/// What a node has told is final: the standing of each order, and the trades.
+/// The final state that a node has reported: the standing of each order, and the trades.
 struct ScenarioFinals {
   /// Looked up, never iterated.
   private var standingByDot: [Dot: OrderReport] = [:]

@@ -38,7 +38,7 @@ package struct ScenarioRun {
   private var failure: String?
   /// Faults that last, the first to end first.
   private var lasting: [(end: UInt64, text: String, fault: Scenario.ScenarioFault)] = []
-  /// What was sent first under each id.
+  /// The first order sent under each id.
   private var sent: [(id: String, order: Order, submission: Int)] = []
   private var symbols: [(symbol: Symbol, submission: Int)] = []
 
@@ -124,7 +124,7 @@ package struct ScenarioRun {
     while simulation.violation == nil {
       guard let missing = contradiction(to: condition) else { return true }
       guard simulation.now < end else {
-        fail(step, "it was waited for in vain: \(missing)")
+        fail(step, "timed out waiting: \(missing)")
         return false
       }
       advance(to: simulation.now + Self.conditionStep)
@@ -329,7 +329,7 @@ extension Order {
 }
 
 extension SimulatedDisk {
-  /// What makes `flipBit` choose the batch with an entry, and a bit somewhere in it.
+  /// The argument that makes `flipBit` choose the batch with an entry, and a bit somewhere in it.
   fileprivate func choice(of dot: Dot) -> UInt64? {
     guard dot.origin.int < logs.count,
       let row = logs[dot.origin.int].firstIndex(where: {

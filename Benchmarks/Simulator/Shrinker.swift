@@ -12,7 +12,7 @@ package struct Shrinker {
   package struct Progress: Sendable {
     package var runs: Int
     package var runsMax: Int
-    /// What is tried, in a few words.
+    /// The present candidate, in a few words.
     package var trying: String
     /// The smallest so far.
     package var faults: Int
@@ -26,13 +26,13 @@ package struct Shrinker {
     package var runs: Int
     /// Whether it stopped because of the budget: there may be a smaller one.
     package var ranOut: Bool
-    /// What the failing run did, for comparison.
+    /// The size of the failing run, for comparison.
     package var faults: Int
     package var commands: Int
     package var steps: UInt64
   }
 
-  /// What the shrinker wants to know of a run.
+  /// The result of one candidate.
   package struct Run: Sendable {
     package var violation: Violation?
     package var commands: Int
@@ -138,7 +138,7 @@ package struct Shrinker {
 
   // MARK: Time
 
-  /// What comes after the failure has no part in it.
+  /// Nothing after the failure can have caused it.
   private mutating func endAfterFailure() {
     let at = best.violation.atMicroseconds
     let begun = kept.filter { best.profile.faults[$0].at <= at }
@@ -205,7 +205,7 @@ package struct Shrinker {
 
   // MARK: World
 
-  /// What makes a world loud, and its quiet value.
+  /// The settings that add noise, with their quiet values.
   private static let quiet: [(setting: ProfileSetting, value: UInt64)] = [
     (.transport, 0), (.tail, 0), (.loss, 0), (.duplicates, 0), (.skew, 0), (.drift, 0), (.repeat, 0), (.chase, 0),
   ]

@@ -13,7 +13,7 @@ final class SimulatedConnection {
     var isOpen = true
     /// Last arrival: a stream keeps the order.
     var lastArrival: UInt64 = 0
-    /// What waits while the path is cut: a stream sends it again and again.
+    /// Messages that wait while the path is cut: a stream retransmits them.
     var stalled: [Message] = []
   }
 

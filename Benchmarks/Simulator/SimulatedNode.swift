@@ -38,18 +38,19 @@ package final class SimulatedNode {
   var slowness: UInt64 = 0
   /// The view that it was in when it ran last.
   var viewNumber: UInt64 = 0
-  /// Who was admitted under this token has said that it holds what its disk has lost since.
+  /// The member admitted under this token has acknowledged entries that its disk has lost since.
   var weakToken: StoreToken?
   /// It is to run: not one that joins later, nor one that has left for now.
   var isWanted = true
   /// Its book is not what it should be, and it does not serve right or nothing yet.
   var damage: SimulatedDamage?
   var wasDamaged = false
-  /// Rows of its log that were damaged while it ran, and are not mended yet; `at` is when, or when it was started last.
+  /// Rows of its log that were damaged while it ran and are not repaired yet. `at` is the time of the damage or of the
+  /// last start.
   var damagedRows: [(at: UInt64, rows: DamagedRows, isFound: Bool)] = []
   /// As its process said last.
   var health = Health.sound
-  /// What came while it was paused.
+  /// Events that arrived while it was paused.
   var parked: [WorldEvent] = []
 
   init(index: Int, clock: SimulatedClock, seed: UInt64) {

@@ -18,7 +18,7 @@ final class SimulatedProcess {
   /// By peer.
   var links: [SimulatedConnection?]
   var lastHeard: [UInt64]
-  /// What has become final, for the history on disk; and one in how many commits takes it along. It may be none.
+  /// The final position for the history on disk. One commit in `historyRarity` writes it; none does if that is nil.
   private(set) var finalEntries: UInt64 = 0
   private(set) var finalKey = OrderKey.zero
   private let historyRarity: UInt64?
@@ -53,7 +53,7 @@ final class SimulatedProcess {
     return lastBatch?.bytes ?? []
   }
 
-  /// While nothing else goes on, the history catches up.
+  /// The history catches up while the node is idle.
   func catchUpHistory() {
     if finalEntries > node.disk.history.entries { node.disk.history = (finalKey, finalEntries) }
   }
@@ -110,7 +110,7 @@ extension SimulatedProcess: Host {
 
   func report(_ reports: [OrderReport], to session: SessionID) { world.reported(reports, node) }
 
-  // MARK: What happens to the node
+  // MARK: Events of the node
 
   func becameFinal() {
     guard replica.finalRunCount > 0 else { return }
@@ -138,7 +138,7 @@ extension SimulatedProcess: Host {
   }
 
   func mustRecover() {
-    world.end(node, "starts anew from what is on disk")
+    world.end(node, "reloads from disk")
     if node.isWanted { world.schedule(.start(node: node.index), after: 1_000) }
   }
 

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// What clients send, hear and send again.
+/// Clients' submissions, answers and retries.
 extension Simulation {
   func burst() {
     guard !isHealing else { return }

@@ -2,21 +2,21 @@ import EventLog
 import Primitives
 import Replica
 
-/// What is wrong with a node's book, from the damage on until it serves a right one again.
+/// Damage to a node's book, from its injection until the node serves a correct book again.
 struct SimulatedDamage {
   let kind: FaultKind
   /// For how long the process has run well since: only then can it find anything.
   var awakeMicroseconds: UInt64 = 0
-  /// What was done.
+  /// Describes the damage.
   var text = ""
   /// When it stopped to serve.
   var foundAt: UInt64?
-  /// It tells what it has made anew.
+  /// Its final runs now come from the rebuilt book.
   var isReplaced = false
 }
 
 extension SimulatedNode {
-  /// What it says of final entries follows from a damaged book.
+  /// Its final runs come from a damaged book or a forked log.
   var tellsLies: Bool { isLiar || damage.map { !$0.isReplaced } ?? false }
 }
 
@@ -47,7 +47,7 @@ extension Simulation {
     else { return false }
     node.forkedOrigins.append(me)
     node.isLiar = true
-    // What it says from here on is no longer bound by what others hold of it.
+    // From here on its log may differ from the copies that others hold.
     node.hasLostData = true
     node.hasDamage = true
     node.weakToken = node.token
@@ -98,7 +98,7 @@ extension Simulation {
     guard node.process != nil, node.damagedRows.isEmpty, mayLoseDisk(fault.node) else { return false }
     let damages = node.disk.damageRows(fault.detail)
     guard !damages.isEmpty else { return false }
-    // If it is restarted before it has found that, it has lost what it vouched for.
+    // If it restarts before it finds the damage, it has lost entries that it acknowledged.
     node.weakToken = node.token
     node.hasDamage = true
     for damage in damages {

@@ -68,7 +68,7 @@ extension Simulation {
         node.hasLostData = true
       } else if let damage = node.disk.flipBit(fault.detail) {
         node.hasDamage = true
-        // What it lost of others it fetches again; of its own, it cannot.
+        // It can fetch the lost entries of others again, but not its own.
         if machine(of: OriginIndex(UInt32(damage.origin))) == fault.node { node.hasLostData = true }
         node.timeline.note(.said("a bit of origin \(damage.origin) at \(damage.sequence) flips"), at: now)
       }
@@ -105,7 +105,7 @@ extension Simulation {
     for node in nodes { node.clock.offsetMilliseconds += milliseconds }
   }
 
-  /// What others have for a slow node waits in their queues: they are told not to push more.
+  /// Messages for a slow node wait in its peers' queues, so the peers are told not to push more.
   func setWritable(_ slow: Int, _ isWritable: Bool) {
     for node in nodes {
       guard let process = node.process, process.links[slow] != nil else { continue }
@@ -149,9 +149,9 @@ extension Simulation {
     }
   }
 
-  /// A paused process goes on with everything that came meanwhile.
+  /// A paused process handles everything that arrived meanwhile.
   func resume(_ node: SimulatedNode) {
-    node.timeline.note(.said("goes on"), at: now)
+    node.timeline.note(.said("resumes"), at: now)
     let waiting = node.parked
     node.parked.removeAll()
     for event in waiting { schedule(event, after: 0) }

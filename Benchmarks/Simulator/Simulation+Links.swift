@@ -21,7 +21,7 @@ extension Simulation {
     }
     let other = nodes[target]
     let isHeard = network.hears(from: node.index, to: target) && network.hears(from: target, to: node.index)
-    // Boot 0 stands for the address that everybody is told at the start: it leads to whoever runs there now.
+    // Boot 0 stands for the seed address, which leads to any process that runs there now.
     let isThere = other.process != nil && (boot == 0 || other.process?.boot == boot)
     if isHeard, isThere, other.pauses == 0 {
       schedule(
@@ -44,7 +44,7 @@ extension Simulation {
         .dialFailed(node: index, boot: boot, address: address, isRefused: false), after: Self.dialTimeoutMicroseconds)
       return
     }
-    // What one end has closed already is no choice.
+    // A connection that one end has closed is always replaced.
     if let old = process.links[target], old === peer.links[index],
       !LinkRules.replaces(isDialledHere: true, isLesser: index < target, isSameProcess: true)
     {
@@ -145,7 +145,7 @@ extension Simulation {
     }
   }
 
-  /// A path is whole again: what streams kept goes on.
+  /// Delivers the messages that streams held back on paths that work again.
   func releaseStalled() {
     for connection in network.connections {
       for (from, to) in [

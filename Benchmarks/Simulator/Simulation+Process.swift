@@ -8,14 +8,14 @@ import Runtime
 
 /// Processes start, step, turn, commit and end; what they do in between is the runtime's.
 extension Simulation {
-  /// Of the stored log, in one slice of its scrub.
+  /// Bytes of the stored log in one slice of its scrub.
   private static let scrubBytes = 4_096
 
   // MARK: Starting and ending
 
   func start(_ node: SimulatedNode) {
     guard node.condition == .down, node.process == nil, node.isWanted || !isHealing else { return }
-    // Whoever runs it tries again.
+    // The supervisor tries again.
     guard !node.disk.isUnreadable, !node.disk.isFull else { return schedule(.start(node: node.index), after: 500_000) }
     node.boots += 1
     let process: SimulatedProcess
@@ -62,7 +62,7 @@ extension Simulation {
     return settings
   }
 
-  /// The process ends in good order, with a last commit; as if it were killed, if its disk is at work.
+  /// Shuts the process down cleanly, with a last commit. If its disk is busy, this acts like a kill.
   func stop(_ node: SimulatedNode) {
     guard let process = node.process, !process.runtime.isCommitting else { return end(node, "stopped") }
     process.runtime.input(.stop)
@@ -94,11 +94,11 @@ extension Simulation {
     }
   }
 
-  /// It would break a promise if it went on.
+  /// The node stops, because continuing would break a promise.
   func halt(_ node: SimulatedNode, _ reason: String) {
     end(node, reason, isOut: !node.isLiar)
     guard node.isLiar else { return }
-    // Somebody has found out which process it was that used the key, and lets it begin anew.
+    // The operator has found the process that misused the key, and restarts it with an empty disk.
     let wipe = Fault(kind: .wipedDisk, at: now, microseconds: 0, node: node.index, detail: 0)
     for index in checkers.indices { checkers[index].faultBegan(wipe, self) }
     node.wipeDisk()
@@ -141,7 +141,7 @@ extension Simulation {
   /// A write begins; its sync ends later, unless the process does.
   func write(_ write: DiskWrite, to node: SimulatedNode) -> DiskProgress {
     guard let process = node.process else { return .failed }
-    // A node goes on answering reads; to the others it is as if it had ended.
+    // A real node still answers reads, but to its peers it looks as if it had ended.
     if node.disk.isFull {
       end(node, "the disk is full")
       return .failed
@@ -171,7 +171,7 @@ extension Simulation {
     process.runtime.commitEnded()
   }
 
-  // MARK: What a process says
+  // MARK: Messages and notices
 
   func heard(_ message: PeerMessage, of node: SimulatedNode) {
     for index in listeners where violation == nil {

@@ -2,7 +2,7 @@ import Membership
 import Primitives
 import Replica
 
-/// What a world knows of views: more than any node does.
+/// The views of the whole world, which no single node knows.
 struct WorldViews {
   /// The newest view that any node has entered.
   private(set) var newest: ViewValue
@@ -61,7 +61,7 @@ extension Simulation {
   func mayLoseDisk(_ victim: Int) -> Bool {
     var numbers = [views.newest.number]
     for node in nodes {
-      // Who is in the next view is not known yet, and may not be able to spare anybody.
+      // The next view's members are not known yet, and may not be able to spare anybody.
       if node.disk.hasPromised(in: node.viewNumber) || node.process?.replica.isWedged == true { return false }
       numbers.append(node.viewNumber)
     }

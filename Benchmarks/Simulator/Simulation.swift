@@ -8,8 +8,8 @@ import Replica
 /// A cluster of whole replicas in virtual time, in one thread, with everything that may go wrong.
 ///
 /// A seed decides everything: two runs of one seed and one profile are equal to the bit, in any process. Time passes
-/// from event to event; nothing reads a real clock. What a node's shell does for its replica (commits, links, restarts)
-/// is done here as it does it, with a disk, a network and clocks that fail.
+/// from event to event; nothing reads a real clock. Each node runs the real `Runtime` (commits, links, restarts) over a
+/// disk, a network and clocks that fail.
 ///
 /// Models: TigerBeetle's VOPR; FoundationDB's simulator.
 package final class Simulation {
@@ -160,7 +160,7 @@ package final class Simulation {
 
   /// Whether every running node holds and has applied the same, and all of it is final if all are members of one view.
   private var isAgreed: Bool {
-    // Who is down comes back, and has to agree, too.
+    // A node that is down will come back, and must agree too.
     guard nodes.allSatisfy({ $0.condition != .down || !$0.isWanted }) else { return false }
     let everybody = isEverybodyRunning
     var first: VersionVector?
@@ -222,8 +222,8 @@ package final class Simulation {
     }
   }
 
-  /// Hands an event to a process that can take it now: a busy one gets it later, a paused one when it goes on, one that
-  /// has ended never.
+  /// Hands an event to a process that can take it now. A busy process gets it later, a paused one when it resumes, and
+  /// one that has ended never.
   func whenFree(
     _ event: WorldEvent, _ index: Int, _ boot: UInt64, _ body: (SimulatedNode, SimulatedProcess) -> Void
   ) {
@@ -259,7 +259,7 @@ package final class Simulation {
     schedule(.sample, after: Self.sampleMicroseconds)
   }
 
-  // MARK: What nodes tell the checkers
+  // MARK: Feeding the checkers
 
   func acknowledge(_ entries: [Acknowledged], areFollowed: Bool, _ node: SimulatedNode) {
     for entry in entries { acknowledged[node.index].append(entry) }
@@ -273,7 +273,7 @@ package final class Simulation {
   }
 
   func finalised(_ run: AppliedRun, _ node: SimulatedNode) {
-    // From here on it tells what it has made anew.
+    // From here on its runs come from the rebuilt book.
     if run.rewind != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
     let known = history.entries.count
     if let text = history.take(run, from: node) { fail("convergence", text, node: node.index) }

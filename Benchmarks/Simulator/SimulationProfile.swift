@@ -1,6 +1,6 @@
 import Primitives
 
-/// What may go wrong in a run, one kind at a time.
+/// The kinds of fault that a run may have.
 package enum FaultKind: String, CaseIterable, Sendable {
   /// The cluster falls into two parts that do not hear each other.
   case partition
@@ -12,7 +12,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case oneWayCut = "one-way-cut"
   /// A connection is reset; what was on its way is lost.
   case reset
-  /// A process does not run for a while, and then goes on as if nothing had been.
+  /// A process does not run for a while, and then resumes.
   case pause
   /// Every step of a process takes long.
   case slow
@@ -86,7 +86,7 @@ package struct Fault: Hashable, Sendable, CustomStringConvertible {
   package var microseconds: UInt64
   /// The node it hits first.
   package var node: Int
-  /// What else it needs: members of the one side, the other end of a link, milliseconds of a jump.
+  /// Depends on the kind: the members of one side, the other end of a link, or the milliseconds of a jump.
   package var detail: UInt64
 
   package var description: String { "\(VirtualTime(at)) for \(microseconds / 1000) ms: \(what)" }
@@ -121,7 +121,7 @@ package struct VirtualTime: CustomStringConvertible {
 
 /// How a run's world behaves: everything that its seed draws before the first step.
 package struct SimulationProfile: Hashable, Sendable {
-  /// What a connection does with its messages.
+  /// How a connection delivers its messages.
   package enum Transport: String, CaseIterable, Sendable {
     /// As TCP: in order, each once; loss is delay.
     case stream
@@ -142,7 +142,7 @@ package struct SimulationProfile: Hashable, Sendable {
   // Network, in microseconds one way
   package var latencyMin: UInt64 = 50
   package var latencyMax: UInt64 = 2_000
-  /// Of a thousand messages, how many take ten times as long.
+  /// Messages in a thousand that take ten times as long.
   package var tailPerMille: UInt64 = 0
   package var lossPerMille: UInt64 = 0
   package var duplicatePerMille: UInt64 = 0
@@ -160,9 +160,9 @@ package struct SimulationProfile: Hashable, Sendable {
   package var clients = 5
   package var burstMicroseconds: UInt64 = 50_000
   package var burstCommands = 8
-  /// Of a thousand orders, how many are sent to a second node as well.
+  /// Orders in a thousand that are also sent to a second node.
   package var repeatPerMille: UInt64 = 50
-  /// Of a thousand orders with ids, how many have a cancel sent at the same time to another node.
+  /// Orders in a thousand, of those with ids, whose cancel is sent to another node at the same time.
   package var chasePerMille: UInt64 = 30
 
   // Limits of the nodes, small in some runs so that they are met
@@ -172,7 +172,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package var snapshotSeconds: UInt64 = 0
   /// Entries of each origin that are kept below the older snapshot; nil for all.
   package var retainedEntries: UInt64?
-  /// Who is no member and lacks more starts from a snapshot.
+  /// A non-member that lacks more entries than this starts from a snapshot.
   package var snapshotBehindEntries: UInt64 = 10_000_000
 
   /// From one whole pass of the scrubber to the next.
@@ -240,7 +240,7 @@ package struct SimulationProfile: Hashable, Sendable {
     }
   }
 
-  /// What a seed draws.
+  /// Draws a profile from a seed.
   /// - Parameters:
   ///   - nodes: nil lets the seed choose between 3 and 7.
   ///   - seconds: of virtual time in which clients send and faults happen.
@@ -304,7 +304,7 @@ package struct SimulationProfile: Hashable, Sendable {
     faults.sort { ($0.at, $0.node) < ($1.at, $1.node) }
   }
 
-  /// Draws the faults. What destroys data hits only a fixed minority of nodes: a majority keeps what was promised.
+  /// Draws the faults. Those that destroy data hit only a fixed minority of nodes, so a majority keeps its promises.
   private mutating func planFaults(_ kinds: [FaultKind], _ generator: inout SeededGenerator) {
     guard !kinds.isEmpty else { return }
     let unlucky = generator.pick(0...(nodes - 1))

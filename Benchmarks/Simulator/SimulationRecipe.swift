@@ -1,8 +1,8 @@
 import Primitives
 
-/// What makes a run, in the few words that a command line has: a seed, what is drawn from it, and what is changed then.
+/// A run as a command line describes it: a seed, the name of a profile, and changes to what the seed draws.
 ///
-/// Whoever holds one holds the whole run: the profile follows from it, and so does the command that shows it again.
+/// It determines the whole run, and the command that replays it.
 package struct SimulationRecipe: Hashable, Sendable {
   /// Partitions are sets of nodes in one word.
   package static let nodesAllowed = 2...63
@@ -49,10 +49,10 @@ package struct SimulationRecipe: Hashable, Sendable {
     if profile.syncMin > profile.syncMax {
       return "sync-min (\(profile.syncMin) µs) is above sync-max (\(profile.syncMax) µs)"
     }
-    if let stranger = without.subtracting(profile.faults.indices).min() {
+    if let unknown = without.subtracting(profile.faults.indices).min() {
       let count = profile.faults.count
       let known = count == 0 ? "has no fault" : "has \(count.counted("fault")), 0 to \(count - 1)"
-      return "the plan of seed \(seed) \(known): there is no \(stranger) to leave out"
+      return "the plan of seed \(seed) \(known): there is no \(unknown) to leave out"
     }
     return nil
   }

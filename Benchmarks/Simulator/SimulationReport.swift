@@ -8,7 +8,7 @@ extension RunHash {
   }
 }
 
-/// What a run has to tell to whoever started it, or looks into its failure.
+/// Results and failure reports of a run.
 extension Simulation {
   /// Steps of all nodes that a report shows.
   package static let reportedStepsMax = 60
@@ -24,10 +24,10 @@ extension Simulation {
   package var ordersSent: Int { clients.ordersSent }
   package var acknowledgedCount: Int { acknowledged.reduce(0) { $0 + $1.count } }
 
-  /// The last steps of all nodes, for whoever looks into a failure.
+  /// The last steps of all nodes, for debugging.
   package var report: String { timeline().joined(separator: "\n") }
 
-  /// What failed, and everything that helps to see why, for a person; empty if nothing failed.
+  /// Describes the failure and its circumstances; empty if nothing failed.
   /// - Parameters:
   ///   - recipe: what the run was made from.
   ///   - withProfile: whether the world is described, too.
@@ -44,13 +44,13 @@ extension Simulation {
     lines += ["nodes then"] + nodes.map { "  " + standing(of: $0) }
     if withTimeline {
       let events = earlierEvents()
-      if !events.isEmpty { lines.append("what happened before the last steps, without frames, syncs and orders") }
+      if !events.isEmpty { lines.append("earlier events, without frames, syncs and orders") }
       lines += events.map { "  " + $0 }
       lines.append("the last steps of all nodes")
       lines += timeline().map { "  " + $0 }
       if let node = violation.node {
         let earlier = earlierSteps(of: nodes[node])
-        if !earlier.isEmpty { lines.append("what \(nodes[node].name) did before that") }
+        if !earlier.isEmpty { lines.append("earlier steps of \(nodes[node].name)") }
         lines += earlier.map { "  " + $0 }
       }
     }
@@ -62,7 +62,7 @@ extension Simulation {
 
   private struct ToldStep {
     var at: UInt64
-    /// Of equal times, in the order of this; faults first.
+    /// Orders steps of equal time; faults come first.
     var place: Int
     var text: String
   }
@@ -133,12 +133,12 @@ extension Simulation {
       }
     }
     if span.contains(lastMicrosecond), now > lastMicrosecond {
-      told.append(ToldStep(at: lastMicrosecond, place: -1, text: "--  everything is healed, clients fall silent"))
+      told.append(ToldStep(at: lastMicrosecond, place: -1, text: "--  everything is healed, clients stop"))
     }
     return told
   }
 
-  // MARK: What held
+  // MARK: Faults and nodes at the failure
 
   /// Faults in force at a time, and those that have just ended.
   private func faultLines(at time: UInt64) -> [String] {
@@ -149,7 +149,7 @@ extension Simulation {
     for (index, fault) in profile.faults.enumerated() where !profile.without.contains(index) && fault.at <= time {
       let end = fault.at + (fault.lasts ? fault.microseconds : 0)
       guard end + Self.aftermathMicroseconds >= time else { continue }
-      let state = end > time ? "" : fault.lasts ? ", which has ended" : ", which was"
+      let state = end > time ? "" : fault.lasts ? ", which has ended" : ", which has happened"
       lines.append("\(index): \(fault)\(state)")
     }
     return lines.isEmpty ? ["none in force, and none in the last second"] : lines

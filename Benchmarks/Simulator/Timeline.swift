@@ -1,7 +1,7 @@
 import Primitives
 import Replica
 
-/// The last frames of one node, and the last things that happened there, for whoever looks into a failure.
+/// The last frames and events of one node, for debugging.
 struct Timeline {
   static let momentsMax = 64
   static let eventsMax = 256
@@ -30,7 +30,7 @@ struct Timeline {
   private var traffic = Ring(placesMax: Self.momentsMax)
   private var other = Ring(placesMax: Self.eventsMax)
   private var count = 0
-  /// Whoever wants to know each of them.
+  /// Called for each moment.
   var listener: ((What) -> Void)?
 
   mutating func note(_ what: What, at: UInt64) {

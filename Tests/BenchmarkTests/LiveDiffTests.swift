@@ -114,7 +114,7 @@ struct LiveDiffTests {
 
   @Test("what the injection could not say is in the node's log")
   func fills() {
-    let log = "warning on purpose: left out the fill of 5 lots at 100 ticks, maker 0-3, taker 1-4"
+    let log = "warning injected fault: left out the fill of 5 lots at 100 ticks, maker 0-3, taker 1-4"
     let truth = LiveDiffTruth(.skipFill, done: "the next", log: log, origin: 0)
     func found(_ maker: String, _ lots: Int64) -> NodeFinding {
       Self.finding("contradicted") {
@@ -128,7 +128,7 @@ struct LiveDiffTests {
     #expect(Self.disagreement(unknown, found("0-3", 5)) != nil)
     // Without both versions, who signed twice is not shown.
     let twice = LiveDiffTruth(
-      .equivocate, done: "", log: "on purpose: sent two versions of entries 0-5 to 6", origin: 0)
+      .equivocate, done: "", log: "injected fault: sent two versions of entries 0-5 to 6", origin: 0)
     let finding = Self.finding("equivocation") {
       $0.entry = "0-5"
       $0.member = "n1"

@@ -49,7 +49,7 @@ import Wire
       try await eventually("the first one is a member") { try await members() == ["data", "n1"] }
       let second = try join(cluster, from: "host3/data", more: ["--name", "data"])
       #expect(try await second.exitCode() == 2)
-      #expect(second.errors.contains("there is a member 'data' already"), "\(second.errors)")
+      #expect(second.errors.contains("a member named 'data' already exists"), "\(second.errors)")
       #expect(second.errors.contains("--name"))
       #expect(try await members() == ["data", "n1"])
       let renamed = try join(cluster, from: "host3/data", more: ["--name", "data-2"])

@@ -402,7 +402,7 @@ extension ReplicaTests {
     var second = fork
     second.speaker = OriginIndex(1)
     cluster.give(.message(from: PeerIndex(1), .heartbeat(second)), to: 0)
-    #expect(cluster.nodes[0].halted?.contains("another log of this node") == true, "that of a majority does")
+    #expect(cluster.nodes[0].halted?.contains("a different log of this node") == true, "that of a majority does")
   }
 
   /// Between two runs the clock went back: what was final stays final, in the same order, although all of it is ahead

@@ -9,29 +9,29 @@ extension SimulationProfile.Name: ExpressibleByArgument {}
 struct SimulateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "simulate",
-    abstract: "Run whole nodes in virtual time, with faults that a seed draws, and look for what must never be.",
+    abstract: "Run a cluster in virtual time with random faults, and check its invariants.",
     discussion: """
-      The nodes are those that ship, with a simulated disk, network and clock. A seed decides everything: the same \
-      seed gives the same run, to the bit, in every process. Clients trade and faults happen for --seconds; then \
-      everything is healed, and all nodes must agree within a bounded time.
+      The simulator runs the real node code on a simulated disk, network and clock. A seed decides everything: the \
+      same seed gives the same run, bit for bit, in every process. Clients trade and faults happen for --seconds; \
+      then all faults end, and the nodes must agree within a bounded time.
 
-      Profiles say which faults a seed may draw:
+      The profile limits the faults that a seed may draw:
         calm     none
-        network  partitions, one-way and whole, cut links, resets, pauses, loss
-        links    single links are cut, some for long, and all else is well
+        network  one-way and full partitions, cut links, resets, pauses, loss
+        links    only single links are cut, some for a long time
         clocks   skew, drift, jumps
-        shared-clock  all go by one, which is set back while nodes come and go
+        shared-clock  one clock for all, set back while nodes come and go
         disks    slow, full, unreadable, failed syncs, flipped bits, wiped
-        crashes  kills, loss of power, pauses
+        crashes  kills, power loss, pauses
         membership  leaves, joins, kills, wiped disks, pauses, partitions
         waves    nodes are stopped one after another and started in another
                  order; in the end a majority comes back first
-        swarm    for each seed another part of these, but for waves and shared-clock
-        damage   bits flip in books, fills are left out, stored rows are lost
+        swarm    a random subset of the above, except waves and shared-clock
+        damage   bits flip in books, fills are skipped, stored rows are lost
         liars    a member signs two logs
         attestations  a member attests books that it does not have
 
-      A violation is reported with the last steps of all nodes and with a command that shows it again. --shrink looks \
+      A violation is reported with the last steps of all nodes and with a command that replays it. --shrink looks \
       for a smaller run that fails in the same way. --without, --commands and --set change what the seed draws; \
       --verbose prints the plan of faults with the indices that --without takes. --set takes, with commas between \
       them:
@@ -46,8 +46,8 @@ struct SimulateCommand: ParsableCommand {
         rialto simulate \\
           --scenario Tests/SimulatorTests/Scenarios/partition-and-heal.scenario
 
-      Exit codes: 0 no violation; 1 a violation; 2 could not. A precondition that does not hold ends the process; then \
-      its seed is printed, too.
+      Exit codes: 0 no violation; 1 a violation; 2 the run could not be started. A failed precondition ends the \
+      process and prints its seed.
       """)
 
   static let seedsMax = 1_000_000
@@ -65,26 +65,26 @@ struct SimulateCommand: ParsableCommand {
   }()
 
   @Option(help: "Seed of the run, or the first one of several.") var seed: UInt64 = 1
-  @Option(help: "Seeds to run, one after the other from --seed on.") var seeds = 1
-  @Option(help: "Nodes; without it, each seed draws 3 to 7.") var nodes: Int?
+  @Option(help: "Number of consecutive seeds to run, starting at --seed.") var seeds = 1
+  @Option(help: "Number of nodes. By default each seed draws 3 to 7.") var nodes: Int?
   @Option(help: "Virtual seconds in which clients trade and faults happen.")
   var seconds = SimulationRecipe.secondsDefault
   @Option(help: "Which faults a seed may draw.") var profile: SimulationProfile.Name = .swarm
   @Option(help: ArgumentHelp("Faults of the plan to leave out, by index.", valueName: "i,j-k,…"))
   var without: String?
-  @Option(help: "Clients fall silent after so many commands.") var commands: Int?
+  @Option(help: "Stop the clients after this many commands.") var commands: Int?
   @Option(
     name: .customLong("set"),
-    help: ArgumentHelp("Give settings other values than the seed draws.", valueName: "name=value,…"))
+    help: ArgumentHelp("Override settings that the seed draws.", valueName: "name=value,…"))
   var changes: [String] = []
   @Flag(help: "After a violation, look for a smaller run that fails in the same way.") var shrink = false
-  @Option(help: "Runs that --shrink may make.") var shrinkRuns = Shrinker.runsMaxDefault
-  @Flag(help: "Print the last steps of all nodes, also of a good run.") var timeline = false
+  @Option(help: "Maximum number of runs for --shrink.") var shrinkRuns = Shrinker.runsMaxDefault
+  @Flag(help: "Print the last steps of all nodes, even if the run passes.") var timeline = false
   @Flag(help: "Print the plan of faults.") var verbose = false
-  @Option(help: "Seeds to run at once; without it, as many as there are processors.") var jobs: Int?
+  @Option(help: "Seeds to run in parallel. The default is the number of processors.") var jobs: Int?
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
-  @Option(help: ArgumentHelp("Run a script instead of what a seed draws.", valueName: "file")) var scenario: String?
+  @Option(help: ArgumentHelp("Run a scenario script instead of a seed.", valueName: "file")) var scenario: String?
 
   func validate() throws {
     guard (1...Self.seedsMax).contains(seeds) else {
@@ -113,12 +113,12 @@ struct SimulateCommand: ParsableCommand {
       let isChanged = seed != 1 || seconds != SimulationRecipe.secondsDefault || profile != .swarm
       let isRestricted = without != nil || commands != nil || nodes != nil || jobs != nil || !changes.isEmpty
       guard seeds == 1, !isChanged, !isRestricted, !shrink, !timeline, !verbose else {
-        throw ValidationError("A scenario says itself what happens: give --scenario alone, or with --json.")
+        throw ValidationError("A scenario defines the whole run: give --scenario alone, or with --json.")
       }
     }
     if seeds > 1 {
       if without != nil { throw ValidationError("--without is for one seed: each has its own plan of faults.") }
-      if timeline { throw ValidationError("--timeline is for one seed; failures print theirs without being asked.") }
+      if timeline { throw ValidationError("--timeline is for one seed; a failure always prints its timeline.") }
     }
   }
 
@@ -131,7 +131,7 @@ struct SimulateCommand: ParsableCommand {
     }
   }
 
-  /// What is to be run.
+  /// The runs that the options ask for.
   func plan() throws -> SimulatePlan {
     let recipe = try firstRecipe()
     var plan = SimulatePlan(first: recipe, seeds: seeds)

@@ -2,7 +2,7 @@ import Glibc
 import Simulator
 import Synchronization
 
-/// What a process says last when a run ends it: which seed it was, and how to see it again.
+/// Prints the seed, and the command that replays it, when a run crashes the process.
 ///
 /// A precondition of the core that does not hold is a trap; without this, nobody would know whose.
 enum CrashNote {
@@ -24,7 +24,7 @@ enum CrashNote {
   }()
   private static let taken = Mutex([Bool](repeating: false, count: slotsMax))
 
-  /// What was to happen at each signal before.
+  /// The previous handler of each signal.
   nonisolated(unsafe) private static let previous: UnsafeMutablePointer<sigaction> = {
     let previous = UnsafeMutablePointer<sigaction>.allocate(capacity: signalsMax)
     previous.initialize(repeating: sigaction(), count: signalsMax)

@@ -5,7 +5,7 @@ import RialtoClient
 import Simulator
 import Workloads
 
-/// What all seeds together gave.
+/// The combined result of all seeds.
 struct SimulateSummary: Sendable {
   let plan: SimulatePlan
   private(set) var done = 0
@@ -18,7 +18,7 @@ struct SimulateSummary: Sendable {
   private(set) var faults = 0
   private(set) var orders = 0
   private(set) var acknowledged = 0
-  /// Of all runs, in the order of their seeds.
+  /// The hash of all runs, in the order of their seeds.
   private(set) var hash = RunHash()
   /// The first failure, made smaller.
   var shrunk: Shrinker.Outcome?

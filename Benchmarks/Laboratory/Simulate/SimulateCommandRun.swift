@@ -5,7 +5,7 @@ import Primitives
 import Simulator
 import Synchronization
 
-/// What `rialto simulate` is asked to run.
+/// The runs that `rialto simulate` is asked for.
 struct SimulatePlan: Sendable {
   var first: SimulationRecipe
   var seeds: Int
@@ -30,7 +30,7 @@ struct SimulatePlan: Sendable {
   }
 }
 
-/// What one seed's run gave.
+/// The result of one seed's run.
 struct SeedOutcome: Sendable {
   var recipe: SimulationRecipe
   var violation: Violation?
@@ -91,7 +91,7 @@ struct SimulateRun: Sendable {
   /// Results of a run are not progress, but with --json stdout is for the object.
   private func say(_ lines: [String]) { lines.forEach(plan.isJSON ? note : result) }
 
-  /// What a seed draws, before it runs.
+  /// Prints the seed's profile before it runs.
   private func introduce() {
     let recipe = plan.first
     let profile = recipe.profile
@@ -128,7 +128,7 @@ struct SimulateRun: Sendable {
       "smaller, after \(found.runs.counted("run")): \(found.faults.counted("fault")), \(found.recipe.seconds) s, "
         + "\(found.recipe.profile.nodes.counted("node")), \(found.commands.counted("command")), "
         + found.steps.counted("step")
-        + (found.ranOut ? "; --shrink-runs was too small to be sure that there is no smaller one" : ""),
+        + (found.ranOut ? "; --shrink-runs ran out, so a smaller run may exist" : ""),
     ])
     say(smaller.failureReport(found.recipe, withProfile: true, withTimeline: true))
     return found

@@ -45,7 +45,7 @@ extension Checker {
 }
 
 extension Entry {
-  /// What a client asked for; nil for a fill or an attestation, which the book ignores but for orders that are due.
+  /// The client's command; nil for a fill or an attestation, which only makes due orders expire.
   var command: Command? {
     if case .command(let command) = payload { command } else { nil }
   }

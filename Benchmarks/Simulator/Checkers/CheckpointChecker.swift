@@ -17,7 +17,7 @@ struct CheckpointChecker: Checker {
   mutating func started(_ node: SimulatedNode, _ world: Simulation) { seen[node.index] = 0 }
 
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
-    // Whoever has signed two logs may have made final what is its own story alone.
+    // A node that has signed two logs may have finalised entries that nobody else has.
     guard node.damage == nil, !node.isLiar, node.process?.replica.healthState.serves == true else {
       seen[node.index] = 0
       return nil
@@ -63,7 +63,7 @@ struct CheckpointChecker: Checker {
     for checkpoint in disk where !node.isLiar && known[checkpoint.number]?.checkpoint != checkpoint {
       return "\(node.name) has a checkpoint \(checkpoint.number) on disk that nobody has closed"
     }
-    // What is kept later was kept then.
+    // A checkpoint that is still kept now was also kept when the disk was written.
     for checkpoint in closed where checkpoint.number <= disk.last?.number ?? 0 && !disk.contains(checkpoint) {
       return "\(node.name) has no checkpoint \(checkpoint.number) on disk, but later ones"
     }

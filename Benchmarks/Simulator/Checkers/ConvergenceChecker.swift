@@ -21,7 +21,7 @@ struct ConvergenceChecker: Checker {
 
   mutating func sample(_ world: Simulation) -> String? {
     for node in world.nodes {
-      // What is not on disk yet may be lost, and other entries may come to stand in its place: nobody else has seen it.
+      // Entries that are not on disk yet may be lost and replaced by others; nobody else has seen them.
       guard let process = node.process, !process.runtime.isCommitting, node.damage == nil,
         process.replica.healthState.serves
       else { continue }

@@ -17,7 +17,7 @@ struct DamageChecker: Checker {
   /// An order that was taken before may be acknowledged so long after.
   private static let commitMicroseconds: UInt64 = 1_000_000
 
-  /// What a snapshot stands for is not read at a start, and has to be found still.
+  /// A start does not read the rows that a snapshot covers, so their damage must be found again.
   mutating func started(_ node: SimulatedNode, _ world: Simulation) {
     for index in node.damagedRows.indices { node.damagedRows[index] = (world.now, node.damagedRows[index].rows, false) }
   }
@@ -65,7 +65,7 @@ struct DamageChecker: Checker {
     if case .digest(let digest) = message, digest.bookHash != nil,
       world.now > (node.damage?.foundAt ?? 0) + Self.commitMicroseconds
     {
-      return "\(node.name) tells its book's hash while it is \(process.replica.healthState)"
+      return "\(node.name) sends its book hash while it is \(process.replica.healthState)"
     }
     return nil
   }
@@ -82,18 +82,20 @@ struct DamageChecker: Checker {
     guard case .finding(let finding) = notice else { return nil }
     switch finding.cause {
     case .bookDamage, .contradicted, .replayDiffers:
-      return node.wasDamaged ? nil : "\(node.name) has a sound book and says: \(finding)"
+      return node.wasDamaged ? nil : "\(node.name) has a sound book but reports: \(finding)"
     case .wrongAttestation where finding.origin.map { world.isFalse($0) } == true: return nil
     case .wrongAttestation, .wrongDigest:
       let accused = finding.origin.flatMap { world.machine(of: $0) }
-      return accused.map { world.nodes[$0].wasDamaged } == true ? nil : "\(node.name) is wrong: \(finding)"
+      return accused.map { world.nodes[$0].wasDamaged } == true
+        ? nil : "\(node.name) reports a false finding: \(finding)"
     case .logDamage:
       for index in node.damagedRows.indices where node.damagedRows[index].rows.origin == finding.entry.origin {
         find(index, from: finding.entry.sequence, node)
       }
-      return node.hasDamage ? nil : "\(node.name) is wrong: \(finding)"
+      return node.hasDamage ? nil : "\(node.name) reports a false finding: \(finding)"
     case .equivocation:
-      return finding.origin.map { world.isForked($0) } == true ? nil : "\(node.name) is wrong: \(finding)"
+      return finding.origin.map { world.isForked($0) } == true
+        ? nil : "\(node.name) reports a false finding: \(finding)"
     }
   }
 
@@ -117,8 +119,8 @@ struct DamageChecker: Checker {
       forgetRepaired(node, world)
       if let damage = node.damagedRows.first(where: \.isFound)?.rows {
         return
-          "\(node.name) ends with damaged rows \(damage.origin)-\(damage.first) to \(damage.last), and says that they "
-          + "are mended"
+          "\(node.name) ends with damaged rows \(damage.origin)-\(damage.first) to \(damage.last), but reports "
+          + "them as repaired"
       }
     }
     return nil

@@ -3,8 +3,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// What a client was told is accepted is never lost while the disk that took it is whole, and never anything else than
-/// what was sent.
+/// An accepted command is never lost while the disk that took it is intact, and never differs from what was sent.
 struct DurabilityChecker: Checker {
   let name = "durability"
   /// How far the acknowledged entries of each origin were compared with its own disk.
@@ -29,7 +28,7 @@ struct DurabilityChecker: Checker {
 
   mutating func end(_ world: Simulation) -> String? {
     for (machine, all) in world.acknowledged.enumerated() {
-      // What only a lost disk had was promised to nobody; what was void is sent again under other names.
+      // Entries that only a lost disk had are not guaranteed. Void entries are resubmitted under other dots.
       let author = world.nodes[machine]
       if author.hasLostData || author.process == nil { continue }
       let entries = all.filter { !world.views.isVoid($0.dot) }

@@ -3,14 +3,14 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Every final fill is published by its taker's home, once and in the order of execution, and nothing else is. Of a
-/// home that was sealed others publish, and may repeat what it has published itself.
+/// Every final fill is published by its taker's home, once and in the order of execution, and nothing else is. Others
+/// publish for a sealed home, and may repeat fills that it has published itself.
 struct FillsChecker: Checker {
   let name = "fills"
-  /// Of each home, in the order of execution; and how many of them were published.
+  /// Each home's fills in the order of execution, and how many of them were published.
   private var derived: [[FillAttestation]] = []
   private var published: [Int] = []
-  /// What a damaged home published out of turn.
+  /// Fills that a damaged home published out of turn.
   private var early: [[FillAttestation]] = []
 
   private mutating func reserve(_ home: OriginIndex) {
@@ -21,7 +21,7 @@ struct FillsChecker: Checker {
     }
   }
 
-  /// What was published out of turn has its turn now.
+  /// Counts the fills that were published out of turn and are next now.
   private mutating func catchUp(_ home: Int) {
     while published[home] < derived[home].count,
       let place = early[home].firstIndex(of: derived[home][published[home]])
@@ -47,7 +47,7 @@ struct FillsChecker: Checker {
       published[home] += 1
       catchUp(home)
     } else if world.machine(of: item.dot.origin).map({ world.nodes[$0].wasDamaged }) == true {
-      // What it derived was wrong; what it derives now it publishes after that.
+      // The home derived wrong fills, and publishes the right ones after them.
       early[home].append(fill)
     } else if world.views.newest.contains(fill.taker.origin)
       || !derived[home].prefix(published[home]).contains(fill)

@@ -2,9 +2,9 @@ import Membership
 import Primitives
 import Replica
 
-/// Finality goes on: while all members run and every two of them hear each other, directly or through a third, no entry
-/// waits for long, whatever a minority of the clocks show. Every member takes orders then, and goes by the time of
-/// most.
+/// Finality makes progress: while all members run and every two of them hear each other, directly or through a third,
+/// no entry waits for long, whatever a minority of the clocks show. Every member takes orders then, and uses the
+/// majority's time.
 struct FinalityChecker: Checker {
   let name = "finality"
   /// How long all must have been well.
@@ -37,10 +37,10 @@ struct FinalityChecker: Checker {
       calmSince = nil
       lateSince = lateSince ?? world.now
       guard let since = lateSince, world.now >= since + Self.readyMicroseconds else { return nil }
-      return "all is well for \(Self.readyMicroseconds / 1_000_000) s, and \(late.name) takes no orders"
+      return "\(late.name) takes no orders after \(Self.readyMicroseconds / 1_000_000) s without faults"
     }
     lateSince = nil
-    // What was just stamped looks old when time jumps.
+    // A fresh stamp looks old when time jumps.
     if clocksOffset != world.clocksOffsetMilliseconds { calmSince = nil }
     clocksOffset = world.clocksOffsetMilliseconds
     let since = calmSince ?? world.now
@@ -48,14 +48,14 @@ struct FinalityChecker: Checker {
     guard world.now >= since + Self.calmMicroseconds else { return nil }
     if !isMisled, let text = strayTime(of: members, world) { return text }
     for node in members {
-      // One that serves nothing has its book still to make; the others go on.
+      // Skip a node that is rebuilding its book.
       guard let process = node.process, process.replica.healthState.serves,
         let oldest = process.replica.status.oldestTentative
       else { continue }
       let time = process.replica.time(node.clock.read(world.now)).wallMilliseconds
       let age = time - min(time, oldest.milliseconds)
       guard age > Self.ageMillisecondsMax else { continue }
-      return "all is well, and an entry stamped \(oldest) is \(age) ms old at \(node.name) and not final: "
+      return "no fault is in force, but an entry stamped \(oldest) is \(age) ms old at \(node.name) and not final: "
         + process.replica.whatIsMissing(for: oldest)
     }
     return nil
@@ -67,15 +67,17 @@ struct FinalityChecker: Checker {
     return (status.isReady || !process.replica.healthState.serves) && !status.quarantined
   }
 
-  /// Time goes on at half its speed while clocks that went back have not caught up: it lies between what the right ones
-  /// show and what they would.
+  /// Time advances at half speed until clocks that went back have caught up. So it lies between what the correct clocks
+  /// show and what they would show without the jump.
   private func strayTime(of members: [SimulatedNode], _ world: Simulation) -> String? {
     let latest = Int64(SimulatedClock.wallStartMilliseconds + world.now / 1_000)
     let allowed = latest + world.clocksOffsetMilliseconds - Self.strayMilliseconds...latest + Self.strayMilliseconds
     for node in members {
       guard let process = node.process else { continue }
       let time = Int64(process.replica.time(node.clock.read(world.now)).wallMilliseconds)
-      if !allowed.contains(time) { return "\(node.name) goes by a time \(time - latest) ms ahead of the right one" }
+      if !allowed.contains(time) {
+        return "\(node.name) uses a time that is \(time - latest) ms ahead of the correct one"
+      }
     }
     return nil
   }

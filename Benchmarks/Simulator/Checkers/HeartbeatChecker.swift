@@ -3,11 +3,11 @@ import Gossip
 import Primitives
 import Replica
 
-/// A node's word is on its disk before it is given: no ack of what is not there, no promise above the durable ceiling.
+/// Heartbeats claim only what is durable: no ack of an entry that is not on disk, no promise above the durable ceiling.
 struct HeartbeatChecker: Checker {
   let name = "word"
   let hearsMessages = true
-  private struct Word {
+  private struct Claims {
     /// As whom it spoke last.
     var origin: OriginIndex?
     /// Its highest promise as that, and the end of the log that it covers.
@@ -18,17 +18,17 @@ struct HeartbeatChecker: Checker {
     var wedged: UInt64?
   }
 
-  private var words: [Word]
+  private var claims: [Claims]
 
-  init(nodes: Int) { words = Array(repeating: Word(), count: nodes) }
+  init(nodes: Int) { claims = Array(repeating: Claims(), count: nodes) }
 
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
     let acknowledged = world.acknowledged[node.index]
-    let compared = words[node.index].compared
+    let compared = claims[node.index].compared
     guard compared < acknowledged.count else { return nil }
-    words[node.index].compared = acknowledged.count
-    guard let beat = words[node.index].beat else { return nil }
-    for entry in acknowledged[compared...] where entry.dot.origin == words[node.index].origin {
+    claims[node.index].compared = acknowledged.count
+    guard let beat = claims[node.index].beat else { return nil }
+    for entry in acknowledged[compared...] where entry.dot.origin == claims[node.index].origin {
       guard entry.dot.sequence > beat.head.sequence, entry.stamp <= beat.promise else { continue }
       return "\(entry.dot) has the stamp \(entry.stamp), after \(node.name) has promised \(beat.promise)"
     }
@@ -37,7 +37,7 @@ struct HeartbeatChecker: Checker {
 
   mutating func sent(_ message: PeerMessage, _ node: SimulatedNode, _ world: Simulation) -> String? {
     if case .view(let signed) = message, case .promise(let view, _, _, _) = signed.message {
-      words[node.index].wedged = view
+      claims[node.index].wedged = view
     }
     let heartbeat: Heartbeat
     switch message {
@@ -54,20 +54,20 @@ struct HeartbeatChecker: Checker {
       return "\(node.name) acks \(ack.head.sequence) entries of \(ack.origin) and has "
         + "\(node.disk.end(of: ack.origin)) on disk"
     }
-    if heartbeat.view == words[node.index].wedged, heartbeat.beat != nil || !heartbeat.acks.isEmpty {
+    if heartbeat.view == claims[node.index].wedged, heartbeat.beat != nil || !heartbeat.acks.isEmpty {
       return "\(node.name) beats or acks in view \(heartbeat.view), after it has promised to change it"
     }
     guard let beat = heartbeat.beat else { return nil }
-    guard let origin = heartbeat.speaker else { return "\(node.name) beats as nobody" }
+    guard let origin = heartbeat.speaker else { return "\(node.name) sends a beat without an origin" }
     if beat.head.sequence > node.disk.end(of: origin) {
-      return "\(node.name) vouches for \(beat.head.sequence) entries of its log and has "
+      return "\(node.name) acknowledges \(beat.head.sequence) entries of its log and has "
         + "\(node.disk.end(of: origin)) on disk"
     }
-    if words[node.index].origin != origin {
-      words[node.index].origin = origin
-      words[node.index].beat = nil
+    if claims[node.index].origin != origin {
+      claims[node.index].origin = origin
+      claims[node.index].beat = nil
     }
-    if beat.promise > words[node.index].beat?.promise ?? .zero { words[node.index].beat = beat }
+    if beat.promise > claims[node.index].beat?.promise ?? .zero { claims[node.index].beat = beat }
     let ceiling: UInt64 = node.disk.number(RecordKey.clockCeiling) ?? 0
     guard beat.promise.value > ceiling else { return nil }
     return "\(node.name) promises \(beat.promise), above its durable ceiling \(Stamp(ceiling))"

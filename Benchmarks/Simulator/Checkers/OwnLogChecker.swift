@@ -33,7 +33,7 @@ struct OwnLogChecker: Checker {
       .finding, .injected, .leftOut, .sentTwice, .termOver:
       nil
     case .voidTailLost, .diskLost:
-      node.hasLostData ? nil : "\(node.name), whose disk is whole, noticed: \(notice)"
+      node.hasLostData ? nil : "\(node.name), whose disk is intact, noticed: \(notice)"
     }
   }
 

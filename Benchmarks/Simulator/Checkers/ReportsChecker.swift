@@ -4,8 +4,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// What clients are told adds up: each report goes on from the one before, corrections included; what was told as final
-/// is never taken back; and when everything is final the last one says so and is what the ledger of final events says.
+/// Reports to clients are consistent. Each follows from the one before, corrections included. A final report is never
+/// revoked. Once everything is final, the last report says so and matches the ledger of final events.
 struct ReportsChecker: Checker {
   let name = "reports"
 
@@ -17,7 +17,7 @@ struct ReportsChecker: Checker {
   }
 
   private var ledger = Ledger()
-  /// Of each node's present process: what it follows, in order, and what it told. The dictionary is looked up only.
+  /// For each node's present process: the orders that it follows, and its reports. The dictionary is looked up only.
   private var followed: [[Dot]]
   private var told: [[Dot: Told]]
   /// Orders that were followed through a book that was damaged: what was told of them may be anything.
@@ -32,14 +32,14 @@ struct ReportsChecker: Checker {
   }
 
   mutating func started(_ node: SimulatedNode, _ world: Simulation) {
-    // Whoever followed through the old process has lost its connection.
+    // Clients of the old process have lost their connections.
     followed[node.index].removeAll()
     told[node.index].removeAll()
     ignored[node.index].removeAll()
   }
 
   mutating func faultBegan(_ fault: Fault, _ world: Simulation) {
-    // Who lies of its book alone tells its clients what is so.
+    // A node that only lies in attestations still sends its clients correct reports.
     guard fault.kind.isDamage, fault.kind != .falseAttestation else { return }
     ignored[fault.node].formUnion(followed[fault.node])
     followed[fault.node].removeAll()
@@ -61,18 +61,18 @@ struct ReportsChecker: Checker {
     for report in reports where !ignored[node.index].contains(report.entry) {
       var entry = told[node.index][report.entry] ?? Told()
       guard report.fillsStanding <= entry.fills.count else {
-        return "\(report) lets \(report.fillsStanding) fills stand, only \(entry.fills.count) were told"
+        return "\(report) lets \(report.fillsStanding) fills stand, but only \(entry.fills.count) were reported"
       }
       if report.fillsStanding < entry.fills.count, !report.isCorrection {
-        return "\(report) takes fills back and is no correction"
+        return "\(report) revokes fills but is not a correction"
       }
-      if report.fillsStanding < entry.finalFills { return "\(report) takes back fills that were told as final" }
+      if report.fillsStanding < entry.finalFills { return "\(report) revokes fills that were reported as final" }
       if let last = entry.last, last.isFinal, last.state.isTerminal {
-        return "\(report) follows \(last), which was final and the end"
+        return "\(report) follows \(last), which was final and terminal"
       }
       entry.fills = entry.fills.prefix(report.fillsStanding) + report.newFills
       let filled = entry.fills.reduce(0) { $0 + $1.quantityLots }
-      if filled != report.filledLots { return "\(report) says so much is filled, its fills say \(filled)" }
+      if filled != report.filledLots { return "\(report) does not match its fills, which add up to \(filled)" }
       if report.isFinal { entry.finalFills = entry.fills.count }
       entry.last = report
       told[node.index][report.entry] = entry
@@ -83,7 +83,7 @@ struct ReportsChecker: Checker {
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     guard item.entry.command != nil || !item.events.isEmpty else { return nil }
     if case .order(let order)? = item.entry.command, !order.firstDot.isNone { again[order.firstDot] = item.dot }
-    // What is wrong with the events themselves is another checker's.
+    // `ConservationChecker` reports mistakes in the events themselves.
     try? ledger.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil
   }
@@ -98,14 +98,14 @@ struct ReportsChecker: Checker {
           // It could not be sent again, or its node cannot any more.
           let isToldSo = last?.state == .rejected && last?.reason == RejectReason.sealed.rawValue
           if isToldSo || last?.state == .expired || node.hasLostData { continue }
-          return "\(dot) is void and was last told as \(last.map { "\($0.state)" } ?? "nothing")"
+          return "\(dot) is void and was last reported as \(last.map { "\($0.state)" } ?? "nothing")"
         }
         guard let account = ledger[again[dot] ?? dot] else { return "\(dot) is final nowhere" }
-        guard let last else { return "nothing was ever told of \(dot), which is \(account.status)" }
+        guard let last else { return "\(dot) is \(account.status) but was never reported" }
         // One whose date has come is told so before an entry takes it out of the book.
         if last.state == .expired, !account.status.isTerminal, account.order.expiry > .zero { continue }
         if last.state != EntryState(account.status) || Int128(last.filledLots) != account.lots.filled {
-          return "\(dot) was last told as \(last.state), \(last.filledLots) filled; it is \(account.status), "
+          return "\(dot) was last reported as \(last.state), \(last.filledLots) filled; it is \(account.status), "
             + "\(account.lots.filled) filled"
         }
         if !last.isFinal { return "\(dot) is \(account.status) for good, and its client was not told that it is final" }

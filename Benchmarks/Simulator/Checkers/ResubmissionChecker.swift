@@ -3,8 +3,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// What was acknowledged and is void comes again, once it can: limit orders that may rest, and cancels, as they were.
-/// No order comes back after its cancel.
+/// Acknowledged commands that became void are resubmitted unchanged as soon as possible: cancels, and limit orders that
+/// may rest. No order returns after its cancel.
 ///
 /// It goes by what clients were told and by final entries, not by the rules that the book has for names.
 struct ResubmissionChecker: Checker {
@@ -60,7 +60,7 @@ struct ResubmissionChecker: Checker {
     if let machine = world.machine(of: dot.origin) { cancels.insert(Written(machine: machine, name: name)) }
     var isRefused = false
     for event in events {
-      // Of a dot that is not here, that is only half of the answer: should it come, it is cancelled.
+      // A cancel of an unknown dot still counts: the order is cancelled if it arrives later.
       if case .rejected(_, let reason, _) = event { isRefused = reason != .unknownOrder || cancel.targetsID }
     }
     if !isRefused { cancelled[name] = stamp.second }
@@ -97,13 +97,13 @@ struct ResubmissionChecker: Checker {
 
   /// An order that comes again is the one that was void, and of the same machine.
   private func difference(_ order: Order, _ dot: Dot, _ world: Simulation) -> String? {
-    guard world.views.isVoid(order.firstDot) else { return "\(dot) comes again for \(order.firstDot), which counts" }
+    guard world.views.isVoid(order.firstDot) else { return "\(dot) resubmits \(order.firstDot), which is not void" }
     guard world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {
-      return "\(dot) comes again for \(order.firstDot) of another node"
+      return "\(dot) resubmits \(order.firstDot) of another node"
     }
     guard case .order(var sent)? = commandOf[order.firstDot] else { return nil }
     sent.firstDot = order.firstDot
-    return Command.order(sent).canonical == .order(order) ? nil : "\(dot) comes again as \(order), was \(sent)"
+    return Command.order(sent).canonical == .order(order) ? nil : "\(dot) is resubmitted as \(order), but was \(sent)"
   }
 
   mutating func end(_ world: Simulation) -> String? {
@@ -117,11 +117,11 @@ struct ResubmissionChecker: Checker {
         case .order(let order):
           let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
           guard order.isResubmittable, !isOver, !orders.contains(entry.dot) else { continue }
-          return "\(entry.dot), \(order), was acknowledged and is void, and \(node.name) has not sent it again"
+          return "\(entry.dot), \(order), was acknowledged and is void, and \(node.name) has not resubmitted it"
         case .cancel(let cancel):
           let name = Name(account: cancel.account, reference: cancel.target)
           guard !cancels.contains(Written(machine: machine, name: name)) else { continue }
-          return "\(entry.dot), \(cancel), was acknowledged and is void, and \(node.name) has not sent it again"
+          return "\(entry.dot), \(cancel), was acknowledged and is void, and \(node.name) has not resubmitted it"
         case .instrument, .amend, .cancelAll: continue
         }
       }

@@ -12,7 +12,7 @@ public struct Dialer: Sendable {
 
   private struct Target: Sendable {
     var address: String
-    /// Was given by whoever started this node: it is never forgotten.
+    /// Given on the command line, so it is never forgotten.
     var isSeed: Bool
     var failures = 0
     var notBeforeMicroseconds: UInt64

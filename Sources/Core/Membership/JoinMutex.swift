@@ -59,7 +59,7 @@ public struct JoinMutex: Sendable {
     silentUntilMicroseconds = hasRestarted ? now + ViewLimits.leaseMicroseconds : 0
   }
 
-  /// Who holds this member's vote now.
+  /// The lease that holds this member's vote now.
   public func holder(nowMicroseconds now: UInt64) -> LeaseBallot? { now < untilMicroseconds ? holder : nil }
 
   /// How long the present holder has had this member's vote, in microseconds; 0 if nobody has it.

@@ -54,7 +54,7 @@ public struct Genesis: Hashable, Sendable {
   public struct Member: Hashable, Sendable {
     public let publicKey: PublicKey
     public let name: String
-    /// Of the store that was made for this member: with another one the node is not this member.
+    /// The token of this member's store. With another store, the node is not this member.
     public let token: StoreToken
     public init(publicKey: PublicKey, name: String, token: StoreToken) {
       self.publicKey = publicKey

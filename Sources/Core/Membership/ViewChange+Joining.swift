@@ -178,8 +178,8 @@ extension ViewChange {
     guard joiner?.ballot == ballot else { return }
     joiner?.noteDenial(by: member, highest: highest, untilMicroseconds: now + leftMicroseconds)
     guard let joiner, !joiner.isResting else { return }
-    // A later ballot that only some have granted leaves the majority that this one has. Who is not heard is not waited
-    // for: two joiners would each keep half of the votes, again and again.
+    // A later ballot that only some have granted leaves the majority that this one has. Do not wait for silent
+    // electors: two joiners would each keep half of the votes, again and again.
     if joiner.denials.count > min(electors.count, electorsHeard) - view.majority {
       giveBackLease()
     } else if case .holding(let until, _) = joiner.state {

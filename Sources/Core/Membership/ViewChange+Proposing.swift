@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// What a member wants the next view to be, and the ballot under which it proposes that.
+/// A member's request for the next view, and the ballot under which it proposes it.
 struct Proposer: Sendable {
   struct Proposal: Sendable {
     let ballot: Ballot
@@ -34,7 +34,7 @@ struct Proposer: Sendable {
   }
 }
 
-/// What a member does to bring a view change about: ballots, values, certificates.
+/// The proposer's side of a view change: ballots, values, certificates.
 extension ViewChange {
   /// - Source: `docs/internals/views.md`, rule 8.
   mutating func propose(_ change: MembershipRequest, fence: LeaseBallot?) {
@@ -48,7 +48,7 @@ extension ViewChange {
   mutating func endWedge() {
     guard hearsMajority else { return rearmWedge() }
     wedge.attempts += 1
-    // What is decided already only has to be fetched.
+    // A view that is already decided only has to be fetched.
     guard target == nil else { return rearmWedge() }
     // A fence must not keep a wedge from ending.
     proposer.dropAdmissions()

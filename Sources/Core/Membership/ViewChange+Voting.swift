@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// What an elector has promised and accepted in one view, and to whom it owes an answer.
+/// An elector's promise and accepted value in one view, and the proposer to which it owes an answer.
 struct Acceptor: Sendable {
   struct Request: Sendable {
     var ballot: Ballot
@@ -10,7 +10,7 @@ struct Acceptor: Sendable {
     var proposer: OriginIndex
   }
 
-  /// What this node holds, read after its beats and acks had stopped.
+  /// This node's state, read after its beats and acks had stopped.
   var facts: ViewFacts?
   /// Commits of the newest promise and of the newest accepted value.
   var promisePersist: PersistNumber = 0
@@ -30,7 +30,7 @@ struct Acceptor: Sendable {
   }
 }
 
-/// What every elector does: promise, accept, enter what was decided.
+/// The elector's side of a view change: promise, accept, and enter the decided view.
 extension ViewChange {
   // MARK: Promise
 
@@ -74,7 +74,7 @@ extension ViewChange {
       proposer.int < value.origins.count, rank(of: proposer) == promised.rank
     else { return }
     acceptor.owedPromise = nil
-    // What is about to be accepted is reported: its commit was asked for before.
+    // Report a value that is about to be accepted, too: its commit was requested earlier.
     var report = accepted.map { ViewMessage.Accepted(ballot: $0.ballot, value: $0.value) }
     let told: ViewFacts
     switch votingRight {
@@ -143,7 +143,7 @@ extension ViewChange {
     answer(message, to: .origin(proposer), after: acceptor.acceptedPersist)
   }
 
-  /// What an elector of this view signs for a value.
+  /// The bytes that an elector of this view signs for a value.
   func voteBytes(_ ballot: Ballot, valueHash: Hash256) -> [UInt8] {
     Decision.voteBytes(
       cluster: configuration.cluster, view: view.number, ballot: ballot, electors: view.members, valueHash: valueHash)
@@ -186,8 +186,8 @@ extension ViewChange {
     return [.view(decision), .identity(member), .ceiling(decision.value.floor)] + token
   }
 
-  /// What to write so that the next start is in the newest decided view, as the member of it that this store belongs
-  /// to; nil if it belongs to none.
+  /// The records that make the next start enter the newest decided view as this store's member; nil if this store
+  /// belongs to no member of it.
   public func recordsAsMember() -> [ViewRecord]? {
     ownMember(in: newestKnown.value).map { recordsToEnter(newestKnown, as: $0) }
   }

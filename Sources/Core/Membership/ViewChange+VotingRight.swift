@@ -3,11 +3,11 @@ import Primitives
 
 /// As what a node votes on the successor of its view.
 ///
-/// The members of a view decide on the next one, more than half of them. Of an even number half may be away for long,
-/// or for ever; two rules let the rest go on. Neither changes how many votes it takes.
+/// A majority of a view's members decides on the next view. With an even number of members, half may be away for long
+/// or for ever. Two rules let the rest continue; neither changes how many votes are needed.
 ///
-/// - **Tie-breaker.** One node that was a member before has a vote besides the members. So of three nodes any two can
-///   go on, in whatever order they were stopped and started.
+/// - **Tie-breaker.** One node that was a member before has a vote besides the members. So any two of three nodes can
+///   continue, in whatever order they were stopped and started.
 /// - **Successor of a lost disk.** In a view of two without a tie-breaker, a node whose disk is gone speaks for the
 ///   member that it was, and adds nothing: no acks, no accepted value, no ceiling. The other member has acked all that
 ///   was final, so it can decide alone. In any other view two halves could decide differently, and such a node is

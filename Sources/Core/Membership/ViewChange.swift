@@ -29,7 +29,7 @@ public enum ViewInput: Sendable {
   case tick
 }
 
-/// What a view change wants done, in this order.
+/// Actions that the caller must carry out, in order.
 public enum ViewEffect: Hashable, Sendable {
   /// Make these durable in one commit, then give `.durable`. Commits become durable in order.
   case persist(PersistNumber, [ViewRecord])
@@ -62,7 +62,7 @@ public enum ViewEffect: Hashable, Sendable {
 /// ```
 /// PREPARE(v, b)      → wedged: beats and acks stop; promise durable; PROMISE with what is held and promised
 /// ACCEPT(v, b, x)    → base of x held here; promise and x durable; ACCEPTED, signed
-/// majority ACCEPTED  → DECIDED with the signatures; whoever has it shows it to those who are behind
+/// majority ACCEPTED  → DECIDED with the signatures; every node that has it sends it to nodes that are behind
 /// DECIDED            → base held; view durable; beats and acks start in v + 1
 /// ```
 /// A durable promise wedges, also after a restart. A member that stays wedged for 200 ms proposes by itself.
@@ -101,7 +101,7 @@ public struct ViewChange: Sendable {
   var wedge = Wedge()
   var acceptor = Acceptor()
   var proposer = Proposer()
-  /// Electors that are there to be heard now, this node among them, as far as whoever runs this can tell.
+  /// How many electors the caller can hear now, including this node.
   ///
   /// Without a majority no ballot is begun: it would decide nothing, and wedge those few that it reaches.
   public var electorsHeard = Int.max

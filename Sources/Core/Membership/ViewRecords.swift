@@ -67,7 +67,7 @@ public struct Decision: Hashable, Sendable {
 
   public var number: UInt64 { value.number }
 
-  /// What an ACCEPTED is signed over.
+  /// The bytes that an ACCEPTED signs.
   ///
   /// `"rialto.accepted.1" ‖ cluster id ‖ view u64 ‖ round u64 ‖ rank u32 ‖ elector count u32 ‖ electors u32… ‖
   /// value hash`
@@ -162,7 +162,7 @@ public enum ViewRecord: Hashable, Sendable {
   case ceiling(Stamp)
   /// The last round in which this node asked for the join mutex.
   case leaseRound(UInt64)
-  /// What is void of this node's own logs and not sent again yet.
+  /// The void entries of this node's own logs that are not resubmitted yet.
   case resubmission(ResubmissionRecord)
 
   public enum Key: String, CaseIterable, Sendable {
@@ -243,10 +243,10 @@ public struct ViewRecords: Hashable, Sendable {
   public var promise: PromiseRecord?
   public var accepted: AcceptedRecord?
   public var leaseRound: UInt64 = 0
-  /// Of this store's sealed logs, what has to be sent again.
+  /// The entries of this store's sealed logs that must be resubmitted.
   public var resubmission = ResubmissionRecord()
 
-  /// A new store: a member of view 0 if it was made for one, else nobody yet.
+  /// A new store. It is a member of view 0 if the member list names its token.
   public init(store: StoreToken, genesis: Decision, publicKey: PublicKey) {
     self.store = store
     view = genesis
@@ -288,14 +288,14 @@ public struct ViewRecords: Hashable, Sendable {
   }
 }
 
-/// What this node wrote past the ends of its sealed logs and has to send again, and how far it has come with that.
+/// The entries that this node wrote past the ends of its sealed logs, and how many it has resubmitted.
 ///
 /// ```
 /// tails count varint, each: origin varint, first varint, last varint, next varint; first ≤ next ≤ last
 /// ```
 ///
-/// Tails in the order in which they are sent again. Of a node that is sealed again before it was done, the newest tail
-/// comes first: what is in it was sent again, or is left, before what the older one still has.
+/// Tails in the order of resubmission. If a node is sealed again before it has finished, the newest tail comes first:
+/// its entries precede those that are left in the older one.
 ///
 /// Source: `docs/internals/views.md`, "State" and rule 22.
 public struct ResubmissionRecord: Hashable, Sendable {

@@ -6,7 +6,7 @@ enum BranchChoice: Hashable, Sendable {
   case ends(Head)
   /// Two of them may be final, as far as those who have promised know; or somebody does not know of the fork yet.
   case undecided
-  /// Two of them are final: what was promised is broken, and nothing can mend it.
+  /// Two branches are final. The guarantee of finality is broken beyond repair.
   case irreconcilable
 }
 

@@ -11,7 +11,7 @@ public enum ViewLimits {
   /// Numbers of views and ballots, far from where arithmetic on them could overflow.
   public static let numberMax: UInt64 = 1 << 31
 
-  /// A wedge that has lasted this long is ended by whoever is in it.
+  /// A member that has been wedged this long starts a ballot of its own.
   public static let wedgeMicroseconds: UInt64 = 200_000
   /// Longer, half as long as changes took of late, but at most this.
   public static let wedgeMicrosecondsMax: UInt64 = 2_000_000
@@ -60,7 +60,7 @@ public struct StoreToken: Hashable, Sendable, CustomStringConvertible {
   public init(_ value: UInt64) { self.value = value }
   /// Not known; no disk's own.
   public static let none = StoreToken(0)
-  /// What the record `identity` holds while its disk asks to join again under this token. It still tells that disk
+  /// The value of the record `identity` while its disk asks to join again under this token. It still tells that disk
   /// from any other, and a restart does not take the token for one that was admitted.
   var unadmitted: StoreToken { StoreToken(~value) }
   public var description: String { String(value, radix: 16) }
@@ -108,8 +108,7 @@ public struct CheckpointReport: Hashable, Sendable {
   }
 }
 
-/// What a member holds of a log of which there is more than one: its author has signed two batches for one place, and
-/// that is proven.
+/// A member's state of a forked log, whose author is proven to have signed two batches for one sequence.
 public struct ForkReport: Hashable, Sendable {
   public let origin: OriginIndex
   /// Where the log forks: its end before that.
@@ -126,7 +125,7 @@ public struct ForkReport: Hashable, Sendable {
   }
 }
 
-/// What a member tells of itself in a PROMISE. It must be read after the beats and acks have stopped.
+/// A member's state, as reported in a PROMISE. It must be read after beats and acks have stopped.
 public struct ViewFacts: Hashable, Sendable {
   /// By place in the register: how far each log is durable, contiguous and not beyond a cut. May be short at the end.
   public var acks: [Head]
@@ -134,7 +133,7 @@ public struct ViewFacts: Hashable, Sendable {
   public var ceiling: Stamp
   /// Newest first, at most `ViewLimits.checkpointsMax`.
   public var checkpoints: [CheckpointReport]
-  /// Of logs that are proven to fork, at most `ViewLimits.forksMax`.
+  /// One for each log that is proven to fork, at most `ViewLimits.forksMax`.
   public var forks: [ForkReport]
   public init(acks: [Head], ceiling: Stamp, checkpoints: [CheckpointReport] = [], forks: [ForkReport] = []) {
     self.acks = acks
@@ -144,7 +143,7 @@ public struct ViewFacts: Hashable, Sendable {
   }
 }
 
-/// What the next view should differ in.
+/// The changes requested for the next view.
 public struct MembershipRequest: Hashable, Sendable {
   /// Silent members. One that is heard after all stays.
   public var removals: [OriginIndex]
@@ -170,7 +169,7 @@ public struct MembershipRequest: Hashable, Sendable {
   }
 }
 
-/// What is decided: a view, and on what ground it stands.
+/// The value that a view change decides: a view, and the state that it starts from.
 ///
 /// It names everything that was ever decided and still counts (all origins, all cuts), so that views may be skipped.
 ///
@@ -187,8 +186,8 @@ public struct ViewValue: Hashable, Sendable {
   public let members: [ViewMember]
   /// Every origin that was ever admitted, by place.
   public let origins: [RegisteredOrigin]
-  /// Of every origin: what each member of this view holds before it acks or beats in it. Where a log of one who is not
-  /// a member ends for ever.
+  /// For each origin, the head that every member must hold before it acks or beats in this view. The log of a
+  /// non-member ends there for ever.
   public let base: [Head]
   /// Stamps of origins that this view admits are above it.
   public let floor: Stamp
@@ -280,8 +279,8 @@ public struct ViewValue: Hashable, Sendable {
     precondition(promises.count >= view.majority, "a majority has promised")
     var base = base
     for (index, facts) in promises.enumerated() {
-      // Where a majority without an author has promised, one of them has acked whatever is final of its log. What only
-      // the author holds may be what nobody else believes.
+      // If a majority without the author has promised, one of them has acked every final entry of its log. Entries that
+      // only the author holds may be ones that nobody else accepts.
       let author = promises.count > view.majority && index < promisers.count ? promisers[index] : nil
       for (place, head) in facts.acks.enumerated() where place < base.count && place != author?.int {
         // A sealed log's base never changes again.

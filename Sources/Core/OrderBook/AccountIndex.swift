@@ -1,16 +1,15 @@
 import Primitives
 
-/// Finds the orders of an account, for whoever needs all of them: a cancel-all, a query, a fill-or-kill order that must
-/// not meet its own.
+/// Finds all orders of an account: for a cancel-all, a query, or a fill-or-kill order that must not meet its own.
 ///
-/// Few markets ask often, and every order would pay for it. So nothing is kept until somebody asks. Then all slots are
-/// gone through, and new orders are added from there on, until as many have come as there were slots: the next who asks
-/// pays for a new index. That is O(1) for each order, whoever asks and how often.
+/// Few markets ask often, and every order would pay for the index. So it is built at the first request, from all slots.
+/// New orders are added until as many have come as there were slots; the next request then builds a new index. That is
+/// O(1) for each order, however often it is asked.
 ///
 /// Orders that leave stay in the index until it is read: what is not open any more is dropped then.
 ///
-/// No scrub looks at it. An order that a damaged index has lost stays where others cancel it, and the books differ: the
-/// next checkpoint finds that, and a new engine mends it.
+/// The scrubber does not check it. If a damaged index loses an order, this node keeps the order while others cancel it.
+/// The next checkpoint detects that, and a rebuild repairs it.
 struct AccountIndex: ~Copyable {
   struct Link {
     var slot: UInt32 = noSlot

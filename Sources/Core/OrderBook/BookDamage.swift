@@ -46,7 +46,7 @@ public struct BookDamage: Hashable, Sendable {
   }
 }
 
-/// Where a scrub goes on, and what it has done so far.
+/// The position and progress of a scrub.
 public struct ScrubCursor: Hashable, Sendable {
   enum Phase: UInt8, Hashable, Sendable {
     case levels, stops, nodes, books, names, tombstones

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A bit of a book's memory that was flipped on purpose, to show that it is found.
+/// A bit that was deliberately flipped in a book's memory, to show that the scrubber finds it.
 public struct BookFlip: Hashable, Sendable, CustomStringConvertible {
   public enum Field: UInt8, Hashable, Sendable, CaseIterable {
     case open = 0

@@ -39,7 +39,7 @@ extension BookHasher {
     return (ClientIDBlock(second: second, start: start, end: ordinal, hash: block.hash(with: sha)), isClosed)
   }
 
-  /// The client order ids from the blocks that are kept; only those at the window's two ends are put together anew.
+  /// The client order ids from the blocks that are kept; only those at the window's two ends are assembled again.
   ///
   /// - Complexity: O(records since the last call + blocks in the window).
   mutating func idsHash(_ ids: borrowing ClientIDIndex, second: UInt64) -> Hash256 {

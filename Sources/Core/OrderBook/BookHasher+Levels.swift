@@ -64,7 +64,7 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// The same, from the blocks that are kept; those that changed are cut anew, and kept.
+  /// The same, from the blocks that are kept; those that changed are cut again, and kept.
   /// - Complexity: O(blocks of the level + orders in blocks that changed).
   mutating func levelHash(
     _ level: UInt32, _ pages: inout LevelPages, _ orders: borrowing OrderStore,

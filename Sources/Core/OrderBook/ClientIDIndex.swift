@@ -113,7 +113,7 @@ struct ClientIDIndex: ~Copyable {
     precondition(ordinal < first, "the record is in the window")
     let record = enter(name, dot, account, fingerprint, second, ordinal: ordinal)
     records[record].isInWindow = false
-    // Newer records of the same name are here already, and go on hiding it.
+    // Newer records of the same name are here already, and still hide it.
     let chain = chain(account, name)
     var newer = noSlot
     var place = chains[chain]
@@ -163,7 +163,7 @@ struct ClientIDIndex: ~Copyable {
   }
 
   mutating func removeNewest() {
-    precondition(total > first, "no client order id to take back")
+    precondition(total > first, "no client order id to roll back")
     let newest = record(at: total - 1)
     precondition(records[newest].references == 0, "the record is in use")
     let head = records[newest].head
@@ -215,7 +215,7 @@ struct ClientIDIndex: ~Copyable {
   /// Deletes what left the window before anything that may still be undone.
   /// - Parameters:
   ///   - second: the clock's, settled.
-  ///   - settled: number of records that cannot be taken back.
+  ///   - settled: number of records that cannot be rolled back.
   mutating func trim(second: UInt64, settled: UInt64) {
     while first < settled {
       let oldest = record(at: first)

@@ -87,8 +87,8 @@ public struct Order: Hashable, Sendable {
   /// Of an order that its node sends again because the first one is void: the first dot that it ever had, by which its
   /// client knows it. Else none.
   ///
-  /// It is a name of the order, as its client order id and its own dot are: whoever cancels one of them means this
-  /// order, and two orders of an account that share one are the same order, sent twice.
+  /// It is a name of the order, like its client order id and its own dot. A cancel of any of them cancels this order.
+  /// Two orders of an account that share a name are the same order, sent twice.
   /// - Precondition of setting: none, or `Order.mayBeFirst`.
   @inlinable public var firstDot: Dot {
     get {
@@ -125,7 +125,7 @@ public struct Cancel: Hashable, Sendable {
 
 /// Changes price or quantity of a resting order, which keeps its identity.
 ///
-/// Lowering the quantity keeps its place in the queue; anything else, or `forfeitsPriority`, enters it anew (it may
+/// Lowering the quantity keeps its place in the queue; anything else, or `forfeitsPriority`, enters it again (it may
 /// trade).
 public struct Amend: Hashable, Sendable {
   public enum QuantityMeaning: UInt8, Hashable, Sendable {
@@ -142,7 +142,7 @@ public struct Amend: Hashable, Sendable {
   /// Nil keeps the quantity.
   public var quantityLots: Int64?
   public var quantityMeaning: QuantityMeaning
-  /// Enter anew even where the change alone would keep the place.
+  /// Enter the order again even if the change alone would keep its place.
   public var forfeitsPriority: Bool
 
   @inlinable public init(

@@ -45,7 +45,7 @@ extension Order {
 extension Command {
   /// The command as every reader of its bytes sees it: fields that its other fields give no meaning are cleared.
   ///
-  /// Whoever writes a command to a log must go on with this form, or its own book differs from everybody else's.
+  /// A writer MUST continue with this form after logging a command, or its book differs from all others.
   public var canonical: Command {
     switch self {
     case .instrument: return self

@@ -131,7 +131,7 @@ public struct EventTape: ~Copyable {
     start = position
   }
 
-  /// Lets everything go. Positions go on counting.
+  /// Drops all events. Positions keep counting.
   public mutating func removeAll() {
     start &+= UInt64(truncatingIfNeeded: used)
     used = 0

@@ -38,7 +38,7 @@ extension Pool<LevelBlock> {
   }
 
   /// An order has come back to the place that its links name: it joins the block of the next one. That may not be the
-  /// block in which it belongs, but a marked block is cut anew. Orders at the queue's end have no block.
+  /// block in which it belongs, but a marked block is cut again. Orders at the queue's end have no block.
   func join(_ slot: UInt32, _ orders: borrowing OrderStore) {
     let order = orders.address(slot)
     let next = order.pointee.next

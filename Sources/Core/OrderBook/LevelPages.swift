@@ -98,7 +98,7 @@ struct IdlePage {
 /// Levels of all rows of a ladder, in pages of sixteen. A level's number is `page * 16 + price % 16`.
 struct LevelPages: ~Copyable {
   static let width: UInt32 = 16
-  /// The row of a page whose instrument's definition was taken back.
+  /// The row of a page whose instrument's definition was rolled back.
   static let noRow = UInt32.max
   /// Sixteen for each header.
   private var levels = Slab<Level>(capacity: 64 * 16)

@@ -3,9 +3,9 @@ import Primitives
 /// The book as it will be when an entry of a later stamp comes, whatever it says.
 ///
 /// A good-till-date order leaves the book when an entry stamped at its date or later is applied: the book is a function
-/// of the entries alone. Who knows that every entry up to a stamp is applied knows more: what is due by then has ended.
-/// Queries as of that stamp leave out the orders that are due, and nothing else: the answers are those that the engine
-/// would give after an entry of that stamp which the book ignores. Book and hash stay as they are.
+/// of the entries alone. A reader who knows that every entry up to a stamp is applied also knows that orders due by
+/// then have ended. Queries as of that stamp leave out the orders that are due, and nothing else: the answers are those
+/// that the engine would give after an entry of that stamp which the book ignores. Book and hash stay as they are.
 ///
 /// A stamp before the newest entry's gives the book as it is: what was due by then has left it.
 extension RestingOrder {

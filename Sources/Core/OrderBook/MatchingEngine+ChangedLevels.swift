@@ -52,7 +52,7 @@ extension MatchingEngine {
     }
   }
 
-  /// The book is about to go: whoever saw its levels must hear that they are gone.
+  /// The book is about to be removed, so subscribers must hear that its levels are gone.
   mutating func rememberVanishedLevels(of book: UInt32) {
     var gone: [LevelChange] = []
     for level in ladder.pages.changed.elements where ladder.pages.row(of: level) == book {

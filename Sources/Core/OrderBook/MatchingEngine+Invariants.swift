@@ -28,7 +28,7 @@ extension MatchingEngine {
       for side in Side.allCases {
         let first = stops.best(Self.stopRow(book, side), side.opposite)
         if first != noSlot, isReached(stops.pages.price(of: first), side, book) {
-          return "a stop slept while its price was reached"
+          return "a stop still waits although its price was reached"
         }
       }
     }

@@ -76,7 +76,7 @@ public struct BookImage: Sendable {
   public let hasAllOrders: Bool
 
   /// - Parameters:
-  ///   - isRaw: hashes every order anew instead of believing what is kept.
+  ///   - isRaw: hashes every order again instead of using the cached hashes.
   ///   - levels: whose orders are kept; nil for all.
   /// - Complexity: O(levels log levels); O(orders) if raw or all are kept.
   public init(_ engine: inout MatchingEngine, isRaw: Bool = false, levels: [LevelName]? = nil) {
@@ -108,7 +108,7 @@ public struct BookImage: Sendable {
 /// The tree under the book hash, for those who look for a difference in it.
 extension MatchingEngine {
   /// The levels of one queue by rising price.
-  /// - Parameter isRaw: hashes every order anew instead of believing what is kept.
+  /// - Parameter isRaw: hashes every order again instead of using the cached hashes.
   /// - Complexity: O(levels log levels), or O(orders) hashes if raw.
   public mutating func hashedLevels(of instrument: Dot, _ queue: BookQueue, isRaw: Bool) -> [HashedLevel] {
     // What is kept is current then.

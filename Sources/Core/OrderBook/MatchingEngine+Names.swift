@@ -2,9 +2,9 @@ import Primitives
 
 /// An order's names: its client order id, the first dot that it ever had, and its own dot.
 ///
-/// Whoever names an order means the one that has the name. An order that brings a name which another one of its account
-/// has is that order, sent twice: it has no effect, and what names it brings become further names of the other. Ids,
-/// first dots and the dots of repeats are records of `ClientIDIndex`; an order's own dot needs none.
+/// A name refers to the order that has it. If a new order brings a name that another order of its account has, it is
+/// that order, sent twice: it has no effect, and its names become further names of the other. Ids, first dots and the
+/// dots of repeats are records of `ClientIDIndex`; an order's own dot needs none.
 /// - Source: Docs, "Sealing"; `Tests/Model/resubmission.pml`.
 extension MatchingEngine {
   /// Remembers the names of an order; or rejects the order and returns none.

@@ -3,7 +3,7 @@ import Primitives
 extension MatchingEngine {
   /// Restores an engine from the bytes that `write(to:)` made: from here on both do the same, for ever.
   ///
-  /// The undo log starts empty: nothing that the state holds can be taken back. Every structure is checked against
+  /// The undo log starts empty: nothing that the state holds can be rolled back. Every structure is checked against
   /// every other before this returns, so bytes that were made up are refused as well as damaged ones.
   /// - Parameter clientOrderIDsMax: as in `init`; a state with another one is refused.
   /// - Throws: `CodecError`.

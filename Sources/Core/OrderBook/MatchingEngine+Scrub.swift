@@ -3,10 +3,9 @@ import Primitives
 /// Looks whether the book in memory is still what was hashed.
 ///
 /// The book hash is kept incrementally, which hides a flipped bit until somebody touches its level. A scrub hashes
-/// blocks of orders anew from their raw fields, and holds each against the hash that is kept; likewise sums, links, the
-/// index of dots, terms, the inner nodes of the kept tree, instruments, client order ids and tombstones. What has
-/// changed since it was hashed last has no hash to be held against, and is left for the next time; its sums and links
-/// are looked at all the same.
+/// blocks of orders again from their raw fields and compares each with the cached hash; likewise sums, links, the index
+/// of dots, terms, the inner nodes of the kept tree, instruments, client order ids and tombstones. A block that has
+/// changed since it was last hashed is left for the next pass, but its sums and links are still checked.
 ///
 /// No link is followed before it was looked at: damage must not stop the process that is to find it.
 extension MatchingEngine {
@@ -22,7 +21,7 @@ extension MatchingEngine {
       + Int(books.count)
   }
 
-  /// Does about `unitsMax` units of work, an order each, and goes on from there the next time.
+  /// Does about `unitsMax` units of work, one for each order. The next call continues from there.
   ///
   /// - Parameters:
   ///   - cursor: from where on; after the last place it starts again, at most once in one call.
@@ -104,7 +103,7 @@ extension MatchingEngine {
     return BookQueue.place(ofRow: self[ofStops: isStops].pages.row(of: level), side, ofStops: isStops)
   }
 
-  /// What a level is, for whoever reads of it.
+  /// Describes damage to a level for a report.
   private func damage(
     _ kind: BookDamage.Kind, _ level: UInt32, _ isStops: Bool, _ named: [Dot] = []
   ) -> BookDamage {
@@ -340,7 +339,7 @@ extension MatchingEngine {
   // MARK: Names
 
   /// From record to record, not from block to block: blocks and buckets come and go at both ends whenever the book is
-  /// hashed, records keep their ordinals. So the next call goes on where this one ended, whatever happens in between;
+  /// hashed, records keep their ordinals. So the next call continues where this one ended, whatever happens in between;
   /// records that are new since it began are looked at the next time.
   private mutating func scrubNames(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
     if cursor.inner == 0 {
@@ -377,9 +376,8 @@ extension MatchingEngine {
 
   // MARK: Tombstones
 
-  /// Block by block, in the order of the list. If that was hashed again since it was begun, it has changed, and is left
-  /// for the next time: begun anew each time, a long list would never come to its end, and nothing else would be looked
-  /// at any more.
+  /// Block by block, in the order of the list. If the list was hashed again meanwhile, it has changed and is left for
+  /// the next pass. Restarting each time would never reach the end of a long list, and nothing else would be checked.
   private mutating func scrubTombstones(
     _ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]
   ) {

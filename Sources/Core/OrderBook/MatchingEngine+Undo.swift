@@ -1,7 +1,7 @@
 import Primitives
 
 extension MatchingEngine {
-  /// Takes back everything after `mark`: the earlier state, exactly.
+  /// Rolls back everything after `mark`, restoring the earlier state exactly.
   ///
   /// - Precondition: `mark` is a `undoMark` between two entries, not settled away and not ahead.
   /// - Complexity: O(undo records after `mark`).
@@ -86,7 +86,7 @@ extension MatchingEngine {
     }
   }
 
-  /// The newest key, which is that of the entry taken back, gives way to the one before.
+  /// Replaces the newest key, which belongs to the undone entry, with the one before.
   @inline(__always) private mutating func undoEntry(_ record: UndoRecord) {
     index.retreat(lastKey.origin)
     lastKey = OrderKey(stamp: Stamp(record.old), origin: OriginIndex(record.payload))

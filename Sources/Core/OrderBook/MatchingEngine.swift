@@ -2,8 +2,8 @@ import Primitives
 
 /// The books of all instruments, and the rules by which entries change them.
 ///
-/// A value that owns raw memory: one owner, no references, no clock, nothing random. What it holds is a function of the
-/// entries applied to it, in order; every change can be taken back until it is settled.
+/// A value that owns raw memory: one owner, no references, no clock, nothing random. Its state is a function of the
+/// entries applied to it, in order; every change can be rolled back until it is settled.
 ///
 /// ```
 /// apply(entry) … apply(entry)      the tape says what happened
@@ -41,7 +41,7 @@ public struct MatchingEngine: ~Copyable {
   /// Stops whose price has not been reached.
   public internal(set) var waitingStops = 0
   /// Position after the newest undo record. Only what this is between two entries is a mark.
-  // Not for each entry: whoever reads it lends a copy of the whole engine. `apply` returns it.
+  // Do not read it for each entry: the getter copies the whole engine. `apply` returns it.
   public var undoMark: UInt64 { undoLog.end }
   @available(*, deprecated, renamed: "undoMark")
   public var journalMark: UInt64 { undoMark }
@@ -49,13 +49,13 @@ public struct MatchingEngine: ~Copyable {
   let bounds = Bounds()
   /// Entries stamped before this find neither an order to expire nor a clock to advance nor a tombstone.
   var quietEnd: UInt64 = 0
-  /// Levels of instruments whose definition was taken back, for `takeChangedLevels`.
+  /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
   /// Scratch of `prepare`: for each entry of a run, the cell where the slot of its order is kept, then that slot.
   var awaited = Slab<Int>(capacity: Self.lookaheadRun)
   /// Orders that a fill-or-kill order looks at one by one before it asks for sums. Time depends on it, and no answer.
   var nearbyMax = 32
-  /// Scratch of whoever asks for an account's orders.
+  /// Scratch space for listing an account's orders.
   var owned = SlabList<UInt32>(capacity: 64)
 
   private static var stampsPerSecond: UInt64 { 1000 << 16 }

@@ -105,7 +105,7 @@ public enum OrderEvent: Hashable, Sendable {
   case triggered(order: Dot)
   /// What is left rests in the book.
   case rested(order: Dot, openLots: Int64)
-  /// An iceberg's visible quantity was used up: it shows this much anew, last in its queue.
+  /// An iceberg's visible quantity was used up. It now shows this much, last in its queue.
   case refreshed(order: Dot, visibleLots: Int64)
   /// A trade at the maker's price; the open quantities are those after it.
   case filled(Fill)
@@ -113,7 +113,7 @@ public enum OrderEvent: Hashable, Sendable {
   case expired(order: Dot, openLots: Int64)
   /// Self-trade prevention took `lots` off the order without a trade.
   case reduced(order: Dot, lots: Int64, openLots: Int64)
-  /// The amend took effect. If it entered the order anew, fills and `rested` follow.
+  /// The amend took effect. If it entered the order again, fills and `rested` follow.
   case amended(order: Dot, by: Dot, priceTicks: Int64, openLots: Int64, reducedLots: Int64)
   /// `entry` had no effect; `order` is the order concerned, if one is known (the first one, for `repeated`).
   case rejected(entry: Dot, reason: RejectReason, order: Dot)

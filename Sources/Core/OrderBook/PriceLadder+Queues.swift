@@ -13,7 +13,7 @@ extension PriceLadder {
     let number = order.pointee.level
     let level = pages.address(number)
     if join(slot, order, side, orders, level) { return }
-    if occupied(number, row, ticks, side) { return mend(slot, order, orders, level) }
+    if occupied(number, row, ticks, side) { return appendToUnmarked(slot, order, orders, level) }
     level.pointee.start(slot, order.pointee.openLots)
   }
 
@@ -24,7 +24,7 @@ extension PriceLadder {
     _ row: UnsafeMutablePointer<Row>, _ level: UnsafeMutablePointer<Level>, ticks: Int64
   ) {
     if join(slot, order, side, orders, level) { return }
-    if occupiedNear(order.pointee.level, row, ticks, side) { return mend(slot, order, orders, level) }
+    if occupiedNear(order.pointee.level, row, ticks, side) { return appendToUnmarked(slot, order, orders, level) }
     level.pointee.start(slot, order.pointee.openLots)
   }
 
@@ -37,7 +37,7 @@ extension PriceLadder {
     let number = order.pointee.level
     let isOccupied = pages.isOccupied(covered: number)
     pages.mark(covered: number, side, adding: LevelMark.occupied, removing: 0)
-    // A level that is marked and has nobody is damaged: it starts anew.
+    // A level that is marked occupied but has no orders is damaged, so start it afresh.
     if !isOccupied || level.pointee.tail == noSlot { return false }
     follow(slot, order, orders, level)
     return true
@@ -52,8 +52,8 @@ extension PriceLadder {
     orders.address(tail).pointee.next = slot
   }
 
-  /// The level had no mark, yet its bit was set: memory has lost the mark. Nobody who waits there may be forgotten.
-  @inline(never) private func mend(
+  /// The level had no mark, yet its bit was set: memory has lost the mark. Keep the orders that wait there.
+  @inline(never) private func appendToUnmarked(
     _ slot: UInt32, _ order: UnsafeMutablePointer<OrderSlot>, _ orders: borrowing OrderStore,
     _ level: UnsafeMutablePointer<Level>
   ) {

@@ -232,7 +232,7 @@ struct PriceLadder: ~Copyable {
 
   // MARK: Bits
 
-  // A position lies in its window, and a window's words in `bits`: whoever asks has compared the price with the row's
+  // A position lies in its window, and a window's words in `bits`: the caller has compared the price with the row's
   // reach.
 
   /// A price's place in the window, as its side counts.

@@ -130,7 +130,7 @@ struct PriceTrie: ~Copyable {
     return nodes[node].tier < 32 && hash(ofChildren: node, &input, sha) == nodes[node].hash
   }
 
-  /// A price below a node, for whoever wants to name it.
+  /// A price below a node, to name the node in a report.
   func price(of node: UInt32) -> UInt64 { nodes[node].price }
 
   /// The kept hash of a root that is not marked; nil if it is, or cannot be.

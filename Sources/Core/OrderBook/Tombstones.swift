@@ -69,7 +69,7 @@ struct Tombstones: ~Copyable {
 
   /// Takes the newest tombstone back, as if it had never been laid.
   mutating func unlay(_ slot: UInt32) {
-    precondition(slot == newest, "tombstones are taken back in reverse order")
+    precondition(slot == newest, "tombstones are rolled back in reverse order")
     lift(slot)
     release(slot)
   }

@@ -1,4 +1,4 @@
-/// What a record of the undo log takes back. Below 32.
+/// The change that a record of the undo log undoes. Below 32.
 enum UndoKind: UInt8 {
   /// An order left its level, or a stop those that wait. slot: the order, whose links still name its neighbours.
   case removed = 0

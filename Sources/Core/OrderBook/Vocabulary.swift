@@ -32,7 +32,7 @@ public enum SelfTradePrevention: UInt8, Hashable, Sendable, CaseIterable {
   case decrement = 4
 }
 
-/// Who an order belongs to. Only this account may cancel or amend it.
+/// The owner of an order. Only this account may cancel or amend it.
 public struct AccountID: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let value: UInt64
   @inlinable public init(_ value: UInt64) { self.value = value }

@@ -3,8 +3,8 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// When batches came here and over whom, when stamps became final, and what was taken back: for those who ask what
-/// became of an order.
+/// Records when and through which peer batches arrived, when stamps became final, and what was rolled back. Order
+/// traces read it.
 ///
 /// Kept for an hour of this node's own clock, or as much of it as there is room for. It says what happened at this
 /// node, differs from node to node, and nothing depends on it.

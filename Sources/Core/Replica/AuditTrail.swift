@@ -4,7 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// What follows from final entries: checkpoints and fills, and what members say of them.
+/// The checkpoints and fills derived from final entries, and the members' attestations of them.
 struct AuditTrail: ~Copyable {
   var checkpoints: CheckpointKeeper
   var fills = FillLedger()
@@ -42,13 +42,13 @@ struct AuditTrail: ~Copyable {
   mutating func forgetNotices() { noticedCheckpoint = nil }
 }
 
-/// What this node has to say of its own accord: attestations of checkpoints, and the fills of the homes it speaks for.
+/// The entries that this node must publish: attestations of checkpoints, and the fills of the homes that it speaks for.
 ///
-/// Both are entries of its own log, after the rules that clients' entries follow, and both are attestations: whoever
-/// reads them compares, and nobody's book depends on them. What the own log has is not written again, whatever becomes
-/// final anew after a restart.
+/// Both are entries of its own log and follow the same rules as clients' entries. Both are attestations: readers
+/// compare them, and no book depends on them. An entry that the log already has is not written again when its cause
+/// becomes final again after a restart.
 struct Publisher: Sendable {
-  /// Between two batches that hold nothing else. What clients write takes along what there is.
+  /// The pause between two batches that hold nothing else. A batch of client commands takes pending entries along.
   static let restMicroseconds: UInt64 = 250_000
   /// In a large cluster members take turns, or all would write at once when a checkpoint is closed, and all would keep
   /// what all wrote. This long is a turn, and this long at most a round, well below `FillLedger.missingMilliseconds`.
@@ -114,7 +114,7 @@ struct Publisher: Sendable {
   }
 }
 
-/// What this node writes of its own accord.
+/// Publishing attestations and fills.
 extension Replica {
   /// Whether this node publishes the fills whose takers are of `origin`: its own; and those of an origin that is no
   /// member any more, if it is the first of the members.

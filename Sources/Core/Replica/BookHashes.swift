@@ -9,7 +9,7 @@ struct BookHashes: Sendable {
   /// From one hash for a digest to the next.
   static let pauseMicroseconds: UInt64 = 100_000
 
-  /// Of recent applied vectors, newest last.
+  /// The book hashes of recent applied vectors, newest last.
   private(set) var recent: [(applied: Hash256, book: Hash256)] = []
   private var lastMicroseconds: UInt64 = 0
   private var book: (version: UInt64, hash: Hash256)?
@@ -82,7 +82,7 @@ extension Replica {
     if addresses.areDueAgain() { tellAddresses(addresses.book.all, to: peer) }
   }
 
-  /// What two replicas have in common if they may compare their books.
+  /// Two replicas may compare their books only if this hash is equal.
   private mutating func comparedHash() -> Hash256 {
     let hash = appliedHash()
     return seam(.digest, hash, with: orderedLog.heldVector)

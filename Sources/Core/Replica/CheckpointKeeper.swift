@@ -42,7 +42,7 @@ package struct CheckpointKeeper: ~Copyable {
   /// - Parameter cluster: cluster id.
   package init(cluster: Hash256) { start = cluster }
 
-  /// Goes on from a snapshot.
+  /// Continues from a snapshot.
   package mutating func restore(_ state: borrowing SnapshotContents) {
     list = state.checkpoints
     newestAttested = state.newestAttested

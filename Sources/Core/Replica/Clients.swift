@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What clients of this node follow or wait for.
+/// The orders and stamps that this node's clients follow or wait for.
 struct Clients {
   var orders = FollowedOrders()
   var rejections = BulkRejections()
@@ -49,7 +49,7 @@ struct Clients {
   }
 }
 
-/// What clients of this node ask for: entries, and books at a stamp.
+/// Client requests: new entries, and books at a stamp.
 extension Replica {
   // MARK: Orders
 
@@ -120,7 +120,7 @@ extension Replica {
     var levels: [LevelName]?
   }
 
-  /// What was asked for: everything final up to a stamp, and nothing else.
+  /// A book with exactly the final entries up to a requested stamp.
   public struct CapturedBook: Sendable {
     public let id: UInt64
     /// Everything final up to here is in it.
@@ -212,8 +212,8 @@ extension Replica {
   /// - Complexity: O(origins).
   public var viewStamp: Stamp { orderedLog.appliedReach(of: gossip.frontier.final) }
 
-  /// Whether an open order's date has come by this node's clock but is not final yet. Then promises go on as if
-  /// something were tentative, else an idle cluster would show the order as open for ever.
+  /// Whether an open order's date has come by this node's clock but is not final yet. Promises then continue as if
+  /// something were tentative; otherwise an idle cluster would show the order as open for ever.
   mutating func awaitsExpiry() -> Bool {
     guard !health.isStopped, let next = clients.nextExpiry(after: viewStamp, in: orderedLog) else { return false }
     return clock.reaches(next)

@@ -7,12 +7,12 @@ import Primitives
 /// Numbers the commits of one run of a node, from 1. Commit 0 is what was on disk at the start.
 public typealias CommitNumber = UInt64
 
-/// What happens to a replica.
+/// An event that a replica handles.
 public enum Input: Sendable {
   /// At start, the own log and the others', in ascending order of first stamps.
   case recover(Batch)
-  /// After the log: the void tails that `ViewRecords.resubmission` names, each in order. What was not found, or is not
-  /// what was written, is left out.
+  /// After the log: the void tails that `ViewRecords.resubmission` names, each in order. Missing and corrupted batches
+  /// are left out.
   case recoverVoid(Batch)
   /// The log has been read.
   case recovered
@@ -33,25 +33,25 @@ public enum Input: Sendable {
   case tick
   /// This snapshot is on disk whole, and can be served; so are no others than these, oldest first.
   case snapshotsKept([SnapshotInfo])
-  /// The process is about to end in good order; one more turn follows.
+  /// The process is about to shut down cleanly; one more turn follows.
   case stop
   /// Stop to be a member: take no more orders, let what was taken become final, then ask for a view without this node.
   /// `Effect.left` follows, unless no majority is there.
   case leave
-  /// Do not leave after all: go on as a member.
+  /// Cancels `leave`: the node stays a member.
   case stay
-  /// What `Effect.readLog` asked for, in its own time; nobody waits for it.
+  /// The asynchronous answer to `Effect.readLog`.
   case logRead(LogPiece)
   /// A part of the stored log is not what was written. The scrubber has found it, or the start, which has cut the log
   /// off before it; give that after `recovered`.
   case logDamaged(LogHole)
   /// The scrubber has gone over the whole stored log.
   case logScrubbed
-  /// What `Effect.repairLog` asked for was done, or could not be.
+  /// The result of `Effect.repairLog`.
   case logRepaired(LogHole, Bool)
-  /// What `Effect.beginLog` asked for was done, or could not be.
+  /// The result of `Effect.beginLog`.
   case logBegun(after: LogHole, Bool)
-  /// A fault on purpose, of a node that is for demonstrations, or of a simulated one.
+  /// An injected fault, for a demo node or a simulated one.
   case inject(DamageKind)
 }
 
@@ -102,11 +102,11 @@ public enum RefusalReason: UInt8, Hashable, Sendable {
   case tailFull = 2
   /// The stamp to follow is further ahead of this node's time than is believed.
   case stampAhead = 3
-  /// Its book is not what its log says, or not what others attest: it makes it anew and serves nothing meanwhile.
+  /// Its book disagrees with its log or with the attestations. It serves nothing until it has rebuilt the book.
   case rebuilding = 4
 }
 
-/// What a replica wants done, in this order.
+/// Actions that the runtime must carry out, in order.
 ///
 /// `after` is a commit: the effect MUST NOT be carried out before that commit is durable.
 public enum Effect: Sendable {
@@ -118,19 +118,20 @@ public enum Effect: Sendable {
   /// Make everything appended and persisted so far durable, then give `Input.committed`. A failure ends the process.
   case commit(CommitNumber)
   case send(to: PeerIndex, PeerMessage, after: CommitNumber)
-  /// Part of the next commit, after its batches: the log of an origin ends here for ever. What is stored beyond is no
-  /// part of it any more, and is kept aside.
+  /// Part of the next commit, after its batches: the log of an origin ends here for ever. Rows beyond the end are set
+  /// aside.
   case void(OriginIndex, after: UInt64)
   /// Send whole batches of this range from storage, at most `Limits.deltaBytesPerRoundMax`, then `PeerMessage.served`.
   case serve(to: PeerIndex, LogRange)
   /// Keep this snapshot when there is time, in as many transactions as it takes, and drop those that
-  /// `SnapshotInfo.kept` leaves out; then give `Input.snapshotsKept`. What it stands for MUST be on disk before it.
+  /// `SnapshotInfo.kept` leaves out; then give `Input.snapshotsKept`. The entries that it covers MUST be on disk before
+  /// it.
   case keepSnapshot(Snapshot)
   /// Send the piece at this offset of a snapshot that is kept, or an empty one.
   case servePiece(to: PeerIndex, SnapshotInfo, offset: UInt64)
-  /// Start anew from this snapshot: what is below it is fetched no more. In one commit keep it, end the logs of origins
-  /// after these sequences, drop what the snapshot stands for, and put the records; then start a new replica from what
-  /// is on disk. This one is done.
+  /// Restart from this snapshot instead of fetching the entries below it. In one commit: store it, end the logs of
+  /// origins after these sequences, drop the entries that it covers, and write the records. Then start a new replica
+  /// from the disk; this one is finished.
   case install(Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)], records: [(key: String, value: [UInt8])])
   case dial(String)
   /// Close the link: the peer broke the protocol.
@@ -139,10 +140,10 @@ public enum Effect: Sendable {
   case refused(SessionID, firstRequest: UInt64, count: Int, RefusalReason)
   case report(SessionID, [OrderReport], after: CommitNumber)
   case notice(Notice)
-  /// This node must stop; going on would break a promise.
+  /// This node must stop, because continuing would break a promise.
   case halt(String)
-  /// Read of the own log what this says, when there is time, and give `Input.logRead`. What was committed before MUST
-  /// be read; what comes while it is read need not be.
+  /// Read this part of the stored log when there is time, and give `Input.logRead`. The read MUST include everything
+  /// committed before; it need not include later commits.
   case readLog(LogReading)
   /// In a transaction of its own put these batches where a part of the stored log is damaged, if they fill it; what is
   /// there is kept aside. Then give `Input.logRepaired`.
@@ -156,7 +157,7 @@ public enum Effect: Sendable {
   case left
 }
 
-/// Something that whoever runs the node may want to know.
+/// An event for the operator's log.
 public enum Notice: Equatable, Sendable, CustomStringConvertible {
   case badBatch(origin: OriginIndex?, from: PeerIndex, CodecError)
   case badSignature(origin: OriginIndex, from: PeerIndex)
@@ -165,7 +166,7 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
   /// Which branch of a log that forks may be final is not known, or two are: no view can be chosen.
   case forkUndecided(origin: OriginIndex, isBroken: Bool)
   case quarantined(origin: OriginIndex, through: UInt64, aheadMilliseconds: UInt64)
-  /// What a member stamps has been too far ahead for over a second: a view without it is proposed.
+  /// A member's stamps have been too far ahead for over a second, so a view without it is proposed.
   case unbelieved(OriginIndex)
   case bookMismatch(peer: PeerIndex, mine: Hash256, theirs: Hash256, selfCheckPassed: Bool)
   case deepRollback(depth: Int)
@@ -179,9 +180,9 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
   case entered(View, me: OriginIndex?)
   /// This node is not a member any more; it joins again unless it was to leave.
   case sealed(OriginIndex)
-  /// The last run did not end in good order, and may have lost a batch that had left.
+  /// The last run did not shut down cleanly, and may have lost a batch that it had sent.
   case termOver(OriginIndex)
-  /// What an origin wrote after the sequence with which its log was sealed counts for nothing.
+  /// The entries that an origin wrote after the end of its sealed log are void.
   case voided(OriginIndex, after: UInt64, entries: UInt64)
   /// The void tail of this node's own log is done: so many entries were sent again, of others the clients were told why
   /// not.
@@ -212,7 +213,7 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .badBatch(let origin, let from, let error):
       "batch" + (origin.map { " of \(names.origin($0))" } ?? "") + " from \(names.peer(from)) refused: \(error)"
     case .badWord(let origin, let from):
-      "word of \(names.member(origin)) from \(names.peer(from)) has a bad signature"
+      "relayed heartbeat of \(names.member(origin)) from \(names.peer(from)) has a bad signature"
     case .badSignature(let origin, let from):
       "batch of \(names.origin(origin)) from \(names.peer(from)) has a bad signature"
     case .fork(let origin, let sequence, let from):
@@ -220,63 +221,62 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
         + (from.map { " (seen from \(names.peer($0)))" } ?? "")
     case .forkUndecided(let origin, let isBroken):
       isBroken
-        ? "both logs of \(names.origin(origin)) are final somewhere: nothing more becomes final"
-        : "either log of \(names.origin(origin)) may be final somewhere: nothing more becomes final before others are "
-          + "heard"
+        ? "both logs of \(names.origin(origin)) are final on some node; finality has stopped"
+        : "either log of \(names.origin(origin)) may be final on some node; finality waits for the silent members"
     case .quarantined(let origin, let through, let ahead):
       "entries of \(names.origin(origin)) up to \(through) are \(ahead) ms ahead of this clock; they wait"
     case .unbelieved(let origin):
-      "what \(names.origin(origin)) stamps is too far ahead and has been for long: a view without it is proposed"
+      "stamps of \(names.origin(origin)) have been too far ahead for too long; proposing a view without it"
     case .bookMismatch(let peer, let mine, let theirs, let passed):
-      "same entries, other book than \(names.peer(peer)): mine \(mine.prefix(12)), "
+      "book differs from that of \(names.peer(peer)) for the same entries: mine \(mine.prefix(12)), "
         + "theirs \(theirs.prefix(12)); self-check "
         + (passed ? "passed: the other side is wrong" : "failed: this replica is wrong")
     case .deepRollback(let depth): "rolled back \(depth.counted("entry"))"
     case .unprovenClaim(let peer, let sequence):
-      "\(names.peer(peer)) claims \(sequence.counted("entry")) of this node's log and shows none"
-    case .suspected(let member): "no answer from \(names.member(member)), nor through others"
+      "\(names.peer(peer)) claims \(sequence.counted("entry")) of this node's log but has sent none of them"
+    case .suspected(let member): "no answer from \(names.member(member)), directly or through other members"
     case .heardAgain(let member): "\(names.member(member)) is heard again"
     case .gaveUp(let member, let evidence):
       "\(names.member(member)) is given up: silent for \(evidence.silenceMicroseconds / 1_000) ms, "
         + "confirmed by \(evidence.confirmations.counted("other member"))"
-        + (evidence.isRefused ? ", its address refuses" : "")
+        + (evidence.isRefused ? ", its address refuses connections" : "")
     case .wedged(let view): "view \(view) is being changed"
     case .entered(let view, let me):
       "view \(view.number): members \(view.members.map(names.short).joined(separator: " "))"
         + (me.map { ", this node is \(names.short($0))" } ?? ", this node follows")
     case .sealed(let origin): "this node, as \(names.origin(origin)), is not a member any more"
     case .termOver(let origin):
-      "this node did not stop in good order while it wrote as \(names.origin(origin)): it goes on as a new origin"
+      "this node did not shut down cleanly as \(names.origin(origin)); it continues as a new origin"
     case .voided(let origin, let after, let entries):
       "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: it was sealed there"
     case .resubmitted(let origin, let again, let told):
       "the void tail of \(names.origin(origin)) is done: sent again \(again), rejected or expired \(told)"
     case .voidTailLost(let origin, let entries):
-      "lost from the void tail of \(names.origin(origin)): \(entries.counted("entry")), which cannot be sent again"
+      "cannot resubmit \(entries.counted("void entry")) of \(names.origin(origin)): missing from disk"
     case .diskLost(let peer, let held, let theirs):
-      "\(names.peer(peer)) holds \(theirs.counted("entry")) of this node's log, the disk here only "
+      "\(names.peer(peer)) holds \(theirs.counted("entry")) of this node's log, but the disk has only "
         + "\(held.grouped): data was lost, the node joins again as a new origin"
     case .attestationDiffers(let number, let origin, let mine, let theirs):
-      "\(names.origin(origin)) attests another checkpoint \(number): mine \(mine.prefix(12)), "
+      "\(names.origin(origin)) attests a different checkpoint \(number): mine \(mine.prefix(12)), "
         + "theirs \(theirs.prefix(12))"
     case .checkpointChanged(let number, let before, let now):
       "checkpoint \(number) was \(before.prefix(12)) before the restart and is \(now.prefix(12)) now"
     case .checkpointContradicted(let number, let mine, let theirs):
       "checkpoint \(number) is \(mine.prefix(12)) here, a majority has \(theirs.prefix(12))"
-    case .fillDiffers(let entry, let fill): "entry \(entry) is a fill that there was not: \(fill)"
+    case .fillDiffers(let entry, let fill): "entry \(entry) publishes a fill that did not happen: \(fill)"
     case .fillMissing(let fill): "\(names.origin(fill.taker.origin)) has not published a fill: \(fill)"
     case .needsSnapshot(let origin, let through):
-      "nobody keeps the entries of \(names.origin(origin)) up to \(through) any more: a snapshot is needed"
+      "no node still keeps the entries of \(names.origin(origin)) up to \(through); a snapshot is needed"
     case .fetchesSnapshot(let info): "fetching snapshot \(info.number): \(info.byteCount.byteText)"
     case .badSnapshot(let number, let from, let error):
-      "snapshot \(number), the last of it from \(names.peer(from)): \(error)"
+      "snapshot \(number) is invalid (last piece from \(names.peer(from))): \(error)"
     case .finding(let finding): "\(finding)"
-    case .injected(let flip): "on purpose: \(flip)"
+    case .injected(let flip): "injected fault: \(flip)"
     case .leftOut(let fill):
-      "on purpose: left out the fill of \(fill.quantityLots) lots at \(fill.priceTicks) ticks, maker \(fill.maker), "
-        + "taker \(fill.taker)"
+      "injected fault: left out the fill of \(fill.quantityLots) lots at \(fill.priceTicks) ticks, "
+        + "maker \(fill.maker), taker \(fill.taker)"
     case .sentTwice(let origin, let first, let last):
-      "on purpose: sent two versions of entries \(origin)-\(first) to \(last)"
+      "injected fault: sent two versions of entries \(origin)-\(first) to \(last)"
     case .badAddress(let origin, let from):
       "address of \(names.origin(origin)) from \(names.peer(from)) has a bad signature"
     }

@@ -133,7 +133,7 @@ extension Replica {
   }
 
   /// The answer to a request has ended, perhaps to one of a search.
-  mutating func searchGoesOn(_ origin: OriginIndex, from peer: PeerIndex) {
+  mutating func continueSearch(_ origin: OriginIndex, from peer: PeerIndex) {
     guard let place = equivocations.searches.firstIndex(where: { $0.origin == origin && $0.peer == peer }) else {
       return
     }
@@ -187,7 +187,7 @@ extension Replica {
     let isProof = proof.isProof(
       cluster: configuration.cluster, author: author.origin, key: author.publicKey, signatures: signatures, sha)
     guard isProof else {
-      if let peer { refuse(peer, badSignatureOf: proof.origin, reason: "proof of nothing") }
+      if let peer { refuse(peer, badSignatureOf: proof.origin, reason: "invalid proof of equivocation") }
       return
     }
     equivocations.keep(proof, orderedLog)
@@ -219,9 +219,9 @@ extension Replica {
     guard let last = equivocations.endsAfter, number >= last else { return }
     equivocations.endsAfter = nil
     halt(
-      "two different batches were signed with this node's key for one place of its log: its disk was set back, or "
-        + "another process runs with the same key. Find out which before you start it again; it joins under a new "
-        + "name then")
+      "two different batches were signed with this node's key for one sequence: its disk was restored from an older "
+        + "copy, or another process uses the same key. Find out which before you restart it; it then rejoins as a "
+        + "new origin")
   }
 
   /// A node that has signed two logs under its present name asks for another one.
@@ -287,7 +287,7 @@ extension Replica {
     return true
   }
 
-  // MARK: Equivocating on purpose
+  // MARK: Injected equivocation
 
   /// Whether there are enough members to expel this one: of two, neither is a majority.
   public var canBeExpelled: Bool { view.members.count > view.majority }

@@ -103,8 +103,8 @@ package struct FillLedger: Sendable {
 
   /// A fill that its home has not published for so long is missing.
   static let missingMilliseconds: UInt64 = 10_000
-  /// What counts of the time between two looks. Finality that goes on after a rest leaps, and then a home has had no
-  /// chance yet.
+  /// The most time that counts between two checks. Finality leaps when it resumes after a pause, before a home has had
+  /// a chance to publish.
   private static let stepMillisecondsMax: UInt64 = 500
 
   /// By place in the register.

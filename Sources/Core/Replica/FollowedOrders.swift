@@ -76,7 +76,7 @@ struct FollowedOrders: Sendable {
     tracked[dot] = Tracked(session: session, isOrder: isOrder, name: dot)
   }
 
-  /// A void entry was written again: its client goes on to hear of it under the dot that it knows.
+  /// A void entry was resubmitted. Its client still hears of it under the dot that it knows.
   /// - Precondition: nothing of the void one is applied.
   mutating func rename(_ dot: Dot, to other: Dot) {
     guard let entry = tracked.removeValue(forKey: dot), !closed.contains(entry.session) else { return }
@@ -120,7 +120,7 @@ struct FollowedOrders: Sendable {
     if let entry = tracked[dot], !entry.isOrder, !isRejected { edit(dot) { $0.now.append(.done) } }
   }
 
-  /// The application of an entry was taken back; entries must be taken back newest first.
+  /// An entry was rolled back. Entries must be rolled back newest first.
   mutating func undone(_ dot: Dot, events: [OrderEvent]) {
     guard !tracked.isEmpty else { return }
     if let entry = tracked[dot], entry.now.last == .done { edit(dot) { $0.now.removeLast() } }
@@ -190,7 +190,7 @@ struct FollowedOrders: Sendable {
     for dot in changed {
       guard var entry = tracked[dot] else { continue }
       if entry.now.isEmpty, !entry.told.isEmpty {
-        // Taken back and not applied anew yet: it will be in a moment, and only then is there something to tell.
+        // Rolled back and about to be applied again. There is nothing to report until then.
         waiting.append(dot)
         continue
       }

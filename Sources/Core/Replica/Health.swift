@@ -8,8 +8,8 @@ public enum Health: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvert
   case sound = 1
   /// Another node disagrees: this one replays its own log, and keeps serving meanwhile.
   case suspect = 2
-  /// It disagrees with its own recomputation or with what a majority attests: it serves nothing, and makes its book
-  /// anew from its log.
+  /// It disagrees with its own recomputation or with a majority's attestations. It serves nothing, and rebuilds its
+  /// book from its log.
   case rebuilding = 3
   /// It could not make a book that a majority attests: it serves nothing, and an operator has to look.
   case unreconciled = 4
@@ -74,7 +74,7 @@ public struct Finding: Hashable, Sendable {
   /// Its hash here, and as others attest it.
   public var mine = Hash256.zero
   public var theirs = Hash256.zero
-  /// What of the book is damaged; nil if the scrubber did not find it.
+  /// The damaged part of the book; nil if the scrubber did not find it.
   public var damage: BookDamage.Kind?
   /// Place in the book: the instrument's dot, side and price; none, nil and 0 if no such place is known.
   public var instrument = Dot.none
@@ -84,7 +84,7 @@ public struct Finding: Hashable, Sendable {
   public var orders: [Dot] = []
   /// Place in the log: the entry that proves it, or from where on it is damaged; none if no such place is known.
   public var entry = Dot.none
-  /// Of a damaged log: through which sequence it is; 0 if that is not known.
+  /// The last damaged sequence of a log; 0 if it is not known.
   public var lastSequence: UInt64 = 0
   /// How often the book was rebuilt.
   public var attempts: UInt64 = 0
@@ -140,18 +140,18 @@ extension Finding: CustomStringConvertible {
     }
     if let fill {
       let size = missed ?? "\(fill.quantityLots) lots at \(fill.priceTicks) ticks"
-      text += "; the fill that was missing here: \(size), maker \(fill.maker), taker \(fill.taker)"
+      text += "; missing fill: \(size), maker \(fill.maker), taker \(fill.taker)"
     }
     return text + stateText
   }
 
   private func what(_ who: String) -> String {
     switch cause {
-    case .bookDamage: "the book in memory is damaged (\(damage.map { "\($0)" } ?? "somewhere"))"
-    case .contradicted: "a majority attests another checkpoint \(checkpoint)"
-    case .replayDiffers: "the log leads to another checkpoint \(checkpoint) than was derived"
-    case .wrongAttestation: "\(who) attests a checkpoint \(checkpoint) that was not"
-    case .wrongDigest: "\(who) has another book for the same entries"
+    case .bookDamage: "the book in memory is damaged (\(damage.map { "\($0)" } ?? "location unknown"))"
+    case .contradicted: "a majority attests a different checkpoint \(checkpoint)"
+    case .replayDiffers: "replaying the log gives a different checkpoint \(checkpoint)"
+    case .wrongAttestation: "\(who) attests a wrong checkpoint \(checkpoint)"
+    case .wrongDigest: "\(who) has a different book for the same entries"
     case .logDamage: "the stored log is damaged"
     case .equivocation: "\(who) signed two batches for one sequence"
     }
@@ -165,25 +165,25 @@ extension Finding: CustomStringConvertible {
     return text
   }
 
-  /// What is in the way, and what a person can do about it.
+  /// Why the repair is stuck, and what the operator can do.
   private var advice: String {
     switch cause {
     case .bookDamage, .contradicted, .replayDiffers:
-      "the log that is stored here does not lead to what a majority attests; stop this node, then `rialto verify DIR "
+      "the stored log does not match what a majority attests; stop this node, then run `rialto verify DIR "
         + "--repair --from HOST:PORT`, or start it with an empty directory"
     case .logDamage:
       "no connected node has these entries; start a node that keeps them, or stop this one and run `rialto verify DIR "
         + "--repair --from HOST:PORT` with the address of a node that does"
     case .equivocation:
-      "either version may be final somewhere; start the members that are silent, and nothing new is final until then"
-    case .wrongAttestation, .wrongDigest: "the other node has to be looked at"
+      "either version may be final on some node; start the silent members, because finality waits for them"
+    case .wrongAttestation, .wrongDigest: "check the other node"
     }
   }
 
   private var stateText: String {
     switch state {
     case .noticed: "; noticed"
-    case .rebuilding: "; serves nothing, rebuilds (attempt \(attempts))"
+    case .rebuilding: "; not serving while it rebuilds (attempt \(attempts))"
     case .repaired:
       "; repaired after \(changedMilliseconds &- noticedMilliseconds) ms"
         + (cause == .logDamage ? ", fetched again from peers" : ", proven equal")
@@ -222,7 +222,7 @@ public struct FindingLog: Hashable, Sendable {
     total = finding.number
     findings.append(finding)
     guard findings.count > Self.kept else { return }
-    // What is still open outlives what is done.
+    // Drop a closed finding before an open one.
     findings.remove(at: findings.firstIndex { !$0.state.isOpen } ?? 0)
   }
 

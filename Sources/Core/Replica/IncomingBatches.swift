@@ -101,7 +101,7 @@ extension Replica {
     effects.append(.disconnect(peer, reason: "malformed batch: \(error)"))
   }
 
-  /// Whether the author vouches for bytes that cannot be decoded here.
+  /// Whether the author has signed bytes that cannot be decoded here.
   func isSigned(_ sealed: SealedBatch, origin: OriginIndex, previous: Hash256) -> Bool {
     guard let header = try? BatchHeader(canonicalBytes: sealed.bytes) else { return false }
     let head = Head(sequence: header.lastSequence, hash: HashChain.link(previous: previous, bytes: sealed.bytes, sha))
@@ -146,7 +146,7 @@ extension Replica {
     return isValid(batch.signature, view: batch.view, origin: batch.origin, head: head)
   }
 
-  /// Makes visible what is not quarantined, takes back what it overtakes.
+  /// Makes the entries visible that are not quarantined, and rolls back those that they overtake.
   mutating func reveal() {
     var lowest: OrderKey?
     for index in orderedLog.live {

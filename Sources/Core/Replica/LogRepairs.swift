@@ -126,7 +126,7 @@ struct LogRepair: Sendable {
 
 /// Repairs damaged batches: peers have them, and the hash chain identifies them.
 extension Replica {
-  // MARK: What is found
+  // MARK: Detection
 
   /// The scrubber of the stored log has found something, or the start has: then the log ends before it.
   mutating func logDamaged(_ hole: LogHole) {

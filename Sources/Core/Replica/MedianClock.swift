@@ -11,12 +11,12 @@ import Primitives
 /// counts only as far as it lies within 250 ms of that. With an even number of clocks the median is all that lies
 /// between the middle two: of two that differ, nobody can tell which is right, and each goes by its own.
 ///
-/// When most clocks go back together, as they do where nodes share one, this node's time does not: it goes on at half
-/// its speed until they have caught up. Else all that was stamped and promised before would lie in the future for
+/// When most clocks go back together, as they do where nodes share one, this node's time does not: it advances at half
+/// its speed until they have caught up. Otherwise all that was stamped and promised before would lie in the future for
 /// everybody, and nobody's orders would be believed.
 ///
-/// Who starts meanwhile has not seen that, and who was away for a moment has seen it late. So every heartbeat also says
-/// by what time its sender goes, and what is kept of time lies within 250 ms of what that is for most.
+/// A node that starts meanwhile has not seen the jump, and one that was away for a moment has seen it late. So every
+/// heartbeat also carries its sender's time, and a node keeps its time within 250 ms of the majority's.
 ///
 /// What says where time stands are clocks as they are. Were it stamps or promises, a clock that is ahead would hear
 /// itself in those of the others, which follow its stamps, and lead all of them away step by step.
@@ -30,7 +30,7 @@ struct MedianClock: Sendable {
   /// What is carried on for longer counts no more.
   static let memoryMicroseconds: UInt64 = 600_000_000
 
-  /// A time that somebody went by, and that goes on at half its speed at the least.
+  /// A time that some node has used. It advances at half speed at least.
   private struct Held: Sendable {
     /// By how many milliseconds it was ahead of the monotonic clock here.
     var ahead: Int64
@@ -150,9 +150,9 @@ struct MedianClock: Sendable {
 
   /// What this node says of its time, as the others say it of theirs.
   ///
-  /// Who finds its clock behind what it promised before it was restarted knows that clocks have gone back, but not how
-  /// long it was away. If there is no majority without it, it believes those whose clocks went back with its own. Of
-  /// them the lowest counts, since one may be wrong; one alone is believed only if there is no other.
+  /// A node whose clock is behind what it promised before a restart knows that clocks have gone back, but not how long
+  /// it was away. If there is no majority without it, it believes those whose clocks went back with its own. The lowest
+  /// of them counts, since one may be wrong; one alone is believed only if there is no other.
   /// - Parameter isDecisive: no more than a majority is heard, this node included.
   private func ownTime(_ clock: Int64, isDecisive: Bool, _ now: LogicalTime) -> Int64 {
     let kept = max(clock, held?.ahead(now) ?? clock)

@@ -129,7 +129,7 @@ extension Replica {
     let (members, names, mine) = (view, register, signatures.publicKey)
     // A node that knows nobody that is there tries everybody it has ever heard of: they may know who is.
     let isAlone = gossip.connectedMembers == 0
-    // A node that cannot enter the newest view without a snapshot needs a majority of its members to vouch for one.
+    // A node that cannot enter the newest view without a snapshot needs a majority of its members to attest one.
     let newest = views.newestKnown.value
     return addresses.dialer.due(nowMicroseconds: micros) { address in
       if let record = known.last(where: { $0.address == address }) {

@@ -79,7 +79,7 @@ struct MembershipState: Sendable {
   }
 }
 
-/// Nodes without which this one cannot go on.
+/// The nodes that this one must wait for.
 public struct AwaitedNodes: Hashable, Sendable {
   /// Nodes with a vote on the next view that are not heard: `n3 (127.0.0.1:7003)`, or the name alone.
   public var nodes: [String]
@@ -117,8 +117,8 @@ extension Replica {
     tickForks()
     change(.tick)
     if me == nil {
-      // Who was given up before it could leave may have orders that nobody else has: it joins again, sends them, and
-      // leaves then.
+      // A node that was removed before it could leave may have orders that nobody else has. It joins again, sends them,
+      // and then leaves.
       if membership.isLeaving, membership.former == nil, own.voidTails.isDone {
         effects.append(.left)
       } else if mayJoin {
@@ -173,7 +173,7 @@ extension Replica {
       let rank = view.members.firstIndex(of: me)
     else { return }
     var removals: [OriginIndex] = []
-    // Without a majority nothing can be decided: better to go on in this view until there is one again.
+    // Nothing can be decided without a majority, so stay in this view until there is one again.
     if view.members.count - membership.silent.count >= view.majority {
       let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
       if membership.silent.contains(where: { micros >= $0.sinceMicroseconds + stagger }) {
@@ -248,7 +248,7 @@ extension Replica {
         return false
       }
       let place = address(of: namesake).map { " (\($0))" } ?? ""
-      halt("there is a member '\(membership.name)' already\(place): give this node another name with --name")
+      halt("a member named '\(membership.name)' already exists\(place): give this node another name with --name")
     }
     return false
   }

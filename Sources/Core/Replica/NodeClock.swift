@@ -4,10 +4,10 @@ import Primitives
 
 /// The time that this node goes by, and the stamps that it gives.
 struct NodeClock: Sendable {
-  /// What most members take for the time.
+  /// The time according to most members.
   var median: MedianClock
   private var stamps = HybridClock()
-  /// What this node's own clock shows, whatever others' do.
+  /// The reading of this node's own clock.
   private(set) var ownMilliseconds: UInt64 = 0
   /// The time that this node goes by, in the present step.
   private(set) var now = LogicalTime(wallMilliseconds: 0, monotonicMicroseconds: 0)
@@ -31,7 +31,7 @@ struct NodeClock: Sendable {
     now = seam(.time, median.time(clocks), with: clocks)
   }
 
-  /// What this node tells the others of its clock.
+  /// The clock reading that this node sends to the others.
   var reading: ClockReading {
     let own = LogicalTime(wallMilliseconds: ownMilliseconds, monotonicMicroseconds: now.monotonicMicroseconds)
     return seam(.clockReading, median.reading(own))
@@ -78,7 +78,7 @@ struct NodeClock: Sendable {
     return stamp <= next.advance(nowMilliseconds: now.wallMilliseconds)
   }
 
-  /// What is stamped next is later than this.
+  /// Makes the next stamp later than this one.
   mutating func merge(_ stamp: Stamp) { stamps.merge(stamp) }
 
   /// Whether a stamp is too far ahead of the time to be believed yet.

@@ -210,7 +210,7 @@ struct OrderedLog: ~Copyable {
     return low
   }
 
-  /// Takes back every record from `index` on.
+  /// Rolls back every record from `index` on.
   /// - Complexity: O(records undone).
   mutating func rollBack(toTailIndex index: Int) {
     guard index < tail.count else { return }
@@ -234,8 +234,8 @@ struct OrderedLog: ~Copyable {
     version += 1
   }
 
-  /// What may still be overtaken waits a moment after a rollback, the longer the deeper it was: under load entries are
-  /// applied about once.
+  /// After a rollback, entries that may still be overtaken wait a moment, longer after a deeper one. Under load, each
+  /// entry is then applied about once.
   mutating func restTentative(depth: Int, nowMicroseconds now: UInt64) {
     let rest = min(UInt64(depth) * Self.rollbackRestMicroseconds, Self.rollbackRestMicrosecondsMax)
     tentativeRestsUntil = max(tentativeRestsUntil, now + rest)
@@ -277,8 +277,8 @@ struct OrderedLog: ~Copyable {
     version += 1
   }
 
-  /// Lets `body` see the book without what is tentative: taken back for it, and put back as it was. Nothing is
-  /// different afterwards but two counters.
+  /// Rolls back the tentative entries, lets `body` see the book, and applies them again. Only two counters differ
+  /// afterwards.
   /// - Complexity: O(tail), beside `body`.
   mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     let depth = tail.count
@@ -286,7 +286,7 @@ struct OrderedLog: ~Copyable {
     let before = (counters: counters, version: version)
     rollBack(toTailIndex: 0)
     let result = body(&engine)
-    // What is visible and was not applied lies above the tail, so these are the same entries.
+    // Visible entries that were not applied lie above the tail, so these are the same entries.
     let again = apply(through: Stamp(UInt64.max), atMost: depth)
     precondition(again == depth, "the tail is visible")
     (counters, version) = before
@@ -295,7 +295,7 @@ struct OrderedLog: ~Copyable {
     return result
   }
 
-  /// Takes back what is tentative for a checkpoint; it is applied again later, in the same order.
+  /// Rolls back the tentative entries for a checkpoint. They are applied again later, in the same order.
   mutating func rollBackForCheckpoint() {
     guard !tail.isEmpty else { return }
     let (before, depth) = (counters, tail.count)
@@ -331,8 +331,8 @@ struct OrderedLog: ~Copyable {
   /// The tail's records from `index` on become final, if their stamps are not later than `stamp`: as many as lie one
   /// after another in their batch, whole; or one that the batch keeps elsewhere.
   ///
-  /// One step of making entries final, for whoever looks at each: from 0 on, each time after the ones before, and then
-  /// `endFinal`.
+  /// One step of making entries final, for a caller that inspects each entry. Call it from 0 on, in order, and then
+  /// call `endFinal`.
   mutating func takeFinal(at index: Int, through stamp: Stamp) -> FinalEntries? {
     guard index < tail.count, tail[index].key.stamp <= stamp else { return nil }
     let origin = tail[index].key.origin
@@ -358,7 +358,7 @@ struct OrderedLog: ~Copyable {
     return FinalEntries(batch: batch, places: first..<first + next - index)
   }
 
-  /// What the records from `index` on did goes into the final run, if that is wanted.
+  /// Adds the records from `index` on and their events to the final run, if one is kept.
   mutating func keepFinal(_ final: FinalEntries, at index: Int) {
     guard keepsFinalRun else { return }
     for (offset, place) in final.places.enumerated() {

@@ -99,9 +99,9 @@ struct DiskConfirmation: Sendable {
 
   /// Whether enough members have spoken.
   ///
-  /// What this node and the rest of a majority acked is final. One of that rest must be among those who have spoken,
-  /// whoever it was: the members that have not spoken must be too few to make up a majority with this node. A node that
-  /// has lost all of its disk has lost its store's token as well, and is no member.
+  /// An entry is final once this node and the rest of a majority have acked it. Any such rest must include a member
+  /// that has answered, so the silent members must be too few to form a majority with this node. A node that has lost
+  /// all of its disk has lost its store's token as well, and is no member.
   func isComplete(in view: View) -> Bool {
     guard claim == nil else { return false }
     return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority

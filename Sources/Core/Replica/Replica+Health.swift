@@ -27,8 +27,8 @@ extension Replica {
 
   // MARK: Ticks
 
-  /// After the log has been read: what was found before the restart is not forgotten by it. The book has just been made
-  /// anew, so all that is missing is the proof.
+  /// Resumes the findings that were open before the restart. The book has just been rebuilt from the log, so only the
+  /// proof is missing.
   mutating func resumeHealth() {
     guard let open = health.findings.findings.last(where: { $0.state.isOpen && $0.cause.isOfBook }) else { return }
     health.state = .rebuilding
@@ -132,8 +132,8 @@ extension Replica {
     if difference.origin != me, !isOwn(difference.origin) { health.disputes.note(difference, entry: entry) }
   }
 
-  /// What members attest otherwise: if more than half of them say the same, this replica is wrong; if more than half
-  /// say what it says, the others are; else it has to look.
+  /// Judges conflicting attestations. If a majority agrees on another checkpoint, this replica is wrong. If a majority
+  /// agrees with it, the others are wrong. Otherwise it must check itself.
   private mutating func judge() {
     guard !health.disputes.contraries.isEmpty, !health.isStopped else { return }
     let micros = now.monotonicMicroseconds
@@ -199,7 +199,7 @@ extension Replica {
     health.disputes.wrongDigests.removeAll()
   }
 
-  /// This replica has replayed its log since, and is right: whoever disagreed is wrong.
+  /// This replica has replayed its log since and is right, so every node that disagreed is wrong.
   mutating func accuseAll() {
     let contraries = health.disputes.contraries
     health.disputes.contraries.removeAll()
@@ -235,7 +235,7 @@ extension Replica {
 
   // MARK: Stopping
 
-  /// From here on nothing is served that rests on this book. The log is sound: beats and acks go on.
+  /// Stops serving anything that depends on this book. The log is sound, so beats and acks continue.
   mutating func becomeUnsound(_ cause: Finding.Cause, _ describe: (inout Finding) -> Void) {
     guard health.state.serves else { return }
     let isComparable = cause != .bookDamage || areLinksSound
@@ -246,7 +246,7 @@ extension Replica {
     health.disputes.wereRight()
     audit.publisher.restart([], attestedThrough: audit.publisher.attestedThrough)
     snapshots.making = nil
-    // Of what is final and was not handed out, nothing is believed.
+    // Discard the final entries that were not handed out: their events may be wrong.
     orderedLog.finalRun.removeAll()
     let good = health.bookRepair.lastGood
     if snapshots.kept.contains(where: { $0.number <= good }) { effects.append(.dropSnapshots(after: good)) }

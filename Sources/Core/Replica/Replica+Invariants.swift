@@ -30,7 +30,7 @@ extension Replica {
     return nil
   }
 
-  /// What an entry with this stamp waits for to become final here, for people.
+  /// Describes what an entry with this stamp needs to become final here.
   package func whatIsMissing(for stamp: Stamp) -> String {
     var missing: [String] = []
     for member in view.members {

@@ -33,7 +33,7 @@ extension Replica {
     case .served(let origin, let through):
       guard orderedLog.isKnown(origin) else { return }
       gossip.receiveServed(origin, through: through, from: peer)
-      searchGoesOn(origin, from: peer)
+      continueSearch(origin, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
     case .detector(let message):
       guard let speaker = peers.speaker(of: peer) else { return }
@@ -86,8 +86,8 @@ extension Replica {
     let others = view.members.count - 1
     guard equivocations.contradictors.count >= min(view.majority, max(1, others)) else { return }
     halt(
-      "\(name(of: peer)) holds another log of this node than this disk (at sequence \(sequence)): the disk was set "
-        + "back, or another process runs with the same key. Take this node out of the cluster, or restore its "
+      "\(name(of: peer)) holds a different log of this node (at sequence \(sequence)): the disk was restored from an "
+        + "older copy, or another process uses the same key. Remove this node from the cluster, or restore its "
         + "latest data")
   }
 
@@ -109,9 +109,9 @@ extension Replica {
     return peers.origin(of: peer).flatMap { register[$0]?.name }.map { "member \($0)" } ?? "a node that follows"
   }
 
-  /// A batch of this node's own log that it does not have. Unless that left ahead of a crash, its disk has lost what it
-  /// had. What it wrote is safe with those who have it; this node must not write it again otherwise, and goes on under
-  /// another name.
+  /// Handles a batch of this node's own log that it does not have. Unless the batch was sent ahead of a crash, the disk
+  /// has lost data. Peers keep those entries; this node must not write others in their place, so it continues as a new
+  /// origin.
   /// - Returns: whether it was proven.
   mutating func receiveOwn(_ sealed: SealedBatch, _ header: BatchHeader, from peer: PeerIndex) -> Bool {
     guard let me else { return false }

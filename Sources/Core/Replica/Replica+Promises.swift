@@ -8,7 +8,7 @@ extension Replica {
   /// Tells the others what is on disk here, and promises not to write below this node's time while anything waits to
   /// become final: an entry, or the end of an order whose date has come.
   mutating func heartbeat(force: Bool) {
-    // What was promised in another view counts no more: who came since needs a promise to make things final.
+    // Promises from another view no longer count: a new member needs a fresh one to make entries final.
     let isIdle =
       orderedLog.tentative == 0 && !force && (me == nil || own.lastBeat != nil) && !awaitsExpiry()
       && !awaitsCheckpoint() && !awaitsPromise()
@@ -97,11 +97,11 @@ extension Replica {
     return ([awaitedStamp, others].compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()
   }
 
-  /// What heartbeats name; zero for nothing. While something is tentative everybody promises anyway.
+  /// The awaited stamp that heartbeats carry; zero for none. While something is tentative, everybody promises anyway.
   var awaitedEverywhere: Stamp { orderedLog.tentative == 0 ? awaited ?? .zero : .zero }
 
-  /// Whether somebody waits for a promise of this node that its clock allows. Then promises go on as if something were
-  /// tentative.
+  /// Whether somebody waits for a promise of this node that its clock allows. Promises then continue as if something
+  /// were tentative.
   func awaitsPromise() -> Bool {
     guard me != nil, let awaited, awaited > own.lastBeat?.promise ?? .zero else { return false }
     return clock.reaches(awaited)
@@ -134,7 +134,7 @@ extension Replica {
     guard word.isValid(cluster: configuration.cluster, key: registered.publicKey, signatures: signatures) else {
       // The peer that relays it must have checked it, too.
       notify(.badWord(origin: speaker, from: peer))
-      return effects.append(.disconnect(peer, reason: "word with a bad signature"))
+      return effects.append(.disconnect(peer, reason: "relayed heartbeat with a bad signature"))
     }
     if let reading = word.heartbeat.clock { clock.median.hear(speaker, reading, now) }
     if word.heartbeat.beat != nil, views.watchesNewcomers {

@@ -4,7 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// What those who run a replica ask it.
+/// Queries of a replica's state.
 extension Replica {
   public var status: ReplicaStatus {
     let vector = orderedLog.heldVector
@@ -44,7 +44,7 @@ extension Replica {
   public func time(_ clocks: LogicalTime) -> LogicalTime { clock.median.time(clocks) }
   /// How long this node still waits until its time has passed what it promised before it was restarted, milliseconds.
   public func promisedAhead(_ clocks: LogicalTime) -> UInt64 { clock.untilCeiling(clocks) }
-  /// What was decided of the view that was entered last.
+  /// The decided value of the view that was entered last.
   public var viewValue: ViewValue { views.value }
 
   /// Whether the book holds what is not final.
@@ -98,7 +98,7 @@ extension Replica {
     return run
   }
 
-  /// Takes back a run that nobody keeps, so that the next one needs no new memory.
+  /// Recycles a run that is no longer needed, so that the next one needs no new memory.
   package mutating func reuse(_ run: consuming AppliedRun) {
     guard finalRunCount == 0 else { return }
     run.removeAll()
@@ -115,7 +115,7 @@ extension Replica {
   /// Key of the newest final entry.
   public var finalKey: OrderKey { orderedLog.finalKey }
 
-  /// How much `takeFinalRun` would give; not 0 if what it gives begins anew.
+  /// The size of the run that `takeFinalRun` would give; not 0 if that run rewinds.
   public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.rewind == nil ? 0 : 1) }
 
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
@@ -127,7 +127,7 @@ extension Replica {
   }
 
   /// Reads the book without what is tentative; ask it as of `viewStamp`, too.
-  /// - Complexity: O(tentative entries) besides `body`: they are taken back for it and put on again.
+  /// - Complexity: O(tentative entries) besides `body`: they are rolled back and applied again.
   public mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     orderedLog.withFinalBook(body)
   }
@@ -166,7 +166,7 @@ extension Replica {
     orderedLog.isKnown(origin) ? orderedLog[origin].end : nil
   }
 
-  /// What tentative entries made of an order that stands at `report` without them.
+  /// Applies the tentative events of an order to its final `report`.
   /// - Returns: nil if nothing tentative concerns it.
   /// - Complexity: O(tentative events).
   public func tentativeReport(of dot: Dot, after report: OrderReport) -> OrderReport? {

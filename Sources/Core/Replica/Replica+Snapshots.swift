@@ -47,13 +47,13 @@ extension Replica {
   /// How far behind a member may be, in entries of one log, for the others to keep what it lacks.
   static let awaitedEntriesMax: UInt64 = 1_000_000
 
-  /// Of each origin, up to which of its entries nobody needs them any more once a snapshot stands for them; nil if all
-  /// are needed.
+  /// For each origin, the sequence up to which entries may be dropped once a snapshot covers them; nil if all are
+  /// needed.
   ///
-  /// What a member of the newest view has not shown to hold is kept. Who finds it nowhere needs a snapshot, for which
-  /// more than half of the members have to vouch; while another one has lost its disk there may not be as many, and
-  /// without those two no view can change. So may somebody who is joining, or has just been admitted: nothing is
-  /// unneeded then.
+  /// Keeps every entry that some member of the newest view has not acked. A node that cannot fetch an entry needs a
+  /// snapshot attested by a majority. While another node has lost its disk there may be no such majority, and without
+  /// those two no view can change. A node that is joining or was just admitted may need any entry, so nothing is
+  /// dropped then.
   /// - Complexity: O(members²).
   public func unneededEntries(_ now: LogicalTime) -> [UInt64]? {
     var limits = orderedLog.logs.map { _ in UInt64.max }
@@ -93,7 +93,7 @@ extension Replica {
     }
   }
 
-  /// So far that it is not worth while to fetch the entries: one that is no member, and so vouches for nothing.
+  /// Whether a snapshot is cheaper than fetching the entries. Only for a non-member, which has acknowledged nothing.
   private var isFarBehind: Bool {
     me == nil && gossip.connectedMembers > 0 && missingEntries > configuration.snapshotBehindEntries
   }
@@ -125,7 +125,7 @@ extension Replica {
     for offer in snapshots.offers {
       for info in offer.infos where info.number > best?.0.number ?? newest {
         guard !snapshots.refused.contains(info.hash) else { continue }
-        // What was decided of a checkpoint is not for a majority of today to change.
+        // Today's majority cannot override a checkpoint that a view has decided.
         if let decided = value.checkpoint, decided.number == info.number, decided.hash != info.checkpointHash {
           continue
         }
@@ -150,7 +150,7 @@ extension Replica {
     send(.snapshot(.request(hash: fetch.info.hash, offset: fetch.byteCount)), to: peer)
   }
 
-  /// What has come stays: another node has the same bytes.
+  /// Keeps the pieces that have arrived: another node has the same bytes.
   private mutating func askAnotherIfLate(_ micros: UInt64) {
     guard let fetch = snapshots.fetch, micros >= fetch.deadline else { return }
     // It may have made newer ones since, and dropped this one.
@@ -226,7 +226,7 @@ extension Replica {
       }
       snapshot = Snapshot(info: info, bases: state.bases, pieces: pieces)
     } catch {
-      // Of what the hash says, it was not this peer's doing alone: begin again, with whoever is next.
+      // The hash does not tell which peer sent the bad piece, so start again with the next one.
       notify(.badSnapshot(number: snapshot.info.number, from: peer, error))
       if SHA256().hash(snapshot.bytes) == snapshot.info.hash { snapshots.refuse(snapshot.info.hash) }
       snapshots.offers.removeAll { $0.peer == peer }
@@ -235,7 +235,7 @@ extension Replica {
     }
     snapshots.endFetch()
     snapshots.isInstalling = true
-    // What was taken in this turn is written before the end: its clients are told after the next commit.
+    // Write the commands of this turn first: their clients are told after the next commit.
     sealOpenBatch()
     storeSealed()
     var ends: [(origin: OriginIndex, sequence: UInt64)] = []
@@ -250,8 +250,8 @@ extension Replica {
     // All of it is on disk before what is installed sets a part of it aside.
     commits.close()
     commitIfDue()
-    // It holds the base of this view once it has fetched what is above the snapshot, and says nothing before. What of
-    // its own log is set aside by that is sent again: the record of it has to come in the same transaction.
+    // The node holds this view's base once it has fetched the entries above the snapshot, and is silent until then. Own
+    // entries that the snapshot sets aside are resubmitted, so their record must be in the same transaction.
     var records = [ViewRecord.view(newest)]
     if let member = views.recordsAsMember() {
       let isCovered = covers(snapshot.bases, as: newest.value)
@@ -262,9 +262,9 @@ extension Replica {
     effects.append(.install(snapshot, ends: ends, records: records.map { ($0.key.rawValue, $0.bytes) }))
   }
 
-  /// Whether everything that this store's member has vouched for is kept, as entries or in what is installed: a log
-  /// that goes further than its base there stays, so it must be the same log. An own log that ends before is of a disk
-  /// that has lost something, and what that has vouched for nobody knows.
+  /// Whether everything that this store's member has acknowledged is kept, as entries or in the installed snapshot. A
+  /// log that reaches beyond its base there stays, so it must be the same log. If the own log ends earlier, the disk
+  /// has lost data, and nobody knows what it had acknowledged.
   func covers(_ bases: [LogBase], as value: ViewValue) -> Bool {
     // A log of which nothing is settled has no base: of that one there is nothing to compare.
     for (place, base) in bases.enumerated() where base.head.sequence > 0 && place < orderedLog.logs.count {

@@ -199,7 +199,7 @@ extension Replica {
 
   mutating func notify(_ notice: Notice) { effects.append(.notice(notice)) }
 
-  /// This node must stop; going on would break a promise.
+  /// This node must stop, because continuing would break a promise.
   mutating func halt(_ reason: String) { effects.append(.halt(reason)) }
 
   /// Sends what waits for no commit.

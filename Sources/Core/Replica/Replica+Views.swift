@@ -3,7 +3,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// What the way from one view to the next asks of the log, the book and the disk.
+/// Carries out the effects of a view change on the log, the book and the disk.
 ///
 /// `ViewChange` decides; here its effects are carried out: beats and acks stop and start, bases are fetched, sealed
 /// logs are cut, records join commits.
@@ -74,7 +74,7 @@ extension Replica {
     let heads = orderedLog.logs.prefix(views.value.origins.count).map(\.everAcked)
     return ViewFacts(
       acks: heads.map { $0.sequence == 0 ? Head(sequence: 0, hash: .zero) : $0 }, ceiling: commits.durableCeiling,
-      // What is not believed here is not for others to go by.
+      // Report no checkpoints from a book that this node does not trust.
       checkpoints: !health.state.serves ? [] : audit.recentReports,
       forks: Array(forkReports.prefix(ViewLimits.forksMax)))
   }
@@ -143,8 +143,8 @@ extension Replica {
     return true
   }
 
-  /// Whether the checkpoint of a value is one of this replica's. What is not closed here yet, or not kept any more, is
-  /// not known to differ.
+  /// Whether the checkpoint of a value is one of this replica's. A checkpoint that is not closed here yet, or no longer
+  /// kept, counts as equal.
   private mutating func agrees(with value: ViewValue) -> Bool {
     // Whose book is not believed has a sound log all the same, and the view rests on that.
     guard health.state.serves, let report = value.checkpoint,
@@ -201,7 +201,7 @@ extension Replica {
 
   /// A view is about to be entered: in the same commit, what sealed origins wrote past their base is cut off.
   private mutating func cut(_ value: ViewValue) {
-    // What came in during this turn is settled first: it may be part of what is cut.
+    // Settle this turn's batches first: they may be part of what is cut.
     var actions: [GossipAction] = []
     acceptGrowth(&actions)
     emit(actions)
@@ -217,7 +217,7 @@ extension Replica {
       void(origin, after: value.base[place])
     }
     membership.former = nil
-    // What waited for its time and is part of the base is believed now.
+    // Release the quarantined entries that are part of the base.
     reveal()
   }
 
@@ -225,14 +225,14 @@ extension Replica {
     let place = origin.int
     if isOwn(origin), equivocations[origin] != nil, orderedLog.logs[place].final > head.sequence {
       return halt(
-        "two logs were signed with this node's key as origin \(origin), and the one that is final here is not the "
-          + "one that the others continue. Keep this directory as evidence; with its key alone in a new one the "
-          + "node joins again")
+        "two logs were signed with this node's key as origin \(origin), and the other members continue the one that is "
+          + "not final here. Keep this directory as evidence; to rejoin, start the node in a new directory that has "
+          + "only its key")
     }
     guard orderedLog.logs[place].final <= head.sequence else {
       return halt(
         "origin \(origin) was sealed at \(head.sequence), and \(orderedLog.logs[place].final) of its entries are "
-          + "final here: this must not be. Keep the data directories of all nodes and report it")
+          + "final here: this is a bug. Keep the data directories of all nodes and report it")
     }
     if let key = orderedLog.logs[place].key(after: head.sequence) { rollBack(through: key) }
     let end = head.sequence == 0 ? orderedLog.logs[place].chainStart : head.hash
@@ -242,7 +242,7 @@ extension Replica {
     commits.isDue = true
     commits.close()
     notify(.voided(origin, after: head.sequence, entries: before - head.sequence))
-    // Of two stories of one author nobody can say what its clients were told: neither is sent again.
+    // If the author has signed two logs, nobody knows what its clients were told, so neither is resubmitted.
     if isOwn(origin), equivocations[origin] == nil { wasVoided(batches) }
   }
 
@@ -296,7 +296,7 @@ extension Replica {
   /// A decided view is without this node: from here on it takes no orders and says nothing as a member.
   /// - Parameter isRenewed: it has this node as a new origin.
   private mutating func wasSealed(_ origin: OriginIndex, isRenewed: Bool) {
-    // What was taken in this turn is part of the log that was sealed, and of what is void of it.
+    // The commands of this turn belong to the sealed log, and to its void tail.
     sealOpenBatch()
     membership.former = origin
     equivocations.isLiar = false

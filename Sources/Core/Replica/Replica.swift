@@ -55,7 +55,7 @@ public struct Replica: ~Copyable {
   public internal(set) var arrivals: ArrivalHistory
   /// Whether something has come since the last `flush` that is worth one at once; else the next tick will do.
   public internal(set) var isTurnDue = false
-  /// What the present step wants done, in order; empty between steps.
+  /// The effects of the present step, in order; empty between steps.
   var effects: [Effect] = []
 
   /// - Parameters:

@@ -6,7 +6,7 @@ import Primitives
 /// Identity and settings of a replica, all known before the first step.
 public struct ReplicaConfiguration: Sendable {
   public var cluster: Hash256
-  /// What the disk says of views: which one this node is in, and as whom.
+  /// The view records from disk: which view this node is in, and as which member.
   public var records: ViewRecords
   /// Under which a node that joins is listed; at most `Limits.nameBytesMax` bytes.
   public var name: String
@@ -45,7 +45,7 @@ public struct ReplicaConfiguration: Sendable {
   public var snapshotBehindEntries: UInt64 = 10_000_000
   /// Whole passes of the scrubber over the book, one each; 0 for none.
   public var scrubMicroseconds: UInt64 = 10_000_000
-  /// What was found before this run; of what is open, the book must be proven before anything is served.
+  /// Findings of earlier runs. If one is open, the book must be proven before anything is served.
   public var findings = FindingLog()
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
@@ -74,7 +74,7 @@ public enum RecordKey {
   /// `FindingLog.bytes`.
   public static let findings = "findings"
   public static let equivocations = "equivocations"
-  /// Four bytes, little-endian: batches of this origin may leave before their sync. Empty after a stop in good order.
+  /// Four bytes, little-endian: batches of this origin may leave before their sync. Empty after a clean shutdown.
   public static let ahead = "ahead"
 }
 

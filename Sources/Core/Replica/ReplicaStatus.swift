@@ -64,8 +64,8 @@ public struct ApplicationCounts: Hashable, Sendable {
   public var rollbacks: UInt64 = 0
   public var rollbackDepthMax: UInt64 = 0
   public var undone: UInt64 = 0
-  /// How often tentative entries were taken back for a checkpoint's hash and put back at once, and how many: neither
-  /// rollbacks nor, what was put back, applications.
+  /// How often tentative entries were rolled back for a checkpoint's hash and applied again at once, and how many. They
+  /// do not count as rollbacks or applications.
   public var checkpointRollbacks: UInt64 = 0
   public var checkpointUndone: UInt64 = 0
 }

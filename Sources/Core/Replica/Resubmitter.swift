@@ -31,7 +31,7 @@ struct Resubmitter: Sendable {
   /// The origin whose tail is being walked through.
   var origin: OriginIndex? { tails.first?.record.origin }
 
-  // MARK: What there is
+  // MARK: State
 
   /// The own log was sealed before these.
   /// - Returns: the oldest tail, if there are too many: it is given up.
@@ -116,12 +116,11 @@ struct Resubmitter: Sendable {
   }
 }
 
-/// What was written past the end of a sealed log is void; what of it can be sent again, this node sends again by
-/// itself.
+/// Entries past the end of a sealed log are void. This node resubmits those that it can, by itself.
 ///
-/// As a new origin, before it takes any client's request, in log order: limit orders that are good till cancelled or
-/// till a date, under the first dot that they ever had, and cancels. Of everything else the clients are told that it is
-/// rejected. Entries and how far it has come are in one commit, so nothing is left out and nothing is written twice.
+/// It does so as a new origin, in log order, before it takes any client's request. It resubmits cancels, and limit
+/// orders that are good till cancelled or till a date, under their first dot. Everything else is reported as rejected.
+/// The entries and the progress are in one commit, so nothing is skipped or written twice.
 /// - Source: `Tests/Model/resubmission.pml`.
 extension Replica {
   private enum Fate {
@@ -142,7 +141,7 @@ extension Replica {
     persistResubmission()
   }
 
-  /// As `wasVoided`; the record is written by whoever sets the entries aside, in the same transaction.
+  /// Like `wasVoided`, but the caller writes the record, in the transaction that sets the entries aside.
   mutating func noteVoided(_ batches: [Batch]) {
     guard let given = own.voidTails.sealed(batches) else { return }
     notify(.voidTailLost(given.origin, entries: given.last + 1 - given.next))
@@ -165,8 +164,8 @@ extension Replica {
     notify(.voidTailLost(origin, entries: missing))
   }
 
-  /// A step of it: so many entries that no turn is long, and no more than may be tentative. What it writes is in the
-  /// open batch, or sealed in this turn; the record joins the same commit.
+  /// Resubmits a few entries, so that no turn is long and the limit on tentative entries holds. They go into the open
+  /// batch or are sealed in this turn; the record joins the same commit.
   mutating func resubmitVoidTail() {
     guard !own.voidTails.isDone, mayWrite else { return }
     var room = tentativeRoom

@@ -3,7 +3,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What a snapshot holds, read and verified: everything that a replica needs to go on from a checkpoint's boundary.
+/// A snapshot's verified contents: everything that a replica needs to continue from a checkpoint's boundary.
 ///
 /// ```
 /// snapshot  "rialto.snapshot.1", cluster id 32, book as `EngineFormat` has it, final orders, newest attested number,

@@ -10,7 +10,7 @@ import Primitives
 /// others               take it in, sync ······ ack
 /// ```
 /// A crash may then lose a batch that others hold. The next start cannot know, and must not write another one in its
-/// place: so the term is over, and the node goes on as a new origin.
+/// place: so the term is over, and the node continues as a new origin.
 /// - Source: `docs/internals/views.md`, rules 29 to 31.
 enum Term: Hashable, Sendable {
   /// Batches wait for their sync.
