@@ -1,3 +1,4 @@
+import Gossip
 import Membership
 import Primitives
 import Replica
@@ -56,9 +57,24 @@ struct FinalityChecker: Checker {
       let age = time - min(time, oldest.milliseconds)
       guard age > Self.ageMillisecondsMax else { continue }
       return "no fault is in force, but an entry stamped \(oldest) is \(age) ms old at \(node.name) and not final: "
-        + process.replica.whatIsMissing(for: oldest)
+        + obstacles(to: oldest, process)
     }
     return nil
+  }
+
+  /// Describes what an entry with this stamp needs to become final at a node.
+  private func obstacles(to stamp: Stamp, _ process: SimulatedProcess) -> String {
+    let (status, gossip) = (process.replica.status, process.replica.gossip)
+    var found: [String] = []
+    for member in status.members {
+      let (promise, acked) = (gossip.frontier.promise(of: member), gossip.frontier.majorityAcked(member))
+      let held = status.vector[member]
+      let missing = gossip.missing(held: { $0 == member ? held : .max })
+      if promise < stamp { found.append("\(member) has promised \(promise)") }
+      if acked < held { found.append("\(acked) of \(held) entries of \(member) are acked") }
+      if missing > 0 { found.append("\(missing.counted("entry")) of \(member) \(missing.are) not here") }
+    }
+    return found.isEmpty ? "nothing is missing" : found.joined(separator: ", ")
   }
 
   private func isReady(_ node: SimulatedNode) -> Bool {

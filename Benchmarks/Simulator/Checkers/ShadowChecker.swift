@@ -21,9 +21,17 @@ struct ShadowChecker: Checker {
     guard let reference = world.nodes.first(where: { $0.process != nil }), let process = reference.process else {
       return nil
     }
+    var tentative: [AppliedRun.Item] = []
+    for (place, held) in process.replica.status.vector.sequences.enumerated() {
+      var dot = Dot(origin: OriginIndex(UInt32(place)), sequence: held)
+      while dot.sequence > 0, !process.replica.isFinal(dot), let entry = process.replica.entry(dot) {
+        tentative.append(AppliedRun.Item(dot: dot, entry: entry, eventsEnd: 0))
+        dot.sequence -= 1
+      }
+    }
     var rest = oracle
-    for entry in process.replica.tentativeEntries(after: world.history.entries.count) {
-      _ = rest.apply(entry.entry.command, at: entry.dot, stamp: entry.entry.stamp)
+    for item in tentative.sorted(by: { $0.key < $1.key }) where item.key > world.history.entries.last?.key ?? .zero {
+      _ = rest.apply(item.entry.command, at: item.dot, stamp: item.entry.stamp)
     }
     let expected = rest.bookHash()
     let found = process.replica.bookHash()

@@ -35,8 +35,6 @@ public struct DetectorEvidence: Hashable, Sendable {
   public var confirmations: Int
   /// Its link was closed, and a new one refused.
   public var isRefused: Bool
-  /// Score of the accuser, 0 for healthy.
-  public var localHealth: Int
 }
 
 /// A failure detector for the members of a view: who is silent, who is suspected, and who is to be given up.
@@ -247,7 +245,7 @@ public struct FailureDetector: Sendable {
   mutating func giveUp(_ place: Int) {
     let evidence = DetectorEvidence(
       silenceMicroseconds: silence(of: place), confirmations: records[place].confirmations(besides: me),
-      isRefused: records[place].isRefused, localHealth: health.score)
+      isRefused: records[place].isRefused)
     records[place].turn(.gone, nowMicroseconds: now)
     actions.append(.gaveUp(records[place].origin, evidence))
   }

@@ -61,7 +61,6 @@ struct Publisher: Sendable {
   private(set) var pending: Deque<CheckpointAttestation> = []
   /// The newest checkpoint that the own log attests.
   private(set) var attestedThrough: UInt64 = 0
-  private(set) var fills: UInt64 = 0
   /// When it may write a batch of its own again.
   private(set) var restsUntilMicroseconds: UInt64 = 0
 
@@ -76,7 +75,6 @@ struct Publisher: Sendable {
     batch.entries.withPacked { entries, count in
       for place in 0..<count {
         if entries[place].isFill {
-          fills += 1
           ledger.published(FillAttestation(entries + place))
         } else if entries[place].otherPlace != nil, case .checkpoint(let attestation) = batch.entries[place].payload {
           attestedThrough = max(attestedThrough, attestation.number)

@@ -184,7 +184,4 @@ struct MedianClock: Sendable {
     let time = min(max(wall, passed + least), passed + max(ahead.upperBound, least))
     return LogicalTime(wallMilliseconds: UInt64(max(0, time)), monotonicMicroseconds: now.monotonicMicroseconds)
   }
-
-  /// Whether the own clock counts as it is.
-  func isRight(_ now: LogicalTime) -> Bool { time(now) == now }
 }

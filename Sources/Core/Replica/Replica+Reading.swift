@@ -22,7 +22,7 @@ extension Replica {
       comparison: ReplicaStatus.Comparison(
         bookMismatches: health.books.mismatches, checkpointNumber: checkpoint?.number ?? 0,
         checkpointHash: checkpoint?.hash ?? .zero, attestationDifferences: audit.checkpoints.differences,
-        fillsPublished: audit.publisher.fills, fillsCompared: audit.fills.compared,
+        fillsCompared: audit.fills.compared,
         fillDifferences: audit.fills.differences, fillsMissing: audit.fills.missing))
   }
 

@@ -42,7 +42,7 @@ public struct Replica: ~Copyable {
   var snapshots: Snapshots
   var clients = Clients()
 
-  var gossip: Gossip
+  package internal(set) var gossip: Gossip
   var peers = PeerDirectory()
   var addresses: MemberAddresses
   /// Decides on views; `membership` is what the log, the disk and the others have to do with that.

@@ -40,8 +40,6 @@ public struct ReplicaStatus: Hashable, Sendable {
     public var checkpointNumber: UInt64
     public var checkpointHash: Hash256
     public var attestationDifferences: UInt64
-    /// Fill entries in this node's own log.
-    public var fillsPublished: UInt64
     /// Fill entries of all members that are what was derived here, those that are not, and fills that nobody published
     /// in time.
     public var fillsCompared: UInt64
