@@ -24,12 +24,6 @@ enum TunnelledRequest {
 }
 
 extension RialtoClient {
-  /// - Returns: the bytes of the answer.
-  @discardableResult
-  package func administer(_ request: MemberRequest) async throws(ClientError) -> [UInt8] {
-    try await inspect(request.bytes)
-  }
-
   /// - Throws: `ClientError`; `CodecError` if the answer is unreadable.
   package func compare(_ question: Question) async throws -> Answer {
     try Answer(bytes: try await inspect(question.bytes))

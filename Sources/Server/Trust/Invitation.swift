@@ -184,3 +184,11 @@ package enum MemberRequest: Hashable, Sendable {
     }
   }
 }
+
+extension RialtoClient {
+  /// - Returns: the bytes of the answer.
+  @discardableResult
+  package func administer(_ request: MemberRequest) async throws(ClientError) -> [UInt8] {
+    try await inspect(request.bytes)
+  }
+}

@@ -1,1 +1,1 @@
-../../../../Sources/Server/NodeFiles.swift
+../../../../Sources/Server/Files/NodeFiles.swift

@@ -1,1 +1,1 @@
-../../../../Sources/Server/SecretFile.swift
+../../../../Sources/Server/Files/SecretFile.swift

@@ -1,0 +1,1 @@
+../../../../Sources/Server/Trust/InvitationGrant.swift

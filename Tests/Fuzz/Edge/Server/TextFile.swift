@@ -1,0 +1,1 @@
+../../../../Sources/Server/Files/TextFile.swift
