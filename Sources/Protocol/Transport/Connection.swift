@@ -6,8 +6,6 @@ import Wire
 public protocol ConnectionOwner: AnyObject {
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established)
   func connection(_ connection: Connection, received frame: Frame)
-  /// Everything that could be read without waiting has been given.
-  func connectionReadComplete(_ connection: Connection)
   func connection(_ connection: Connection, isWritable: Bool)
   /// After the handshake came what no frame can be cut from. Nothing more is read; the owner closes, with or without a
   /// word.
@@ -196,10 +194,6 @@ public final class Connection: ChannelInboundHandler {
         close(reason: "the other side refused: \(refusal)")
       }
     }
-  }
-
-  public func channelReadComplete(context: ChannelHandlerContext) {
-    owner?.connectionReadComplete(self)
   }
 
   public func channelWritabilityChanged(context: ChannelHandlerContext) {

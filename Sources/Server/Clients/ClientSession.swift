@@ -5,7 +5,6 @@ import Primitives
 import Replica
 import RialtoClient
 import Transport
-import Wire
 
 /// One client connection as the node sees it.
 final class ClientSession {

@@ -1,7 +1,6 @@
 import OrderBook
 import Present
 import Primitives
-import Replica
 import RialtoClient
 
 /// Subscriptions to final events: the orders of an account, or all trades.

@@ -2,7 +2,6 @@ import RialtoClient
 
 /// How long commits took.
 struct CommitTimes {
-  private(set) var count: UInt64 = 0
   private(set) var lastMicroseconds: UInt64 = 0
   private(set) var all = DurationCounts()
   private var recent: [UInt64] = []
@@ -10,7 +9,6 @@ struct CommitTimes {
   private static let recentMax = 1_024
 
   mutating func add(microseconds: UInt64) {
-    count += 1
     lastMicroseconds = microseconds
     all.add(microseconds: microseconds)
     if recent.count < Self.recentMax { recent.append(microseconds) } else { recent[next] = microseconds }

@@ -1,4 +1,3 @@
-import EventLog
 import Inspect
 import Logging
 import Membership

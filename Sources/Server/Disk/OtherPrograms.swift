@@ -1,6 +1,6 @@
 import Logging
 import NIOCore
-import RialtoClient
+import Primitives
 import Storage
 
 /// Watches for other programs that lock the node's file or keep a read transaction open, and logs them.

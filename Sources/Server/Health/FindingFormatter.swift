@@ -1,4 +1,3 @@
-import EventLog
 import Membership
 import OrderBook
 import Primitives
@@ -82,13 +81,11 @@ struct FindingFormatter {
 
   /// A price in decimals; in ticks if the instrument is not known.
   private func price(_ ticks: Int64, of instrument: Instrument?) -> String {
-    guard let tick = instrument?.tick else { return "\(ticks) ticks" }
-    let (units, overflow) = UInt64(clamping: ticks).multipliedReportingOverflow(by: tick.mantissa)
-    guard !overflow else { return "\(ticks) ticks" }
-    let digits = Int(tick.scale)
-    guard digits > 0 else { return "\(units)" }
-    let text = String(repeating: "0", count: max(0, digits + 1 - "\(units)".count)) + "\(units)"
-    return "\(text.dropLast(digits)).\(text.suffix(digits))"
+    let count = UInt64(clamping: ticks)
+    guard let tick = instrument?.tick, !count.multipliedReportingOverflow(by: tick.mantissa).overflow else {
+      return "\(ticks) ticks"
+    }
+    return tick.decimal(UInt128(count))
   }
 }
 

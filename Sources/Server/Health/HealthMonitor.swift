@@ -11,8 +11,6 @@ final class HealthMonitor {
   /// A view change pauses finality for less than this, even if a silent member must time out first.
   private static let pauseMillisecondsMax: UInt64 = 5_000
 
-  enum Change { case bookFailed }
-
   private let logger: Logger
   private let wantsMembership: Bool
   private(set) var history = NodeHistory(view: 0, members: [], me: nil)
@@ -51,12 +49,13 @@ final class HealthMonitor {
   /// Describes the bit flip that was injected since the last call, if any.
   func takeInjectedFlip() -> String? { injectedFlip.take() }
 
-  func endTurn(_ replica: borrowing Replica) -> Change? {
+  /// - Returns: whether the book has just failed verification.
+  func endTurn(_ replica: borrowing Replica) -> Bool {
     history.endTurn(final: replica.finalStamp, isWaiting: replica.isBusy)
     let before = exchange(&health, with: replica.healthState)
-    guard health != before else { return nil }
+    guard health != before else { return false }
     logger.notice("health", metadata: ["is": "\(health)"])
-    return before.serves && !health.serves ? .bookFailed : nil
+    return before.serves && !health.serves
   }
 
   /// Tells the replica which stamp is awaited, and checks finality and the clock.

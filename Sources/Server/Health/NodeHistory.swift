@@ -1,4 +1,3 @@
-import Glibc
 import Membership
 import NIOCore
 import Primitives
@@ -35,11 +34,7 @@ struct NodeHistory {
   }
 
   /// Microseconds since 1970.
-  static func now() -> UInt64 {
-    var wall = timespec()
-    clock_gettime(CLOCK_REALTIME, &wall)
-    return UInt64(wall.tv_sec) * 1_000_000 + UInt64(wall.tv_nsec) / 1_000
-  }
+  static func now() -> UInt64 { NodeConfiguration.systemMicroseconds() }
 
   mutating func note(_ notice: Notice) {
     switch notice {

@@ -5,8 +5,6 @@ import NIOCore
 import OrderBook
 import Primitives
 import Replica
-import RialtoClient
-import Storage
 
 /// Answers comparison questions from the replica's memory, and holds the books that were captured for them.
 final class NodeInspector {

@@ -1,6 +1,5 @@
 import EventLog
 import Inspect
-import Membership
 import NIOCore
 import OrderBook
 import Primitives

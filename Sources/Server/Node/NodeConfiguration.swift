@@ -75,10 +75,12 @@ public struct NodeConfiguration: Sendable {
   }
 
   /// The time of day by the system's clock.
-  public static func systemMilliseconds() -> UInt64 {
+  public static func systemMilliseconds() -> UInt64 { systemMicroseconds() / 1_000 }
+
+  static func systemMicroseconds() -> UInt64 {
     var wall = timespec()
     clock_gettime(CLOCK_REALTIME, &wall)
-    return UInt64(max(0, wall.tv_sec)) * 1_000 + UInt64(wall.tv_nsec) / 1_000_000
+    return UInt64(max(0, wall.tv_sec)) * 1_000_000 + UInt64(wall.tv_nsec) / 1_000
   }
 }
 

@@ -50,7 +50,7 @@ extension NodeServer {
       runtime.input(.submit(submission))
     }
     runtime.endTurn()
-    if health.endTurn(replica) == .bookFailed { distrustBook() }
+    if health.endTurn(replica) { distrustBook() }
     serveReads()
     serveInspections()
     let ended = NIODeadline.now()

@@ -13,7 +13,10 @@ public struct ConnectionLimits {
 
   init() {
     let open = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").count) ?? 0
-    self.init(files: Self.filesMax(), open: open)
+    let limit = Self.filesMax()
+    let free = max(Self.least, limit - open - Self.otherFiles)
+    files = free < Limits.connectionsMax ? limit : nil
+    count = min(free, Limits.connectionsMax)
   }
 
   /// How many files this process may have open.
@@ -30,12 +33,6 @@ public struct ConnectionLimits {
     guard getrlimit(resource, &limit) == 0, limit.rlim_cur < limit.rlim_max else { return }
     limit.rlim_cur = limit.rlim_max
     setrlimit(resource, &limit)
-  }
-
-  init(files: Int, open: Int) {
-    let free = max(Self.least, files - open - Self.otherFiles)
-    self.files = free < Limits.connectionsMax ? files : nil
-    count = min(free, Limits.connectionsMax)
   }
 
   /// How many clients fit beside the slots that are reserved for members.

@@ -1,9 +1,7 @@
-import Gossip
 import Logging
 import Membership
 import NIOCore
 import Primitives
-import Replica
 import Transport
 import Wire
 

@@ -158,8 +158,6 @@ extension NodeServer: ConnectionOwner {
     }
   }
 
-  public func connectionReadComplete(_ connection: Connection) {}
-
   public func connection(_ connection: Connection, isWritable: Bool) {
     switch connection.established?.peer {
     case .member:

@@ -2,7 +2,6 @@ import Gossip
 import Membership
 import NIOCore
 import Primitives
-import Replica
 import RialtoClient
 import Runtime
 import Transport

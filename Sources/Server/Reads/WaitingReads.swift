@@ -1,6 +1,5 @@
 import NIOCore
 import Primitives
-import Replica
 import RialtoClient
 
 /// Reads that wait: for a stamp to become final, or for the next look at the book without its tentative tail.

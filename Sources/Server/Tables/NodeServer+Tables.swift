@@ -3,7 +3,6 @@ import NIOCore
 import Present
 import Primitives
 import Replica
-import RialtoClient
 import Storage
 
 /// Passes final entries to the present, the subscribers and the tables.

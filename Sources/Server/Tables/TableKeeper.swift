@@ -3,7 +3,6 @@ import Logging
 import NIOCore
 import Primitives
 import Replica
-import RialtoClient
 import Storage
 
 /// The node's side of its tables: keeps their backlog, wakes their thread, and lets reads wait for them.
