@@ -149,7 +149,8 @@ let package = Package(
     .target(
       name: "Pipeline",
       dependencies: [
-        "Replica", "Runtime", "Simulator", "Storage", "Gossip", "Flow", "OrderBook", "EventLog", "Membership",
+        "EngineBenchmark", "Replica", "Runtime", "Simulator", "Storage", "Gossip", "Flow", "OrderBook", "EventLog",
+        "Membership",
         "Primitives", "Journal",
         "RialtoClient",
         "Wire", "COpenSSL", "CSodium", "CSQLite", nioCore,

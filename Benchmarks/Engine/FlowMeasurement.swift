@@ -28,15 +28,15 @@ public struct ThroughputReport: Sendable {
   public var agrees: Bool { referenceOutcome.map { $0 == outcome } ?? true }
 
   /// Operations a second, by the median repetition.
-  public var engineRate: UInt64 { Self.rate(steps, engineNanoseconds.median) }
+  public var engineRate: UInt64 { Self.rate(steps, engineNanoseconds.upperMedian) }
   public var referenceRate: UInt64? {
-    referenceNanoseconds.isEmpty ? nil : Self.rate(steps, referenceNanoseconds.median)
+    referenceNanoseconds.isEmpty ? nil : Self.rate(steps, referenceNanoseconds.upperMedian)
   }
 
   /// How many times faster the engine is, in hundredths: the median of the pairs.
   public var ratioHundredths: UInt64? {
     if referenceNanoseconds.isEmpty { return nil }
-    return zip(engineNanoseconds, referenceNanoseconds).map { $1 * 100 / max(1, $0) }.median
+    return zip(engineNanoseconds, referenceNanoseconds).map { $1 * 100 / max(1, $0) }.upperMedian
   }
 
   private static func rate(_ steps: Int, _ nanoseconds: UInt64) -> UInt64 {

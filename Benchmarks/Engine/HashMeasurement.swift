@@ -9,13 +9,6 @@ public struct HashShape: Hashable, Sendable {
   /// Changes lie within this many levels around the touch; nil for all.
   public var nearest: Int?
 
-  public init(name: String, orders: Int, levels: Int, nearest: Int?) {
-    self.name = name
-    self.orders = orders
-    self.levels = levels
-    self.nearest = nearest
-  }
-
   /// A million orders on 20,000 levels changed everywhere and near the touch, and a million on 50 levels.
   /// - Parameter orders: instead of a million.
   public static func standard(orders: Int = 1_000_000) -> [HashShape] {
@@ -27,14 +20,14 @@ public struct HashShape: Hashable, Sendable {
   }
 }
 
-/// What the book hash costs after some changes. Times are CPU time in nanoseconds.
+/// The cost of the book hash after some changes. Times are CPU time in nanoseconds.
 public struct HashReport: Sendable {
   public let shape: HashShape
   public let changes: Int
   public internal(set) var nanoseconds: [UInt64] = []
   /// The first hash of the whole book.
   public internal(set) var firstNanoseconds: UInt64 = 0
-  /// Of the hash that uses nothing kept.
+  /// The hash that is computed without cached parts.
   public internal(set) var recomputedNanoseconds: [UInt64] = []
   /// The kept hash and the recomputed one were equal, each time that both were taken.
   public internal(set) var isRight = true

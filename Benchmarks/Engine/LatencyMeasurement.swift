@@ -107,7 +107,7 @@ public struct LatencyMeasurement {
 extension LatencyReport.Percentiles {
   fileprivate static func medians(_ all: [Self]) -> Self {
     Self(
-      p50: all.map(\.p50).median, p99: all.map(\.p99).median, p999: all.map(\.p999).median,
+      p50: all.map(\.p50).upperMedian, p99: all.map(\.p99).upperMedian, p999: all.map(\.p999).upperMedian,
       max: all.map(\.max).max() ?? 0)
   }
 }

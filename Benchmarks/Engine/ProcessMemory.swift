@@ -1,14 +1,14 @@
 import Glibc
 
 /// Memory of this process, as `/proc/self/status` tells it.
-struct ProcessMemory: Hashable, Sendable {
+package struct ProcessMemory: Hashable, Sendable {
   /// `VmRSS` in bytes.
-  var resident: Int
+  package var resident: Int
   /// `VmHWM` in bytes: the most that was resident at any time.
   var peak: Int
 
   /// - Returns: nil if the system does not tell.
-  static func now() -> ProcessMemory? {
+  package static func now() -> ProcessMemory? {
     guard let text = SystemText.read("/proc/self/status"), let resident = SystemText.number("VmRSS", in: text),
       let peak = SystemText.number("VmHWM", in: text)
     else { return nil }

@@ -1,4 +1,7 @@
-/// What an order costs on its way through a cluster, and the least that it could.
+import EngineBenchmark
+import Primitives
+
+/// The stages that an order passes in a cluster.
 public enum CostStage: String, Sendable, CaseIterable {
   case request
   case encode
@@ -39,7 +42,7 @@ public enum CostStage: String, Sendable, CaseIterable {
     }
   }
 
-  /// What its floor is.
+  /// The least work for the same bytes.
   public var floor: String {
     switch self {
     case .request: "memcpy of the frame's bytes"
@@ -65,7 +68,7 @@ public struct CostReport: Sendable {
     public var floorNanoseconds: [UInt64] = []
   }
 
-  /// What an order costs when so much has gone before.
+  /// The cost of an order at one length of history.
   public struct HistoryPoint: Hashable, Sendable {
     /// In the log: orders, fills, attestations.
     public var entries: UInt64
@@ -73,12 +76,12 @@ public struct CostReport: Sendable {
     public var corePicoseconds: UInt64
     /// CPU of the log's commits for one operation, picoseconds.
     public var storePicoseconds: UInt64
-    /// Of this process.
+    /// The memory of this process.
     public var residentBytes: UInt64
     var picoseconds: UInt64 { corePicoseconds + storePicoseconds }
   }
 
-  /// Of several runs over the same lengths, for each length the point whose cost is the median.
+  /// For each length, picks the run with the median cost.
   static func medians(_ runs: [[HistoryPoint]]) -> [HistoryPoint] {
     guard let first = runs.first else { return [] }
     return first.indices.map { place in
@@ -94,22 +97,20 @@ public struct CostReport: Sendable {
   public internal(set) var bytes = 0
   public internal(set) var requestBytes = 0
   public internal(set) var journalRecords = 0
-  /// That the flow leads to: its own, fills, attestations.
+  /// The flow's own entries, fills and attestations.
   public internal(set) var logEntries: UInt64 = 0
   /// CPU of the replica's whole step, of each repetition.
   public internal(set) var stepNanoseconds: [UInt64] = []
-  /// The book after the last operation, and the chain's last hash.
-  public internal(set) var core: PipelineReport
+  /// CPU of the last repetition: the step that keeps final entries, rolling back and reapplying, and the book hashes.
+  var keptStepNanoseconds: UInt64 = 0
+  var rollbackNanoseconds: UInt64 = 0
+  var hashingNanoseconds: UInt64 = 0
+  var fills = 0
+  var restingOrders = 0
+  public internal(set) var chainHash = Hash256.zero
+  public internal(set) var bookHash = Hash256.zero
   public internal(set) var figures: [Figure] = CostStage.allCases.map { Figure(stage: $0) }
   public internal(set) var history: [HistoryPoint] = []
-
-  init(operations: Int, seed: UInt64, flow: PipelineFlow, repetitions: Int) {
-    self.flow = flow
-    self.operations = operations
-    self.seed = seed
-    self.repetitions = repetitions
-    core = PipelineReport(operations: operations, seed: seed)
-  }
 
   mutating func add(_ stage: CostStage, _ nanoseconds: UInt64, floor: UInt64) {
     guard let place = figures.firstIndex(where: { $0.stage == stage }) else { return }
@@ -121,10 +122,13 @@ public struct CostReport: Sendable {
   public func picoseconds(_ stage: CostStage) -> UInt64 { perOperation(figure(stage).nanoseconds) }
   public func floorPicoseconds(_ stage: CostStage) -> UInt64 { perOperation(figure(stage).floorNanoseconds) }
 
-  /// Of the replica's whole step, submit to final.
+  /// The replica's whole step, submit to final.
   public var stepPicoseconds: UInt64 { perOperation(stepNanoseconds) }
+  public var keptStepPicoseconds: UInt64 { perOperation([keptStepNanoseconds]) }
+  public var rollbackPicoseconds: UInt64 { perOperation([rollbackNanoseconds]) }
+  public var hashingPicoseconds: UInt64 { perOperation([hashingNanoseconds]) }
 
-  /// Of all stages, as often as a cluster of three does each.
+  /// The sum of all stages, each as often as three nodes run it.
   public var clusterPicoseconds: UInt64 {
     CostStage.allCases.reduce(0) { $0 + UInt64($1.timesOfThree) * picoseconds($1) }
   }
@@ -134,8 +138,5 @@ public struct CostReport: Sendable {
 
   private func figure(_ stage: CostStage) -> Figure { figures.first { $0.stage == stage } ?? Figure(stage: stage) }
 
-  private func perOperation(_ runs: [UInt64]) -> UInt64 {
-    guard !runs.isEmpty else { return 0 }
-    return runs.sorted()[runs.count / 2] * 1_000 / UInt64(operations)
-  }
+  private func perOperation(_ runs: [UInt64]) -> UInt64 { runs.upperMedian * 1_000 / UInt64(operations) }
 }

@@ -1,3 +1,4 @@
+import EngineBenchmark
 import EventLog
 import Glibc
 import Membership
@@ -6,9 +7,9 @@ import Primitives
 import Replica
 import Storage
 
-/// What an order costs when much has gone before: a cluster of one member takes a flow, core and log on disk together.
+/// Measures the cost of an order after a long history, on a cluster of one member with its log on disk.
 struct HistoryMeasurement {
-  /// Turns over which a cost is taken, of `Pipeline.batchEntries` operations each.
+  /// Turns over which a cost is taken, of `PipelineFlow.batchEntries` operations each.
   static let turns = 100
 
   let flow: PipelineFlow
@@ -29,7 +30,6 @@ struct HistoryMeasurement {
   }
 
   private func run(_ sizes: [UInt64], _ store: Store) throws(StoreError) -> [CostReport.HistoryPoint] {
-    guard let symbol = Symbol("BTC-USD") else { preconditionFailure("BTC-USD is a symbol") }
     var next = PipelineFlow.Commands(flow, seed: seed)
     var pending: [Batch] = []
     var entries: UInt64 = 0
@@ -39,7 +39,7 @@ struct HistoryMeasurement {
     }
     var costs: [(core: UInt64, store: UInt64)] = []
     var points: [CostReport.HistoryPoint] = []
-    var commands: [Command] = [.instrument(Instrument(symbol: symbol))]
+    var commands: [Command] = [PipelineFlow.definition]
     while points.count < sizes.count {
       let start = CPUTime.now()
       node.submit(commands)
@@ -54,7 +54,7 @@ struct HistoryMeasurement {
       if costs.count > 2 * Self.turns { costs.removeFirst(Self.turns) }
       node.pass()
       commands.removeAll(keepingCapacity: true)
-      for _ in 0..<Pipeline.batchEntries {
+      for _ in 0..<PipelineFlow.batchEntries {
         commands.append(next.next(nowMilliseconds: node.time.wallMilliseconds))
       }
     }
@@ -63,19 +63,10 @@ struct HistoryMeasurement {
 
   private func point(_ costs: [(core: UInt64, store: UInt64)], _ entries: UInt64) -> CostReport.HistoryPoint {
     let last = costs.suffix(Self.turns)
-    let operations = UInt64(last.count * Pipeline.batchEntries)
+    let operations = UInt64(last.count * PipelineFlow.batchEntries)
     return CostReport.HistoryPoint(
       entries: entries, corePicoseconds: last.reduce(0) { $0 + $1.core } * 1_000 / operations,
-      storePicoseconds: last.reduce(0) { $0 + $1.store } * 1_000 / operations, residentBytes: Self.residentBytes())
-  }
-
-  private static func residentBytes() -> UInt64 {
-    guard let file = fopen("/proc/self/statm", "r") else { return 0 }
-    defer { fclose(file) }
-    var line = [CChar](repeating: 0, count: 256)
-    guard fgets(&line, Int32(line.count), file) != nil else { return 0 }
-    let text = String(decoding: line.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
-    let pages = text.split(separator: " ").dropFirst().first.flatMap { UInt64($0) } ?? 0
-    return pages * UInt64(sysconf(Int32(_SC_PAGESIZE)))
+      storePicoseconds: last.reduce(0) { $0 + $1.store } * 1_000 / operations,
+      residentBytes: UInt64(ProcessMemory.now()?.resident ?? 0))
   }
 }

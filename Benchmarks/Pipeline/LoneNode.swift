@@ -12,8 +12,8 @@ import Simulator
 final class LoneNode: Host {
   let runtime: Runtime<LoneNode>
   let disk = SimulatedDisk()
-  var time = LogicalTime(wallMilliseconds: Pipeline.startMilliseconds, monotonicMicroseconds: 0)
-  /// What has become final since the last turn, if somebody looks at it.
+  var time = LogicalTime(wallMilliseconds: PipelineFlow.startMilliseconds, monotonicMicroseconds: 0)
+  /// The entries that became final in the last turn, if they are kept.
   private(set) var final = AppliedRun()
 
   /// - Parameter append: is given each batch that belongs into the log.
@@ -24,7 +24,7 @@ final class LoneNode: Host {
     let records = ViewRecords(store: StoreToken(1), genesis: Decision(genesis: genesis), publicKey: key.publicKey)
     let settings = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n1", listenAddress: "127.0.0.1:1", seeds: [],
-      bootMilliseconds: Pipeline.startMilliseconds, seed: 1)
+      bootMilliseconds: PipelineFlow.startMilliseconds, seed: 1)
     runtime = Runtime(settings, signatures: key)
     runtime.host = self
     runtime.replica.keepsFinalRun = keepsFinalRun
@@ -45,8 +45,8 @@ final class LoneNode: Host {
 
   /// Lets time pass as from one batch to the next.
   func pass() {
-    time.wallMilliseconds += Pipeline.batchMilliseconds
-    time.monotonicMicroseconds += Pipeline.batchMilliseconds * 1_000
+    time.wallMilliseconds += PipelineFlow.batchMilliseconds
+    time.monotonicMicroseconds += PipelineFlow.batchMilliseconds * 1_000
   }
 
   // MARK: Host

@@ -1,12 +1,47 @@
+import EventLog
 import Flow
 import OrderBook
+import Primitives
 
 /// Which operations go through the stages.
 public enum PipelineFlow: String, Sendable, CaseIterable {
-  /// What `bench replicate` sends: half rests, half takes, no client order ids.
+  /// The flow of `bench replicate`: half rests, half takes, no client order ids.
   case paired
   /// A market: client order ids, cancels, replaces, all times in force.
   case random
+
+  /// Entries of one batch, and operations between two book hashes.
+  static let batchEntries = 1_000
+  /// Stamp time between two batches: 100,000 operations a second.
+  static let batchMilliseconds: UInt64 = 10
+  static let startMilliseconds: UInt64 = 1_000_000_000
+  static let origin = OriginIndex(0)
+  static let instrument = Dot(origin: origin, sequence: 1)
+  static let account = AccountID(1)
+
+  /// The command that precedes the flow.
+  static var definition: Command {
+    guard let symbol = Symbol("BTC-USD") else { preconditionFailure("BTC-USD is a symbol") }
+    return .instrument(Instrument(symbol: symbol))
+  }
+
+  /// The definition, then the operations, stamped as by a node that receives one batch at a time.
+  func stampedBatches(operations: Int, seed: UInt64) -> [ContiguousArray<Entry>] {
+    var commands = Commands(self, seed: seed)
+    var clock = HybridClock()
+    var now = Self.startMilliseconds
+    var batches: [ContiguousArray<Entry>] = [
+      [Entry(stamp: clock.next(nowMilliseconds: now), payload: .command(Self.definition))]
+    ]
+    for first in stride(from: 0, to: operations, by: Self.batchEntries) {
+      now += Self.batchMilliseconds
+      let batch = (first..<min(operations, first + Self.batchEntries)).map { _ in
+        Entry(stamp: clock.next(nowMilliseconds: now), payload: .command(commands.next(nowMilliseconds: now)))
+      }
+      batches.append(ContiguousArray(batch))
+    }
+    return batches
+  }
 
   /// Commands of this flow, one after the other.
   struct Commands {
@@ -19,9 +54,9 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
     }
 
     mutating func next(nowMilliseconds: UInt64) -> Command {
-      if let order = paired?.nextOrder(instrument: Pipeline.instrument) { return .order(order) }
+      if let order = paired?.nextOrder(instrument: PipelineFlow.instrument) { return .order(order) }
       return random.nextOperation().command(
-        instrument: Pipeline.instrument, account: Pipeline.account, targetStamp: .zero,
+        instrument: PipelineFlow.instrument, account: PipelineFlow.account, targetStamp: .zero,
         clientTimeMilliseconds: nowMilliseconds)
     }
   }

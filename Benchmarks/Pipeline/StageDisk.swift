@@ -1,4 +1,5 @@
 import CSQLite
+import EngineBenchmark
 import EventLog
 import Foundation
 import Journal

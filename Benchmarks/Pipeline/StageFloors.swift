@@ -1,5 +1,6 @@
 import COpenSSL
 import CSodium
+import EngineBenchmark
 import EventLog
 import Glibc
 import Primitives

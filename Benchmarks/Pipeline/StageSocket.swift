@@ -1,3 +1,4 @@
+import EngineBenchmark
 import EventLog
 import Glibc
 import Gossip

@@ -70,7 +70,7 @@ struct EngineBenchmarkTests {
     report.referenceNanoseconds = [300, 1_000, 250]
     #expect(report.ratioHundredths == 300)
     #expect(report.engineRate == 10_000_000_000 && report.referenceRate == 3_333_333_333)
-    #expect([UInt64]().median == 0 && [UInt64(4), 1].median == 4 && [UInt64(9), 1, 5].median == 5)
+    #expect([UInt64]().upperMedian == 0 && [UInt64(4), 1].upperMedian == 4 && [UInt64(9), 1, 5].upperMedian == 5)
   }
 
   @Test("the profiled run leads to the book of the measured one")

@@ -10,18 +10,27 @@ import Testing
 struct PipelineTests {
   static let operations = 5_000
 
-  @Test("every stage is measured, in order")
+  private static func measure(
+    _ operations: Int = operations, seed: UInt64, flow: PipelineFlow = .random
+  ) throws -> CostReport {
+    let scratch = try TemporaryDirectory()
+    defer { withExtendedLifetime(scratch) {} }
+    return try CostMeasurement(
+      operations: operations, seed: seed, flow: flow, repetitions: 1, directory: scratch.path, progress: { _ in }
+    ).measure()
+  }
+
+  @Test("the rollback, the book hash and the step that keeps final entries are measured")
   func stages() throws {
-    let report = try Pipeline(operations: Self.operations, seed: 1).measure()
-    #expect(report.stages.map(\.stage) == PipelineStage.allCases)
-    #expect(report.stages.allSatisfy { $0.nanoseconds > 0 })
+    let report = try Self.measure(seed: 1)
+    #expect(report.rollbackPicoseconds > 0 && report.hashingPicoseconds > 0 && report.keptStepPicoseconds > 0)
   }
 
   @Test("one seed gives one result, another seed another")
   func seeds() throws {
-    let first = try Pipeline(operations: Self.operations, seed: 7).measure()
-    let again = try Pipeline(operations: Self.operations, seed: 7).measure()
-    let other = try Pipeline(operations: Self.operations, seed: 8).measure()
+    let first = try Self.measure(seed: 7)
+    let again = try Self.measure(seed: 7)
+    let other = try Self.measure(seed: 8)
     #expect(first.bookHash == again.bookHash)
     #expect(first.chainHash == again.chainHash)
     #expect(first.fills == again.fills && first.restingOrders == again.restingOrders && first.bytes == again.bytes)
@@ -31,7 +40,7 @@ struct PipelineTests {
 
   @Test("sizes that do not fill a batch work", arguments: [1, 999, 1_000, 1_001])
   func oddSizes(operations: Int) throws {
-    let report = try Pipeline(operations: operations, seed: 1).measure()
+    let report = try Self.measure(operations, seed: 1)
     #expect(report.batches == 1 + (operations + 999) / 1_000)
   }
 
@@ -53,8 +62,8 @@ struct PipelineTests {
     #expect(report.history.map { $0.entries >= 3_000 } == [true, true])
     #expect(report.history[0].entries < 6_000 && report.history[1].entries >= 10_000)
     #expect(report.history.allSatisfy { $0.corePicoseconds > 0 && $0.storePicoseconds > 0 && $0.residentBytes > 0 })
-    let core = try Pipeline(operations: Self.operations, seed: 7, flow: flow).measure()
-    #expect(report.core.bookHash == core.bookHash && report.core.chainHash == core.chainHash)
+    let core = try Self.measure(seed: 7, flow: flow)
+    #expect(report.bookHash == core.bookHash && report.chainHash == core.chainHash)
     #expect(report.logEntries > UInt64(Self.operations) && report.stepPicoseconds > 0)
     #expect(report.bytes == core.bytes && report.batches == core.batches && report.journalRecords > Self.operations)
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory).isEmpty, "nothing is left behind")

@@ -142,10 +142,10 @@ extension EngineBenchReport: BenchReport {
     fields.add("changed_within_levels", "changed within") { $0.shape.nearest ?? $0.shape.levels }
     fields.detail("changes") { $0.changes }
     fields.add("hashes", "runs") { $0.nanoseconds.count }
-    fields.add("median_ns", "median", .nsAsMs) { upperMedian($0.nanoseconds) }
+    fields.add("median_ns", "median", .nsAsMs) { $0.nanoseconds.upperMedian }
     fields.add("max_ns", "max", .nsAsMs) { $0.nanoseconds.max() ?? 0 }
     fields.add("first_ns", "first", .nsAsMs) { $0.firstNanoseconds }
-    fields.add("recomputed_ns", "recomputed", .nsAsMs) { upperMedian($0.recomputedNanoseconds) }
+    fields.add("recomputed_ns", "recomputed", .nsAsMs) { $0.recomputedNanoseconds.upperMedian }
     fields.add("equals_recomputed", "equal", .yesOrNo) { $0.isRight }
     fields.detail("book_hash") { $0.bookHash.description }
   }

@@ -67,13 +67,11 @@ struct EngineBenchReport {
   /// The cost of an operation relative to the smallest book, in hundredths.
   func costHundredths(_ scale: Scale) -> UInt64 {
     let ratios = zip(scale.nanoseconds, self.scale.first?.nanoseconds ?? []).map { $0 * 100 / max(1, $1) }
-    return ratios.isEmpty ? 100 : Self.upperMedian(ratios)
+    return ratios.isEmpty ? 100 : ratios.upperMedian
   }
 
   /// The time of one operation in the median repetition.
   static func picoseconds(_ nanoseconds: [UInt64], _ operations: Int) -> UInt64 {
-    upperMedian(nanoseconds) * 1_000 / UInt64(max(1, operations))
+    nanoseconds.upperMedian * 1_000 / UInt64(max(1, operations))
   }
-
-  static func upperMedian(_ values: [UInt64]) -> UInt64 { values.isEmpty ? 0 : values.sorted()[values.count / 2] }
 }

@@ -2,7 +2,7 @@ import Commands
 import EngineBenchmark
 import Workloads
 
-/// What is measured, and how much of it.
+/// The parts and sizes of a run of `bench engine`.
 struct EngineBenchPlan {
   var seed: UInt64
   var repetitions: Int
@@ -10,7 +10,7 @@ struct EngineBenchPlan {
   var workloads: [String] = []
   var parts = BenchCommand.EnginePart.allCases
 
-  /// Of each own flow: operations that fill the book, and operations that are measured.
+  /// For each generated flow: operations that fill the book, and operations that are measured.
   var preludeOperations = FlowModel.preludeSteps
   var flowOperations = 1_000_000
   var latencyRepetitions = 3

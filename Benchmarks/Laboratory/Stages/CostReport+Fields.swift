@@ -27,14 +27,14 @@ extension CostReport: BenchReport {
     fields.add("cluster_floor_ps", "all floors, as often", .psAsNs) { $0.clusterFloorPicoseconds }
     fields.add("core_ps", "one member's whole step, submit to final", .psAsNs) { $0.stepPicoseconds }
     fields.add("core_kept_ps", "the same, keeping final entries for tables and market data", .psAsNs) {
-      $0.core.picoseconds(.replica)
+      $0.keptStepPicoseconds
     }
     fields.add("log_entries", "log entries, with fills and attestations") { $0.logEntries }
-    fields.add("rollback_ps", "rolling a batch back and applying it again", .psAsNs) { $0.core.picoseconds(.rollback) }
-    fields.add("book_hash_ps", "a book hash every 1,000 operations", .psAsNs) { $0.core.picoseconds(.bookHash) }
+    fields.add("rollback_ps", "rolling a batch back and applying it again", .psAsNs) { $0.rollbackPicoseconds }
+    fields.add("book_hash_ps", "a book hash every 1,000 operations", .psAsNs) { $0.hashingPicoseconds }
     fields.list("history", "Cost of an order by length of history", of: \.history, describeHistory)
-    fields.add("chain_hash", "chain hash", .hash) { $0.core.chainHash.description }
-    fields.add("book_hash", "book hash", .hash) { $0.core.bookHash.description }
+    fields.add("chain_hash", "chain hash", .hash) { $0.chainHash.description }
+    fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
     fields.table.note =
       "Times are for one order. The sum is a little high: one node publishes a fill, and 'order' counts that three "
       + "times. It leaves out the event loop, system calls, answers to clients, acks and shared caches."

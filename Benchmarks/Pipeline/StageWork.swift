@@ -1,0 +1,233 @@
+import EngineBenchmark
+import EventLog
+import Gossip
+import Membership
+import OrderBook
+import Primitives
+import RialtoClient
+import Wire
+
+/// The flow in every form that a stage takes, and the stages themselves. Times are nanoseconds of this thread's CPU.
+struct StageWork {
+  /// Batches between two releases of the undo log: one second of stamp time.
+  private static let settledBatches = 100
+
+  let key: Ed25519
+  let origin: Origin
+  let entries: [ContiguousArray<Entry>]
+  let encoded: [[UInt8]]
+  let decoded: [EntryList]
+  let batches: [Batch]
+  /// Bodies of submit frames.
+  let requests: [[UInt8]]
+  var byteCount: Int { encoded.reduce(0) { $0 + $1.count } }
+  var frameSizes: [Int] { batches.map { PeerMessage.batch($0.sealed).body.count + Frame.headerByteCount } }
+
+  init(_ entries: [ContiguousArray<Entry>]) throws(PipelineError) {
+    guard let key = Ed25519(seed: [UInt8](repeating: 7, count: Ed25519.seedByteCount)) else {
+      preconditionFailure("a seed has so many bytes")
+    }
+    self.key = key
+    origin = Origin(node: key.publicKey.nodeID, incarnation: 0)
+    self.entries = entries
+    encoded = Self.encoded(entries)
+    decoded = try Self.decoded(encoded)
+    guard decoded.elementsEqual(entries, by: { $0.elementsEqual($1) }) else { throw .decodedOtherwise }
+    let sha = SHA256()
+    var hash = Hash256.zero
+    var sequence: UInt64 = 1
+    var batches: [Batch] = []
+    var requests: [[UInt8]] = []
+    for (place, bytes) in encoded.enumerated() {
+      hash = HashChain.link(previous: hash, bytes: bytes, sha)
+      let list = decoded[place]
+      let head = Head(sequence: sequence + UInt64(list.count) - 1, hash: hash)
+      let message = HashChain.signedHead(cluster: .zero, origin: origin, view: 0, head: head)
+      batches.append(
+        Batch(
+          origin: PipelineFlow.origin, firstSequence: sequence, entries: list, bytes: bytes, hash: hash, view: 0,
+          signature: key.sign(message)))
+      requests.append(Self.request(list, first: sequence))
+      sequence += UInt64(list.count)
+    }
+    self.batches = batches
+    self.requests = requests
+  }
+
+  private static func request(_ list: EntryList, first: UInt64) -> [UInt8] {
+    let commands = list.compactMap(\.command)
+    var writer = ByteWriter(reserving: 64 * commands.count)
+    ClientRequest.submit(SubmitRequest(firstRequest: first, commands: commands)).write(to: &writer)
+    return Array(writer.bytes.dropFirst(Frame.headerByteCount))
+  }
+
+  private static func encoded(_ entries: [ContiguousArray<Entry>]) -> [[UInt8]] {
+    var encoded: [[UInt8]] = []
+    encoded.reserveCapacity(entries.count)
+    var sequence: UInt64 = 1
+    for batch in entries {
+      var builder = BatchBuilder(origin: PipelineFlow.origin, firstSequence: sequence)
+      for entry in batch { builder.append(entry) }
+      encoded.append(builder.canonicalBytes())
+      sequence = builder.nextSequence
+    }
+    return encoded
+  }
+
+  private static func decoded(_ encoded: [[UInt8]]) throws(PipelineError) -> [EntryList] {
+    var decoded: [EntryList] = []
+    decoded.reserveCapacity(encoded.count)
+    for bytes in encoded {
+      do throws(CodecError) {
+        decoded.append(try bytes.withReader { (reader) throws(CodecError) in try reader.readBatch().1 })
+      } catch {
+        throw .undecodable(error)
+      }
+    }
+    return decoded
+  }
+
+  // MARK: Stages
+
+  func readRequests() throws(PipelineError) -> UInt64 {
+    var commands = 0
+    let start = CPUTime.now()
+    for body in requests {
+      let result = body.withUnsafeBytes { raw -> Result<ClientRequest, CodecError> in
+        do throws(CodecError) {
+          return .success(try ClientRequest.decode(type: ClientFrame.submit.rawValue, body: raw))
+        } catch {
+          return .failure(error)
+        }
+      }
+      switch result {
+      case .success(.submit(let submit)): commands += submit.commands.count
+      case .success: break
+      case .failure(let error): throw .undecodable(error)
+      }
+    }
+    let time = CPUTime.now() - start
+    guard commands == entries.reduce(0, { $0 + $1.count }) else { throw .decodedOtherwise }
+    return time
+  }
+
+  func encode() -> UInt64 {
+    let start = CPUTime.now()
+    let again = Self.encoded(entries)
+    let time = CPUTime.now() - start
+    precondition(again.count == encoded.count, "every batch is encoded")
+    return time
+  }
+
+  func hash() -> UInt64 {
+    let sha = SHA256()
+    var hash = Hash256.zero
+    let start = CPUTime.now()
+    for bytes in encoded { hash = HashChain.link(previous: hash, bytes: bytes, sha) }
+    let time = CPUTime.now() - start
+    precondition(hash == batches.last?.hash, "a chain has one value")
+    return time
+  }
+
+  private func head(_ batch: Batch) -> [UInt8] {
+    HashChain.signedHead(
+      cluster: .zero, origin: origin, view: 0,
+      head: Head(sequence: batch.lastSequence, hash: batch.hash))
+  }
+
+  func sign() -> UInt64 {
+    var isSame = true
+    let start = CPUTime.now()
+    for batch in batches where key.sign(head(batch)) != batch.signature { isSame = false }
+    let time = CPUTime.now() - start
+    precondition(isSame, "Ed25519 signatures are deterministic")
+    return time
+  }
+
+  func verify() throws(PipelineError) -> UInt64 {
+    var isValid = true
+    let start = CPUTime.now()
+    for batch in batches where !key.isValid(batch.signature, of: head(batch), by: key.publicKey) { isValid = false }
+    let time = CPUTime.now() - start
+    guard isValid else { throw .decodedOtherwise }
+    return time
+  }
+
+  func decode() throws(PipelineError) -> UInt64 {
+    let start = CPUTime.now()
+    let again = try Self.decoded(encoded)
+    let time = CPUTime.now() - start
+    guard again.count == decoded.count else { throw .decodedOtherwise }
+    return time
+  }
+
+  /// The book as a replica runs it where nothing comes too late.
+  func match() -> (match: UInt64, journal: UInt64, records: Int, restingOrders: Int, hash: Hash256) {
+    var engine = MatchingEngine()
+    var tape = EventTape()
+    var match: UInt64 = 0
+    var journal: UInt64 = 0
+    var settled = engine.undoMark
+    var records: UInt64 = 0
+    for (number, batch) in batches.enumerated() {
+      let start = CPUTime.now()
+      batch.entries.withPacked { entries, count in
+        for place in 0..<count {
+          let entry = entries + place
+          if entry.pointee.otherPlace == nil {
+            engine.apply(entry, into: &tape)
+          } else if case .command(let command) = batch.entries[place].payload {
+            engine.apply(command, at: entry.pointee.entryDot, stamp: entry.pointee.entryStamp, into: &tape)
+          }
+        }
+      }
+      tape.removeAll()
+      match += CPUTime.now() - start
+      guard number % Self.settledBatches == 0 || number == batches.count - 1 else { continue }
+      let mark = engine.undoMark
+      records += mark - settled
+      settled = mark
+      let settling = CPUTime.now()
+      engine.settle(through: mark)
+      journal += CPUTime.now() - settling
+    }
+    return (match, journal, Int(records), engine.restingOrders, engine.bookHash())
+  }
+
+  /// Applies each batch, rolls it back, applies it again and hashes the book.
+  func rollBack(expecting expected: Hash256) throws(PipelineError) -> (rollback: UInt64, hashing: UInt64, fills: Int) {
+    var engine = MatchingEngine()
+    var tape = EventTape()
+    var result: (rollback: UInt64, hashing: UInt64, fills: Int) = (0, 0, 0)
+    var hash = Hash256.zero
+    for (number, batch) in batches.enumerated() {
+      let (undoMark, tapeMark) = (engine.undoMark, tape.end)
+      Self.apply(batch, &engine, &tape)
+      let start = CPUTime.now()
+      engine.rollback(to: undoMark)
+      tape.truncate(to: tapeMark)
+      Self.apply(batch, &engine, &tape)
+      let applied = CPUTime.now()
+      hash = engine.bookHash()
+      result.hashing += CPUTime.now() - applied
+      result.rollback += applied - start
+      for case .filled in tape.run(from: tape.start, to: tape.end) { result.fills += 1 }
+      tape.removeAll()
+      if number % Self.settledBatches == 0 { engine.settle(through: engine.undoMark) }
+    }
+    guard hash == expected else { throw .otherBook("rollback", hash) }
+    return result
+  }
+
+  private static func apply(_ batch: Batch, _ engine: inout MatchingEngine, _ tape: inout EventTape) {
+    var dot = Dot(origin: PipelineFlow.origin, sequence: batch.firstSequence)
+    for entry in batch.entries {
+      if let command = entry.command { engine.apply(command, at: dot, stamp: entry.stamp, into: &tape) }
+      dot = Dot(origin: dot.origin, sequence: dot.sequence + 1)
+    }
+  }
+}
+
+extension Entry {
+  var command: Command? { if case .command(let command) = payload { command } else { nil } }
+}
