@@ -12,15 +12,15 @@ public struct ConvergencePlan: Hashable, Sendable {
   public var latencyMicroseconds: UInt64 = 33_000
   /// A trip takes the latency give or take up to so many percent, evenly.
   public var jitterPercent: UInt64 = 0
-  /// Of a million frames, so many are lost.
+  /// Lost frames per million.
   public var lossPerMillion: UInt64 = 0
   /// Batches a second, of all members together.
   public var rate = 100
-  /// Batches whose way is measured.
+  /// Batches to measure.
   public var entries = 500
   /// Batches of each member before these, from which the trees grow; they are not measured.
   public var warmUp = 8
-  /// Of one batch as it travels, signature included; as near as whole orders come to it.
+  /// The size of one batch on the wire, signature included; as near as whole orders come to it.
   public var batchBytes = 256
   /// Timers are looked at so often.
   public var tickMicroseconds: UInt64 = 10_000
@@ -38,6 +38,13 @@ public struct ConvergencePlan: Hashable, Sendable {
       self.startMicroseconds = startMicroseconds
       self.lengthMicroseconds = lengthMicroseconds
     }
+
+    /// Splits the nodes at random.
+    public static func halves(of nodes: Int, _ generator: inout SeededGenerator) -> [ArraySlice<Int>] {
+      var order = Array(0..<nodes)
+      for index in order.indices.dropFirst().reversed() { order.swapAt(index, Int(generator.below(UInt64(index + 1)))) }
+      return [order.prefix(nodes / 2), order.dropFirst(nodes / 2)]
+    }
   }
 
   public init() {}
@@ -50,7 +57,7 @@ public struct ConvergencePlan: Hashable, Sendable {
   static let drainRounds: UInt64 = 200
 }
 
-/// What came of one point. Times are simulated, unless the plan is real.
+/// The result of one point. Times are simulated, unless the plan is real.
 public struct ConvergenceOutcome: Sendable {
   public var plan: ConvergencePlan
   public var neighboursMean = 0
@@ -63,7 +70,7 @@ public struct ConvergenceOutcome: Sendable {
   public var payloadBytes: UInt64 = 0
   public var warmUpCopies: UInt64 = 0
   public var traffic = Traffic()
-  /// What only processes have; nil if they are simulated.
+  /// Nil if the nodes are simulated.
   public var real: Real?
   public var resultHash = Hash256.zero
 
@@ -78,59 +85,41 @@ public struct ConvergenceOutcome: Sendable {
     /// Announcements, requests, ends of answers, and what keeps the trees.
     public var control: UInt64 = 0
     public var controlBytes: UInt64 = 0
-    /// What goes to one peer in one turn counts once, digests and vectors included.
+    /// All frames to one peer in one turn count once, digests and vectors included.
     public var messages: UInt64 = 0
-    /// Of control.
+    /// Parts of `control`.
     public var announcements: UInt64 = 0
     public var requests: UInt64 = 0
     public var prunes: UInt64 = 0
     /// Digests and vectors: what a round costs whether anything is written or not.
     public var rounds: UInt64 = 0
     public var roundBytes: UInt64 = 0
-    public var durationMicroseconds: UInt64 = 0
   }
 
-  /// What processes tell, of all nodes together, from the first measured batch until everything was final everywhere.
+  /// The counters of all processes together, from the first measured batch until everything was final everywhere.
   public struct Real: Hashable, Sendable {
     /// Microseconds until an entry was final at every node, of each that was, ascending.
-    public var finalEverywhere: [UInt32]
+    public var finalEverywhere: [UInt32] = []
     /// Sent between nodes: batches, acks and promises, announcements, digests, failure detection.
-    public var bytes: UInt64
-    public var messages: UInt64
+    public var bytes: UInt64 = 0
+    public var messages: UInt64 = 0
     /// Batches that came again, those of checkpoints included.
-    public var duplicates: UInt64
-    public var cpuMilliseconds: UInt64
-    public var measuredMilliseconds: UInt64
+    public var duplicates: UInt64 = 0
+    public var cpuMilliseconds: UInt64 = 0
+    public var measuredMilliseconds: UInt64 = 0
     /// The machine's load before the measuring (of one minute, in hundredths).
-    public var loadHundredths: UInt64
+    public var loadHundredths: UInt64 = 0
 
-    public init(
-      finalEverywhere: [UInt32], bytes: UInt64 = 0, messages: UInt64 = 0, duplicates: UInt64 = 0,
-      cpuMilliseconds: UInt64 = 0, measuredMilliseconds: UInt64 = 0, loadHundredths: UInt64 = 0
-    ) {
-      self.finalEverywhere = finalEverywhere
-      self.bytes = bytes
-      self.messages = messages
-      self.duplicates = duplicates
-      self.cpuMilliseconds = cpuMilliseconds
-      self.measuredMilliseconds = measuredMilliseconds
-      self.loadHundredths = loadHundredths
-    }
+    public init() {}
   }
 
-  /// What a partition did: the entries that were written in it, and how long after its end they were everywhere.
+  /// The entries that were written during a partition, and how long after its end they were everywhere.
   public struct Healing: Hashable, Sendable {
     public var entries: Int
-    /// Of them, those that were everywhere before the end.
+    /// Those that were everywhere before the end.
     public var early: Int
     /// Microseconds after the end, ascending.
     public var after: [UInt32]
-
-    public init(entries: Int, early: Int, after: [UInt32]) {
-      self.entries = entries
-      self.early = early
-      self.after = after
-    }
   }
 
   /// Nil without a partition.

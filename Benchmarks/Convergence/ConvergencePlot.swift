@@ -1,7 +1,7 @@
 import Plots
 import Primitives
 
-/// A drawing of one or more points as one SVG file: how entries spread, and who knew what when.
+/// A drawing of one or more points as one SVG file: how entries spread, and when each node had them.
 public struct ConvergencePlot {
   private let title: String
   /// Lines below the pictures: the machine, the command, the result.
@@ -102,7 +102,7 @@ public struct ConvergencePlot {
     }
     let order = sums.indices.sorted { (sums[$0], $0) < (sums[$1], $1) }
     let slowest = max(1, Int(outcome.everywhere.last ?? 1))
-    drawing.label("Who knew what when: \(name)", x: Self.left, y: top - 10)
+    drawing.label("When each node had each entry: \(name)", x: Self.left, y: top - 10)
     drawing.frame(top: top, x: "entries in the order of writing, s since the first", y: "nodes, the quickest below")
     drawing.cells(top: top, columns: columns, rows: rows) { column, row in
       let entry = column * outcome.entries / columns
@@ -112,14 +112,14 @@ public struct ConvergencePlot {
     let length = Int(outcome.written.last ?? 0)
     for tick in 0...4 {
       let x = Self.left + Self.plotWidth * tick / 4
-      let tenths = length * tick / 4 / 100_000
-      drawing.label("\(tenths / 10).\(tenths % 10)", x: x, y: top + Self.plotHeight + 18, anchor: "middle")
+      drawing.label(
+        Panel.number(Double(length * tick / 4) / 1e6), x: x, y: top + Self.plotHeight + 18, anchor: "middle")
       let share = slowest * tick / 4
       let y = top + 20 + 30 * tick
       drawing.box(
         Self.left + Self.plotWidth + 20, y - 12, width: 24, height: 16,
         fill: Self.heat(UInt32(clamping: share), slowest))
-      drawing.label("\(Self.milliseconds(share)) ms", x: Self.left + Self.plotWidth + 50, y: y, size: 12)
+      drawing.label("\(Panel.number(Double(share) / 1_000)) ms", x: Self.left + Self.plotWidth + 50, y: y, size: 12)
     }
     let y = top + 20 + 30 * 5
     drawing.box(Self.left + Self.plotWidth + 20, y - 12, width: 24, height: 16, fill: "black")
@@ -146,9 +146,5 @@ public struct ConvergencePlot {
     guard time != ConvergenceOutcome.never else { return "black" }
     let share = min(Self.shades, Int(time) * Self.shades / slowest) * 255 / Self.shades
     return "rgb(\(255 - share * 3 / 4),\(250 - share * 9 / 10),\(220 - share / 2))"
-  }
-
-  private static func milliseconds(_ microseconds: Int) -> String {
-    microseconds >= 10_000 ? "\(microseconds / 1_000)" : "\(microseconds / 1_000).\(microseconds / 100 % 10)"
   }
 }

@@ -25,7 +25,6 @@ public struct ConvergenceRun {
   /// Node-entry pairs still to come.
   private var outstanding: Int
   private var isMeasuring = false
-  /// Known anywhere of the warm-up: how many copies of it are still to come.
   private var generator: SeededGenerator
 
   private static let epochMilliseconds: UInt64 = 1_700_000_000_000
@@ -74,7 +73,7 @@ public struct ConvergenceRun {
     return max(1, builder.entries.count - 1)
   }
 
-  private static func payload(_ number: UInt64) -> Payload {
+  static func payload(_ number: UInt64) -> Payload {
     .command(
       .order(
         Order(
@@ -133,7 +132,6 @@ public struct ConvergenceRun {
       steps += 1
       if steps % 200_000 == 0 { progress(outcome.knew.count - outstanding, outcome.knew.count) }
     }
-    outcome.traffic.durationMicroseconds = now - min(now, firstWritten)
     outcome.resultHash = resultHash()
     return outcome
   }

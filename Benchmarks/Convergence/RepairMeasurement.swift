@@ -1,7 +1,6 @@
 import EventLog
 import Gossip
 import Membership
-import OrderBook
 import Primitives
 
 /// What anti-entropy costs: two nodes of which one lacks what the other holds, and a digest.
@@ -76,7 +75,7 @@ public enum RepairMeasurement {
     var milliseconds: UInt64 = 1_700_000_000_000
     while written < missing {
       let count = min(missing - written, UInt64(entriesPerBatch))
-      let payloads = (0..<count).map { payload(written + $0) }
+      let payloads = (0..<count).map { ConvergenceRun.payload(written + $0) }
       var unsent: [GossipAction] = []
       let batch = pair.nodes[0].publish(payloads, wallMilliseconds: milliseconds, nowMicroseconds: 0, &unsent)
       payloadBytes += UInt64(PeerMessage.batch(batch.sealed).body.count)
@@ -109,14 +108,5 @@ public enum RepairMeasurement {
     outcome.equalBytes = pair.bytes
     outcome.equalFrames = pair.frames
     return outcome
-  }
-
-  private static func payload(_ number: UInt64) -> Payload {
-    .command(
-      .order(
-        Order(
-          instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1_000 + number % 8_192),
-          side: number % 2 == 0 ? .buy : .sell, priceTicks: 10_000 + Int64(number % 97),
-          quantityLots: 1 + Int64(number % 31))))
   }
 }

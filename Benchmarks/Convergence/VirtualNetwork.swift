@@ -48,12 +48,8 @@ struct VirtualNetwork {
       neighbours[node].map { other in PeerIndex(UInt32(place[other][node])) }
     }
     lastArrival = neighbours.map { Array(repeating: 0, count: $0.count) }
-    var order = Array(0..<plan.nodes)
-    for index in stride(from: plan.nodes - 1, to: 0, by: -1) {
-      order.swapAt(index, Int(self.generator.below(UInt64(index + 1))))
-    }
     var half = [Bool](repeating: false, count: plan.nodes)
-    for node in order.prefix(plan.nodes / 2) { half[node] = true }
+    for node in ConvergencePlan.Partition.halves(of: plan.nodes, &self.generator)[0] { half[node] = true }
     self.half = half
   }
 

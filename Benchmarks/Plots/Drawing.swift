@@ -8,7 +8,7 @@ public struct Drawing {
   public static let plotHeight = 260
   /// From the top of one panel to the top of the next.
   public static let panelHeight = 370
-  /// Of the first panel.
+  /// The top of the first panel.
   public static let top = 70
   /// Lines under the picture wrap at this many characters.
   public static let footerColumns = 150

@@ -8,12 +8,12 @@ public struct Panel: Sendable {
     case logarithmic
   }
 
-  /// What stands for one colour.
+  /// The values of one colour.
   public struct Series: Sendable {
     public var name: String
-    /// Of bars one value a category, nil where there is none; of curves one a point.
+    /// One value for each category of bars (nil if it has none), or for each point of a curve.
     public var values: [Double?]
-    /// Of curves; empty for bars.
+    /// A curve's x values; empty for bars.
     public var places: [Double]
 
     /// Bars, a value for each category.
@@ -98,7 +98,7 @@ public struct Panel: Sendable {
         return (Drawing.left + xAxis.place(place), bottom - yAxis.place(value))
       }
       drawing.curve(points, Drawing.colour(index), dots: points.count <= 30)
-      // What the last point says, so that nobody has to measure.
+      // Label the last point with its value.
       if points.count <= 12, let last = points.last, let value = item.values.last.flatMap({ $0 }) {
         drawing.label(
           Self.number(value), x: min(last.x + 6, Drawing.left + Drawing.plotWidth - 40), y: last.y - 6, size: 10,
@@ -180,7 +180,7 @@ struct Axis {
     }
   }
 
-  /// Of 1, 2, 5, 10, 20…, so that there are four to eight of them.
+  /// A step of 1, 2, 5, 10, 20… that gives four to eight ticks.
   private static func step(_ most: Double) -> Double {
     guard most > 0 else { return 1 }
     let size = pow(10, log10(most).rounded(.down) - 1)

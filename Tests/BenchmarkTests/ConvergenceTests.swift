@@ -1,9 +1,9 @@
-import Convergence
 import Foundation
 import Gossip
 import Primitives
 import Testing
 
+@testable import Convergence
 @testable import Laboratory
 
 @Suite("rialto bench converge")
@@ -170,9 +170,10 @@ struct ConvergenceTests {
       var outcome = ConvergenceOutcome(plan: plan)
       outcome.written = [0, 1_000, 2_000, 3_000]
       outcome.knew = times.flatMap { [UInt32](repeating: 1_000, count: plan.nodes - 1) + [$0] }
-      outcome.real = ConvergenceOutcome.Real(
-        finalEverywhere: times.sorted(), bytes: 4_000_000, messages: 8_000, duplicates: 3, cpuMilliseconds: 500,
-        measuredMilliseconds: 2_000, loadHundredths: 123)
+      var real = ConvergenceOutcome.Real()
+      (real.finalEverywhere, real.bytes, real.messages, real.duplicates) = (times.sorted(), 4_000_000, 8_000, 3)
+      (real.cpuMilliseconds, real.measuredMilliseconds, real.loadHundredths) = (500, 2_000, 123)
+      outcome.real = real
       return outcome
     }
     func report(_ times: [UInt32]) -> ConvergeReport {

@@ -115,7 +115,7 @@ extension BenchCommand {
 
     /// - Parameter report: without steps.
     private func measure(_ report: AllReport) async -> AllReport {
-      let programs = PeerSystemNames.present(peers)
+      let programs = PeerKind.installed(in: peers)
       let all = BenchStep.plan(isQuick: quick, seed: seed, peers: programs)
       let chosen = all.filter { only.isEmpty || only.contains($0.name) }
       var report = report

@@ -16,15 +16,9 @@ struct AllReport {
   var steps: [BenchStepResult]
   /// The pictures that commands drew themselves, and that exist.
   var pictures: Set<String> = []
+}
 
-  init(machine: Machine, command: String, seed: UInt64, isQuick: Bool, steps: [BenchStepResult]) {
-    self.machine = machine
-    self.command = command
-    self.seed = seed
-    self.isQuick = isQuick
-    self.steps = steps
-  }
-
+extension AllReport {
   /// Reads a results.json.
   init(file path: String) throws {
     try self.init(results: String(decoding: try Files.read(path, bytesMax: 32 << 20), as: UTF8.self))

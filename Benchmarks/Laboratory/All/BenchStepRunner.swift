@@ -1,7 +1,6 @@
 import Commands
 import EngineBenchmark
 import Foundation
-import PeerSystems
 import Synchronization
 
 /// Runs commands of this program one at a time, and keeps what they print.
@@ -163,18 +162,5 @@ private final class Kept: Sendable {
       if state.withLock({ $0.isOver }) { return }
       try? await Task.sleep(for: .milliseconds(50))
     }
-  }
-}
-
-/// Which other systems can be started here.
-enum PeerSystemNames {
-  static func present(_ directory: String?) -> Set<String> {
-    let programs = PeerPrograms(directory: directory)
-    var names: Set<String> = []
-    if (try? programs.path(of: "nats-server")) != nil { names.formUnion(["nats", "nats-synced"]) }
-    if (try? programs.path(of: "redis-server")) != nil { names.insert("redis") }
-    if (try? programs.path(of: "etcd")) != nil { names.insert("etcd") }
-    if (try? programs.path(of: "nginx")) != nil { names.insert("nginx") }
-    return names
   }
 }

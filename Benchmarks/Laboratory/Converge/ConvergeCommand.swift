@@ -136,8 +136,8 @@ extension BenchCommand {
         ]
         return try await BenchCluster.run(
           nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, directory: nil, further: { _ in further },
-          work: { cluster in
-            let run = RealConvergence(plan: plan, cluster: cluster)
+          work: { cluster, watch in
+            let run = RealConvergence(plan: plan, cluster: cluster, watch: watch)
             return (try await run.run(), await run.watch.tablesBehind)
           })
       }

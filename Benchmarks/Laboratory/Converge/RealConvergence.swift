@@ -14,6 +14,8 @@ import Workloads
 /// Orders go to nodes at times drawn from the seed, without waiting for answers. Each node's record of arrivals is read
 /// afterwards, so polling does not blur the times. All processes share one clock; times are rounded up to milliseconds.
 struct RealConvergence {
+  private typealias Real = ConvergenceOutcome.Real
+
   static let nodesMax = 25
   /// Longer ones change the view, and what the smaller half took meanwhile is void.
   static let partitionMicrosecondsMax: UInt64 = 1_000_000
@@ -23,12 +25,6 @@ struct RealConvergence {
   let plan: ConvergencePlan
   let cluster: LocalCluster
   let watch: ClusterWatch
-
-  init(plan: ConvergencePlan, cluster: LocalCluster) {
-    self.plan = plan
-    self.cluster = cluster
-    watch = ClusterWatch(cluster)
-  }
 
   /// - Throws: `BenchFailure` if nodes do not become members, refuse orders, or do not hold the same book at the end.
   func run() async throws -> ConvergenceOutcome {
@@ -56,14 +52,12 @@ struct RealConvergence {
     try await waitForAnswers(orders)
     try await disturbing.value
     if let disagreement = try await watch.disagreement().first { throw BenchFailure(disagreement) }
-    let after = try await figures(names)
-    var outcome = try await outcome(orders.all, clients)
-    outcome.real = ConvergenceOutcome.Real(
-      finalEverywhere: outcome.real?.finalEverywhere ?? [], bytes: after.bytes - before.bytes,
-      messages: after.messages - before.messages, duplicates: after.duplicates - before.duplicates,
-      cpuMilliseconds: after.cpuMilliseconds - before.cpuMilliseconds,
-      measuredMilliseconds: after.measuredMilliseconds - before.measuredMilliseconds,
-      loadHundredths: before.loadHundredths)
+    var spent = try await figures(names)
+    for counter in [\Real.bytes, \.messages, \.duplicates, \.cpuMilliseconds, \.measuredMilliseconds] {
+      spent[keyPath: counter] -= before[keyPath: counter]
+    }
+    spent.loadHundredths = before.loadHundredths
+    let outcome = try await outcome(orders.all, clients, spent)
     for client in clients { await client.close() }
     return outcome
   }
@@ -79,11 +73,7 @@ struct RealConvergence {
     _ clients: [RialtoClient], _ generator: inout SeededGenerator
   ) throws -> Task<Void, any Error> {
     guard let partition = plan.partition else { return Task {} }
-    var order = Array(clients.indices)
-    for index in stride(from: order.count - 1, to: 0, by: -1) {
-      order.swapAt(index, Int(generator.below(UInt64(index + 1))))
-    }
-    let halves = [Array(order.prefix(clients.count / 2)), Array(order.dropFirst(clients.count / 2))]
+    let halves = ConvergencePlan.Partition.halves(of: clients.count, &generator)
     return Task {
       let begun = ContinuousClock.now
       for (after, isCut) in [
@@ -103,7 +93,9 @@ struct RealConvergence {
 
   // MARK: Outcome
 
-  private func outcome(_ orders: [OrderLog.Sent], _ clients: [RialtoClient]) async throws -> ConvergenceOutcome {
+  private func outcome(
+    _ orders: [OrderLog.Sent], _ clients: [RialtoClient], _ spent: Real
+  ) async throws -> ConvergenceOutcome {
     let refused = orders.compactMap(\.refusal)
     if let first = refused.first {
       throw BenchFailure("refused: \(refused.count.counted("order")); the first: \(first)")
@@ -129,7 +121,8 @@ struct RealConvergence {
         }
       }
     }
-    outcome.real = ConvergenceOutcome.Real(finalEverywhere: final.filter { $0 != ConvergenceOutcome.never }.sorted())
+    outcome.real = spent
+    outcome.real?.finalEverywhere = final.filter { $0 != ConvergenceOutcome.never }.sorted()
     outcome.resultHash = resultHash(orders, outcome)
     return outcome
   }
@@ -167,8 +160,9 @@ struct RealConvergence {
   }
 
   /// The counters of all nodes together since they started, and the clock.
-  private func figures(_ names: [String]) async throws -> ConvergenceOutcome.Real {
-    var sum = ConvergenceOutcome.Real(finalEverywhere: [], loadHundredths: UInt64(Machine.loadHundredths()))
+  private func figures(_ names: [String]) async throws -> Real {
+    var sum = Real()
+    sum.loadHundredths = UInt64(Machine.loadHundredths())
     for (name, status) in try await watch.statuses(names) {
       sum.bytes += status.bytesSent
       sum.messages += status.messagesSent

@@ -58,8 +58,8 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster in
-          try await DetectRun(plan: self, cluster: cluster).run()
+        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster, watch in
+          try await DetectRun(plan: self, cluster: cluster, watch: watch).run()
         }
       }
     }
@@ -74,13 +74,7 @@ struct DetectRun {
 
   let plan: BenchCommand.Detect
   let cluster: LocalCluster
-  private let watch: ClusterWatch
-
-  init(plan: BenchCommand.Detect, cluster: LocalCluster) {
-    self.plan = plan
-    self.cluster = cluster
-    watch = ClusterWatch(cluster)
-  }
+  let watch: ClusterWatch
 
   func run() async throws -> DetectReport {
     var report = DetectReport(plan: plan)

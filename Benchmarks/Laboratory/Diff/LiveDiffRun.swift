@@ -37,8 +37,8 @@ struct LiveDiffRun {
   func run() async throws -> LiveDiffReport {
     var report = LiveDiffReport(plan: plan)
     for kind in LiveDamage.allCases {
-      let row = try await BenchCluster.run(nodes: plan.nodes, seed: plan.seed, directory: nil) { cluster in
-        try await LiveDiffKind(kind: kind, plan: plan, cluster: cluster).run()
+      let row = try await BenchCluster.run(nodes: plan.nodes, seed: plan.seed, directory: nil) { cluster, watch in
+        try await LiveDiffKind(kind: kind, plan: plan, cluster: cluster, watch: watch).run()
       }
       report.rows.append(row)
     }
@@ -53,14 +53,7 @@ private struct LiveDiffKind {
   let kind: LiveDamage
   let plan: LiveDiffPlan
   let cluster: LocalCluster
-  private let watch: ClusterWatch
-
-  init(kind: LiveDamage, plan: LiveDiffPlan, cluster: LocalCluster) {
-    self.kind = kind
-    self.plan = plan
-    self.cluster = cluster
-    watch = ClusterWatch(cluster)
-  }
+  let watch: ClusterWatch
 
   func run() async throws -> LiveDiffReport.Row {
     var row = LiveDiffReport.Row(kind: kind)

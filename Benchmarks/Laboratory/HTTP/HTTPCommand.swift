@@ -80,7 +80,8 @@ extension BenchCommand {
         let http = ["--http", "127.0.0.1:0", "--requests-per-minute", limit, "--orders-per-ten-seconds", limit]
         return try await BenchCluster.run(
           nodes: 3, seed: seed, directory: dir, logLevel: "warning", further: { $0 == "n1" ? http : [] },
-          stopOthers: { nginx?.stop() }, work: { try await HTTPRun(options: self, cluster: $0, nginx: nginx).run() })
+          stopOthers: { nginx?.stop() },
+          work: { try await HTTPRun(options: self, cluster: $0, watch: $1, nginx: nginx).run() })
       }
     }
   }
@@ -91,6 +92,7 @@ struct HTTPRun {
 
   let options: BenchCommand.HTTP
   let cluster: LocalCluster
+  let watch: ClusterWatch
   let nginx: NginxServer?
 
   func run() async throws -> HTTPReport {
@@ -108,7 +110,6 @@ struct HTTPRun {
       Output.note("signed orders on \(options.connections.counted("connection"))")
       report.rate = try await rate(gateway, process.pid, instrument)
     }
-    let watch = ClusterWatch(cluster)
     _ = try await watch.statuses(cluster.names)
     report.tablesBehind = await watch.tablesBehind
     if let nginx {
@@ -187,7 +188,7 @@ struct HTTPRun {
     let plan = ReplicatePlan(
       nodes: 3, seconds: options.seconds, warmUp: options.warmUp, window: ReplicatePlan.underWay / 3, reads: 0,
       measuresLatency: false, drains: false, seed: options.seed)
-    let result = try await ReplicateRun(plan: plan, cluster: cluster).run()
+    let result = try await ReplicateRun(plan: plan, cluster: cluster, watch: watch).run()
     report.failures += result.failures
     report.followedTables = result.runs[0].tables
     return UInt64(result.runs[0].ordersPerSecond)

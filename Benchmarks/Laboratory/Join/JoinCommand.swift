@@ -76,8 +76,8 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster in
-          try await JoinRun(plan: self, cluster: cluster).run()
+        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster, watch in
+          try await JoinRun(plan: self, cluster: cluster, watch: watch).run()
         }
       }
     }
@@ -100,12 +100,6 @@ struct JoinRun: Sendable {
   let cluster: LocalCluster
   let watch: ClusterWatch
   let load = SteadyLoad()
-
-  init(plan: BenchCommand.Join, cluster: LocalCluster) {
-    self.plan = plan
-    self.cluster = cluster
-    watch = ClusterWatch(cluster)
-  }
 
   func run() async throws -> JoinReport {
     var report = JoinReport(plan: plan)

@@ -12,7 +12,7 @@ struct JoinStorm {
 
   init(_ run: JoinRun) { self.run = run }
 
-  /// What joins in a step.
+  /// The joiners of a step.
   private enum Arrival: UInt64 {
     case one
     case two

@@ -63,20 +63,16 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        let programs = PeerPrograms(directory: peers)
         let systems = try LatencyPeer.allCases.filter { !skipped.contains($0) }.map { peer in
-          let directory = (dir ?? BenchCluster.temporary) + "/" + peer.rawValue
-          let system: any PeerSystem =
-            switch peer {
-            case .nats: try NatsCluster(programs: programs, directory: directory, sync: .always)
-            case .etcd: try EtcdCluster(programs: programs, directory: directory)
-            }
-          return (peer.rawValue, system)
+          let kind: PeerKind = peer == .nats ? .natsSynced : .etcd
+          return (
+            peer.rawValue, try kind.system(programs: peers, directory: "\(dir ?? BenchCluster.temporary)/\(peer)")
+          )
         }
         return try await BenchCluster.run(
           nodes: 3, seed: seed, directory: dir, logLevel: "warning", isSecure: secure,
           stopOthers: { for (_, system) in systems { system.stop() } },
-          work: { try await LatencyRun(plan: self, cluster: $0, peers: systems).run() })
+          work: { try await LatencyRun(plan: self, cluster: $0, watch: $1, peers: systems).run() })
       }
     }
   }
@@ -90,6 +86,7 @@ struct LatencyRun {
 
   let plan: BenchCommand.Latency
   let cluster: LocalCluster
+  let watch: ClusterWatch
   let peers: [(name: String, system: any PeerSystem)]
 
   func run() async throws -> OrderLatencyReport {
@@ -110,7 +107,6 @@ struct LatencyRun {
     report.peers = peers.map {
       OrderLatencyReport.Peer(name: $0.name, title: $0.system.title, client: $0.system.clientTitle)
     }
-    let watch = ClusterWatch(cluster)
     var left = plan.orders
     var nextNote = ContinuousClock.now + .seconds(5)
     while left > 0 {

@@ -10,13 +10,6 @@ import Wire
 import Workloads
 
 extension BenchCommand {
-  enum ReplicatePeer: String, CaseIterable, ExpressibleByArgument, Sendable {
-    case nats
-    case natsSynced = "nats-synced"
-    case redis
-    case etcd
-  }
-
   struct Replicate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "replicate",
@@ -74,7 +67,7 @@ extension BenchCommand {
       name: .customLong("peer"),
       help: ArgumentHelp(
         "Another system beside it: nats, nats-synced, redis or etcd; once for each.", valueName: "system"))
-    var beside: [ReplicatePeer] = []
+    var beside: [PeerKind] = []
     @Option(help: BenchCluster.peersHelp) var peers: String?
     @Flag(help: BenchCluster.secureHelp) var secure = false
     @Option(help: "Peers that a batch is pushed to.") var fanout = 3
@@ -101,11 +94,13 @@ extension BenchCommand {
           nodes: nodes, seconds: seconds, warmUp: warmUp, rate: rate,
           window: window ?? max(512, ReplicatePlan.underWay / nodes), reads: reads,
           searchMilliseconds: search ? limitMs : nil, measuresLatency: !noLatency, drains: !noDrain, seed: seed)
-        let systems = try peerSystems()
+        let systems = try beside.map {
+          ($0.rawValue, try $0.system(programs: peers, directory: directory(of: $0.rawValue)))
+        }
         var report = try await BenchCluster.run(
           nodes: nodes, fanout: fanout, seed: seed, directory: dir, isSecure: secure
-        ) { cluster in
-          try await ReplicateRun(plan: plan, cluster: cluster).run()
+        ) { cluster, watch in
+          try await ReplicateRun(plan: plan, cluster: cluster, watch: watch).run()
         }
         let encodedBytes = report.bytesPerCopy
         for (name, system) in systems {
@@ -124,21 +119,6 @@ extension BenchCommand {
 
     private func directory(of peer: String) -> String {
       (dir ?? BenchCluster.temporary) + "-" + peer
-    }
-
-    private func peerSystems() throws -> [(name: String, system: any PeerSystem)] {
-      let programs = PeerPrograms(directory: peers)
-      return try beside.map { peer in
-        let directory = directory(of: peer.rawValue)
-        let system: any PeerSystem =
-          switch peer {
-          case .nats: try NatsCluster(programs: programs, directory: directory, sync: .interval)
-          case .natsSynced: try NatsCluster(programs: programs, directory: directory, sync: .always)
-          case .redis: try RedisCluster(programs: programs, directory: directory)
-          case .etcd: try EtcdCluster(programs: programs, directory: directory)
-          }
-        return (peer.rawValue, system)
-      }
     }
   }
 
@@ -198,12 +178,6 @@ struct ReplicateRun: Sendable {
   let plan: ReplicatePlan
   let cluster: LocalCluster
   let watch: ClusterWatch
-
-  init(plan: ReplicatePlan, cluster: LocalCluster) {
-    self.plan = plan
-    self.cluster = cluster
-    watch = ClusterWatch(cluster)
-  }
 
   func run() async throws -> ReplicateReport {
     var report = ReplicateReport(plan: plan)

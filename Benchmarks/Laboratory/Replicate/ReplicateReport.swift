@@ -129,15 +129,6 @@ struct ReplicateReport: BenchReport, Sendable {
     Int(runs.first?.wireBytesPerOrder ?? 0) / max(1, plan.nodes - 1)
   }
 
-  /// CPU time of all nodes together.
-  static let nanosecondsPerOrderGoal: UInt64 = 1_600
-  /// For the run at half the peak.
-  static let finalTailGoalMicroseconds: UInt64 = 20_000
-  static let journalBytesGoal: UInt64 = 20
-  static let reapplicationsGoal: UInt64 = 500
-  /// Rialto should reach eight times the rate of NATS JetStream with its default settings.
-  static let natsPerThousandGoal: UInt64 = 125
-
   /// The goals apply to three nodes only.
   var goals: [BenchGoal] {
     guard plan.nodes == 3, plan.rate == nil, plan.reads == 0, let peak = runs.first, peak.orders > 0 else { return [] }
@@ -145,17 +136,15 @@ struct ReplicateReport: BenchReport, Sendable {
     func add(_ name: String, _ limit: UInt64, _ value: UInt64?) {
       if let value { goals.append(BenchGoal(name: name, limit: limit, value: value)) }
     }
-    add("cpu_ns_per_order", Self.nanosecondsPerOrderGoal, peak.cpuNanosecondsPerOrder)
-    add("reapplications_per_1000", Self.reapplicationsGoal, peak.reapplicationsPerThousand)
-    add("journal_bytes_per_order", Self.journalBytesGoal, peak.journalBytesPerOrder)
+    add("cpu_ns_per_order", 1_600, peak.cpuNanosecondsPerOrder)
+    add("reapplications_per_1000", 500, peak.reapplicationsPerThousand)
+    add("journal_bytes_per_order", 20, peak.journalBytesPerOrder)
     if plan.measuresLatency {
-      add("final_us_p99 at half the rate", Self.finalTailGoalMicroseconds, runs.last?.finality?.p99)
+      add("final_us_p99 at half the rate", 20_000, runs.last?.finality?.p99)
     }
     if let nats = peers.first(where: { $0.name == "nats" }) {
-      goals.append(
-        BenchGoal(
-          name: "nats's writes for 1,000 orders", limit: Self.natsPerThousandGoal,
-          value: UInt64(nats.writesPerSecond * 1_000 / max(1, peak.ordersPerSecond))))
+      // Rialto should reach eight times the rate of NATS JetStream with its default settings.
+      add("nats's writes for 1,000 orders", 125, UInt64(nats.writesPerSecond * 1_000 / max(1, peak.ordersPerSecond)))
     }
     return goals
   }

@@ -53,7 +53,7 @@ enum BenchCluster {
   static func run<Value: Sendable>(
     nodes: Int, fanout: Int = 3, seed: UInt64, directory: String?, logLevel: String = "info", isSecure: Bool = false,
     further: @escaping @Sendable (String) -> [String] = { _ in [] }, stopOthers: () -> Void = {},
-    work: @escaping @Sendable (LocalCluster) async throws -> Value
+    work: @escaping @Sendable (LocalCluster, ClusterWatch) async throws -> Value
   ) async throws -> Value {
     let path = place(directory)
     if directory != nil, FileManager.default.fileExists(atPath: path + "/genesis.json") {
@@ -68,7 +68,7 @@ enum BenchCluster {
       for name in ClusterDirectory.names(nodes) {
         try await cluster.start(name, further: further(name) + (isSecure ? ["--secure"] : []))
       }
-      return try await work(cluster)
+      return try await work(cluster, ClusterWatch(cluster))
     } finally: {
       stopOthers()
       await cluster.end(removing: directory == nil)
