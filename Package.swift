@@ -57,6 +57,7 @@ let package = Package(
       name: "CTLS", path: "Sources/System/CTLS", cSettings: strictC,
       linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
     .target(name: "CMemory", path: "Sources/System/CMemory"),
+    .target(name: "CPage", path: "Sources/System/CPage", cSettings: strictC),
     // Pure: values in, effects out. No clock, thread, socket, file or unordered iteration.
     .target(
       name: "Primitives", dependencies: ["COpenSSL", "CSodium"], path: "Sources/Core/Primitives", swiftSettings: strict),
@@ -111,10 +112,10 @@ let package = Package(
     .target(
       name: "Gateway",
       dependencies: [
-        "RialtoClient", "OrderBook", "Primitives", "COpenSSL", nioCore, nioPosix, nioHTTP, nioWebSocket, log,
+        "RialtoClient", "OrderBook", "Primitives", "COpenSSL", "CPage", nioCore, nioPosix, nioHTTP, nioWebSocket, log,
       ],
-      resources: ["page.html", "page.css", "base.js", "market.js", "orders.js", "cluster.js", "start.js"].map {
-        .embedInCode("Page/" + $0)
+      exclude: ["page.html", "page.css", "base.js", "market.js", "orders.js", "cluster.js", "start.js"].map {
+        "Page/" + $0
       },
       swiftSettings: strict),
     // Sends order flows to nodes, or replays them: the loops that commands run for every operation.

@@ -1,14 +1,13 @@
+import CPage
 import Primitives
 
-/// `GET /`: market and cluster, live. The files beside this one are compiled into the program and joined here.
+/// `GET /`: market and cluster, live. `CPage` embeds the files beside this one; they are joined here.
 enum Page {
-  private static let script =
-    PackageResources.base_js + PackageResources.market_js + PackageResources.orders_js + PackageResources.cluster_js
-    + PackageResources.start_js
+  private static let script = Array(String(cString: rialto_page_script()).utf8)
 
   static let response: HTTPResponse = {
-    let html = PackageResources.page_html
-      .replacing(Array("/*STYLE*/".utf8), with: PackageResources.page_css)
+    let html = Array(String(cString: rialto_page_html()).utf8)
+      .replacing(Array("/*STYLE*/".utf8), with: String(cString: rialto_page_style()).utf8)
       .replacing(Array("/*SCRIPT*/".utf8), with: script)
     var response = HTTPResponse(type: "text/html; charset=utf-8", html)
     // The browser runs this one script, and talks to this one node, whatever text reaches the page.

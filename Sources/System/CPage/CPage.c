@@ -1,0 +1,23 @@
+#include "CPage.h"
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const unsigned char html[] = {
+#embed "../../Gateway/Page/page.html" suffix(,)
+    0};
+
+static const unsigned char style[] = {
+#embed "../../Gateway/Page/page.css" suffix(,)
+    0};
+
+static const unsigned char script[] = {
+#embed "../../Gateway/Page/base.js" suffix(,)
+#embed "../../Gateway/Page/market.js" suffix(,)
+#embed "../../Gateway/Page/orders.js" suffix(,)
+#embed "../../Gateway/Page/cluster.js" suffix(,)
+#embed "../../Gateway/Page/start.js" suffix(,)
+    0};
+
+const char *rialto_page_html(void) { return (const char *)html; }
+const char *rialto_page_style(void) { return (const char *)style; }
+const char *rialto_page_script(void) { return (const char *)script; }
