@@ -3,7 +3,7 @@ import Primitives
 
 /// An engine, and the batch that it is about to apply.
 ///
-/// The undo log is on (it always is) and so is the tracking of changed levels. The journal is let go after each
+/// The undo log is on (it always is) and so is the tracking of changed levels. The undo log is released after each
 /// batch, which is sooner than in a replica, where it holds what is not final. Entries lie ready in memory, as they do
 /// once a batch is decoded; making them is not measured.
 struct EngineLane: ~Copyable {

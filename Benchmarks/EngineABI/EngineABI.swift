@@ -5,7 +5,7 @@ import Primitives
 
 /// The engine behind the interface of flash1-dev/matching-engine-benchmark.
 ///
-/// Every message is an entry of one origin's log; the undo journal and both kinds of marks are on. The journal is
+/// Every message is an entry of one origin's log; the undo log and both kinds of marks are on. The undo log is
 /// settled every 256 messages; a replica keeps what is not final, which is more. What is kept here is what a gateway
 /// keeps: which order a client's id names. A cancel or a modify whose id names none is refused here and makes no entry.
 ///

@@ -35,7 +35,7 @@ public enum CostStage: String, Sendable, CaseIterable {
     case .order:
       "stamps, sequencing, frontiers, finality, effects, and the entries that fills are published in: what is left of "
         + "the replica's step without encode, hash, sign, match and journal"
-    case .match: "the book takes the entries; undo journal and marks are on"
+    case .match: "the book takes the entries; undo log and marks are on"
     case .journal: "undo records of what is final are let go, a second of stamp time at once"
     case .store: "batches go into the journal, 8 at once, synced, and from there into SQLite"
     case .send: "a batch's frame is made and written to a socket"

@@ -12,7 +12,7 @@ extern "C" {
 ///
 /// It is what one writes first, and writes well: a map from price to a level, a linked list of orders in each level, a
 /// hash map from id to the order's place. It is not tuned: no pool of nodes, no ladder, no prefetch. And it does less
-/// than a replica has to: no undo journal, no hash, no accounts, no changed levels, no other order types.
+/// than a replica has to: no undo log, no hash, no accounts, no changed levels, no other order types.
 typedef struct reference_book reference_book;
 
 enum {
