@@ -4,7 +4,7 @@
 /// OrderDetail without fills · filled value, low 64 bits, high 64 bits · prevented · triggered · changed
 /// · first order of the client order id, or none
 /// ```
-public struct AccountOrder: Hashable, Sendable {
+public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// Without its fills. Its `dot` is the first that the order ever had: its client knows it by that, though its node
   /// may have had to send it again.
   public var detail: OrderDetail
@@ -34,28 +34,17 @@ public struct AccountOrder: Hashable, Sendable {
 
   public var dot: Dot { detail.dot }
 
-  func write(to writer: inout ByteWriter) {
-    detail.write(to: &writer, fillsOmitted: detail.fillsOmitted)
-    writer.writeQuantity(filledValue)
-    writer.writeLots(preventedLots)
-    writer.writeVarint(triggered.value)
-    writer.writeVarint(changed.value)
-    writer.write(refersTo)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    detail = try OrderDetail(&reader)
-    filledValue = try reader.readQuantity("filled value")
-    preventedLots = try reader.readLots("prevented quantity")
-    triggered = Stamp(try reader.readVarint("trigger stamp"))
-    changed = Stamp(try reader.readVarint("change stamp"))
-    refersTo = try reader.readEntry("first order")
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      detail: field(\.detail), filledValue: field(\.filledValue),
+      preventedLots: field.varint(\.preventedLots, "prevented quantity"), triggered: field(\.triggered),
+      changed: field(\.changed), refersTo: field.entryOrNone(\.refersTo, "first order"))
   }
 }
 
 /// A final trade as one of its two orders sees it:
 /// `number · stamp · order · counterparty · u8 side | maker << 1 · price signed · quantity`.
-public struct AccountTrade: Hashable, Sendable {
+public struct AccountTrade: Hashable, Sendable, ByteRecord {
   /// Its place in the cluster's order of execution, from 1.
   public var number: UInt64
   /// Of the entry that caused it.
@@ -83,32 +72,22 @@ public struct AccountTrade: Hashable, Sendable {
     self.quantityLots = quantityLots
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.writeVarint(stamp.value)
-    writer.write(order)
-    writer.write(counterparty)
-    writer.write(side.rawValue | (isMaker ? 2 : 0))
-    writer.writeSigned(priceTicks)
-    writer.writeLots(quantityLots)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    number = try reader.readVarint("trade number")
-    stamp = Stamp(try reader.readVarint("trade stamp"))
-    order = try reader.readSomeEntry("order")
-    counterparty = try reader.readSomeEntry("counterparty")
-    let shape = try reader.readFlags("trade shape", known: 3)
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    number = try field(\.number)
+    stamp = try field(\.stamp)
+    order = try field.entry(\.order, "order")
+    counterparty = try field.entry(\.counterparty, "counterparty")
+    let shape = try field.flags("trade shape", known: 3) { $0.side.rawValue | ($0.isMaker ? 2 : 0) }
     side = Side(rawValue: shape & 1) ?? .buy
     isMaker = shape & 2 != 0
-    priceTicks = try reader.readSigned("trade price")
-    quantityLots = try reader.readLots("trade quantity")
+    priceTicks = try field(\.priceTicks)
+    quantityLots = try field.varint(\.quantityLots, "trade quantity")
   }
 }
 
 /// What an account has traded in one instrument: `instrument · bought lots, value · sold lots, value`, each in two
 /// parts of 64 bits.
-public struct AccountHolding: Hashable, Sendable {
+public struct AccountHolding: Hashable, Sendable, ByteRecord {
   public var instrument: Dot
   public var boughtLots: UInt128
   /// Price × quantity, in ticks × lots.
@@ -138,16 +117,9 @@ public struct AccountHolding: Hashable, Sendable {
     }
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.write(instrument)
-    for sum in [boughtLots, boughtValue, soldLots, soldValue] { writer.writeQuantity(sum) }
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    instrument = try reader.readSomeEntry("instrument")
-    boughtLots = try reader.readQuantity("bought quantity")
-    boughtValue = try reader.readQuantity("bought value")
-    soldLots = try reader.readQuantity("sold quantity")
-    soldValue = try reader.readQuantity("sold value")
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      instrument: field.entry(\.instrument, "instrument"), boughtLots: field(\.boughtLots),
+      boughtValue: field(\.boughtValue), soldLots: field(\.soldLots), soldValue: field(\.soldValue))
   }
 }

@@ -10,7 +10,7 @@
 ///
 /// A good-till-date order is told as expired when a final entry takes it out of the book, which may be long after its
 /// date if nobody trades. Until then it counts as open.
-public enum AccountUpdate: Hashable, Sendable {
+public enum AccountUpdate: Hashable, Sendable, ByteMessage {
   /// - Parameters:
   ///   - trades: number of the cluster's last trade before what follows.
   ///   - through: everything up to this stamp is in it.
@@ -20,43 +20,29 @@ public enum AccountUpdate: Hashable, Sendable {
   /// Orders or events in one of them, at most: it fits a frame.
   package static let eventsMax = 512
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
+  public func write(to writer: inout ByteWriter) {
     switch self {
     case .open(let orders, let isTruncated, let trades, let through):
-      writer.write(1)
-      writer.writeList(orders) { $1.write(to: &$0) }
-      writer.write(isTruncated)
-      writer.writeVarint(trades)
-      writer.writeVarint(through.value)
-    case .entries(let entries):
-      writer.write(2)
-      writer.writeList(entries) { $1.write(to: &$0) }
+      writer.writeKind(1, orders, isTruncated, trades, through)
+    case .entries(let entries): writer.writeKind(2, entries)
     }
-    return writer.bytes
   }
 
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in try Self(&reader) }
-  }
-
-  private init(_ reader: inout ByteReader) throws(CodecError) {
-    let kind = try reader.readByte("account update")
-    switch kind {
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("account update") {
     case 1:
-      let orders = try reader.readList("orders", max: Self.eventsMax, AccountOrder.init)
-      let isTruncated = try reader.readFlag("more orders")
-      let trades = try reader.readVarint("trades")
-      self = .open(orders, isTruncated: isTruncated, trades: trades, through: Stamp(try reader.readVarint("stamp")))
-    case 2: self = .entries(try reader.readList("entries", max: Self.eventsMax, AccountEntry.init))
-    default: throw .unknown(field: "account update", value: UInt64(kind))
+      self = try .open(
+        reader.readList("orders", max: Self.eventsMax), isTruncated: reader.readField(), trades: reader.readField(),
+        through: reader.readField())
+    case 2: self = .entries(try reader.readList("entries", max: Self.eventsMax))
+    case let kind: throw .unknown(field: "account update", value: UInt64(kind))
     }
   }
 }
 
 /// What one final entry did to the orders of an account: `entry · stamp · list of AccountEvent · u8 reject reason or 0
 /// · order concerned, or none · u8 1 = more of it follows`.
-public struct AccountEntry: Hashable, Sendable {
+public struct AccountEntry: Hashable, Sendable, ByteRecord {
   /// An entry of the account itself or of somebody whose order traded with its own. Of an order that its node had to
   /// send again, the first dot that it had.
   public var entry: Dot
@@ -82,30 +68,21 @@ public struct AccountEntry: Hashable, Sendable {
     self.isTruncated = isTruncated
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.write(entry)
-    writer.writeVarint(stamp.value)
-    writer.writeList(events) { $1.write(to: &$0) }
-    writer.write(rejection?.rawValue ?? 0)
-    writer.write(target)
-    writer.write(isTruncated)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    entry = try reader.readSomeEntry("entry")
-    stamp = Stamp(try reader.readVarint("stamp"))
-    events = try reader.readList("events", max: AccountUpdate.eventsMax, AccountEvent.init)
-    let reason = try reader.readByte("reason")
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    entry = try field.entry(\.entry, "entry")
+    stamp = try field(\.stamp)
+    events = try field.list(\.events, "events", max: AccountUpdate.eventsMax)
+    let reason: UInt8 = try field { $0.rejection?.rawValue ?? 0 }
     rejection = RejectReason(rawValue: reason)
-    guard reason == 0 || rejection != nil else { throw .invalid(field: "reason") }
-    target = try reader.readEntry("order concerned")
-    isTruncated = try reader.readFlag("more events")
+    target = try field.entryOrNone(\.target, "order concerned")
+    isTruncated = try field(\.isTruncated)
+    try field.require(reason == 0 || rejection != nil, "reason")
   }
 }
 
 /// One thing that happened to an order: `kind u8 · AccountOrder · quantity · AccountTrade, if it is a trade`.
-public struct AccountEvent: Hashable, Sendable {
-  public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
+public struct AccountEvent: Hashable, Sendable, ByteRecord {
+  public enum Kind: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
     /// It entered the book, or waits for its stop price; what it traded at once follows.
     case placed = 1
     /// Its stop price was reached: it enters the book.
@@ -132,24 +109,15 @@ public struct AccountEvent: Hashable, Sendable {
     self.trade = trade
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.write(kind.rawValue)
-    order.write(to: &writer)
-    writer.writeLots(lots)
-    trade?.write(to: &writer)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    kind = try reader.readCase("event")
-    order = try AccountOrder(&reader)
-    lots = try reader.readLots("quantity taken")
-    trade = kind == .traded ? try AccountTrade(&reader) : nil
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field(\.kind), field(\.order), lots: field.varint(\.lots, "quantity taken"))
+    trade = try field.optional(\.trade, if: kind == .traded)
   }
 }
 
 /// Trades of all instruments as they become final, in bytes of an `inspection` answer to a subscription to the tape:
 /// `number of the last trade up to here · list of StoredFill`. The first one has no trades.
-public struct TapeUpdate: Hashable, Sendable {
+public struct TapeUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
   /// Numbers are consecutive, from one update to the next, too.
   public var through: UInt64
   /// The newest last; they end with `through`.
@@ -162,45 +130,19 @@ public struct TapeUpdate: Hashable, Sendable {
     self.trades = trades
   }
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
-    writer.writeVarint(through)
-    writer.writeList(trades) { $1.write(to: &$0) }
-    return writer.bytes
-  }
-
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      let through = try reader.readVarint("last trade")
-      return TapeUpdate(
-        through: through, trades: try reader.readList("trades", max: Self.tradesMax, StoredFill.init))
-    }
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(through: field(\.through), trades: field.list(\.trades, "trades", max: Self.tradesMax))
   }
 }
 
-extension StoredFill {
-  /// `number · instrument · maker · taker · taker side u8 · price signed · quantity · stamp`.
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.write(instrument)
-    writer.write(maker)
-    writer.write(taker)
-    writer.write(takerSide.rawValue)
-    writer.writeSigned(priceTicks)
-    writer.writeLots(quantityLots)
-    writer.writeVarint(stamp.value)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    let number = try reader.readVarint("trade number")
-    let instrument = try reader.readSomeEntry("instrument")
-    let maker = try reader.readSomeEntry("maker")
-    let taker = try reader.readSomeEntry("taker")
-    let side: Side = try reader.readCase("taker side")
-    let price = try reader.readSigned("trade price")
-    let quantity = try reader.readLots("trade quantity")
-    self.init(
-      number: number, instrument: instrument, maker: maker, taker: taker, priceTicks: price, quantityLots: quantity,
-      takerSide: side, stamp: Stamp(try reader.readVarint("trade stamp")))
+/// `number · instrument · maker · taker · taker side u8 · price signed · quantity · stamp`.
+extension StoredFill: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    let (number, instrument) = try (field(\.number), field.entry(\.instrument, "instrument"))
+    let (maker, taker) = try (field.entry(\.maker, "maker"), field.entry(\.taker, "taker"))
+    let side = try field(\.takerSide)
+    try self.init(
+      number: number, instrument: instrument, maker: maker, taker: taker, priceTicks: field(\.priceTicks),
+      quantityLots: field.varint(\.quantityLots, "trade quantity"), takerSide: side, stamp: field(\.stamp))
   }
 }

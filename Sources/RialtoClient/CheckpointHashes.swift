@@ -1,7 +1,7 @@
 /// The hashes of one closed second of the log. Nodes whose `hash` is equal have had equal histories up to its end.
 ///
 /// `number varint · fills varint · hash · book hash · log hash · fills hash`, 32 bytes each.
-public struct CheckpointHashes: Hashable, Sendable {
+public struct CheckpointHashes: Hashable, Sendable, ByteRecord {
   /// How many one answer has at most.
   public static let countMax = 4
 
@@ -27,18 +27,9 @@ public struct CheckpointHashes: Hashable, Sendable {
     self.fillsHash = fillsHash
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.writeVarint(fills)
-    for hash in [hash, bookHash, logHash, fillsHash] { writer.write(hash) }
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    number = try reader.readVarint("checkpoint number")
-    fills = try reader.readVarint("fills")
-    hash = try reader.readHash("checkpoint hash")
-    bookHash = try reader.readHash("book hash")
-    logHash = try reader.readHash("log hash")
-    fillsHash = try reader.readHash("fills hash")
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      number: field(\.number), fills: field(\.fills), hash: field(\.hash), bookHash: field(\.bookHash),
+      logHash: field(\.logHash), fillsHash: field(\.fillsHash))
   }
 }

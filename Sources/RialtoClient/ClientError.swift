@@ -26,6 +26,17 @@ public enum ClientError: Error, Equatable, Sendable {
   case cancelled
 }
 
+extension ClientError {
+  static let mismatchedAnswer = protocolViolation("the answer does not match the question")
+}
+
+extension ByteMessage {
+  /// Decodes bytes that a node has sent.
+  init(received bytes: [UInt8]) throws(ClientError) {
+    do throws(CodecError) { try self.init(bytes: bytes) } catch { throw .protocolViolation("\(error)") }
+  }
+}
+
 extension ClientError: CustomStringConvertible {
   public var description: String {
     switch self {

@@ -109,9 +109,7 @@ public enum ClientRequest: Equatable, Sendable {
     writer.writeFrame(type: frame.rawValue) { writer in
       switch self {
       case .submit(let submit): submit.write(to: &writer)
-      case .query(let request, let query):
-        writer.writeVarint(request)
-        query.write(to: &writer)
+      case .query(let request, let query): writer.writeFields(request, query)
       case .subscribe(let subscribe): subscribe.write(to: &writer)
       case .unsubscribe(let subscription): writer.writeVarint(subscription)
       case .ping(let nonce): writer.writeFixed(nonce)
@@ -123,10 +121,7 @@ public enum ClientRequest: Equatable, Sendable {
   /// Reads the body of a frame of type `type`.
   /// - Throws: `CodecError`; `unknown` for a type that a client may not send.
   public static func decode(type: UInt8, body: UnsafeRawBufferPointer) throws(CodecError) -> ClientRequest {
-    var reader = ByteReader(body)
-    let message = try read(type, &reader)
-    try reader.expectEnd()
-    return message
+    try body.decode { (reader) throws(CodecError) in try read(type, &reader) }
   }
 
   public static func decode(_ frame: Frame) throws(CodecError) -> ClientRequest {
@@ -136,8 +131,8 @@ public enum ClientRequest: Equatable, Sendable {
   private static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> ClientRequest {
     switch ClientFrame(rawValue: type) {
     case .submit: .submit(try SubmitRequest(&reader))
-    case .query: .query(request: try reader.readVarint("request number"), try ClientQuery(&reader))
-    case .subscribe: .subscribe(try SubscribeRequest(&reader))
+    case .query: .query(request: try reader.readVarint("request number"), try ClientQuery(from: &reader))
+    case .subscribe: .subscribe(try SubscribeRequest(from: &reader))
     case .unsubscribe: .unsubscribe(subscription: try reader.readVarint("subscription"))
     case .ping: .ping(nonce: try reader.readFixed("nonce"))
     case .ownUpdates: .ownUpdates(try reader.readFlag("own updates"))
@@ -180,9 +175,7 @@ public enum NodeMessage: Equatable, Sendable {
       case .accepted(let runs): writer.writeList(runs) { $1.write(to: &$0) }
       case .refused(let run): run.write(to: &writer)
       case .updates(let updates): writer.writeList(updates) { $1.write(to: &$0) }
-      case .answer(let request, let answer):
-        writer.writeVarint(request)
-        answer.write(to: &writer)
+      case .answer(let request, let answer): writer.writeFields(request, answer)
       case .marketSnapshot(let snapshot): snapshot.write(to: &writer)
       case .marketChange(let change): change.write(to: &writer)
       case .pong(let nonce): writer.writeFixed(nonce)
@@ -194,10 +187,7 @@ public enum NodeMessage: Equatable, Sendable {
   /// Reads the body of a frame of type `type`.
   /// - Throws: `CodecError`; `unknown` for a type that a node may not send.
   public static func decode(type: UInt8, body: UnsafeRawBufferPointer) throws(CodecError) -> NodeMessage {
-    var reader = ByteReader(body)
-    let message = try read(type, &reader)
-    try reader.expectEnd()
-    return message
+    try body.decode { (reader) throws(CodecError) in try read(type, &reader) }
   }
 
   public static func decode(_ frame: Frame) throws(CodecError) -> NodeMessage {
@@ -207,11 +197,11 @@ public enum NodeMessage: Equatable, Sendable {
   private static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> NodeMessage {
     switch ClientFrame(rawValue: type) {
     case .accepted: .accepted(try reader.readList("accepted runs", max: Limits.requestsPerFrameMax, AcceptedRun.init))
-    case .refused: .refused(try RefusedRun(&reader))
+    case .refused: .refused(try RefusedRun(from: &reader))
     case .updates: .updates(try reader.readList("updates", max: ClientLimits.updatesMax, OrderUpdate.init))
-    case .answer: .answer(request: try reader.readVarint("request number"), try ClientAnswer(&reader))
-    case .marketSnapshot: .marketSnapshot(try MarketSnapshot(&reader))
-    case .marketChange: .marketChange(try MarketChange(&reader))
+    case .answer: .answer(request: try reader.readVarint("request number"), try ClientAnswer(from: &reader))
+    case .marketSnapshot: .marketSnapshot(try MarketSnapshot(from: &reader))
+    case .marketChange: .marketChange(try MarketChange(from: &reader))
     case .pong: .pong(nonce: try reader.readFixed("nonce"))
     case .goodbye: .goodbye(try reader.readText("goodbye", max: Limits.reasonBytesMax))
     case .submit, .query, .subscribe, .unsubscribe, .ping, .ownUpdates, nil:

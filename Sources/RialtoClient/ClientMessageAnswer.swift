@@ -20,7 +20,7 @@
 /// | 13 | last sequence that the node has stored · list of `LoggedBatch`, ascending, without a gap |
 /// | 14 | JSON text of a list of `NodeFinding`, oldest first |
 /// | 15 | what a fault has done, as text of at most `ClientLimits.jsonBytesMax` bytes |
-public enum ClientAnswer: Equatable, Sendable {
+public enum ClientAnswer: Equatable, Sendable, ByteCodable {
   case book(BookAnswer)
   case order(OrderDetail)
   /// Fills are not told in a list, only how many there are (`fillsOmitted`).
@@ -38,71 +38,52 @@ public enum ClientAnswer: Equatable, Sendable {
   case findings(json: String)
   case damaged(String)
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     switch self {
-    case .book(let book):
-      writer.write(1)
-      book.write(to: &writer)
+    case .book(let book): writer.writeKind(1, book)
     case .order(let detail):
       precondition(detail.fills.count <= ClientLimits.fillsMax)
-      writer.write(2)
-      detail.write(to: &writer, fillsOmitted: detail.fillsOmitted)
+      writer.writeKind(2, detail)
       writer.writeList(detail.fills) { $1.write(to: &$0) }
     case .orders(let orders, let isTruncated):
       precondition(orders.count <= ClientLimits.ordersPerPageMax)
-      writer.write(4)
-      writer.writeList(orders) { $1.write(to: &$0, fillsOmitted: $1.fillsOmitted + UInt64($1.fills.count)) }
-      writer.write(isTruncated)
+      writer.writeKind(4, orders.map(\.omittingFills), isTruncated)
     case .trades(let trades):
       precondition(trades.count <= ClientLimits.tradesMax)
       writer.write(5)
       writer.writeList(trades) { writer, trade in
-        writer.write(trade.symbol)
+        trade.symbol.write(to: &writer)
         trade.write(to: &writer)
       }
-    case .status(let json):
-      writer.write(6)
-      writer.writeText(json)
+    case .status(let json): writer.writeKind(6, json)
     case .instruments(let records):
       precondition(records.count <= Limits.instrumentsMax)
-      writer.write(7)
-      writer.writeList(records) { $1.write(to: &$0) }
-    case .peers(let json):
-      writer.write(8)
-      writer.writeText(json)
+      writer.writeKind(7, records)
+    case .peers(let json): writer.writeKind(8, json)
     case .subscribed: writer.write(9)
-    case .finality(let stamp):
-      writer.write(10)
-      writer.writeVarint(stamp.value)
+    case .finality(let stamp): writer.writeKind(10, stamp)
     case .done: writer.write(11)
     case .inspection(let answer):
       writer.write(12)
       writer.writePrefixed(answer)
     case .log(let batches, let held):
       precondition(batches.count <= ClientLimits.batchesMax)
-      writer.write(13)
-      writer.writeVarint(held)
-      writer.writeList(batches) { $1.write(to: &$0) }
-    case .findings(let json):
-      writer.write(14)
-      writer.writeText(json)
-    case .damaged(let text):
-      writer.write(15)
-      writer.writeText(text)
+      writer.writeKind(13, held, batches)
+    case .findings(let json): writer.writeKind(14, json)
+    case .damaged(let text): writer.writeKind(15, text)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("answer kind")
     switch kind {
-    case 1: self = .book(try BookAnswer(&reader))
+    case 1: self = .book(try reader.readField())
     case 2:
-      var detail = try OrderDetail(&reader)
+      var detail = try OrderDetail(from: &reader)
       detail.fills = try reader.readList("fills", max: ClientLimits.fillsMax, OrderFill.init)
       self = .order(detail)
     case 4:
-      let orders = try reader.readList("orders", max: ClientLimits.ordersPerPageMax, OrderDetail.init)
-      self = .orders(orders, isTruncated: try reader.readFlag("more orders"))
+      self = try .orders(reader.readList("orders", max: ClientLimits.ordersPerPageMax), isTruncated: reader.readField())
     case 5:
       self = .trades(
         try reader.readList("trades", max: ClientLimits.tradesMax) { (reader) throws(CodecError) in
@@ -110,16 +91,15 @@ public enum ClientAnswer: Equatable, Sendable {
           return try MarketTrade(&reader, symbol: symbol)
         })
     case 6: self = .status(json: try reader.readText("status", max: ClientLimits.jsonBytesMax))
-    case 7: self = .instruments(try reader.readList("instruments", max: Limits.instrumentsMax, InstrumentRecord.init))
+    case 7: self = .instruments(try reader.readList("instruments", max: Limits.instrumentsMax))
     case 8: self = .peers(json: try reader.readText("peers", max: ClientLimits.jsonBytesMax))
     case 9: self = .subscribed
-    case 10: self = .finality(Stamp(try reader.readVarint("final stamp")))
+    case 10: self = .finality(try reader.readField())
     case 11: self = .done
     case 12: self = .inspection(try reader.readPrefixed("inspection", max: ClientLimits.inspectionBytesMax))
     case 13:
       let held = try reader.readVarint("sequence held", max: UInt64.max >> 1)
-      let batches = try reader.readList("batches", max: ClientLimits.batchesMax, LoggedBatch.init)
-      self = .log(batches, held: held)
+      self = .log(try reader.readList("batches", max: ClientLimits.batchesMax), held: held)
     case 14: self = .findings(json: try reader.readText("findings", max: ClientLimits.jsonBytesMax))
     case 15: self = .damaged(try reader.readText("damage", max: ClientLimits.jsonBytesMax))
     default: throw .unknown(field: "answer kind", value: UInt64(kind))
@@ -128,7 +108,7 @@ public enum ClientAnswer: Equatable, Sendable {
 }
 
 /// A book as its node has it: `symbol · u8 1 = final · stamp u64 · book hash 32 bytes · sides` (see `MarketSides`).
-public struct BookAnswer: Hashable, Sendable {
+public struct BookAnswer: Hashable, Sendable, ByteRecord {
   public var symbol: Symbol
   /// Whether it is the book of what is final, without anything tentative.
   public var isFinal: Bool
@@ -150,25 +130,15 @@ public struct BookAnswer: Hashable, Sendable {
   public var bids: [MarketLevel] { sides.bids }
   public var asks: [MarketLevel] { sides.asks }
 
-  func write(to writer: inout ByteWriter) {
-    writer.write(symbol)
-    writer.write(isFinal)
-    writer.writeFixed(applied.value)
-    writer.write(bookHash)
-    sides.write(to: &writer)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    symbol = try reader.readSymbol()
-    isFinal = try reader.readFlag("final flag")
-    applied = Stamp(try reader.readFixed("stamp"))
-    bookHash = try reader.readHash("book hash")
-    sides = try MarketSides(&reader)
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      symbol: field(\.symbol), isFinal: field(\.isFinal), applied: Stamp(field.fixed(\.applied.value, "stamp")),
+      bookHash: field(\.bookHash), sides: field(\.sides))
   }
 }
 
 /// The definition of an instrument and the dot by which orders name it.
-public struct InstrumentRecord: Hashable, Sendable {
+public struct InstrumentRecord: Hashable, Sendable, ByteRecord {
   public var dot: Dot
   public var instrument: Instrument
 
@@ -177,14 +147,8 @@ public struct InstrumentRecord: Hashable, Sendable {
     self.instrument = instrument
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.write(dot)
-    writer.write(instrument)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    dot = try reader.readSomeEntry("instrument dot")
-    instrument = try reader.readInstrument()
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(dot: field.entry(\.dot, "instrument dot"), instrument: field(\.instrument))
   }
 }
 
@@ -192,7 +156,7 @@ public struct InstrumentRecord: Hashable, Sendable {
 ///
 /// Nothing of it is believed: bytes and signature speak for themselves to whoever knows the author's key and the chain
 /// before.
-public struct LoggedBatch: Hashable, Sendable {
+public struct LoggedBatch: Hashable, Sendable, ByteRecord {
   /// In which the author signed.
   public var view: UInt64
   public var signature: Signature
@@ -207,15 +171,12 @@ public struct LoggedBatch: Hashable, Sendable {
   /// Bytes that it takes in an answer, at most.
   public var byteCountMax: Int { bytes.count + Signature.byteCount + 20 }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(view)
-    writer.write(signature.bytes)
-    writer.writePrefixed(bytes)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    view = try reader.readVarint("view")
-    signature = try reader.readSignature()
-    bytes = try reader.readPrefixed("batch", max: Limits.clientFrameBytesMax)
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    view = try field(\.view)
+    signature = try field(\.signature)
+    bytes =
+      try field.isReading
+      ? field.reader.readPrefixed("batch", max: Limits.clientFrameBytesMax)
+      : field.write(\.bytes) { $0.writePrefixed($1) }
   }
 }

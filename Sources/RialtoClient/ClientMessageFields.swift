@@ -1,9 +1,17 @@
-// Fields that several messages share.
+// The limits of the client protocol on fields that several messages share.
+
+extension FieldCoder {
+  /// A dot that names an entry.
+  mutating func entry(_ get: (Record) -> Dot, _ name: StaticName) throws(CodecError) -> Dot {
+    try isReading ? reader.readSomeEntry(name) : write(get)
+  }
+
+  mutating func entryOrNone(_ get: (Record) -> Dot, _ name: StaticName) throws(CodecError) -> Dot {
+    try isReading ? reader.readEntry(name) : write(get)
+  }
+}
 
 extension ByteWriter {
-  /// Nil is written as an empty text.
-  mutating func write(_ symbol: Symbol?) { writePrefixed(symbol?.utf8 ?? []) }
-
   /// - Precondition: `lots >= 0`.
   mutating func writeLots(_ lots: Int64) { writeVarint(UInt64(lots)) }
 }
@@ -24,6 +32,12 @@ extension ByteReader {
     return dot
   }
 
+  mutating func readSomeClientOrderID() throws(CodecError) -> ClientOrderID {
+    let id = try readClientOrderID()
+    guard !id.isNone else { throw .invalid(field: "client order id") }
+    return id
+  }
+
   /// Nil if the text is empty.
   mutating func readSymbolIfAny() throws(CodecError) -> Symbol? {
     let utf8 = try readPrefixed("symbol", max: Limits.symbolBytesMax)
@@ -32,9 +46,7 @@ extension ByteReader {
     return symbol
   }
 
-  mutating func readLots(_ field: StaticName) throws(CodecError) -> Int64 {
-    Int64(try readVarint(field, max: UInt64(Int64.max)))
-  }
+  mutating func readLots(_ field: StaticName) throws(CodecError) -> Int64 { try readVarint(field, in: 0...Int64.max) }
 
   /// Raw value of the reason that goes with a state; 0 for none.
   mutating func readReason(_ state: EntryState) throws(CodecError) -> UInt8 {

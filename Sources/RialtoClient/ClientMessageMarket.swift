@@ -1,5 +1,5 @@
 /// One price of one side of a book.
-public struct MarketLevel: Hashable, Sendable {
+public struct MarketLevel: Hashable, Sendable, ByteRecord {
   public var priceTicks: Int64
   /// Visible open quantity; in a change, 0 takes the level away.
   public var quantityLots: UInt128
@@ -11,15 +11,25 @@ public struct MarketLevel: Hashable, Sendable {
     self.quantityLots = quantityLots
     self.orders = orders
   }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      priceTicks: field(\.priceTicks), quantityLots: field(\.quantityLots),
+      orders: field.varint(\.orders, "level orders"))
+  }
 }
 
 /// A level of one side, as it is now. (`LevelChange` of the book names its instrument by dot.)
-public struct MarketLevelChange: Hashable, Sendable {
+public struct MarketLevelChange: Hashable, Sendable, ByteRecord {
   public var side: Side
   public var level: MarketLevel
   public init(side: Side, level: MarketLevel) {
     self.side = side
     self.level = level
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(side: field(\.side), level: field(\.level))
   }
 }
 
@@ -81,7 +91,7 @@ public struct MarketTrade: Hashable, Sendable {
 ///
 /// all varints; the first price of a side is signed, each further one the distance (≥ 1) from the one before, away from
 /// the best.
-public struct MarketSides: Hashable, Sendable {
+public struct MarketSides: Hashable, Sendable, ByteCodable {
   /// Descending in price; at most `ClientLimits.levelsPerSideMax`.
   public var bids: [MarketLevel]
   /// Ascending in price; at most `ClientLimits.levelsPerSideMax`.
@@ -92,7 +102,7 @@ public struct MarketSides: Hashable, Sendable {
     self.asks = asks
   }
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     for (levels, isDescending) in [(bids, true), (asks, false)] {
       precondition(levels.count <= ClientLimits.levelsPerSideMax)
       var last: Int64?
@@ -109,7 +119,7 @@ public struct MarketSides: Hashable, Sendable {
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     bids = try Self.readSide(&reader, isDescending: true)
     asks = try Self.readSide(&reader, isDescending: false)
   }
@@ -142,7 +152,7 @@ public struct MarketSides: Hashable, Sendable {
 ///
 /// The sides are empty if the subscription is for trades only; deeper levels than `ClientLimits.levelsPerSideMax` are
 /// left out until they change. The change that follows it has the next sequence.
-public struct MarketSnapshot: Hashable, Sendable {
+public struct MarketSnapshot: Hashable, Sendable, ByteRecord {
   /// Request number of the subscription.
   public var subscription: UInt64
   public var symbol: Symbol
@@ -158,20 +168,10 @@ public struct MarketSnapshot: Hashable, Sendable {
     self.sides = sides
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(subscription)
-    writer.write(symbol)
-    writer.writeFixed(sequence)
-    writer.write(bookHash)
-    sides.write(to: &writer)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    subscription = try reader.readVarint("subscription")
-    symbol = try reader.readSymbol()
-    sequence = try reader.readFixed("sequence")
-    bookHash = try reader.readHash("book hash")
-    sides = try MarketSides(&reader)
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      subscription: field(\.subscription), symbol: field(\.symbol), sequence: field.fixed(\.sequence, "sequence"),
+      bookHash: field(\.bookHash), sides: field(\.sides))
   }
 }
 
@@ -186,7 +186,7 @@ public struct MarketSnapshot: Hashable, Sendable {
 /// Sequences of one subscription and symbol are consecutive; a gap means that the node left something out for a slow
 /// reader: unsubscribe and subscribe again. Levels are absolute: they replace what was known, quantity 0 takes away.
 /// Trades withdrawn counts the newest of those told that a rollback has taken back, before the new ones are added.
-public struct MarketChange: Hashable, Sendable {
+public struct MarketChange: Hashable, Sendable, ByteRecord {
   public var subscription: UInt64
   public var symbol: Symbol
   public var sequence: UInt64
@@ -211,40 +211,19 @@ public struct MarketChange: Hashable, Sendable {
     self.trades = trades
   }
 
-  func write(to writer: inout ByteWriter) {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      subscription: field(\.subscription), symbol: field(\.symbol), sequence: field.fixed(\.sequence, "sequence"),
+      bookHash: field(\.bookHash), levels: field.list(\.levels, "changed levels", max: ClientLimits.levelChangesMax),
+      tradesWithdrawn: field(\.tradesWithdrawn))
+    if field.isReading {
+      trades = try field.reader.readList("trades", max: ClientLimits.tradesMax) {
+        [symbol] (reader) throws(CodecError) in
+        try MarketTrade(&reader, symbol: symbol)
+      }
+    } else {
+      trades = field.write(\.trades) { $0.writeList($1) { $1.write(to: &$0) } }
+    }
     precondition(levels.count <= ClientLimits.levelChangesMax && trades.count <= ClientLimits.tradesMax)
-    writer.writeVarint(subscription)
-    writer.write(symbol)
-    writer.writeFixed(sequence)
-    writer.write(bookHash == nil ? 0 : 1)
-    if let bookHash { writer.write(bookHash) }
-    writer.writeList(levels) { writer, change in
-      writer.write(change.side.rawValue)
-      writer.writeSigned(change.level.priceTicks)
-      writer.writeQuantity(change.level.quantityLots)
-      writer.writeVarint(UInt64(change.level.orders))
-    }
-    writer.writeVarint(tradesWithdrawn)
-    writer.writeList(trades) { $1.write(to: &$0) }
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    subscription = try reader.readVarint("subscription")
-    let symbol = try reader.readSymbol()
-    self.symbol = symbol
-    sequence = try reader.readFixed("sequence")
-    bookHash = try reader.readFlag("change flags") ? try reader.readHash("book hash") : nil
-    levels = try reader.readList("changed levels", max: ClientLimits.levelChangesMax) { (reader) throws(CodecError) in
-      let side: Side = try reader.readCase("side")
-      let price = try reader.readSigned("level price")
-      let quantity = try reader.readQuantity("level quantity")
-      let orders = try reader.readVarint("level orders", max: UInt64(UInt32.max))
-      return MarketLevelChange(
-        side: side, level: MarketLevel(priceTicks: price, quantityLots: quantity, orders: UInt32(orders)))
-    }
-    tradesWithdrawn = try reader.readVarint("trades withdrawn")
-    trades = try reader.readList("trades", max: ClientLimits.tradesMax) { (reader) throws(CodecError) in
-      try MarketTrade(&reader, symbol: symbol)
-    }
   }
 }

@@ -6,7 +6,7 @@
 /// · price signed · quantity · stop price signed · display · expiry · open · filled
 /// · status u8 · reason u8 · fills not told here
 /// ```
-public struct OrderDetail: Hashable, Sendable {
+public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var dot: Dot
   /// Of the order's entry: what a cancel or amend should carry as its target stamp.
   public var stamp: Stamp
@@ -73,58 +73,43 @@ public struct OrderDetail: Hashable, Sendable {
   public var rejectReason: RejectReason? { status == .rejected ? RejectReason(rawValue: reason) : nil }
   public var cancelReason: CancelReason? { status == .cancelled ? CancelReason(rawValue: reason) : nil }
 
-  /// All but the fills.
-  func write(to writer: inout ByteWriter, fillsOmitted: UInt64) {
-    writer.write(dot)
-    writer.writeVarint(stamp.value)
-    writer.writePrefixed(clientOrderID.utf8)
-    writer.write(symbol)
-    writer.writeVarint(account.value)
-    writer.write(
-      side.rawValue | type.rawValue << 1 | timeInForce.rawValue << 3 | (postOnly ? 32 : 0) | (isFinal ? 64 : 0))
-    writer.write(selfTradePrevention.rawValue | (isWaiting ? 8 : 0))
-    writer.writeSigned(priceTicks)
-    writer.writeSigned(quantityLots)
-    writer.writeSigned(stopPriceTicks)
-    writer.writeSigned(displayLots)
-    writer.writeVarint(expiry.value)
-    writer.writeLots(openLots)
-    writer.writeLots(filledLots)
-    writer.write(status.rawValue)
-    writer.write(reason)
-    writer.writeVarint(fillsOmitted)
+  /// As a list of orders has it: its fills are only counted.
+  var omittingFills: OrderDetail {
+    var detail = self
+    (detail.fills, detail.fillsOmitted) = ([], fillsOmitted + UInt64(fills.count))
+    return detail
+  }
+
+  private var shape: UInt8 {
+    side.rawValue | type.rawValue << 1 | timeInForce.rawValue << 3 | (postOnly ? 32 : 0) | (isFinal ? 64 : 0)
   }
 
   /// All but the fills.
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    dot = try reader.readSomeEntry("order id")
-    stamp = Stamp(try reader.readVarint("stamp"))
-    clientOrderID = try reader.readClientOrderID()
-    symbol = try reader.readSymbol()
-    account = AccountID(try reader.readVarint("account"))
-    let shape = try reader.readFlags("order shape", known: 127)
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    dot = try field.entry(\.dot, "order id")
+    stamp = try field(\.stamp)
+    clientOrderID = try field(\.clientOrderID)
+    symbol = try field(\.symbol)
+    account = try field(\.account)
+    let shape = try field.flags("order shape", known: 127, \.shape)
+    let more = try field.flags("order shape", known: 15) { $0.selfTradePrevention.rawValue | ($0.isWaiting ? 8 : 0) }
     guard let side = Side(rawValue: shape & 1), let type = OrderType(rawValue: shape >> 1 & 3),
-      let timeInForce = TimeInForce(rawValue: shape >> 3 & 3)
+      let timeInForce = TimeInForce(rawValue: shape >> 3 & 3), let prevention = SelfTradePrevention(rawValue: more & 7)
     else { throw .invalid(field: "order shape") }
-    self.side = side
-    self.type = type
-    self.timeInForce = timeInForce
+    (self.side, self.type, self.timeInForce, selfTradePrevention) = (side, type, timeInForce, prevention)
     postOnly = shape & 32 != 0
     isFinal = shape & 64 != 0
-    let more = try reader.readFlags("order shape", known: 15)
-    guard let prevention = SelfTradePrevention(rawValue: more & 7) else { throw .invalid(field: "order shape") }
-    selfTradePrevention = prevention
     isWaiting = more & 8 != 0
-    priceTicks = try reader.readSigned("price")
-    quantityLots = try reader.readSigned("quantity")
-    stopPriceTicks = try reader.readSigned("stop price")
-    displayLots = try reader.readSigned("display quantity")
-    expiry = Stamp(try reader.readVarint("expiry"))
-    openLots = try reader.readLots("open quantity")
-    filledLots = try reader.readLots("filled quantity")
-    status = try reader.readCase("status")
-    reason = try reader.readReason(EntryState(status))
-    fillsOmitted = try reader.readVarint("fills omitted")
+    priceTicks = try field(\.priceTicks)
+    quantityLots = try field(\.quantityLots)
+    stopPriceTicks = try field(\.stopPriceTicks)
+    displayLots = try field(\.displayLots)
+    expiry = try field(\.expiry)
+    openLots = try field.varint(\.openLots, "open quantity")
+    filledLots = try field.varint(\.filledLots, "filled quantity")
+    status = try field(\.status)
+    reason = try field.isReading ? field.reader.readReason(EntryState(status)) : field.write(\.reason)
+    fillsOmitted = try field(\.fillsOmitted)
     fills = []
   }
 }

@@ -1,7 +1,7 @@
 /// How settled an answer must be.
 ///
 /// `level u8 · (2 only: stamp · milliseconds to wait, 1 … ClientLimits.waitMillisecondsMax)`
-public enum ReadLevel: Hashable, Sendable {
+public enum ReadLevel: Hashable, Sendable, ByteCodable {
   /// 0: everything that the node has applied, also what a rollback may still take back.
   case tentative
   /// 1: only what is final; never taken back on any node.
@@ -12,28 +12,22 @@ public enum ReadLevel: Hashable, Sendable {
   /// With the stamp of an acceptance any node shows what came of that entry: reads that follow one's own writes.
   case atLeast(Stamp, waitMilliseconds: UInt64)
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     switch self {
     case .tentative: writer.write(0)
     case .final: writer.write(1)
-    case .atLeast(let stamp, let wait):
-      writer.write(2)
-      writer.writeVarint(stamp.value)
-      writer.writeVarint(wait)
+    case .atLeast(let stamp, let wait): writer.writeKind(2, stamp, wait)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    let level = try reader.readByte("read level")
-    switch level {
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("read level") {
     case 0: self = .tentative
     case 1: self = .final
     case 2:
-      let stamp = Stamp(try reader.readVarint("stamp"))
-      let wait = try reader.readVarint("wait", max: ClientLimits.waitMillisecondsMax)
-      guard wait > 0 else { throw .invalid(field: "wait") }
-      self = .atLeast(stamp, waitMilliseconds: wait)
-    default: throw .unknown(field: "read level", value: UInt64(level))
+      self = try .atLeast(
+        reader.readField(), waitMilliseconds: reader.readVarint("wait", in: 1...ClientLimits.waitMillisecondsMax))
+    case let level: throw .unknown(field: "read level", value: UInt64(level))
     }
   }
 }
@@ -61,7 +55,7 @@ public enum ReadLevel: Hashable, Sendable {
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
-public enum ClientQuery: Hashable, Sendable {
+public enum ClientQuery: Hashable, Sendable, ByteCodable {
   case book(Symbol, depth: Int, ReadLevel)
   case order(OrderReference, ReadLevel)
   case openOrders(after: Dot, ReadLevel)
@@ -93,82 +87,49 @@ public enum ClientQuery: Hashable, Sendable {
     }
   }
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     switch self {
-    case .book(let symbol, let depth, _):
-      writer.write(1)
-      writer.write(symbol)
-      writer.writeVarint(UInt64(depth))
-    case .order(.dot(let dot), _):
-      writer.write(2)
-      writer.write(dot)
-    case .order(.client(let id), _):
-      writer.write(3)
-      writer.writePrefixed(id.utf8)
-    case .openOrders(let after, _):
-      writer.write(4)
-      writer.write(after)
-    case .trades(let symbol, let count, _):
-      writer.write(5)
-      writer.write(symbol)
-      writer.writeVarint(UInt64(count))
+    case .book(let symbol, let depth, let level): writer.writeKind(1, symbol, depth, level)
+    case .order(.dot(let dot), let level): writer.writeKind(2, dot, level)
+    case .order(.client(let id), let level): writer.writeKind(3, id, level)
+    case .openOrders(let after, let level): writer.writeKind(4, after, level)
+    case .trades(let symbol, let count, let level): writer.writeKind(5, symbol?.description ?? "", count, level)
     case .status: writer.write(6)
     case .instruments: writer.write(7)
     case .peers: writer.write(8)
-    case .finality: writer.write(10)
-    case .fault(let fault):
-      writer.write(11)
-      fault.write(to: &writer)
-    case .inspect(let question):
-      writer.write(12)
-      writer.writePrefixed(question)
-    case .log(let origin, let from, let through):
-      writer.write(13)
-      writer.writeVarint(UInt64(origin.value))
-      writer.writeVarint(from)
-      writer.writeVarint(through)
+    case .finality(let level): writer.writeKind(10, level)
+    case .fault(let fault): writer.writeKind(11, fault)
+    case .inspect(let question): writer.writeKind(12, question)
+    case .log(let origin, let from, let through): writer.writeKind(13, origin, from, through)
     case .findings: writer.write(14)
     }
-    level?.write(to: &writer)
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    let kind = try reader.readByte("query kind")
-    switch kind {
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("query kind") {
     case 1:
-      let symbol = try reader.readSymbol()
-      let depth = try reader.readVarint("depth", max: UInt64(ClientLimits.levelsPerSideMax))
-      guard depth > 0 else { throw .invalid(field: "depth") }
-      self = .book(symbol, depth: Int(depth), try ReadLevel(&reader))
-    case 2:
-      let dot = try reader.readSomeEntry("order id")
-      self = .order(.dot(dot), try ReadLevel(&reader))
-    case 3:
-      let id = try reader.readClientOrderID()
-      guard !id.isNone else { throw .invalid(field: "client order id") }
-      self = .order(.client(id), try ReadLevel(&reader))
-    case 4:
-      let after = try reader.readEntry("order id")
-      self = .openOrders(after: after, try ReadLevel(&reader))
+      self = try .book(
+        reader.readField(), depth: reader.readVarint("depth", in: 1...ClientLimits.levelsPerSideMax), reader.readField()
+      )
+    case 2: self = try .order(.dot(reader.readSomeEntry("order id")), reader.readField())
+    case 3: self = try .order(.client(reader.readSomeClientOrderID()), reader.readField())
+    case 4: self = try .openOrders(after: reader.readEntry("order id"), reader.readField())
     case 5:
-      let symbol = try reader.readSymbolIfAny()
-      let count = try reader.readVarint("trade count", max: UInt64(ClientLimits.tradesMax))
-      guard count > 0 else { throw .invalid(field: "trade count") }
-      self = .trades(symbol, count: Int(count), try ReadLevel(&reader))
+      self = try .trades(
+        reader.readSymbolIfAny(), count: reader.readVarint("trade count", in: 1...ClientLimits.tradesMax),
+        reader.readField())
     case 6: self = .status
     case 7: self = .instruments
     case 8: self = .peers
-    case 10: self = .finality(try ReadLevel(&reader))
-    case 11: self = .fault(try InjectedFault(&reader))
+    case 10: self = .finality(try reader.readField())
+    case 11: self = .fault(try reader.readField())
     case 12: self = .inspect(try reader.readPrefixed("question", max: ClientLimits.questionBytesMax))
     case 13:
-      let origin = OriginIndex(UInt32(try reader.readVarint("origin", max: UInt64(Limits.originsMax - 1))))
-      let from = try reader.readVarint("first sequence", max: UInt64.max >> 1)
-      let through = try reader.readVarint("last sequence", max: UInt64.max >> 1)
-      guard from > 0, from <= through else { throw .invalid(field: "sequences") }
-      self = .log(origin, from: from, through: through)
+      let origin = try reader.readPlace()
+      let from = try reader.readVarint("first sequence", in: 1...UInt64.max >> 1)
+      self = .log(origin, from: from, through: try reader.readVarint("last sequence", in: from...UInt64.max >> 1))
     case 14: self = .findings
-    default: throw .unknown(field: "query kind", value: UInt64(kind))
+    case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }
 }
@@ -182,7 +143,7 @@ public enum ClientQuery: Hashable, Sendable {
 ///
 /// `ownRejections`, `accountOrders` and `tape` stand alone and without a symbol. Each is answered by a `subscribed`
 /// answer: `ownRejections` then by `OrderUpdate`s, the other two by `inspection` answers to the same request number.
-public struct SubscribeRequest: Equatable, Sendable {
+public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
   public struct Content: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -209,19 +170,13 @@ public struct SubscribeRequest: Equatable, Sendable {
     self.content = content
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(request)
-    writer.write(symbol)
-    writer.write(content.rawValue)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    request = try reader.readVarint("request number")
-    symbol = try reader.readSymbolIfAny()
-    content = Content(rawValue: try reader.readFlags("subscription bits", known: 31))
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    request = try field.varint(\.request, "request number")
+    symbol =
+      try field.isReading ? field.reader.readSymbolIfAny() : field.write(\.symbol) { $0.writePrefixed($1?.utf8 ?? []) }
+    content = Content(rawValue: try field.flags("subscription bits", known: 31, \.content.rawValue))
     let isAlone = (content == .ownRejections || content == .tape) && symbol == nil
-    guard !content.isEmpty, isAlone || content.isDisjoint(with: [.ownRejections, .tape]) else {
-      throw .invalid(field: "subscription bits")
-    }
+    try field.require(
+      !content.isEmpty && (isAlone || content.isDisjoint(with: [.ownRejections, .tape])), "subscription bits")
   }
 }

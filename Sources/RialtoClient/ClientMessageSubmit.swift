@@ -150,7 +150,7 @@ public struct AcceptedRun: Equatable, Sendable {
 }
 
 /// Why a request was not done. The raw value is part of the wire.
-public enum RequestRefusalCode: UInt8, Hashable, Sendable, CaseIterable {
+public enum RequestRefusalCode: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// The node is recovering, or not (any longer) a member: try later or another node.
   case notReady = 1
   /// Too many entries are tentative; without a majority they cannot become final.
@@ -201,7 +201,7 @@ public struct RequestRefusal: Error, Hashable, Sendable, CustomStringConvertible
 /// ```
 /// first request number · count (≥ 1) · code u8 · text
 /// ```
-public struct RefusedRun: Equatable, Sendable {
+public struct RefusedRun: Equatable, Sendable, ByteRecord {
   public var firstRequest: UInt64
   public var count: Int
   public var refusal: RequestRefusal
@@ -212,19 +212,12 @@ public struct RefusedRun: Equatable, Sendable {
     self.refusal = refusal
   }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(firstRequest)
-    writer.writeVarint(UInt64(count))
-    writer.write(refusal.code.rawValue)
-    writer.writeText(refusal.text)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    firstRequest = try reader.readVarint("first request number")
-    count = Int(try reader.readVarint("refused count", max: UInt64(Limits.clientRequestsInFlightMax)))
-    guard count > 0, firstRequest <= UInt64.max - UInt64(count) else { throw .invalid(field: "refused count") }
-    let code: RequestRefusalCode = try reader.readCase("refusal code")
-    refusal = RequestRefusal(code, try reader.readText("refusal text", max: Limits.reasonBytesMax))
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    firstRequest = try field(\.firstRequest)
+    count = try field.varint(\.count, "refused count", in: 1...Limits.clientRequestsInFlightMax)
+    refusal = try RequestRefusal(
+      field(\.refusal.code), field.text(\.refusal.text, "refusal text", max: Limits.reasonBytesMax))
+    try field.require(firstRequest <= UInt64.max - UInt64(count), "refused count")
   }
 }
 

@@ -68,7 +68,7 @@ extension Credential: HandshakeGate {
 /// ```
 ///
 /// To kind 1 the node replies with the same code for its own role.
-package enum ClientEvidence: Hashable, Sendable {
+package enum ClientEvidence: Hashable, Sendable, ByteMessage {
   case account(key: String, code: Hash256)
   case node(PublicKey, Signature)
 
@@ -80,29 +80,18 @@ package enum ClientEvidence: Hashable, Sendable {
     HMAC().code(of: [message(of: role, binding)[...]], secret: secret)
   }
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
+  package func write(to writer: inout ByteWriter) {
     switch self {
-    case .account(let key, let code):
-      writer.write(1)
-      writer.writeText(key.clipped(utf8Max: AccountKey.nameBytesMax))
-      writer.write(code)
-    case .node(let key, let signature):
-      writer.write(2)
-      writer.write(key.bytes)
-      writer.write(signature.bytes)
+    case .account(let key, let code): writer.writeKind(1, key.clipped(utf8Max: AccountKey.nameBytesMax), code)
+    case .node(let key, let signature): writer.writeKind(2, key, signature)
     }
-    return writer.bytes
   }
 
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      switch try reader.readByte("kind of evidence") {
-      case 1:
-        .account(key: try reader.readText("key", max: AccountKey.nameBytesMax), code: try reader.readHash("code"))
-      case 2: .node(try reader.readPublicKey(), try reader.readSignature())
-      default: throw .invalid(field: "kind of evidence")
-      }
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("kind of evidence") {
+    case 1: self = try .account(key: reader.readText("key", max: AccountKey.nameBytesMax), code: reader.readField())
+    case 2: self = try reader.readFields(ClientEvidence.node)
+    default: throw .invalid(field: "kind of evidence")
     }
   }
 }

@@ -13,7 +13,7 @@
 ///
 /// It is no case of `ClientQuery`, so that a program that switches over all of them goes on to compile. A node of an
 /// earlier version refuses it with `unsupported`.
-public enum HistoryQuestion: Hashable, Sendable {
+public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case order(OrderReference)
   case orders(instrument: Dot, HistoryWindow)
   case accountTrades(instrument: Dot, order: Dot, HistoryWindow)
@@ -23,67 +23,40 @@ public enum HistoryQuestion: Hashable, Sendable {
 
   package static let mark = TunnelledProtocol.history.rawValue
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
+  public func write(to writer: inout ByteWriter) {
     writer.write(Self.mark)
     switch self {
-    case .order(.dot(let dot)):
-      writer.write([1, 1])
-      writer.write(dot)
-    case .order(.client(let id)):
-      writer.write([1, 2])
-      writer.writePrefixed(id.utf8)
+    case .order(.dot(let dot)): writer.writeKind(1, 1 as UInt8, dot)
+    case .order(.client(let id)): writer.writeKind(1, 2 as UInt8, id)
     case .orders(let instrument, let window):
-      writer.write(window.start == nil ? 2 : 7)
-      writer.write(instrument)
-      window.write(to: &writer)
-      if let start = window.start { writer.writeVarint(start.value) }
-    case .accountTrades(let instrument, let order, let window):
-      writer.write(3)
-      writer.write(instrument)
-      writer.write(order)
-      window.write(to: &writer)
-    case .trades(let instrument, let window):
-      writer.write(4)
-      writer.write(instrument)
-      window.write(to: &writer)
+      writer.writeKind(window.start == nil ? 2 : 7, instrument, window)
+      if let start = window.start { start.write(to: &writer) }
+    case .accountTrades(let instrument, let order, let window): writer.writeKind(3, instrument, order, window)
+    case .trades(let instrument, let window): writer.writeKind(4, instrument, window)
     case .holdings: writer.write(5)
-    case .checkpoints(let last):
-      writer.write(6)
-      writer.writeVarint(last)
+    case .checkpoints(let last): writer.writeKind(6, last)
     }
-    return writer.bytes
   }
 
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in try Self(&reader) }
-  }
-
-  private init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     guard try reader.readByte("mark") == Self.mark else { throw .invalid(field: "mark") }
     let kind = try reader.readByte("history question")
     switch kind {
     case 1:
       switch try reader.readByte("order reference") {
       case 1: self = .order(.dot(try reader.readSomeEntry("order id")))
-      case 2:
-        let id = try reader.readClientOrderID()
-        guard !id.isNone else { throw .invalid(field: "client order id") }
-        self = .order(.client(id))
+      case 2: self = .order(.client(try reader.readSomeClientOrderID()))
       default: throw .invalid(field: "order reference")
       }
     case 2, 7:
       let instrument = try reader.readSomeEntry("instrument")
-      var window = try HistoryWindow(&reader)
-      if kind == 7 { window.start = Stamp(try reader.readVarint("start")) }
+      var window = try HistoryWindow(from: &reader)
+      if kind == 7 { window.start = try Stamp(from: &reader) }
       self = .orders(instrument: instrument, window)
     case 3:
-      let instrument = try reader.readSomeEntry("instrument")
-      let order = try reader.readEntry("order id")
-      self = .accountTrades(instrument: instrument, order: order, try HistoryWindow(&reader))
-    case 4:
-      let instrument = try reader.readSomeEntry("instrument")
-      self = .trades(instrument: instrument, try HistoryWindow(&reader))
+      self = try .accountTrades(
+        instrument: reader.readSomeEntry("instrument"), order: reader.readEntry("order id"), reader.readField())
+    case 4: self = try .trades(instrument: reader.readSomeEntry("instrument"), reader.readField())
     case 5: self = .holdings
     case 6: self = .checkpoints(through: try reader.readVarint("checkpoint number"))
     default: throw .unknown(field: "history question", value: UInt64(kind))
@@ -95,7 +68,7 @@ public enum HistoryQuestion: Hashable, Sendable {
 ///
 /// With `first`, those from that number on; else with `since`, those of that time and later; else the last ones up to
 /// `until`. Always ascending, and never beyond `until`.
-public struct HistoryWindow: Hashable, Sendable {
+public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   public static let countMax = 1_000
 
   /// Of trades their number, of orders `Dot.orderNumber`; 0 for none.
@@ -121,24 +94,16 @@ public struct HistoryWindow: Hashable, Sendable {
   /// Whether the rows are counted from the newest one back.
   public var isFromEnd: Bool { first == 0 && since == 0 && start == nil }
 
-  func write(to writer: inout ByteWriter) {
-    writer.writeVarint(first)
-    writer.writeVarint(since)
-    writer.writeVarint(until)
-    writer.writeVarint(UInt64(count))
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    first = try reader.readVarint("first")
-    since = try reader.readVarint("since", max: Self.timeMax)
-    until = try reader.readVarint("until", max: Self.timeMax)
-    count = Int(try reader.readVarint("count", max: UInt64(Self.countMax)))
-    guard count > 0 else { throw .invalid(field: "count") }
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    first = try field.varint(\.first, "first")
+    since = try field.varint(\.since, "since", in: 0...Self.timeMax)
+    until = try field.varint(\.until, "until", in: 0...Self.timeMax)
+    count = try field.varint(\.count, "count", in: 1...Self.countMax)
   }
 }
 
 /// The answer to a `HistoryQuestion`, in the bytes of an `inspection` answer: `kind u8 · body`.
-package enum HistoryAnswer: Hashable, Sendable {
+package enum HistoryAnswer: Hashable, Sendable, ByteMessage {
   /// With the trades that the order made as it came, at most `HistoryWindow.countMax`; nil if there is none that is
   /// final.
   case order(AccountOrder?, [AccountTrade])
@@ -149,52 +114,26 @@ package enum HistoryAnswer: Hashable, Sendable {
   case holdings([AccountHolding], through: UInt64)
   case checkpoints([CheckpointHashes])
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
+  package func write(to writer: inout ByteWriter) {
     switch self {
-    case .order(let order, let trades):
-      writer.write(1)
-      writer.writeList(order.map { [$0] } ?? []) { $1.write(to: &$0) }
-      writer.writeList(trades) { $1.write(to: &$0) }
-    case .orders(let orders):
-      writer.write(2)
-      writer.writeList(orders) { $1.write(to: &$0) }
-    case .accountTrades(let trades):
-      writer.write(3)
-      writer.writeList(trades) { $1.write(to: &$0) }
-    case .trades(let trades):
-      writer.write(4)
-      writer.writeList(trades) { $1.write(to: &$0) }
-    case .holdings(let holdings, let through):
-      writer.write(5)
-      writer.writeList(holdings) { $1.write(to: &$0) }
-      writer.writeVarint(through)
-    case .checkpoints(let checkpoints):
-      writer.write(6)
-      writer.writeList(checkpoints) { $1.write(to: &$0) }
+    case .order(let order, let trades): writer.writeKind(1, order, trades)
+    case .orders(let orders): writer.writeKind(2, orders)
+    case .accountTrades(let trades): writer.writeKind(3, trades)
+    case .trades(let trades): writer.writeKind(4, trades)
+    case .holdings(let holdings, let through): writer.writeKind(5, holdings, through)
+    case .checkpoints(let checkpoints): writer.writeKind(6, checkpoints)
     }
-    return writer.bytes
   }
 
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in try Self(&reader) }
-  }
-
-  private init(_ reader: inout ByteReader) throws(CodecError) {
-    let kind = try reader.readByte("history answer")
-    switch kind {
-    case 1:
-      let order = try reader.readList("order", max: 1, AccountOrder.init).first
-      self = .order(order, try reader.readList("trades", max: HistoryWindow.countMax, AccountTrade.init))
-    case 2: self = .orders(try reader.readList("orders", max: HistoryWindow.countMax, AccountOrder.init))
-    case 3: self = .accountTrades(try reader.readList("trades", max: HistoryWindow.countMax, AccountTrade.init))
-    case 4: self = .trades(try reader.readList("trades", max: HistoryWindow.countMax, StoredFill.init))
-    case 5:
-      let holdings = try reader.readList("holdings", max: Limits.instrumentsMax, AccountHolding.init)
-      self = .holdings(holdings, through: try reader.readVarint("last trade"))
-    case 6:
-      self = .checkpoints(try reader.readList("checkpoints", max: CheckpointHashes.countMax, CheckpointHashes.init))
-    default: throw .unknown(field: "history answer", value: UInt64(kind))
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("history answer") {
+    case 1: self = try .order(reader.readField(), reader.readList("trades", max: HistoryWindow.countMax))
+    case 2: self = .orders(try reader.readList("orders", max: HistoryWindow.countMax))
+    case 3: self = .accountTrades(try reader.readList("trades", max: HistoryWindow.countMax))
+    case 4: self = .trades(try reader.readList("trades", max: HistoryWindow.countMax))
+    case 5: self = try .holdings(reader.readList("holdings", max: Limits.instrumentsMax), through: reader.readField())
+    case 6: self = .checkpoints(try reader.readList("checkpoints", max: CheckpointHashes.countMax))
+    case let kind: throw .unknown(field: "history answer", value: UInt64(kind))
     }
   }
 }

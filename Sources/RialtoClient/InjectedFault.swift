@@ -7,7 +7,7 @@
 /// | 3 | pause | milliseconds varint |
 ///
 /// Cut links hold until the next ones, or until the node stops; damage is for the node to find.
-public enum InjectedFault: Hashable, Sendable {
+public enum InjectedFault: Hashable, Sendable, ByteCodable {
   /// From which other nodes this one is cut off; none ends it.
   case links([CutLink])
   /// Damages the node; the seed says where.
@@ -15,42 +15,26 @@ public enum InjectedFault: Hashable, Sendable {
   /// Leaves damage as it is for so long, ten minutes at most, so that others can look at it; 0 ends it.
   case pause(milliseconds: UInt64)
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     switch self {
-    case .links(let cuts):
-      writer.write(1)
-      writer.writeList(cuts) { writer, cut in
-        writer.write(cut.node.hash)
-        writer.write(cut.direction.rawValue)
-      }
-    case .corrupt(let kind, let seed):
-      writer.write(2)
-      writer.write(kind.rawValue)
-      writer.writeVarint(seed)
-    case .pause(let milliseconds):
-      writer.write(3)
-      writer.writeVarint(milliseconds)
+    case .links(let cuts): writer.writeKind(1, cuts)
+    case .corrupt(let kind, let seed): writer.writeKind(2, kind, seed)
+    case .pause(let milliseconds): writer.writeKind(3, milliseconds)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    let kind = try reader.readByte("fault kind")
-    switch kind {
-    case 1:
-      self = .links(
-        try reader.readList("cut links", max: Limits.membersMax) { (reader) throws(CodecError) in
-          let node = NodeID(try reader.readHash("node id"))
-          return CutLink(node: node, direction: try reader.readCase("direction"))
-        })
-    case 2: self = .corrupt(try reader.readCase("corruption"), seed: try reader.readVarint("seed"))
-    case 3: self = .pause(milliseconds: try reader.readVarint("pause"))
-    default: throw .unknown(field: "fault kind", value: UInt64(kind))
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("fault kind") {
+    case 1: self = .links(try reader.readList("cut links", max: Limits.membersMax))
+    case 2: self = try reader.readFields(InjectedFault.corrupt)
+    case 3: self = try reader.readFields(InjectedFault.pause)
+    case let kind: throw .unknown(field: "fault kind", value: UInt64(kind))
     }
   }
 }
 
 /// What a node of a demo cluster may be damaged by.
-public enum Corruption: UInt8, Hashable, Sendable, CaseIterable {
+public enum Corruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// A bit of the book in memory flips: an order's open or filled quantity, or a level's sum.
   case bitflipBook = 1
   /// A bit of a stored batch's bytes flips.
@@ -74,8 +58,8 @@ extension RawRepresentable<UInt8> {
 }
 
 /// One other node, as a partition has it.
-public struct CutLink: Hashable, Sendable {
-  public enum Direction: UInt8, Hashable, Sendable, CaseIterable {
+public struct CutLink: Hashable, Sendable, ByteRecord {
+  public enum Direction: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
     /// What it says is lost. It still hears this node, until this one gives up a connection on which nothing comes.
     case inbound = 0
     /// Neither hears the other, and no connection can be made.
@@ -86,5 +70,9 @@ public struct CutLink: Hashable, Sendable {
   public init(node: NodeID, direction: Direction) {
     self.node = node
     self.direction = direction
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(node: field(\.node), direction: field(\.direction))
   }
 }

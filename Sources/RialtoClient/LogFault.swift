@@ -2,7 +2,7 @@
 ///
 /// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`, as the bytes of an `inspect`
 /// query. It is no case of `InjectedFault`, so that a program that switches over all of them goes on to compile.
-public struct LogFault: Hashable, Sendable {
+public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
   package static let mark = TunnelledProtocol.fault.rawValue
 
   public var kind: LogCorruption
@@ -17,28 +17,18 @@ public struct LogFault: Hashable, Sendable {
     self.seed = seed
   }
 
-  package var query: ClientQuery {
-    var writer = ByteWriter()
-    writer.write(Self.mark)
-    writer.write(kind.rawValue)
-    writer.writeVarint(UInt64(max(1, run)))
-    writer.writeVarint(seed)
-    return .inspect(writer.bytes)
-  }
+  package var query: ClientQuery { .inspect(bytes) }
 
-  /// - Parameter reader: over the bytes of an `inspect` query that begins with `mark`.
-  package init(_ reader: inout ByteReader) throws(CodecError) {
-    _ = try reader.readByte("mark")
-    kind = try reader.readCase("log corruption")
-    run = Int(try reader.readVarint("run", max: UInt64(LogCorruption.runMax)))
-    guard run > 0 else { throw .invalid(field: "run") }
-    seed = try reader.readVarint("seed")
-    try reader.expectEnd()
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    _ = try field { _ in Self.mark }
+    kind = try field(\.kind)
+    run = try field.varint({ max(1, $0.run) }, "run", in: 1...LogCorruption.runMax)
+    seed = try field(\.seed)
   }
 }
 
 /// What may happen to neighbours in a node's file: disks lose sectors and pages, not single batches.
-public enum LogCorruption: UInt8, Hashable, Sendable, CaseIterable {
+public enum LogCorruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// A bit of each of some batches flips that follow each other in one log.
   case bitflipLog = 1
   /// Their rows are deleted.

@@ -6,7 +6,7 @@
 /// | 2 | a piece of the node's whole present | offset; 0 takes a new copy |
 ///
 /// A node of an earlier version refuses it with `unsupported`.
-package enum PresentQuestion: Hashable, Sendable {
+package enum PresentQuestion: Hashable, Sendable, ByteMessage {
   case candles(instrument: Dot, CandleLength, before: UInt64)
   case piece(offset: UInt64)
 
@@ -14,45 +14,34 @@ package enum PresentQuestion: Hashable, Sendable {
   /// A shorter piece is the last one.
   package static let pieceBytes = 128 * 1024
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
+  package func write(to writer: inout ByteWriter) {
     writer.write(Self.mark)
     switch self {
-    case .candles(let instrument, let length, let period):
-      writer.write(1)
-      writer.write(instrument)
-      writer.write(length.rawValue)
-      writer.writeVarint(period)
-    case .piece(let offset):
-      writer.write(2)
-      writer.writeVarint(offset)
+    case .candles(let instrument, let length, let period): writer.writeKind(1, instrument, length, period)
+    case .piece(let offset): writer.writeKind(2, offset)
     }
-    return writer.bytes
   }
 
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      guard try reader.readByte("mark") == Self.mark else { throw .invalid(field: "mark") }
-      let kind = try reader.readByte("present question")
-      switch kind {
-      case 1:
-        let instrument = try reader.readSomeEntry("instrument")
-        return .candles(instrument: instrument, try reader.readCase("length"), before: try reader.readVarint("period"))
-      case 2: return .piece(offset: try reader.readVarint("offset"))
-      default: throw .unknown(field: "present question", value: UInt64(kind))
-      }
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    guard try reader.readByte("mark") == Self.mark else { throw .invalid(field: "mark") }
+    switch try reader.readByte("present question") {
+    case 1:
+      self = try .candles(
+        instrument: reader.readSomeEntry("instrument"), reader.readField(), before: reader.readField())
+    case 2: self = .piece(offset: try reader.readVarint("offset"))
+    case let kind: throw .unknown(field: "present question", value: UInt64(kind))
     }
   }
 }
 
 /// The answer to `PresentQuestion.candles`:
 /// `number of the last trade · stamp of the first · older u8 · list of Candle`.
-package struct CandlePage: Hashable, Sendable {
+package struct CandlePage: Hashable, Sendable, ByteRecord, ByteMessage {
   /// So many fit a frame.
   package static let candlesMax = 1_500
 
   /// What lies before the first candle.
-  package enum Older: UInt8, Sendable {
+  package enum Older: UInt8, Sendable, ByteCodable {
     case nothing = 0
     /// The node has more candles.
     case candles = 1
@@ -72,22 +61,10 @@ package struct CandlePage: Hashable, Sendable {
     (self.through, self.firstStamp, self.older, self.candles) = (through, firstStamp, older, candles)
   }
 
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
-    writer.writeVarint(through)
-    writer.writeVarint(firstStamp.value)
-    writer.write(older.rawValue)
-    writer.writeList(candles) { $1.write(to: &$0) }
-    return writer.bytes
-  }
-
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      CandlePage(
-        through: try reader.readVarint("last trade"), firstStamp: Stamp(try reader.readVarint("first stamp")),
-        older: try reader.readCase("older"),
-        candles: try reader.readList("candles", max: Self.candlesMax))
-    }
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      through: field(\.through), firstStamp: field(\.firstStamp), older: field(\.older),
+      candles: field.list(\.candles, "candles", max: Self.candlesMax))
   }
 }
 
@@ -95,11 +72,7 @@ extension RialtoClient {
   package func candles(
     of instrument: Dot, _ length: CandleLength, before period: UInt64
   ) async throws(ClientError) -> CandlePage {
-    let bytes = try await inspect(PresentQuestion.candles(instrument: instrument, length, before: period).bytes)
-    do throws(CodecError) {
-      return try CandlePage(bytes: bytes)
-    } catch {
-      throw .protocolViolation("\(error)")
-    }
+    try await CandlePage(
+      received: inspect(PresentQuestion.candles(instrument: instrument, length, before: period).bytes))
   }
 }

@@ -13,26 +13,24 @@ extension RialtoClient {
   /// with the connection, or if the reader is more than `ClientLimits.marketEventsBufferedMax` updates behind.
   /// Releasing it unsubscribes.
   public func accountUpdates() async throws(ClientError) -> AsyncThrowingStream<AccountUpdate, any Error> {
-    try await stream(.accountOrders) { bytes throws(CodecError) in try AccountUpdate(bytes: bytes) }
+    try await stream(.accountOrders)
   }
 
   /// Follows all trades of the cluster as they become final, with their numbers. As `accountUpdates` otherwise.
   public func tape() async throws(ClientError) -> AsyncThrowingStream<TapeUpdate, any Error> {
-    try await stream(.tape) { bytes throws(CodecError) in try TapeUpdate(bytes: bytes) }
+    try await stream(.tape)
   }
 
-  private func stream<Update: Sendable>(
-    _ content: SubscribeRequest.Content, _ decode: @escaping @Sendable ([UInt8]) throws(CodecError) -> Update
+  private func stream<Update: ByteMessage & Sendable>(
+    _ content: SubscribeRequest.Content
   ) async throws(ClientError) -> AsyncThrowingStream<Update, any Error> {
     let (stream, reader) = AsyncThrowingStream.makeStream(
       of: Update.self, bufferingPolicy: .bufferingOldest(ClientLimits.marketEventsBufferedMax))
     let id = try await follow(content) { result in
       do {
-        if case .dropped = reader.yield(try decode(try result.get())) {
+        if case .dropped = reader.yield(try Update(received: result.get())) {
           reader.finish(throwing: ClientError.requestRefused(RequestRefusal(.busy, "this reader is too far behind")))
         }
-      } catch let error as CodecError {
-        reader.finish(throwing: ClientError.protocolViolation("\(error)"))
       } catch {
         reader.finish(throwing: error)
       }
@@ -94,12 +92,7 @@ extension RialtoClient {
   private func ask<Value>(
     _ question: HistoryQuestion, _ pick: (HistoryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    let bytes = try await inspect(question.bytes)
-    do throws(CodecError) {
-      if let value = pick(try HistoryAnswer(bytes: bytes)) { return value }
-    } catch {
-      throw .protocolViolation("\(error)")
-    }
-    throw .protocolViolation("the answer is one to another question")
+    guard let value = pick(try await HistoryAnswer(received: inspect(question.bytes))) else { throw .mismatchedAnswer }
+    return value
   }
 }

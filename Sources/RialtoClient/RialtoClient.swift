@@ -245,9 +245,7 @@ extension RialtoClient {
   private func ask<Value>(
     _ query: ClientQuery, _ pick: (ClientAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard let value = pick(try await call { .query(query, $0) }) else {
-      throw .protocolViolation("the answer is one to another question")
-    }
+    guard let value = pick(try await call { .query(query, $0) }) else { throw .mismatchedAnswer }
     return value
   }
 

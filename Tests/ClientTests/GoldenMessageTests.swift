@@ -44,15 +44,9 @@ struct GoldenMessageTests {
     try check(.request(.query(request: 6, .fault(.pause(milliseconds: 300)))), "0600000021060b03ac02")
     let fault = LogFault(.badSector, run: 8, seed: 300)
     try check(.request(.query(request: 6, fault.query)), "0900000021060c05000408ac02")
-    func read(_ bytes: [UInt8]) throws -> LogFault {
-      try bytes.withUnsafeBytes { bytes in
-        var reader = ByteReader(bytes)
-        return try LogFault(&reader)
-      }
-    }
-    #expect(try read([0, 4, 8, 0xac, 2]) == fault)
+    #expect(try LogFault(bytes: [0, 4, 8, 0xac, 2]) == fault)
     for wrong in [[0, 6, 8, 1], [0, 4, 0, 1], [0, 4, 8], [0, 4, 8, 1, 1]] as [[UInt8]] {
-      #expect(throws: CodecError.self) { try read(wrong) }
+      #expect(throws: CodecError.self) { try LogFault(bytes: wrong) }
     }
     try check(.request(.query(request: 7, .findings)), "0300000021070e")
     let all = SubscribeRequest(request: 5, symbol: nil, content: [.levels, .trades])

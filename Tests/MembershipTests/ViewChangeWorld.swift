@@ -360,7 +360,7 @@ final class ViewWorld {
     for record in commit.records {
       // Through the bytes, as a disk would.
       let bytes = record.bytes
-      guard let read = try? bytes.withUnsafeBytes({ try ViewRecord(key: record.key, bytes: $0) }), read == record
+      guard let read = try? ViewRecord(key: record.key, stored: bytes), read == record
       else { return violate("a record reads differently") }
       if case .ceiling(let stamp) = read { node.ceiling = max(node.ceiling, stamp.value) }
       node.disk.restore(read)

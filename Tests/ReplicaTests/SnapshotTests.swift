@@ -155,7 +155,7 @@ struct SnapshotTests {
     // In the transaction that sets the tail aside, and in none before it: should the process end between the two, the
     // tail would be looked for where it is not.
     #expect(!cluster.nodes[0].records.contains { $0.key == key })
-    let record = try bytes.withUnsafeBytes { try ViewRecord(key: .resubmission, bytes: $0) }
+    let record = try ViewRecord(key: .resubmission, stored: bytes)
     guard case .resubmission(let resubmission) = record else { return #expect(Bool(false), "\(record)") }
     let tail = ResubmissionRecord.Tail(origin: cluster.origin(0), first: end + 1, last: held, next: end + 1)
     #expect(resubmission.tails == [tail])

@@ -9,7 +9,7 @@ import Primitives
 /// ```
 /// The batches are sealed ones, that with the lower chain hash first.
 /// Source: `docs/internals/integrity.md`.
-public struct Equivocation: Hashable, Sendable, ByteCodable {
+public struct Equivocation: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// The first one of which there are two.
   public let sequence: UInt64
@@ -57,20 +57,10 @@ public struct Equivocation: Hashable, Sendable, ByteCodable {
     return true
   }
 
-  public func write(to writer: inout ByteWriter) {
-    writer.writeVarint(UInt64(origin.value))
-    writer.writeVarint(sequence)
-    writer.write(before)
-    first.write(to: &writer)
-    second.write(to: &writer)
-  }
-
-  public init(from reader: inout ByteReader) throws(CodecError) {
-    origin = OriginIndex(UInt32(try reader.readVarint("origin", max: UInt64(Limits.originsMax - 1))))
-    sequence = try reader.readVarint("equivocation sequence")
-    before = try reader.readHash("equivocation hash")
-    first = try SealedBatch(from: &reader)
-    second = try SealedBatch(from: &reader)
-    guard sequence > 0 else { throw .invalid(field: "equivocation sequence") }
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    origin = try field(\.origin)
+    sequence = try field.varint(\.sequence, "equivocation sequence", in: 1...UInt64.max)
+    before = try field(\.before)
+    (first, second) = try (field(\.first), field(\.second))
   }
 }

@@ -4,7 +4,7 @@ import Primitives
 ///
 /// Those bytes are a function of the final log and of nothing else: not of who wrote them, nor of restarts. So all
 /// nodes that are right have the same snapshot of a number, and the hash of one says that another one is genuine.
-public struct SnapshotInfo: Hashable, Sendable, ByteCodable {
+public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
   /// Of the checkpoint; its boundary in seconds since 1970.
   public let number: UInt64
   public let checkpointHash: Hash256
@@ -38,21 +38,12 @@ public struct SnapshotInfo: Hashable, Sendable, ByteCodable {
   /// ```
   /// number varint, entries varint, bytes varint, checkpoint hash 32, hash 32
   /// ```
-  public func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.writeVarint(entries)
-    writer.writeVarint(byteCount)
-    writer.write(checkpointHash)
-    writer.write(hash)
-  }
-
-  public init(from reader: inout ByteReader) throws(CodecError) {
-    number = try reader.readVarint("snapshot number", max: UInt64.max >> 1)
-    guard number > 0 else { throw .invalid(field: "snapshot number") }
-    entries = try reader.readVarint("snapshot entries", max: UInt64.max >> 1)
-    byteCount = try reader.readVarint("snapshot bytes", max: UInt64(Limits.snapshotBytesMax))
-    checkpointHash = try reader.readHash("checkpoint hash")
-    hash = try reader.readHash("snapshot hash")
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    number = try field.varint(\.number, "snapshot number", in: 1...UInt64.max >> 1)
+    entries = try field.varint(\.entries, "snapshot entries", in: 0...UInt64.max >> 1)
+    byteCount = try field.varint(\.byteCount, "snapshot bytes", in: 0...UInt64(Limits.snapshotBytesMax))
+    checkpointHash = try field(\.checkpointHash)
+    hash = try field(\.hash)
   }
 }
 

@@ -41,19 +41,12 @@ public enum SnapshotMessage: Hashable, Sendable {
     var writer = ByteWriter(reserving: 64)
     switch self {
     case .query: break
-    case .offer(let infos):
-      writer.writeVarint(UInt64(infos.count))
-      for info in infos { info.write(to: &writer) }
-    case .request(let hash, let offset):
-      writer.write(hash)
-      writer.writeVarint(offset)
+    case .offer(let infos): writer.writeFields(infos)
+    case .request(let hash, let offset): writer.writeFields(hash, offset)
     case .piece(let hash, let offset, let bytes):
-      writer.write(hash)
-      writer.writeVarint(offset)
+      writer.writeFields(hash, offset)
       writer.write(bytes)
-    case .compacted(let origin, let through):
-      writer.write(origin)
-      writer.writeVarint(through)
+    case .compacted(let origin, let through): writer.writeFields(origin, through)
     }
     return writer.bytes
   }
@@ -64,23 +57,17 @@ public enum SnapshotMessage: Hashable, Sendable {
     switch FrameType(rawValue: frameType) {
     case .query: self = .query
     case .offer:
-      var infos: [SnapshotInfo] = []
-      for _ in 0..<(try reader.readVarint("offers", max: UInt64(Limits.snapshotsMax))) {
-        let info = try SnapshotInfo(from: &reader)
-        if let last = infos.last, info.number <= last.number { throw .invalid(field: "offers") }
-        infos.append(info)
-      }
+      let infos: [SnapshotInfo] = try reader.readList("offers", max: Limits.snapshotsMax)
+      guard zip(infos, infos.dropFirst()).allSatisfy({ $0.number < $1.number }) else { throw .invalid(field: "offers") }
       self = .offer(infos)
-    case .request:
-      self = .request(hash: try reader.readHash("snapshot hash"), offset: try reader.readOffset())
+    case .request: self = try .request(hash: reader.readField(), offset: reader.readOffset())
     case .piece:
       let hash = try reader.readHash("snapshot hash")
       let offset = try reader.readOffset()
       guard reader.remaining <= Limits.snapshotPieceBytes else { throw .invalid(field: "piece") }
       self = .piece(hash: hash, offset: offset, bytes: try reader.readBytes(reader.remaining, "piece"))
     case .compacted:
-      self = .compacted(
-        origin: try OriginIndex(from: &reader), through: try reader.readVarint("compacted", max: UInt64.max >> 1))
+      self = try .compacted(origin: reader.readField(), through: reader.readVarint("compacted", max: UInt64.max >> 1))
     case nil: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
     try reader.expectEnd()

@@ -2,7 +2,7 @@ import EventLog
 import Primitives
 
 /// Where a member says that it listens, signed by it; the newest boot wins.
-public struct AddressRecord: Hashable, CanonicalField, Sendable {
+public struct AddressRecord: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// Wall-clock milliseconds at which the member started.
   public let bootMilliseconds: UInt64
@@ -43,18 +43,10 @@ public struct AddressRecord: Hashable, CanonicalField, Sendable {
     return signatures.isValid(signature, of: message, by: key)
   }
 
-  public func write(to writer: inout ByteWriter) {
-    writer.write(origin)
-    writer.writeVarint(bootMilliseconds)
-    writer.writePrefixed(Array(address.utf8))
-    writer.write(signature.bytes)
-  }
-
-  public init(from reader: inout ByteReader) throws(CodecError) {
-    origin = OriginIndex(UInt32(try reader.readVarint("address origin", max: UInt64(Limits.originsMax - 1))))
-    bootMilliseconds = try reader.readVarint("address boot")
-    address = try reader.readText("address", max: Limits.addressBytesMax)
-    signature = try reader.readSignature("address signature")
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), bootMilliseconds: field(\.bootMilliseconds),
+      address: field.text(\.address, "address", max: Limits.addressBytesMax), signature: field(\.signature))
   }
 }
 

@@ -72,20 +72,12 @@ public struct DetectorMessage: Hashable, Sendable {
   /// Everything after the frame type.
   public var body: [UInt8] {
     var writer = ByteWriter(reserving: 64)
-    writer.writeVarint(view)
     switch kind {
-    case .ping(let sequence): writer.writeVarint(sequence)
-    case .pingRequest(let sequence, let subject):
-      writer.writeVarint(sequence)
-      writer.write(subject)
-    case .ack(let sequence, let subject, let age):
-      writer.writeVarint(sequence)
-      writer.write(subject)
-      writer.write(age == nil ? 0 : 1)
-      if let age { writer.writeVarint(age) }
-    case .rumours: break
+    case .ping(let sequence): writer.writeFields(view, sequence, updates)
+    case .pingRequest(let sequence, let subject): writer.writeFields(view, sequence, subject, updates)
+    case .ack(let sequence, let subject, let age): writer.writeFields(view, sequence, subject, age, updates)
+    case .rumours: writer.writeFields(view, updates)
     }
-    writer.write(updates)
     return writer.bytes
   }
 
@@ -95,64 +87,42 @@ public struct DetectorMessage: Hashable, Sendable {
     view = try reader.readVarint("view")
     switch FrameType(rawValue: frameType) {
     case .ping: kind = .ping(sequence: try reader.readVarint("sequence"))
-    case .pingRequest:
-      kind = .pingRequest(sequence: try reader.readVarint("sequence"), subject: try reader.readSubject())
+    case .pingRequest: kind = try .pingRequest(sequence: reader.readField(), subject: reader.readPlace("subject"))
     case .ack:
       let sequence = try reader.readVarint("sequence")
-      let subject = try reader.readSubject()
+      let subject = try reader.readPlace("subject")
       let age: UInt64? =
         try reader.readFlag("heard") ? try reader.readVarint("age", max: DetectorLimits.ageMillisecondsMax) : nil
       kind = .ack(sequence: sequence, subject: subject, ageMilliseconds: age)
     case .rumours: kind = .rumours
     case nil: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
-    let count = try reader.readVarint("update count", max: UInt64(DetectorLimits.updatesPerMessageMax))
-    if count == 0, kind == .rumours { throw .invalid(field: "update count") }
-    updates = []
-    for _ in 0..<count { updates.append(try DetectorUpdate(from: &reader)) }
+    updates = try reader.readList("update count", max: DetectorLimits.updatesPerMessageMax)
+    if updates.isEmpty, kind == .rumours { throw .invalid(field: "update count") }
     try reader.expectEnd()
   }
 }
 
-extension ByteReader {
-  fileprivate mutating func readSubject(_ field: StaticName = "subject") throws(CodecError) -> OriginIndex {
-    OriginIndex(UInt32(try readVarint(field, max: UInt64(Limits.originsMax - 1))))
-  }
-
-  fileprivate mutating func readRefutations(max limit: UInt32) throws(CodecError) -> UInt32 {
-    UInt32(try readVarint("refutations", max: UInt64(limit)))
-  }
-}
-
-extension DetectorUpdate: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
+extension DetectorUpdate: ByteCodable {
+  public func write(to writer: inout ByteWriter) {
     switch self {
-    case .suspect(let subject, let refutations, let accuser):
-      writer.write(1)
-      writer.write(subject)
-      writer.writeVarint(UInt64(refutations))
-      writer.write(accuser)
-    case .refute(let subject, let refutations):
-      writer.write(2)
-      writer.write(subject)
-      writer.writeVarint(UInt64(refutations))
+    case .suspect(let subject, let refutations, let accuser): writer.writeKind(1, subject, UInt64(refutations), accuser)
+    case .refute(let subject, let refutations): writer.writeKind(2, subject, UInt64(refutations))
     }
   }
 
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    let kind = try reader.readByte("update")
-    switch kind {
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    let most = DetectorLimits.refutationsMax
+    switch try reader.readByte("update") {
     case 1:
-      let subject = try reader.readSubject()
-      // One that its subject could not outdo is not to be had.
-      let refutations = try reader.readRefutations(max: DetectorLimits.refutationsMax - 1)
-      let accuser = try reader.readSubject("accuser")
+      let subject = try reader.readPlace("subject")
+      // The subject must be able to refute it with a higher number.
+      let refutations = try reader.readVarint("refutations", in: 0...most - 1)
+      let accuser = try reader.readPlace("accuser")
       guard accuser != subject else { throw .invalid(field: "accuser") }
       self = .suspect(subject, refutations: refutations, accuser: accuser)
-    case 2:
-      let subject = try reader.readSubject()
-      self = .refute(subject, refutations: try reader.readRefutations(max: DetectorLimits.refutationsMax))
-    default: throw .unknown(field: "update", value: UInt64(kind))
+    case 2: self = try .refute(reader.readPlace("subject"), refutations: reader.readVarint("refutations", in: 0...most))
+    case let kind: throw .unknown(field: "update", value: UInt64(kind))
     }
   }
 }

@@ -20,15 +20,9 @@ public struct LeaseBallot: Hashable, Comparable, Sendable, CustomStringConvertib
   }
 }
 
-extension LeaseBallot: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.writeVarint(round)
-    writer.write(node.hash)
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    round = try reader.readVarint("lease round", max: ViewLimits.numberMax)
-    node = NodeID(try reader.readHash("lease node"))
+extension LeaseBallot: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(round: field.viewNumber(\.round, "lease round"), node: field(\.node))
   }
 }
 

@@ -84,78 +84,43 @@ public enum ViewMessage: Hashable, Sendable {
   }
 
   func write(to writer: inout ByteWriter) {
-    if case .decided(let decision) = self { return decision.write(to: &writer) }
-    writer.writeVarint(view)
     switch self {
-    case .decided, .ask: break
-    case .prepare(_, let ballot, let fence):
-      ballot.write(to: &writer)
-      writer.write(fence)
-    case .promise(_, let ballot, let facts, let accepted):
-      ballot.write(to: &writer)
-      facts.write(to: &writer)
-      writer.write(accepted)
-    case .nack(_, let ballot, let promised, let fence):
-      ballot.write(to: &writer)
-      promised.write(to: &writer)
-      writer.write(fence)
-    case .accept(_, let ballot, let value):
-      ballot.write(to: &writer)
-      value.write(to: &writer)
-    case .accepted(_, let ballot, let hash, let vote):
-      ballot.write(to: &writer)
-      writer.write(hash)
-      writer.write(vote.bytes)
-    case .lease(_, let ballot), .release(_, let ballot): ballot.write(to: &writer)
-    case .grant(_, let ballot, let vote):
-      ballot.write(to: &writer)
-      writer.write(vote.bytes)
-    case .denied(_, let ballot, let highest, let left):
-      ballot.write(to: &writer)
-      highest.write(to: &writer)
-      writer.writeVarint(left)
-    case .join(_, let ballot, let name, let token, let certificate):
-      ballot.write(to: &writer)
-      writer.writePrefixed(Array(name.utf8))
-      writer.writeFixed(token.value)
-      certificate.write(to: &writer)
+    case .prepare(let view, let ballot, let fence): writer.writeFields(view, ballot, fence)
+    case .promise(let view, let ballot, let facts, let accepted): writer.writeFields(view, ballot, facts, accepted)
+    case .nack(let view, let ballot, let promised, let fence): writer.writeFields(view, ballot, promised, fence)
+    case .accept(let view, let ballot, let value): writer.writeFields(view, ballot, value)
+    case .accepted(let view, let ballot, let hash, let vote): writer.writeFields(view, ballot, hash, vote)
+    case .decided(let decision): writer.writeFields(decision)
+    case .ask(let view): writer.writeFields(view)
+    case .lease(let view, let ballot), .release(let view, let ballot): writer.writeFields(view, ballot)
+    case .grant(let view, let ballot, let vote): writer.writeFields(view, ballot, vote)
+    case .denied(let view, let ballot, let highest, let left): writer.writeFields(view, ballot, highest, left)
+    case .join(let view, let ballot, let name, let token, let certificate):
+      writer.writeFields(view, ballot, name, token, certificate)
     }
   }
 
   init(frameType: FrameType, from reader: inout ByteReader) throws(CodecError) {
-    if frameType == .decided {
-      self = .decided(try Decision(from: &reader))
-      return
-    }
-    let view = try reader.readViewNumber()
-    switch frameType {
-    case .decided, .ask: self = .ask(view: view)
-    case .prepare: self = .prepare(view: view, try Ballot(from: &reader), fence: try reader.readOptional("has fence"))
-    case .promise:
-      self = .promise(
-        view: view, try Ballot(from: &reader), try ViewFacts(from: &reader),
-        accepted: try reader.readOptional("has accepted"))
-    case .nack:
-      self = .nack(
-        view: view, try Ballot(from: &reader), promised: try Ballot(from: &reader),
-        fence: try reader.readOptional("has fence"))
-    case .accept: self = .accept(view: view, try Ballot(from: &reader), try ViewValue(from: &reader))
-    case .accepted:
-      self = .accepted(
-        view: view, try Ballot(from: &reader), valueHash: try reader.readHash("value hash"),
-        vote: try reader.readSignature())
-    case .lease: self = .lease(view: view, try LeaseBallot(from: &reader))
-    case .grant: self = .grant(view: view, try LeaseBallot(from: &reader), vote: try reader.readSignature())
-    case .denied:
-      self = .denied(
-        view: view, try LeaseBallot(from: &reader), highest: try LeaseBallot(from: &reader),
-        leftMicroseconds: try reader.readVarint("left of a lease", max: ViewLimits.leaseMicroseconds))
-    case .release: self = .release(view: view, try LeaseBallot(from: &reader))
-    case .join:
-      self = .join(
-        view: view, try LeaseBallot(from: &reader), name: try reader.readText("name", max: Limits.nameBytesMax),
-        token: StoreToken(try reader.readFixed("join token")), try Certificate(from: &reader))
-    }
+    self =
+      switch frameType {
+      case .prepare: try reader.readFields(ViewMessage.prepare)
+      case .promise: try reader.readFields(ViewMessage.promise)
+      case .nack: try reader.readFields(ViewMessage.nack)
+      case .accept: try reader.readFields(ViewMessage.accept)
+      case .accepted: try reader.readFields(ViewMessage.accepted)
+      case .decided: try reader.readFields(ViewMessage.decided)
+      case .ask: try reader.readFields(ViewMessage.ask)
+      case .lease: try reader.readFields(ViewMessage.lease)
+      case .grant: try reader.readFields(ViewMessage.grant)
+      case .denied: try reader.readFields(ViewMessage.denied)
+      case .release: try reader.readFields(ViewMessage.release)
+      case .join:
+        try .join(
+          view: reader.readField(), reader.readField(), name: reader.readText("name", max: Limits.nameBytesMax),
+          token: reader.readField(), reader.readField())
+      }
+    guard view <= ViewLimits.numberMax else { throw .invalid(field: "view") }
+    if case .denied(_, _, _, let left) = self, left > ViewLimits.leaseMicroseconds { throw .invalid(field: "lease") }
   }
 }
 
@@ -194,8 +159,7 @@ public struct SignedViewMessage: Hashable, Sendable {
   /// Everything after the frame type.
   public var body: [UInt8] {
     var writer = ByteWriter(reserving: 256)
-    sender.write(to: &writer)
-    writer.write(signature.bytes)
+    writer.writeFields(sender, signature)
     message.write(to: &writer)
     return writer.bytes
   }
@@ -213,70 +177,22 @@ public struct SignedViewMessage: Hashable, Sendable {
   }
 }
 
-extension ViewPeer: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
+extension ViewPeer: ByteCodable {
+  public func write(to writer: inout ByteWriter) {
     switch self {
-    case .origin(let origin):
-      writer.write(UInt8(0))
-      writer.write(origin)
-    case .node(let key):
-      writer.write(UInt8(1))
-      writer.write(key.bytes)
+    case .origin(let origin): writer.writeKind(0, origin)
+    case .node(let key): writer.writeKind(1, key)
     }
   }
 
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    self =
-      try reader.readFlag("sender kind") ? .node(try reader.readPublicKey()) : .origin(try reader.readViewOrigin())
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    self = try reader.readFlag("sender kind") ? .node(reader.readField()) : .origin(reader.readField())
+    if case .origin(let origin) = self, origin.int >= ViewLimits.admissionsMax { throw .invalid(field: "origin") }
   }
 }
 
-extension ViewMessage.Accepted: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    ballot.write(to: &writer)
-    value.write(to: &writer)
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    ballot = try Ballot(from: &reader)
-    value = try ViewValue(from: &reader)
-  }
-}
-
-extension ViewFacts: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.writeVarint(UInt64(acks.count))
-    for head in acks { writer.write(head) }
-    writer.writeVarint(ceiling.value)
-    writer.write(checkpoints)
-    writer.write(forks)
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    acks = []
-    for _ in 0..<(try reader.readCount("promise acks", max: ViewLimits.admissionsMax)) {
-      acks.append(try reader.readViewHead())
-    }
-    ceiling = Stamp(try reader.readVarint("ceiling"))
-    checkpoints = try reader.readList("checkpoints", max: ViewLimits.checkpointsMax)
-    forks = try reader.readList("forks", max: ViewLimits.forksMax)
-  }
-}
-
-extension ForkReport: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.write(origin)
-    writer.write(before)
-    writer.write((branch == nil ? 0 : 1) | (isFinal ? 2 : 0) as UInt8)
-    if let branch { writer.write(branch) }
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    origin = try reader.readViewOrigin()
-    before = try reader.readViewHead()
-    let flags = try reader.readByte("fork flags")
-    guard flags < 4 else { throw .invalid(field: "fork flags") }
-    branch = flags & 1 == 0 ? nil : try reader.readHash("branch")
-    isFinal = flags & 2 != 0
+extension ViewMessage.Accepted: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(ballot: field(\.ballot), value: field(\.value))
   }
 }

@@ -2,7 +2,7 @@ import EventLog
 import Primitives
 
 /// Signatures of more than half of some members under the same bytes.
-public struct Certificate: Hashable, Sendable {
+public struct Certificate: Hashable, Sendable, ByteRecord {
   public struct Vote: Hashable, Sendable {
     public let member: OriginIndex
     public let signature: Signature
@@ -30,22 +30,15 @@ public struct Certificate: Hashable, Sendable {
     return signers.count > electors.count / 2
   }
 
-  func write(to writer: inout ByteWriter) { writer.write(votes) }
-
-  init(from reader: inout ByteReader) throws(CodecError) {
-    votes = try reader.readList("certificate", max: Limits.membersMax) { $0.member < $1.member }
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    votes = try field.list(\.votes, "certificate", max: Limits.membersMax)
+    try field.require(zip(votes, votes.dropFirst()).allSatisfy { $0.member < $1.member }, "certificate")
   }
 }
 
-extension Certificate.Vote: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.write(member)
-    writer.write(signature.bytes)
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    member = try reader.readViewOrigin()
-    signature = try reader.readSignature()
+extension Certificate.Vote: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(member: field.viewOrigin(\.member), signature: field(\.signature))
   }
 }
 
@@ -102,35 +95,21 @@ public struct Decision: Hashable, Sendable {
       bytes, electors: electors, tieBreaker: ViewValue.tieBreaker(of: electors, among: before),
       register: value.register, signatures: signatures)
   }
-
 }
 
-extension Decision: CanonicalField {
+extension Decision: ByteRecord {
   /// View 0, which follows from the member list.
   public init(genesis: Genesis) {
     self.init(
       value: ViewValue(genesis: genesis), electors: [], ballot: .none, certificate: Certificate(votes: []))
   }
 
-  public func write(to writer: inout ByteWriter) {
-    value.write(to: &writer)
-    writer.writeVarint(UInt64(electors.count))
-    for elector in electors { writer.write(elector) }
-    ballot.write(to: &writer)
-    certificate.write(to: &writer)
-  }
-
-  public init(from reader: inout ByteReader) throws(CodecError) {
-    value = try ViewValue(from: &reader)
-    var electors: [OriginIndex] = []
-    for _ in 0..<(try reader.readCount("electors", max: Limits.membersMax)) {
-      let elector = try reader.readViewOrigin()
-      if let last = electors.last, elector <= last { throw .invalid(field: "electors") }
-      electors.append(elector)
-    }
-    self.electors = electors
-    ballot = try Ballot(from: &reader)
-    certificate = try Certificate(from: &reader)
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      value: field(\.value), electors: field.list(\.electors, "electors", max: Limits.membersMax),
+      ballot: field(\.ballot), certificate: field(\.certificate))
+    try field.require(zip(electors, electors.dropFirst()).allSatisfy(<), "electors")
+    try field.require(electors.allSatisfy { $0.int < ViewLimits.admissionsMax }, "electors")
   }
 }
 
@@ -189,48 +168,35 @@ public enum ViewRecord: Hashable, Sendable {
   public var bytes: [UInt8] {
     var writer = ByteWriter(reserving: 64)
     switch self {
-    case .store(let token): writer.writeFixed(token.value)
-    case .identity(let member), .successor(let member): member.write(to: &writer)
-    case .view(let decision): decision.write(to: &writer)
-    case .promise(let promise):
-      writer.writeVarint(promise.view)
-      promise.ballot.write(to: &writer)
-    case .accepted(let accepted):
-      writer.writeVarint(accepted.view)
-      accepted.ballot.write(to: &writer)
-      accepted.value.write(to: &writer)
+    case .store(let token): writer.writeFields(token)
+    case .identity(let member), .successor(let member): writer.writeFields(member)
+    case .view(let decision): writer.writeFields(decision)
+    case .promise(let promise): writer.writeFields(promise.view, promise.ballot)
+    case .accepted(let accepted): writer.writeFields(accepted.view, accepted.ballot, accepted.value)
     case .ceiling(let stamp): writer.writeFixed(stamp.value)
-    case .leaseRound(let round): writer.writeVarint(round)
-    case .resubmission(let resubmission): writer.write(resubmission.tails)
+    case .leaseRound(let round): writer.writeFields(round)
+    case .resubmission(let resubmission): writer.writeFields(resubmission.tails)
     }
     return writer.bytes
   }
 
   public init(key: Key, stored: [UInt8]) throws(CodecError) {
-    self = try stored.withUnsafeBytes { raw -> Result<ViewRecord, CodecError> in
-      do throws(CodecError) { return .success(try ViewRecord(key: key, bytes: raw)) } catch { return .failure(error) }
-    }.get()
-  }
-
-  public init(key: Key, bytes: UnsafeRawBufferPointer) throws(CodecError) {
-    var reader = ByteReader(bytes)
-    switch key {
-    case .store: self = .store(StoreToken(try reader.readFixed("store token")))
-    case .identity: self = .identity(try ViewMember(from: &reader))
-    case .successor: self = .successor(try ViewMember(from: &reader))
-    case .view: self = .view(try Decision(from: &reader))
-    case .promise:
-      self = .promise(PromiseRecord(view: try reader.readViewNumber(), ballot: try Ballot(from: &reader)))
-    case .accepted:
-      self = .accepted(
-        AcceptedRecord(
-          view: try reader.readViewNumber(), ballot: try Ballot(from: &reader), value: try ViewValue(from: &reader)))
-    case .ceiling: self = .ceiling(Stamp(try reader.readFixed("clock ceiling")))
-    case .leaseRound: self = .leaseRound(try reader.readVarint("lease round", max: ViewLimits.numberMax))
-    case .resubmission:
-      self = .resubmission(ResubmissionRecord(tails: try reader.readList("void tails", max: Limits.voidTailsMax)))
+    self = try stored.decode { (reader) throws(CodecError) in
+      switch key {
+      case .store: .store(try reader.readField())
+      case .identity: .identity(try reader.readField())
+      case .successor: .successor(try reader.readField())
+      case .view: .view(try reader.readField())
+      case .promise: try .promise(PromiseRecord(view: reader.readViewNumber(), ballot: reader.readField()))
+      case .accepted:
+        try .accepted(
+          AcceptedRecord(view: reader.readViewNumber(), ballot: reader.readField(), value: reader.readField()))
+      case .ceiling: .ceiling(Stamp(try reader.readFixed("clock ceiling")))
+      case .leaseRound: .leaseRound(try reader.readVarint("lease round", max: ViewLimits.numberMax))
+      case .resubmission:
+        .resubmission(ResubmissionRecord(tails: try reader.readList("void tails", max: Limits.voidTailsMax)))
+      }
     }
-    try reader.expectEnd()
   }
 }
 
@@ -318,20 +284,12 @@ public struct ResubmissionRecord: Hashable, Sendable {
   public var tails: [Tail]
 
   public init(tails: [Tail] = []) { self.tails = tails }
-
 }
 
-extension ResubmissionRecord.Tail: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.write(origin)
-    for sequence in [first, last, next] { writer.writeVarint(sequence) }
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    origin = try reader.readViewOrigin()
-    first = try reader.readVarint("void tail")
-    last = try reader.readVarint("void tail")
-    next = try reader.readVarint("void tail")
-    guard first > 0, first <= next, next <= last else { throw .invalid(field: "void tail") }
+extension ResubmissionRecord.Tail: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    origin = try field.viewOrigin(\.origin)
+    (first, last, next) = try (field(\.first), field(\.last), field(\.next))
+    try field.require(first > 0 && first <= next && next <= last, "void tail")
   }
 }

@@ -55,7 +55,7 @@ public enum ViewLimits {
 /// Random 64 bits, written once when a store is made: tells a node's disk from one that it lost.
 ///
 /// Source: `docs/internals/views.md`, rule 15.
-public struct StoreToken: Hashable, Sendable, CustomStringConvertible {
+public struct StoreToken: Hashable, Sendable, CustomStringConvertible, ByteRecord {
   public let value: UInt64
   public init(_ value: UInt64) { self.value = value }
   /// Not known; no disk's own.
@@ -64,6 +64,10 @@ public struct StoreToken: Hashable, Sendable, CustomStringConvertible {
   /// from any other, and a restart does not take the token for one that was admitted.
   var unadmitted: StoreToken { StoreToken(~value) }
   public var description: String { String(value, radix: 16) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    value = try field.fixed(\.value, "store token")
+  }
 }
 
 /// Orders the attempts to decide on one view's successor. No two members share one, and no member uses one twice.
@@ -80,12 +84,16 @@ public struct Ballot: Hashable, Comparable, Sendable, CustomStringConvertible {
 }
 
 /// A member, with the token of the disk under which it was admitted.
-public struct ViewMember: Hashable, Sendable {
+public struct ViewMember: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   public let token: StoreToken
   public init(origin: OriginIndex, token: StoreToken) {
     self.origin = origin
     self.token = token
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(origin: field.viewOrigin(\.origin), token: field(\.token))
   }
 }
 
@@ -99,17 +107,21 @@ public struct Admission: Hashable, Sendable {
   public internal(set) var leaseRound: UInt64 = 0
 }
 
-public struct CheckpointReport: Hashable, Sendable {
+public struct CheckpointReport: Hashable, Sendable, ByteRecord {
   public let number: UInt64
   public let hash: Hash256
   public init(number: UInt64, hash: Hash256) {
     self.number = number
     self.hash = hash
   }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(number: field(\.number), hash: field(\.hash))
+  }
 }
 
 /// A member's state of a forked log, whose author is proven to have signed two batches for one sequence.
-public struct ForkReport: Hashable, Sendable {
+public struct ForkReport: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// Where the log forks: its end before that.
   public let before: Head
@@ -123,10 +135,18 @@ public struct ForkReport: Hashable, Sendable {
     self.branch = branch
     self.isFinal = isFinal
   }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    origin = try field.viewOrigin(\.origin)
+    before = try field { ViewHead($0.before) }.head
+    let flags = try field.flags("fork flags", known: 3) { ($0.branch == nil ? 0 : 1) | ($0.isFinal ? 2 : 0) }
+    branch = try field.optional(\.branch, if: flags & 1 != 0)
+    isFinal = flags & 2 != 0
+  }
 }
 
 /// A member's state, as reported in a PROMISE. It must be read after beats and acks have stopped.
-public struct ViewFacts: Hashable, Sendable {
+public struct ViewFacts: Hashable, Sendable, ByteRecord {
   /// By place in the register: how far each log is durable, contiguous and not beyond a cut. May be short at the end.
   public var acks: [Head]
   /// Durable; no beat that was sent is above it.
@@ -140,6 +160,13 @@ public struct ViewFacts: Hashable, Sendable {
     self.ceiling = ceiling
     self.checkpoints = checkpoints
     self.forks = forks
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    acks = try field.list({ $0.acks.map(ViewHead.init(_:)) }, "acks", max: ViewLimits.admissionsMax).map(\.head)
+    ceiling = try field(\.ceiling)
+    checkpoints = try field.list(\.checkpoints, "checkpoints", max: ViewLimits.checkpointsMax)
+    forks = try field.list(\.forks, "forks", max: ViewLimits.forksMax)
   }
 }
 
@@ -180,7 +207,7 @@ public struct MembershipRequest: Hashable, Sendable {
 /// floor varint, has-checkpoint u8, [number varint, hash 32]
 /// ```
 /// Source: `docs/internals/views.md`.
-public struct ViewValue: Hashable, Sendable {
+public struct ViewValue: Hashable, Sendable, ByteCodable {
   public let number: UInt64
   /// Ascending, at least one.
   public let members: [ViewMember]
@@ -344,23 +371,21 @@ public struct ViewValue: Hashable, Sendable {
   }
 
   public func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.write(members)
-    writer.writeVarint(UInt64(origins.count))
+    writer.writeFields(number, members, origins.count)
     for (origin, head) in zip(origins, base) {
-      writer.write(origin.publicKey.bytes)
-      writer.writeVarint(UInt64(origin.origin.incarnation))
+      writer.writeFields(origin.publicKey, UInt64(origin.origin.incarnation))
       if origin.origin.incarnation > 0 { writer.writeVarint(origin.leaseRound) }
-      writer.writePrefixed(Array(origin.name.utf8))
-      writer.write(head)
+      writer.writeFields(origin.name, ViewHead(head))
     }
-    writer.writeVarint(floor.value)
-    writer.write(checkpoint)
+    writer.writeFields(floor, checkpoint)
   }
 
   public init(from reader: inout ByteReader) throws(CodecError) {
     number = try reader.readVarint("view number", max: ViewLimits.numberMax)
-    members = try reader.readList("view members", max: Limits.membersMax) { $0.origin < $1.origin }
+    members = try reader.readList("view members", max: Limits.membersMax)
+    for (left, right) in zip(members, members.dropFirst()) where left.origin >= right.origin {
+      throw .invalid(field: "view members")
+    }
     var origins: [RegisteredOrigin] = []
     var base: [Head] = []
     for _ in 0..<(try reader.readCount("view origins", max: ViewLimits.admissionsMax)) {
@@ -372,10 +397,10 @@ public struct ViewValue: Hashable, Sendable {
       origins.append(
         RegisteredOrigin(
           origin: Origin(node: key.nodeID, incarnation: incarnation), publicKey: key, name: name, leaseRound: lease))
-      base.append(try reader.readViewHead())
+      base.append(try ViewHead(from: &reader).head)
     }
     floor = Stamp(try reader.readVarint("floor"))
-    checkpoint = try reader.readOptional("has checkpoint")
+    checkpoint = try reader.readField()
     guard let last = members.last, last.origin.int < origins.count else { throw .invalid(field: "view members") }
     let nodes = members.map { origins[$0.origin.int].origin.node }.sorted()
     for (left, right) in zip(nodes, nodes.dropFirst()) where left == right { throw .invalid(field: "view members") }
@@ -384,38 +409,9 @@ public struct ViewValue: Hashable, Sendable {
   }
 }
 
-extension ViewMember: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.write(origin)
-    writer.writeFixed(token.value)
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    origin = try reader.readViewOrigin()
-    token = StoreToken(try reader.readFixed("member token"))
-  }
-}
-
-extension CheckpointReport: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.write(hash)
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    number = try reader.readVarint("checkpoint")
-    hash = try reader.readHash("checkpoint hash")
-  }
-}
-
-extension Ballot: CanonicalField {
-  package func write(to writer: inout ByteWriter) {
-    writer.writeVarint(round)
-    writer.writeVarint(UInt64(rank))
-  }
-
-  package init(from reader: inout ByteReader) throws(CodecError) {
-    round = try reader.readVarint("ballot round", max: ViewLimits.numberMax)
-    rank = UInt32(try reader.readVarint("ballot rank", max: UInt64(Limits.membersMax - 1)))
+extension Ballot: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    round = try field.viewNumber(\.round, "ballot round")
+    rank = try field.varint(\.rank, "ballot rank", in: 0...UInt32(Limits.membersMax - 1))
   }
 }

@@ -264,43 +264,25 @@ public struct FindingLog: Hashable, Sendable {
 
 extension Finding {
   func write(to writer: inout ByteWriter) {
-    writer.writeVarint(number)
-    writer.write(cause.rawValue)
-    writer.write(state.rawValue)
-    writer.writeVarint(noticedMilliseconds)
-    writer.writeVarint(changedMilliseconds)
-    writer.writeVarint(origin.map { UInt64($0.value) + 1 } ?? 0)
-    writer.writeVarint(checkpoint)
-    writer.write(mine)
-    writer.write(theirs)
-    writer.write(damage?.rawValue ?? 0)
-    writer.write(instrument)
-    writer.write(side.map { $0.rawValue + 1 } ?? 0)
-    writer.writeVarint(UInt64(bitPattern: priceTicks))
-    writer.writeVarint(UInt64(min(orders.count, Self.ordersMax)))
-    for dot in orders.prefix(Self.ordersMax) { writer.write(dot) }
-    writer.write(entry)
-    writer.writeVarint(attempts)
-    writer.writeVarint(differencesTotal)
-    writer.writeVarint(UInt64(min(differences.count, BookDifference.ordersMax)))
+    writer.writeFields(number, cause.rawValue, state.rawValue, noticedMilliseconds, changedMilliseconds)
+    writer.writeFields(origin.map { $0.int + 1 } ?? 0, checkpoint, mine, theirs, damage?.rawValue ?? 0)
+    writer.writeFields(instrument, side.map { $0.rawValue + 1 } ?? 0, UInt64(bitPattern: priceTicks))
+    writer.writeFields(Array(orders.prefix(Self.ordersMax)), entry, attempts, differencesTotal)
+    writer.writeFields(min(differences.count, BookDifference.ordersMax))
     for difference in differences.prefix(BookDifference.ordersMax) {
       writer.write(difference.dot)
       writer.write((difference.here == nil ? 0 : 1) | (difference.other == nil ? 0 : 2) as UInt8)
       for order in [difference.here, difference.other] {
         guard let order else { continue }
-        writer.write(order.instrument)
-        writer.writeVarint(order.account.value)
-        writer.write(order.side.rawValue)
+        writer.writeFields(order.instrument, order.account, order.side)
         for value in [order.priceTicks, order.stopPriceTicks, order.openLots, order.filledLots, order.visibleLots] {
           writer.writeVarint(UInt64(bitPattern: value))
         }
       }
     }
     writer.writeOptional(fill) { writer, fill in
-      writer.write(fill.maker)
-      writer.write(fill.taker)
-      writer.writeVarint(UInt64(bitPattern: fill.priceTicks))
-      writer.writeVarint(UInt64(bitPattern: fill.quantityLots))
+      writer.writeFields(
+        fill.maker, fill.taker, UInt64(bitPattern: fill.priceTicks), UInt64(bitPattern: fill.quantityLots))
     }
     writer.writeVarint(lastSequence)
   }

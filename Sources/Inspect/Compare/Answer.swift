@@ -5,7 +5,7 @@ import Primitives
 /// The answer to a `Question`.
 ///
 /// ```
-/// answer  kind u8 as the question's, or 0; its `Field`s
+/// answer  kind u8 as the question's, or 0; its fields
 /// ```
 /// 0 is followed by a text: why it cannot be answered. `Records.swift` has the fields in their order.
 public enum Answer: Hashable, Sendable {
@@ -43,69 +43,71 @@ public enum Answer: Hashable, Sendable {
 
   public static let headsMax = 1_024
   public static let ordersMax = 256
-
-  public var bytes: [UInt8] { encoded }
-  public init(bytes: [UInt8]) throws(CodecError) { try self.init(encoded: bytes) }
+  static let textBytesMax = 1_024
 }
 
-extension Answer: Field {
-  func write(to writer: inout ByteWriter) {
+extension Answer: ByteMessage {
+  public func write(to writer: inout ByteWriter) {
     switch self {
-    case .unavailable(let reason): writer.write(kind: 0, reason)
-    case .overview(let overview): writer.write(kind: 1, overview)
-    case .checkpoints(let names): writer.write(kind: 2, names)
-    case .checkpoint(let checkpoint): writer.write(kind: 3, checkpoint)
-    case .heads(let heads): writer.write(kind: 4, heads)
-    case .places(let places): writer.write(kind: 5, places)
-    case .batch(let batch): writer.write(kind: 6, batch)
-    case .fillHashes(let hashes): writer.write(kind: 7, hashes)
-    case .fills(let fills): writer.write(kind: 8, fills)
-    case .book(let summary): writer.write(kind: 9, summary)
-    case .levels(let ranges): writer.write(kind: 10, ranges)
-    case .orders(let orders, let isMore): writer.write(kind: 11, orders, isMore)
-    case .instruments(let instruments): writer.write(kind: 12, instruments)
-    case .queues(let queues): writer.write(kind: 13, queues)
-    case .checkpointHashes(let hashes): writer.write(kind: 14, hashes)
-    case .trace(let trace): writer.write(kind: 15, trace)
-    case .fate(let fate): writer.write(kind: 16, fate)
-    case .fork(let fork): writer.write(kind: 17, fork)
-    case .damaged(let batch): writer.write(kind: 18, batch)
-    case .level(let level): writer.write(kind: 19, level)
-    case .rowStamps(let stamps): writer.write(kind: 20, stamps)
-    case .derivedFills(let fills): writer.write(kind: 21, fills)
-    case .past(let past): writer.write(kind: 22, past)
+    case .unavailable(let reason): writer.writeKind(0, reason.clipped(utf8Max: Self.textBytesMax))
+    case .overview(let overview): writer.writeKind(1, overview)
+    case .checkpoints(let names): writer.writeKind(2, names)
+    case .checkpoint(let checkpoint): writer.writeKind(3, checkpoint)
+    case .heads(let heads): writer.writeKind(4, heads)
+    case .places(let places): writer.writeKind(5, places)
+    case .batch(let batch): writer.writeKind(6, batch)
+    case .fillHashes(let hashes): writer.writeKind(7, hashes)
+    case .fills(let fills): writer.writeKind(8, fills.map(ComparedFill.init(fill:)))
+    case .book(let summary): writer.writeKind(9, summary)
+    case .levels(let ranges): writer.writeKind(10, ranges)
+    case .orders(let orders, let isMore): writer.writeKind(11, orders, isMore)
+    case .instruments(let instruments): writer.writeKind(12, instruments)
+    case .queues(let queues): writer.writeKind(13, queues)
+    case .checkpointHashes(let hashes): writer.writeKind(14, hashes)
+    case .trace(let trace): writer.writeKind(15, trace)
+    case .fate(let fate): writer.writeKind(16, fate)
+    case .fork(let fork): writer.writeKind(17, fork)
+    case .damaged(let batch): writer.writeKind(18, batch)
+    case .level(let level): writer.writeKind(19, level)
+    case .rowStamps(let stamps): writer.writeKind(20, stamps)
+    case .derivedFills(let fills): writer.writeKind(21, fills.map(ComparedFill.init(fill:)))
+    case .past(let past): writer.writeKind(22, past)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("answer")
     self =
       switch kind {
-      case 0: try reader.read(Answer.unavailable)
-      case 1: try reader.read(Answer.overview)
-      case 2: try reader.read(Answer.checkpoints)
-      case 3: try reader.read(Answer.checkpoint)
-      case 4: try reader.read(Answer.heads)
-      case 5: try reader.read(Answer.places)
-      case 6: try reader.read(Answer.batch)
-      case 7: try reader.read(Answer.fillHashes)
-      case 8: try reader.read(Answer.fills)
-      case 9: try reader.read(Answer.book)
-      case 10: try reader.read(Answer.levels)
-      case 11: try reader.read(Answer.orders)
-      case 12: try reader.read(Answer.instruments)
-      case 13: try reader.read(Answer.queues)
-      case 14: try reader.read(Answer.checkpointHashes)
-      case 15: try reader.read(Answer.trace)
-      case 16: try reader.read(Answer.fate)
-      case 17: try reader.read(Answer.fork)
-      case 18: try reader.read(Answer.damaged)
-      case 19: try reader.read(Answer.level)
-      case 20: try reader.read(Answer.rowStamps)
-      case 21: try reader.read(Answer.derivedFills)
-      case 22: try reader.read(Answer.past)
+      case 0: try .unavailable(reader.readText("text", max: Self.textBytesMax))
+      case 1: try reader.readFields(Answer.overview)
+      case 2: try .checkpoints(reader.readList("checkpoints", max: Question.partsMax))
+      case 3: try reader.readFields(Answer.checkpoint)
+      case 4: try .heads(reader.readList("heads", max: Self.headsMax))
+      case 5: try .places(reader.readList("places", max: Question.partsMax))
+      case 6: try reader.readFields(Answer.batch)
+      case 7: try .fillHashes(reader.readList("hashes", max: Question.partsMax))
+      case 8: try .fills(Self.readFills(&reader))
+      case 9: try reader.readFields(Answer.book)
+      case 10: try .levels(reader.readList("levels", max: Question.partsMax))
+      case 11: try .orders(reader.readList("orders", max: Self.ordersMax), isMore: reader.readField())
+      case 12: try .instruments(reader.readList("instruments", max: Limits.instrumentsMax))
+      case 13: try .queues(reader.readList("queues", max: Question.partsMax))
+      case 14: try .checkpointHashes(reader.readList("hashes", max: Question.partsMax))
+      case 15: try reader.readFields(Answer.trace)
+      case 16: try reader.readFields(Answer.fate)
+      case 17: try reader.readFields(Answer.fork)
+      case 18: try reader.readFields(Answer.damaged)
+      case 19: try reader.readFields(Answer.level)
+      case 20: try reader.readFields(Answer.rowStamps)
+      case 21: try .derivedFills(Self.readFills(&reader))
+      case 22: try reader.readFields(Answer.past)
       default: throw .unknown(field: "answer", value: UInt64(kind))
       }
+  }
+
+  private static func readFills(_ reader: inout ByteReader) throws(CodecError) -> [StoredFill] {
+    try (reader.readList("fills", max: Question.fillsMax) as [ComparedFill]).map(\.fill)
   }
 }
 

@@ -145,7 +145,9 @@ public struct BookCapture: Sendable {
       writer.writeFixed(level.priceTicks)
       // Beside the orders: whoever reads the book is told these.
       writer.writeFixed(UInt64(clamping: level.orders))
-      writer.write(fields: level.sumLots, level.hash)
+      writer.writeFixed(UInt64(truncatingIfNeeded: level.sumLots >> 64))
+      writer.writeFixed(UInt64(truncatingIfNeeded: level.sumLots))
+      writer.write(level.hash)
     }
     return sha.hash(writer.bytes)
   }

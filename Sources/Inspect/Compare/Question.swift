@@ -7,7 +7,7 @@ import Primitives
 /// Answers are small and bounded, whatever the history's length: a search narrows a range sixteenfold with each.
 ///
 /// ```
-/// question  kind u8, its `Field`s
+/// question  kind u8, its fields
 /// ```
 /// `after` is left out, `through` is in.
 public enum Question: Hashable, Sendable {
@@ -54,85 +54,85 @@ public enum Question: Hashable, Sendable {
   public static let fillsMax = 256
   public static let namedLevelsMax = 4
   public static let ordersHashedMax = 250_000
-
-  public var bytes: [UInt8] { encoded }
-  public init(bytes: [UInt8]) throws(CodecError) { try self.init(encoded: bytes) }
 }
 
-extension Question: Field {
-  func write(to writer: inout ByteWriter) {
+extension Question: ByteMessage {
+  public func write(to writer: inout ByteWriter) {
     switch self {
     case .overview: writer.write(1)
-    case .checkpoints(let after, let through): writer.write(kind: 2, after, through)
-    case .checkpoint(let number): writer.write(kind: 3, number)
-    case .heads(let after, let through, let isDeep): writer.write(kind: 4, after, through, isDeep)
+    case .checkpoints(let after, let through): writer.writeKind(2, after, through)
+    case .checkpoint(let number): writer.writeKind(3, number)
+    case .heads(let after, let through, let isDeep): writer.writeKind(4, after, through, isDeep)
     case .places(let origin, let after, let chain, let sequences):
-      writer.write(kind: 5, origin, after, chain, sequences)
-    case .batch(let origin, let sequence): writer.write(kind: 6, origin, sequence)
-    case .fillHashes(let after, let numbers): writer.write(kind: 7, after, numbers)
-    case .fills(let first, let count): writer.write(kind: 8, first, count)
-    case .book(let point, let hashing, let levels): writer.write(kind: 9, point, hashing, levels)
-    case .levels(let book, let queue, let prices): writer.write(kind: 10, book, queue, prices)
-    case .orders(let book, let level, let skipping): writer.write(kind: 11, book, level, skipping)
+      writer.writeKind(5, origin, after, chain, sequences)
+    case .batch(let origin, let sequence): writer.writeKind(6, origin, sequence)
+    case .fillHashes(let after, let numbers): writer.writeKind(7, after, numbers)
+    case .fills(let first, let count): writer.writeKind(8, first, count)
+    case .book(let point, let hashing, let levels): writer.writeKind(9, point, hashing, levels)
+    case .levels(let book, let queue, let prices): writer.writeKind(10, book, queue, prices)
+    case .orders(let book, let level, let skipping): writer.writeKind(11, book, level, skipping)
     case .instruments: writer.write(12)
-    case .queues(let book, let instrument): writer.write(kind: 13, book, instrument)
-    case .checkpointHashes(let numbers): writer.write(kind: 14, numbers)
-    case .trace(let dot, let stamp): writer.write(kind: 15, dot, stamp)
-    case .fate(let dot): writer.write(kind: 16, dot)
-    case .fork(let origin): writer.write(kind: 17, origin)
-    case .damaged(let origin, let sequence): writer.write(kind: 18, origin, sequence)
-    case .level(let book, let level): writer.write(kind: 19, book, level)
-    case .rowStamps(let origin, let sequence): writer.write(kind: 20, origin, sequence)
-    case .derivedFills(let first, let count): writer.write(kind: 21, first, count)
-    case .past(let dot): writer.write(kind: 22, dot)
+    case .queues(let book, let instrument): writer.writeKind(13, book, instrument)
+    case .checkpointHashes(let numbers): writer.writeKind(14, numbers)
+    case .trace(let dot, let stamp): writer.writeKind(15, dot, stamp)
+    case .fate(let dot): writer.writeKind(16, dot)
+    case .fork(let origin): writer.writeKind(17, origin)
+    case .damaged(let origin, let sequence): writer.writeKind(18, origin, sequence)
+    case .level(let book, let level): writer.writeKind(19, book, level)
+    case .rowStamps(let origin, let sequence): writer.writeKind(20, origin, sequence)
+    case .derivedFills(let first, let count): writer.writeKind(21, first, count)
+    case .past(let dot): writer.writeKind(22, dot)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("question")
     switch kind {
     case 1: self = .overview
-    case 2: self = try reader.read(Question.checkpoints)
-    case 3: self = try reader.read(Question.checkpoint)
-    case 4: self = try reader.read(Question.heads)
+    case 2: self = try reader.readFields(Question.checkpoints)
+    case 3: self = try reader.readFields(Question.checkpoint)
+    case 4: self = try reader.readFields(Question.heads)
     case 5:
-      self = .places(try reader.read(), after: try reader.read(), try reader.read(), at: try reader.readRising())
-    case 6: self = try reader.read(Question.batch)
-    case 7: self = .fillHashes(after: try reader.read(), at: try reader.readRising())
-    case 8: self = .fills(from: try reader.read(), count: try reader.readFillCount())
-    case 9: self = try reader.read(Question.book)
-    case 10: self = .levels(book: try reader.read(), try reader.read(), at: try reader.readRising())
-    case 11: self = try reader.read(Question.orders)
+      self = try .places(reader.readField(), after: reader.readField(), reader.readField(), at: reader.readRising())
+    case 6: self = try reader.readFields(Question.batch)
+    case 7: self = .fillHashes(after: try reader.readField(), at: try reader.readRising())
+    case 8: self = .fills(from: try reader.readField(), count: try reader.readCount(upTo: Self.fillsMax))
+    case 9:
+      self = try .book(
+        reader.readField(), reader.readField(), levels: reader.readList("levels", max: Self.namedLevelsMax))
+    case 10: self = .levels(book: try reader.readField(), try reader.readField(), at: try reader.readRising())
+    case 11:
+      self = try .orders(book: reader.readField(), reader.readField(), skipping: reader.readCount(upTo: Int(Int32.max)))
     case 12: self = .instruments
-    case 13: self = try reader.read(Question.queues)
+    case 13: self = try reader.readFields(Question.queues)
     case 14: self = .checkpointHashes(try reader.readRising())
-    case 15: self = try reader.read(Question.trace)
-    case 16: self = try reader.read(Question.fate)
-    case 17: self = try reader.read(Question.fork)
-    case 18: self = try reader.read(Question.damaged)
-    case 19: self = try reader.read(Question.level)
-    case 20: self = try reader.read(Question.rowStamps)
-    case 21: self = .derivedFills(from: try reader.read(), count: try reader.readFillCount())
-    case 22: self = try reader.read(Question.past)
+    case 15: self = try reader.readFields(Question.trace)
+    case 16: self = try reader.readFields(Question.fate)
+    case 17: self = try reader.readFields(Question.fork)
+    case 18: self = try reader.readFields(Question.damaged)
+    case 19: self = try reader.readFields(Question.level)
+    case 20: self = try reader.readFields(Question.rowStamps)
+    case 21: self = .derivedFills(from: try reader.readField(), count: try reader.readCount(upTo: Self.fillsMax))
+    case 22: self = try reader.readFields(Question.past)
     default: throw .unknown(field: "question", value: UInt64(kind))
     }
   }
 }
 
 extension ByteReader {
-  fileprivate mutating func readFillCount() throws(CodecError) -> Int {
-    Int(try readVarint("fill count", max: UInt64(Question.fillsMax)))
+  fileprivate mutating func readCount(upTo limit: Int) throws(CodecError) -> Int {
+    try readVarint("count", in: 0...limit)
   }
 
   fileprivate mutating func readRising() throws(CodecError) -> [UInt64] {
-    let numbers: [UInt64] = try read()
+    let numbers: [UInt64] = try readList("numbers", max: Question.partsMax)
     guard zip(numbers, numbers.dropFirst()).allSatisfy(<) else { throw .invalid(field: "rising numbers") }
     return numbers
   }
 }
 
 /// At which point of the history a book is asked for.
-public enum BookPoint: Hashable, Sendable, Field {
+public enum BookPoint: Hashable, Sendable, ByteCodable {
   /// 0: what is final at the moment; a node that is asked twice may answer with two books.
   case now
   /// 1: when everything up to this stamp is final, and nothing later is in it. A node that has gone beyond cannot say.
@@ -146,33 +146,33 @@ public enum BookPoint: Hashable, Sendable, Field {
   /// 5: as the snapshot of this number should have it: worked out from the log.
   case derivedSnapshot(UInt64)
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     switch self {
     case .now: writer.write(0)
-    case .at(let stamp): writer.write(kind: 1, stamp)
-    case .snapshot(let number): writer.write(kind: 2, number)
+    case .at(let stamp): writer.writeKind(1, stamp)
+    case .snapshot(let number): writer.writeKind(2, number)
     case .tables: writer.write(3)
     case .derivedTables: writer.write(4)
-    case .derivedSnapshot(let number): writer.write(kind: 5, number)
+    case .derivedSnapshot(let number): writer.writeKind(5, number)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("book point")
     switch kind {
     case 0: self = .now
-    case 1: self = try reader.read(BookPoint.at)
-    case 2: self = try reader.read(BookPoint.snapshot)
+    case 1: self = try reader.readFields(BookPoint.at)
+    case 2: self = try reader.readFields(BookPoint.snapshot)
     case 3: self = .tables
     case 4: self = .derivedTables
-    case 5: self = try reader.read(BookPoint.derivedSnapshot)
+    case 5: self = try reader.readFields(BookPoint.derivedSnapshot)
     default: throw .unknown(field: "book point", value: UInt64(kind))
     }
   }
 }
 
 /// Which hashes of levels are asked for.
-public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable, Field {
+public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// Those that a replica keeps, which hide what has changed in memory by itself.
   case kept = 0
   /// Worked out from every order, unless there are more than `Question.ordersHashedMax`: these would hold a node up.
@@ -182,7 +182,7 @@ public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable, F
 }
 
 /// Which hashes of a chain are asked for: `u8, of 2: hash`.
-public enum Chain: Hashable, Sendable, Field {
+public enum Chain: Hashable, Sendable, ByteCodable {
   /// 0: those that are stored.
   case stored
   /// 1: worked out from the stored rows, bytes and all that stands beside them, after what is stored of the place where
@@ -191,19 +191,19 @@ public enum Chain: Hashable, Sendable, Field {
   /// 2: the same after this hash.
   case derivedAfter(Hash256)
 
-  func write(to writer: inout ByteWriter) {
+  public func write(to writer: inout ByteWriter) {
     switch self {
     case .stored: writer.write(0)
     case .derived: writer.write(1)
-    case .derivedAfter(let hash): writer.write(kind: 2, hash)
+    case .derivedAfter(let hash): writer.writeKind(2, hash)
     }
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  public init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readByte("chain") {
     case 0: self = .stored
     case 1: self = .derived
-    case 2: self = try reader.read(Chain.derivedAfter)
+    case 2: self = try reader.readFields(Chain.derivedAfter)
     default: throw .invalid(field: "chain")
     }
   }

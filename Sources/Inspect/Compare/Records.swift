@@ -2,172 +2,208 @@ import EventLog
 import OrderBook
 import Primitives
 
-// What answers consist of, field by field in the order of the bytes.
+// The parts of questions and answers, field by field in the order of their bytes.
 
-extension Overview: Field {
-  func write(to writer: inout ByteWriter) {
-    writer.write(
-      fields: name, node, cluster, isRunning, view, members, finalStamp, finalEntries, finalVector, checkpoint,
-      attestedByMajority, logBegins, fills, snapshots, tables, health)
+extension FieldCoder {
+  /// A longer text is cut.
+  fileprivate mutating func text(_ get: (Record) -> String) throws(CodecError) -> String {
+    try text({ get($0).clipped(utf8Max: Answer.textBytesMax) }, "text", max: Answer.textBytesMax)
   }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self.init(
-      name: try reader.read(), node: try reader.read(), cluster: try reader.read(), isRunning: try reader.read(),
-      view: try reader.read(), members: try reader.read(), finalStamp: try reader.read(),
-      finalEntries: try reader.read(), finalVector: try reader.read(), checkpoint: try reader.read(),
-      attestedByMajority: try reader.read(), logBegins: try reader.read(), fills: try reader.read(),
-      snapshots: try reader.read(), tables: try reader.read(), health: try reader.read())
+
+  fileprivate mutating func count(_ get: (Record) -> Int) throws(CodecError) -> Int {
+    try varint({ max(0, get($0)) }, "count", in: 0...Int(Int32.max))
   }
 }
 
-extension CheckpointName: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: number, hash) }
-  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(CheckpointName.init(number:hash:)) }
+// MARK: Logs
+
+extension Checkpoint: ByteCodable {
+  public init(from reader: inout ByteReader) throws(CodecError) { try self.init(from: &reader, SHA256()) }
 }
 
-extension LogPosition: Field {
-  static var countMax: Int { Answer.headsMax }
-  func write(to writer: inout ByteWriter) { writer.write(fields: origin, firstSequence, lastSequence, batches, hash) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(LogPosition.init(origin:firstSequence:lastSequence:batches:hash:))
+extension Origin: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(node: field(\.node), incarnation: field.varint(\.incarnation, "incarnation"))
   }
 }
 
-extension StoredBatch: Field {
-  func write(to writer: inout ByteWriter) {
-    writer.write(fields: origin, name, publicKey, firstSequence, lastSequence, previous, hash, sealed)
-  }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(StoredBatch.init(origin:name:publicKey:firstSequence:lastSequence:previous:hash:sealed:))
+extension OrderKey: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(stamp: field(\.stamp), origin: field(\.origin))
   }
 }
 
-extension RowStamps: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: first, last) }
-  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(RowStamps.init(first:last:)) }
-}
-
-extension ForkedLog: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: origin, sequence, first, second, end) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(ForkedLog.init(origin:sequence:first:second:end:))
+extension Overview: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      name: field.text(\.name), node: field(\.node), cluster: field(\.cluster), isRunning: field(\.isRunning),
+      view: field(\.view), members: field.count(\.members), finalStamp: field(\.finalStamp),
+      finalEntries: field(\.finalEntries), finalVector: field(\.finalVector), checkpoint: field(\.checkpoint),
+      attestedByMajority: field(\.attestedByMajority), logBegins: field(\.logBegins), fills: field(\.fills),
+      snapshots: field.list(\.snapshots, "snapshots", max: Question.partsMax), tables: field(\.tables),
+      health: field.text(\.health))
   }
 }
 
-extension VoidEntry: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: end, view, batch, again) }
-  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(VoidEntry.init(end:view:batch:again:)) }
-}
-
-extension StoredFill: Field {
-  static var countMax: Int { Question.fillsMax }
-  func write(to writer: inout ByteWriter) {
-    writer.write(fields: number, instrument, maker, taker, priceTicks, quantityLots, takerSide, stamp)
-  }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(StoredFill.init(number:instrument:maker:taker:priceTicks:quantityLots:takerSide:stamp:))
+extension CheckpointName: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(number: field(\.number), hash: field(\.hash))
   }
 }
 
-extension NamedInstrument: Field {
-  static var countMax: Int { Limits.instrumentsMax }
-  func write(to writer: inout ByteWriter) { writer.write(fields: dot, instrument) }
-  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(NamedInstrument.init(dot:instrument:)) }
-}
-
-// MARK: An entry's way
-
-extension EntryTrace: Field {
-  func write(to writer: inout ByteWriter) {
-    writer.write(fields: name, arrivedMilliseconds, source, isHeld, isFinal, finalMilliseconds, rollbacks)
-  }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self.init(
-      name: try reader.read(), arrivedMilliseconds: try reader.read(), source: try reader.read(),
-      isHeld: try reader.read(), isFinal: try reader.read(), finalMilliseconds: try reader.read(),
-      rollbacks: try reader.read())
+extension LogPosition: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence),
+      batches: field(\.batches), hash: field(\.hash))
   }
 }
 
-extension EntryTrace.Rollback: Field {
-  static var countMax: Int { EntryTrace.rollbacksMax }
-  func write(to writer: inout ByteWriter) { writer.write(fields: milliseconds, entries) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(EntryTrace.Rollback.init(milliseconds:entries:))
+extension StoredBatch: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), name: field.text(\.name), publicKey: field(\.publicKey),
+      firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence), previous: field(\.previous),
+      hash: field(\.hash), sealed: field(\.sealed))
   }
 }
 
-extension OrderOutcome: Field {
-  func write(to writer: inout ByteWriter) {
-    writer.write(
-      fields: status, reason, openLots, filledLots, changedBy, changedStamp, triggeredStamp, fills, fillsTotal)
-  }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self.init(
-      status: try reader.read(), reason: try reader.read(), openLots: try reader.read(), filledLots: try reader.read(),
-      changedBy: try reader.read(), changedStamp: try reader.read(), triggeredStamp: try reader.read(),
-      fills: try reader.read(), fillsTotal: try reader.read())
+extension RowStamps: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(first: field(\.first), last: field(\.last))
   }
 }
 
-extension OrderOutcome.AttestedFill: Field {
-  static var countMax: Int { OrderOutcome.fillsMax }
-  func write(to writer: inout ByteWriter) { writer.write(fields: fill, attestation, attestedStamp) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(OrderOutcome.AttestedFill.init(fill:attestation:attestedStamp:))
+extension ForkedLog: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), sequence: field(\.sequence), first: field(\.first), second: field(\.second),
+      end: field(\.end))
+  }
+}
+
+extension VoidEntry: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(end: field(\.end), view: field(\.view), batch: field(\.batch), again: field(\.again))
+  }
+}
+
+extension NamedInstrument: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(dot: field(\.dot), instrument: field(\.instrument))
+  }
+}
+
+/// A fill in an answer. Clients get another form, which cannot carry the negative quantity of a damaged fill.
+struct ComparedFill {
+  let fill: StoredFill
+}
+
+extension ComparedFill: ByteRecord {
+  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    fill = try StoredFill(
+      number: field(\.fill.number), instrument: field(\.fill.instrument), maker: field(\.fill.maker),
+      taker: field(\.fill.taker), priceTicks: field(\.fill.priceTicks), quantityLots: field(\.fill.quantityLots),
+      takerSide: field(\.fill.takerSide), stamp: field(\.fill.stamp))
+  }
+}
+
+// MARK: Traces
+
+extension EntryTrace: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      name: field.text(\.name), arrivedMilliseconds: field(\.arrivedMilliseconds), source: field.text(\.source),
+      isHeld: field(\.isHeld), isFinal: field(\.isFinal), finalMilliseconds: field(\.finalMilliseconds),
+      rollbacks: field.list(\.rollbacks, "rollbacks", max: Self.rollbacksMax))
+  }
+}
+
+extension EntryTrace.Rollback: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(milliseconds: field(\.milliseconds), entries: field(\.entries))
+  }
+}
+
+extension OrderOutcome: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      status: field(\.status), reason: field(\.reason), openLots: field(\.openLots), filledLots: field(\.filledLots),
+      changedBy: field(\.changedBy), changedStamp: field(\.changedStamp), triggeredStamp: field(\.triggeredStamp),
+      fills: field.list(\.fills, "fills", max: Self.fillsMax), fillsTotal: field(\.fillsTotal))
+  }
+}
+
+extension OrderOutcome.AttestedFill: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      fill: field { ComparedFill(fill: $0.fill) }.fill, attestation: field(\.attestation),
+      attestedStamp: field(\.attestedStamp))
   }
 }
 
 // MARK: Books
 
-extension BookSummary: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: id, stamp, finalVector, root, ids, stones, books) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(BookSummary.init(id:stamp:finalVector:root:ids:stones:books:))
+extension BookSummary: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      id: field(\.id), stamp: field(\.stamp), finalVector: field(\.finalVector), root: field(\.root), ids: field(\.ids),
+      stones: field(\.stones), books: field.list(\.books, "books", max: Limits.instrumentsMax))
   }
 }
 
-extension BookName: Field {
-  static var countMax: Int { Limits.instrumentsMax }
-  func write(to writer: inout ByteWriter) { writer.write(fields: instrument, lastTradeTicks, hash) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(BookName.init(instrument:lastTradeTicks:hash:))
+extension BookName: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(instrument: field(\.instrument), lastTradeTicks: field(\.lastTradeTicks), hash: field(\.hash))
   }
 }
 
-extension QueueOutline: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: kind, range) }
-  init(_ reader: inout ByteReader) throws(CodecError) { self = try reader.read(QueueOutline.init(kind:range:)) }
-}
-
-extension LevelRange: Field {
-  func write(to writer: inout ByteWriter) { writer.write(fields: levels, lowest, highest, hash) }
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    self = try reader.read(LevelRange.init(levels:lowest:highest:hash:))
+extension QueueName: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field(\.instrument), field(\.kind))
   }
 }
 
-extension ComparedOrder: Field {
-  static var countMax: Int { Answer.ordersMax }
-
-  func write(to writer: inout ByteWriter) {
-    let order = resting
-    writer.write(fields: order.dot, order.instrument, order.account, order.side, order.type, order.timeInForce)
-    writer.write(fields: order.selfTradePrevention, order.postOnly)
-    // Signed: what is damaged may hold anything.
-    writer.write(fields: order.priceTicks, order.openLots, order.filledLots, order.displayLots, order.visibleLots)
-    writer.write(fields: order.stopPriceTicks, quantityLots, order.expiry, order.clientOrderID)
+extension QueueOutline: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(kind: field(\.kind), range: field(\.range))
   }
+}
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    resting = RestingOrder(
-      dot: try reader.read(), instrument: try reader.read(), account: try reader.read(), side: try reader.read(),
-      type: try reader.read(), timeInForce: try reader.read(), selfTradePrevention: try reader.read(),
-      postOnly: try reader.read(), priceTicks: try reader.read(), openLots: try reader.read(),
-      filledLots: try reader.read(), displayLots: try reader.read(), visibleLots: try reader.read(Int64.self),
-      stopPriceTicks: try reader.read(), clientOrderID: .none)
-    quantityLots = try reader.read()
-    resting.expiry = try reader.read()
-    resting.clientOrderID = try reader.read()
+extension LevelName: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field(\.queue), priceTicks: field.varint({ max(0, $0.priceTicks) }, "price"))
+  }
+}
+
+extension LevelRange: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(levels: field(\.levels), lowest: field(\.lowest), highest: field(\.highest), hash: field(\.hash))
+  }
+}
+
+extension HashedLevel: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    let (price, orders) = try (field(\.priceTicks), field.count(\.orders))
+    let high = try field.fixed({ UInt64(truncatingIfNeeded: $0.sumLots >> 64) }, "sum")
+    let low = try field.fixed({ UInt64(truncatingIfNeeded: $0.sumLots) }, "sum")
+    try self.init(priceTicks: price, orders: orders, sumLots: UInt128(high) << 64 | UInt128(low), hash: field(\.hash))
+  }
+}
+
+/// Quantities are signed: a damaged order may hold anything.
+extension ComparedOrder: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    resting = try RestingOrder(
+      dot: field(\.resting.dot), instrument: field(\.resting.instrument), account: field(\.resting.account),
+      side: field(\.resting.side), type: field(\.resting.type), timeInForce: field(\.resting.timeInForce),
+      selfTradePrevention: field(\.resting.selfTradePrevention), postOnly: field(\.resting.postOnly),
+      priceTicks: field(\.resting.priceTicks), openLots: field(\.resting.openLots),
+      filledLots: field(\.resting.filledLots), displayLots: field(\.resting.displayLots),
+      visibleLots: field(\.resting.visibleLots) as Int64, stopPriceTicks: field(\.resting.stopPriceTicks),
+      clientOrderID: .none)
+    quantityLots = try field(\.quantityLots)
+    resting.expiry = try field(\.resting.expiry)
+    resting.clientOrderID = try field(\.resting.clientOrderID)
   }
 }

@@ -23,16 +23,7 @@ public struct Frame: Equatable, Sendable {
   public func decode<Value>(
     _ read: (inout ByteReader) throws(CodecError) -> Value
   ) throws(CodecError) -> Value {
-    try body.withUnsafeReadableBytes { raw -> Result<Value, CodecError> in
-      do throws(CodecError) {
-        var reader = ByteReader(raw)
-        let value = try read(&reader)
-        try reader.expectEnd()
-        return .success(value)
-      } catch {
-        return .failure(error)
-      }
-    }.get()
+    try body.withUnsafeReadableBytes { raw in Result { () throws(CodecError) in try raw.decode(read) } }.get()
   }
 }
 

@@ -38,11 +38,8 @@ public struct Handshake: Sendable {
 
   /// What both sides have agreed upon.
   public struct Established: Equatable, Sendable {
-    public enum Peer: Equatable, Sendable {
-      /// A node of the cluster, a member of its present view or not.
-      case member(publicKey: PublicKey, boot: UInt64, listenAddress: String)
-      case client(account: UInt64, name: String)
-    }
+    public typealias Peer = Hello.Sender
+
     public var peer: Peer
     public var clusterID: Hash256
     public var isInitiator: Bool
@@ -57,12 +54,7 @@ public struct Handshake: Sendable {
     }
 
     /// What the other side is.
-    public var role: PeerRole {
-      switch peer {
-      case .member: .member
-      case .client: .client
-      }
-    }
+    public var role: PeerRole { peer.role }
 
     public var publicKey: PublicKey? {
       if case .member(let key, _, _) = peer { key } else { nil }
@@ -218,15 +210,9 @@ extension Handshake {
       return []
     }
     let greeting: [Action] = [.send(type: HandshakeFrame.hello.rawValue, body: own.body), proof(for: peer)]
-    switch peer.sender {
-    case .member:
-      state = .responderAwaitsProof(peer: peer)
-      return greeting
-    case .client where binding != nil:
-      state = .responderAwaitsProof(peer: peer)
-      return greeting
-    case .client: return greeting + admit(peer, evidence: [], by: responder)
-    }
+    if peer.sender.role == .client, binding == nil { return greeting + admit(peer, evidence: [], by: responder) }
+    state = .responderAwaitsProof(peer: peer)
+    return greeting
   }
 
   /// What both sides ask of the other's hello before anything is signed.
@@ -299,12 +285,7 @@ extension Handshake {
     }
     welcome.write(responder.welcome.body)
     state = .established
-    let peer: Established.Peer =
-      switch hello.sender {
-      case .member(let key, let boot, let address): .member(publicKey: key, boot: boot, listenAddress: address)
-      case .client(let account, let name): .client(account: account, name: name)
-      }
-    let established = Established(peer: peer, clusterID: own.clusterID, isInitiator: false, welcome: nil)
+    let established = Established(peer: hello.sender, clusterID: own.clusterID, isInitiator: false, welcome: nil)
     return [.send(type: HandshakeFrame.welcome.rawValue, body: welcome.bytes), .established(established)]
   }
 
@@ -319,16 +300,11 @@ extension Handshake {
       return refuse(.malformed, "the welcome \(error)")
     }
     do throws(Refusal) { try gate?.confirm(reply, of: peer, binding: binding) } catch { return refuse(error) }
-    guard case .member(let key, let boot, let address) = peer.sender else {
-      return refuse(.malformed, "only a node may welcome")
-    }
+    guard peer.sender.role == .member else { return refuse(.malformed, "only a node may send a welcome") }
     state = .established
-    return [
-      .established(
-        Established(
-          peer: .member(publicKey: key, boot: boot, listenAddress: address),
-          clusterID: agreedCluster(peer), isInitiator: true, welcome: welcome))
-    ]
+    let established = Established(
+      peer: peer.sender, clusterID: agreedCluster(peer), isInitiator: true, welcome: welcome)
+    return [.established(established)]
   }
 
   private mutating func refuse(_ code: RefusalCode, _ text: String) -> [Action] { refuse(Refusal(code, text)) }

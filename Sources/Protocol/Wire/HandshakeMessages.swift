@@ -36,6 +36,7 @@ public struct Hello: Equatable, Sendable {
 
   /// Whom the hello speaks of.
   public enum Sender: Equatable, Sendable {
+    /// A node of the cluster, whether or not it is a member of the present view.
     /// - `boot`: random per process start, so that a restart is told from a second connection.
     /// - `listenAddress`: `host:port` where others reach this node; empty if nowhere.
     case member(publicKey: PublicKey, boot: UInt64, listenAddress: String)
@@ -76,9 +77,7 @@ public struct Hello: Equatable, Sendable {
       writer.write(key.bytes)
       writer.writeFixed(boot)
       writer.writeText(address)
-    case .client(let account, let name):
-      writer.writeVarint(account)
-      writer.writeText(name)
+    case .client(let account, let name): writer.writeFields(account, name)
     }
     return writer.bytes
   }
@@ -127,7 +126,7 @@ public struct Hello: Equatable, Sendable {
 }
 
 /// The responder's last frame, type `0x03`: `node name prefixed · origin index + 1, or 0, varint · stamp u64`.
-public struct Welcome: Equatable, Sendable {
+public struct Welcome: Equatable, Sendable, ByteRecord, ByteMessage {
   /// For people, at most `Limits.nameBytesMax` bytes.
   public var nodeName: String
   /// The responder's own place in the register of origins; nil if it is no member.
@@ -143,22 +142,16 @@ public struct Welcome: Equatable, Sendable {
   }
 
   /// The body of the frame.
-  public var body: [UInt8] {
-    var writer = ByteWriter()
-    writer.writeText(nodeName)
-    writer.writeVarint(origin.map { UInt64($0.value) + 1 } ?? 0)
-    writer.writeFixed(stamp.value)
-    return writer.bytes
-  }
+  public var body: [UInt8] { bytes }
 
   /// Reads the body of the frame.
-  public init(body: UnsafeRawBufferPointer) throws(CodecError) {
-    var reader = ByteReader(body)
-    let name = try reader.readText("node name", max: Limits.nameBytesMax)
-    let origin = try reader.readVarint("origin", max: UInt64(Limits.originsMax))
-    let stamp: UInt64 = try reader.readFixed("stamp")
-    try reader.expectEnd()
-    self.init(nodeName: name, origin: origin == 0 ? nil : OriginIndex(UInt32(origin - 1)), stamp: Stamp(stamp))
+  public init(body: UnsafeRawBufferPointer) throws(CodecError) { self = try body.decode(Self.init(from:)) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    nodeName = try field.text(\.nodeName, "node name", max: Limits.nameBytesMax)
+    let place = try field.varint({ ($0.origin?.int ?? -1) + 1 }, "origin", in: 0...Limits.originsMax)
+    origin = place == 0 ? nil : OriginIndex(UInt32(place - 1))
+    stamp = Stamp(try field.fixed(\.stamp.value, "stamp"))
   }
 }
 

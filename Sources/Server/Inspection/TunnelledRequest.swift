@@ -14,7 +14,7 @@ enum TunnelledRequest {
   init(bytes: [UInt8]) throws(CodecError) {
     switch TunnelledProtocol(of: bytes) {
     case .fault where ClientQuery.inspect(bytes) == .leave: self = .leave
-    case .fault: self = .fault(try bytes.withReader { (reader) throws(CodecError) in try LogFault(&reader) })
+    case .fault: self = .fault(try LogFault(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
     case .present: self = .present(try PresentQuestion(bytes: bytes))
     case .members: self = .members(try MemberRequest(bytes: bytes))

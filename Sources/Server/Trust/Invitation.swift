@@ -11,12 +11,12 @@ import RialtoClient
 /// ```
 package struct Introduction: Hashable, Sendable {
   package struct Member: Hashable, Sendable {
+    private static let addressBytesMax = 300
+
     var key: PublicKey
     /// Empty if the inviter does not know it.
     var address: String
   }
-
-  private static let addressBytesMax = 300
 
   package var grant: InvitationGrant
   /// Whether the inviter is. The new node is the same.
@@ -26,39 +26,28 @@ package struct Introduction: Hashable, Sendable {
   var members: [Member]
 
   package var addresses: [Address] { members.compactMap { Address($0.address) } }
+}
 
-  var bytes: [UInt8] {
-    var writer = ByteWriter()
-    grant.write(to: &writer)
-    writer.write(isSecure ? 1 : 0)
-    writer.writeList(genesis.members) { writer, founder in
-      writer.write(founder.publicKey.bytes)
-      writer.writeText(founder.name)
-      writer.writeFixed(founder.token.value)
-    }
-    writer.writeList(members) { writer, member in
-      writer.write(member.key.bytes)
-      writer.writeText(member.address)
-    }
-    return writer.bytes
+extension Introduction: ByteRecord, ByteMessage {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    (grant, isSecure) = try (field(\.grant), field(\.isSecure))
+    let founders = try field.list(\.genesis.members, "founders", max: Limits.membersMax)
+    guard let genesis = try? Genesis(members: founders) else { throw .invalid(field: "founders") }
+    self.genesis = genesis
+    members = try field.list(\.members, "members", max: Limits.membersMax)
   }
 }
 
-extension Introduction {
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      let (grant, isSecure) = (try InvitationGrant(&reader), try reader.readFlag("secure"))
-      let founders = try reader.readList("founders", max: Limits.membersMax) { (reader) throws(CodecError) in
-        Genesis.Member(
-          publicKey: try reader.readPublicKey(), name: try reader.readText("name", max: Limits.nameBytesMax),
-          token: StoreToken(try reader.readFixed("token")))
-      }
-      guard let genesis = try? Genesis(members: founders) else { throw .invalid(field: "founders") }
-      let members = try reader.readList("members", max: Limits.membersMax) { (reader) throws(CodecError) in
-        Member(key: try reader.readPublicKey(), address: try reader.readText("address", max: Self.addressBytesMax))
-      }
-      return Introduction(grant: grant, isSecure: isSecure, genesis: genesis, members: members)
-    }
+extension Introduction.Member: ByteRecord {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(key: field(\.key), address: field.text(\.address, "address", max: Self.addressBytesMax))
+  }
+}
+
+extension Genesis.Member: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      publicKey: field(\.publicKey), name: field.text(\.name, "name", max: Limits.nameBytesMax), token: field(\.token))
   }
 }
 
@@ -153,17 +142,9 @@ package enum MemberRequest: Hashable, Sendable {
     var writer = ByteWriter()
     writer.write(Self.mark)
     switch self {
-    case .invite(let name, let milliseconds, let ticket):
-      writer.write(1)
-      writer.writeText(name)
-      writer.writeVarint(milliseconds)
-      writer.write(ticket.bytes)
-    case .expel(let name):
-      writer.write(2)
-      writer.writeText(name)
-    case .leave(let name):
-      writer.write(3)
-      writer.writeText(name)
+    case .invite(let name, let milliseconds, let ticket): writer.writeKind(1, name, milliseconds, ticket)
+    case .expel(let name): writer.writeKind(2, name)
+    case .leave(let name): writer.writeKind(3, name)
     }
     return writer.bytes
   }

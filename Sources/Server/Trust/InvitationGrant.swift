@@ -9,7 +9,7 @@ import RialtoClient
 /// name · view · expiry · ticket's public key · inviter's public key · signature
 /// signed: "rialto.warrant.1" ‖ cluster id ‖ all before the signature
 /// ```
-package struct InvitationGrant: Hashable, Sendable {
+package struct InvitationGrant: Hashable, Sendable, ByteRecord {
   package var name: String
   /// The view in which it was issued. It counts as used once a later view has admitted that name.
   var view: UInt64
@@ -32,30 +32,14 @@ package struct InvitationGrant: Hashable, Sendable {
 
   private func message(_ cluster: Hash256) -> [UInt8] {
     var writer = ByteWriter(signing: "rialto.warrant.1", cluster: cluster)
-    writeTerms(to: &writer)
+    writer.writeFields(name, view, expiry, ticket, inviter)
     return writer.bytes
   }
 
-  private func writeTerms(to writer: inout ByteWriter) {
-    writer.writeText(name)
-    writer.writeVarint(view)
-    writer.writeVarint(expiry)
-    writer.write(ticket.bytes)
-    writer.write(inviter.bytes)
-  }
-
-  func write(to writer: inout ByteWriter) {
-    writeTerms(to: &writer)
-    writer.write(signature.bytes)
-  }
-
-  init(_ reader: inout ByteReader) throws(CodecError) {
-    name = try reader.readText("name", max: Limits.nameBytesMax)
-    view = try reader.readVarint("view")
-    expiry = try reader.readVarint("expiry")
-    ticket = try reader.readPublicKey()
-    inviter = try reader.readPublicKey()
-    signature = try reader.readSignature()
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    name = try field.text(\.name, "name", max: Limits.nameBytesMax)
+    (view, expiry) = try (field(\.view), field(\.expiry))
+    (ticket, inviter, signature) = try (field(\.ticket), field(\.inviter), field(\.signature))
   }
 }
 
@@ -63,7 +47,7 @@ package struct InvitationGrant: Hashable, Sendable {
 ///
 /// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a proof is no secret:
 /// another node cannot use it.
-struct JoinProof: Hashable, Sendable {
+struct JoinProof: Hashable, Sendable, ByteRecord, ByteMessage {
   var grant: InvitationGrant
   let signature: Signature
 
@@ -82,18 +66,9 @@ struct JoinProof: Hashable, Sendable {
     return writer.bytes
   }
 
-  var bytes: [UInt8] {
-    var writer = ByteWriter()
-    grant.write(to: &writer)
-    writer.write(signature.bytes)
-    return writer.bytes
-  }
-
   init(_ grant: InvitationGrant, signature: Signature) { (self.grant, self.signature) = (grant, signature) }
 
-  init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      JoinProof(try InvitationGrant(&reader), signature: try reader.readSignature())
-    }
+  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field(\.grant), signature: field(\.signature))
   }
 }
