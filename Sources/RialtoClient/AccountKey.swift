@@ -17,7 +17,7 @@ public struct AccountKey: Hashable, Sendable {
   public var secret: [UInt8]
   public var account: AccountID
   public var scopes: Scopes
-  /// Of its account, whichever key is used.
+  /// They apply to the account, whichever key is used.
   public var limits: AccountLimits
 
   public init(key: String, secret: [UInt8], account: AccountID, scopes: Scopes, limits: AccountLimits = .init()) {
@@ -28,7 +28,7 @@ public struct AccountKey: Hashable, Sendable {
     self.limits = limits
   }
 
-  /// Whether whoever has proved the other key may go on as if it were this one.
+  /// Whether a session that proved the other key may continue under this one.
   package func grantsSame(as other: AccountKey) -> Bool {
     key == other.key && secret == other.secret && account == other.account && scopes == other.scopes
   }
@@ -40,7 +40,7 @@ extension AccountKey: CustomStringConvertible, CustomReflectable {
   public var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// What an account may use of one node or gateway; nil is no limit.
+/// An account's limits at one node or gateway; nil means no limit.
 public struct AccountLimits: Hashable, Sendable {
   public var ordersPerSecond: Int?
   public var openOrders: Int?

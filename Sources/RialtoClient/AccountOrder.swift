@@ -13,11 +13,11 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// Lots that self-trade prevention took from it since its quantity was given: placed or amended quantity =
   /// `detail.quantityLots` + this.
   public var preventedLots: Int64
-  /// Of a stop that has entered the book, the stamp of the entry that made it; else zero.
+  /// The stamp of the entry that triggered this stop order; otherwise zero.
   public var triggered: Stamp
   /// Stamp of the entry that changed the order last.
   public var changed: Stamp
-  /// Of an order that was rejected because its client order id is taken, the one that has it; else none.
+  /// If the order was rejected because its client order id is taken, the order that has that id; otherwise none.
   public var refersTo: Dot
 
   public init(
@@ -47,12 +47,12 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
 public struct AccountTrade: Hashable, Sendable, ByteRecord {
   /// Its place in the cluster's order of execution, from 1.
   public var number: UInt64
-  /// Of the entry that caused it.
+  /// The stamp of the entry that caused it.
   public var stamp: Stamp
   /// By the first dot that it ever had.
   public var order: Dot
   public var counterparty: Dot
-  /// Of `order`.
+  /// The side of `order`.
   public var side: Side
   public var isMaker: Bool
   public var priceTicks: Int64
@@ -85,7 +85,7 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// What an account has traded in one instrument: `instrument · bought lots, value · sold lots, value`, each in two
+/// An account's totals in one instrument: `instrument · bought lots, value · sold lots, value`, each in two
 /// parts of 64 bits.
 public struct AccountHolding: Hashable, Sendable, ByteRecord {
   public var instrument: Dot

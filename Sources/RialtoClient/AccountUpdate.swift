@@ -1,4 +1,5 @@
-/// What a connection that follows its account's orders is told, in bytes of an `inspection` answer to its subscription.
+/// An update for a connection that follows its account's orders. It travels in an `inspection` answer to the
+/// subscription.
 ///
 /// ```
 /// 1 · list of AccountOrder · u8 1 = there are more · trades so far · stamp
@@ -6,7 +7,7 @@
 /// ```
 ///
 /// First come all orders that are open, in as many parts as it takes; then, entry by entry in their final order, what
-/// becomes of the account's orders, through whatever node it came. Nothing of it is ever taken back.
+/// becomes of the account's orders, through whatever node it came. None of it is ever rolled back.
 ///
 /// A good-till-date order is told as expired when a final entry takes it out of the book, which may be long after its
 /// date if nobody trades. Until then it counts as open.
@@ -40,11 +41,12 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
   }
 }
 
-/// What one final entry did to the orders of an account: `entry · stamp · list of AccountEvent · u8 reject reason or 0
+/// The effect of one final entry on the orders of an account: `entry · stamp · list of AccountEvent · u8 reject reason
+/// or 0
 /// · order concerned, or none · u8 1 = more of it follows`.
 public struct AccountEntry: Hashable, Sendable, ByteRecord {
-  /// An entry of the account itself or of somebody whose order traded with its own. Of an order that its node had to
-  /// send again, the first dot that it had.
+  /// An entry of the account itself or of somebody whose order traded with its own. A resubmitted order is named by its
+  /// first dot.
   public var entry: Dot
   public var stamp: Stamp
   /// In the order in which they happened.
@@ -98,7 +100,7 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   public var kind: Kind
   /// As it is after this.
   public var order: AccountOrder
-  /// What `prevented` took; else 0.
+  /// The quantity that `prevented` removed; otherwise 0.
   public var lots: Int64
   public var trade: AccountTrade?
 

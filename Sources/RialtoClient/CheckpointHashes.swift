@@ -9,13 +9,13 @@ public struct CheckpointHashes: Hashable, Sendable, ByteRecord {
   public var number: UInt64
   /// Fills since the log began.
   public var fills: UInt64
-  /// Of this checkpoint and all before it.
+  /// Covers this checkpoint and all before it.
   public var hash: Hash256
-  /// Of the book at its end.
+  /// Covers the book at the end of the second.
   public var bookHash: Hash256
-  /// Of the entries of its second.
+  /// Covers the entries of the second.
   public var logHash: Hash256
-  /// Of the fills of its second.
+  /// Covers the fills of the second.
   public var fillsHash: Hash256
 
   public init(number: UInt64, fills: UInt64, hash: Hash256, bookHash: Hash256, logHash: Hash256, fillsHash: Hash256) {

@@ -61,16 +61,16 @@ extension ClientError: CustomStringConvertible {
   }
 
   private static let fateUnknown = """
-    What was submitted and not answered may or may not have taken effect; submitting it again with the same client \
-    order id, to any node, is safe.
+    An unanswered command may or may not have taken effect; submitting it again with the same client order id, to \
+    any node, is safe.
     """
 }
 
-/// What has become of one submitted command.
+/// The outcome of one submitted command.
 public enum Outcome: Equatable, Sendable {
   /// Durable on the node's disk.
   case accepted(Acceptance)
-  /// Of no effect.
+  /// The command had no effect.
   case refused(RequestRefusal)
   /// Not known: the connection ended, or no answer came in time. Given to callbacks only; the async calls throw.
   case unknown(ClientError)

@@ -6,9 +6,9 @@
 /// its sequence, and none is `0 0`; text is a length and UTF-8; a symbol is a text; a list is a count and its elements.
 /// Every message has exactly one encoding, and a receiver refuses any other.
 ///
-/// Who asks numbers its requests. Numbers start where the client likes, ascend over the connection, and are never used
-/// twice; submissions, queries and subscriptions share one sequence. Answers may come in any order. The client library
-/// leaves at most `Limits.clientRequestsInFlightMax` requests unanswered; a node does not count them.
+/// The client numbers its requests. Numbers start where the client likes, ascend over the connection, and are never
+/// used twice; submissions, queries and subscriptions share one sequence. Answers may come in any order. The client
+/// library leaves at most `Limits.clientRequestsInFlightMax` requests unanswered; a node does not count them.
 ///
 /// | type | direction | message | answered by |
 /// |---|---|---|---|
@@ -84,7 +84,7 @@ public enum ClientLimits {
   public static let commandsWaitingMax = 1_048_576
 }
 
-/// What a client says to a node.
+/// A message from a client to a node.
 public enum ClientRequest: Equatable, Sendable {
   case submit(SubmitRequest)
   case query(request: UInt64, ClientQuery)
@@ -142,7 +142,7 @@ public enum ClientRequest: Equatable, Sendable {
   }
 }
 
-/// What a node says to a client.
+/// A message from a node to a client.
 public enum NodeMessage: Equatable, Sendable {
   case accepted([AcceptedRun])
   case refused(RefusedRun)

@@ -114,8 +114,8 @@ public struct BookAnswer: Hashable, Sendable, ByteRecord {
   public var isFinal: Bool
   /// If final, the stamp up to which everything is; else the newest stamp that the node has seen.
   public var applied: Stamp
-  /// Of the whole book as applied, all instruments; zero if the node did not compute it for this answer. `sides` leaves
-  /// out orders whose date is final although no entry has taken them out yet.
+  /// Hash of the applied book, over all instruments; zero if the node did not compute it for this answer. `sides`
+  /// leaves out orders whose date is final although no entry has taken them out yet.
   public var bookHash: Hash256
   public var sides: MarketSides
 
@@ -154,8 +154,7 @@ public struct InstrumentRecord: Hashable, Sendable, ByteRecord {
 
 /// A batch of an origin's log as it is stored: `view varint · signature 64 bytes · length varint · canonical bytes`.
 ///
-/// Nothing of it is believed: bytes and signature speak for themselves to whoever knows the author's key and the chain
-/// before.
+/// It need not be trusted: a reader can verify it with the author's key and the preceding chain hash.
 public struct LoggedBatch: Hashable, Sendable, ByteRecord {
   /// In which the author signed.
   public var view: UInt64

@@ -41,9 +41,9 @@ public struct MarketTrade: Hashable, Sendable {
   public var takerSide: Side
   public var priceTicks: Int64
   public var quantityLots: Int64
-  /// Of the entry that caused it.
+  /// The stamp of the entry that caused it.
   public var stamp: Stamp
-  /// No rollback can take it back.
+  /// No rollback can undo it.
   public var isFinal: Bool
 
   public init(
@@ -175,7 +175,7 @@ public struct MarketSnapshot: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// What has changed in one instrument. Frame `0x45`, node to client:
+/// The changes in one instrument. Frame `0x45`, node to client:
 ///
 /// ```
 /// subscription · symbol · sequence u64 · flags u8 (1: book hash) · [book hash 32 bytes]
@@ -185,12 +185,13 @@ public struct MarketSnapshot: Hashable, Sendable, ByteRecord {
 ///
 /// Sequences of one subscription and symbol are consecutive; a gap means that the node left something out for a slow
 /// reader: unsubscribe and subscribe again. Levels are absolute: they replace what was known, quantity 0 takes away.
-/// Trades withdrawn counts the newest of those told that a rollback has taken back, before the new ones are added.
+/// Trades withdrawn counts the newest reported trades that a rollback has undone. Remove them before adding the new
+/// ones.
 public struct MarketChange: Hashable, Sendable, ByteRecord {
   public var subscription: UInt64
   public var symbol: Symbol
   public var sequence: UInt64
-  /// Of the book after this change, if the node had it at hand.
+  /// Hash of the book after this change, if the node had it at hand.
   public var bookHash: Hash256?
   /// At most `ClientLimits.levelChangesMax`.
   public var levels: [MarketLevelChange]

@@ -8,7 +8,7 @@
 /// ```
 public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var dot: Dot
-  /// Of the order's entry: what a cancel or amend should carry as its target stamp.
+  /// The stamp of the order's entry. A cancel or amend should carry it as its target stamp.
   public var stamp: Stamp
   public var clientOrderID: ClientOrderID
   public var symbol: Symbol

@@ -2,9 +2,9 @@
 ///
 /// `level u8 · (2 only: stamp · milliseconds to wait, 1 … ClientLimits.waitMillisecondsMax)`
 public enum ReadLevel: Hashable, Sendable, ByteCodable {
-  /// 0: everything that the node has applied, also what a rollback may still take back.
+  /// 0: everything that the node has applied, including what a rollback may still undo.
   case tentative
-  /// 1: only what is final; never taken back on any node.
+  /// 1: only what is final; no node ever rolls it back.
   case final
   /// 2: what is final, once everything up to this stamp is, of whatever node; refused with `timedOut` after the wait. A
   /// stamp that some entry has: nothing makes one final that is ahead of all entries.
@@ -73,7 +73,7 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
 
   /// Makes the node leave its cluster.
   ///
-  /// No case of its own, so that a program that switches over all queries goes on to compile; no question about a
+  /// It is not a case of its own, so that programs that switch over all queries still compile; no question about a
   /// history begins with 0.
   public static let leave = ClientQuery.inspect([0])
 
@@ -152,8 +152,8 @@ public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
     /// Everything final that becomes of the account's orders, through whatever node they came: see `AccountUpdate`. A
     /// node of an earlier version refuses it.
     public static let accountOrders = Content(rawValue: 4)
-    /// Of what this connection submits from here on with its own updates turned off: only what the book has rejected
-    /// for good. Only for nodes whose `NodeStatus.tellsRejections` says so; others end the connection.
+    /// Reports only the final rejections of the commands that this connection submits from now on with its own updates
+    /// off. Only for nodes whose `NodeStatus.tellsRejections` says so; others end the connection.
     public static let ownRejections = Content(rawValue: 8)
     /// All trades as they become final, with their numbers: see `TapeUpdate`. Only for nodes whose
     /// `NodeStatus.tellsAccounts` says so; others end the connection.

@@ -173,11 +173,11 @@ public enum RequestRefusalCode: UInt8, Hashable, Sendable, CaseIterable, ByteCod
   case wrongAccount = 11
   /// The node's disk is full or failed.
   case storage = 12
-  /// What was waited for did not become final in time.
+  /// The awaited stamp did not become final in time.
   case timedOut = 13
   /// Faults are for the nodes of demo clusters.
   case notADemo = 14
-  /// The node's book is damaged or contradicted; it is being made anew and proven. Try another node.
+  /// The node's book is damaged or contradicted; it is being rebuilt and verified. Try another node.
   case rebuilding = 15
 }
 

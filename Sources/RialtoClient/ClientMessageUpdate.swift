@@ -14,7 +14,7 @@ extension OrderFill {
   }
 }
 
-/// What has become of an entry of this connection. Frame `0x42`, node to client, is a list of at most
+/// The new state of an entry of this connection. Frame `0x42`, node to client, is a list of at most
 /// `ClientLimits.updatesMax` of them, in the order in which they happened; unasked, unless turned off (`0x25`).
 ///
 /// ```
@@ -23,8 +23,8 @@ extension OrderFill {
 /// ```
 ///
 /// The list of an order's fills, as its client keeps it, is: the first `fillsStanding` of those told so far, then
-/// `newFills`. Fewer standing than were told means that a rollback took some back: entries with earlier keys have
-/// arrived from another node, and tentative results were computed anew.
+/// `newFills`. If fewer stand than were reported, a rollback has undone some: entries with earlier keys have
+/// arrived from another node, and tentative results were recomputed.
 public struct OrderUpdate: Hashable, Sendable {
   /// The order, or the cancel, amend, cancel-all or instrument entry.
   public var entry: Dot
@@ -45,7 +45,7 @@ public struct OrderUpdate: Hashable, Sendable {
   public struct Flags: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
-    /// A rollback took back something told before.
+    /// A rollback has undone something that was reported before.
     public static let correction = Flags(rawValue: 1)
     /// Everything in this update is final.
     public static let final = Flags(rawValue: 2)

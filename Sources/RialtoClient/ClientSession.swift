@@ -1,6 +1,6 @@
 import DequeModule
 
-/// What one connection has asked and not been answered: calls and messages in, frames out. No NIO, no clock.
+/// Tracks the unanswered requests of one connection: calls and messages in, frames out. No NIO, no clock.
 ///
 /// Belongs to the event loop of its connection. Frames gather in `output` until the handler sends them.
 final class ClientSession {
@@ -318,7 +318,7 @@ extension ClientSession {
     expire(\.pings, now, late)
     let silence = now - min(now, lastHeardMilliseconds)
     if silence >= Self.silenceMillisecondsLost {
-      throw .connectionLost(reason: "nothing was heard of the node for \(silence) ms")
+      throw .connectionLost(reason: "the node has been silent for \(silence) ms")
     }
     if silence >= Self.silenceMillisecondsMax, now - lastAskedMilliseconds >= Self.silenceMillisecondsMax {
       lastAskedMilliseconds = now

@@ -1,4 +1,4 @@
-/// What a client proves that it may connect with. The secret itself never travels.
+/// The secret with which a client proves that it may connect. The secret itself never travels.
 ///
 /// ```swift
 /// let client = try await RialtoClient.connect(

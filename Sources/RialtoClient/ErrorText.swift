@@ -5,7 +5,7 @@ import NIOPosix
   import Glibc
 #endif
 
-/// What errors of the system and of libraries say to people: the cause, without the names of types.
+/// Describes errors of the system and of libraries for people: the cause, without the names of types.
 package enum ErrorText {
   /// Our own errors say themselves what they are to say.
   package static func words(_ error: any Error) -> String {
@@ -20,7 +20,7 @@ package enum ErrorText {
     }
   }
 
-  /// What the system says of an error number.
+  /// The system's text for an error number.
   package static func system(_ code: Int32) -> String { String(cString: strerror(code)) }
 
   /// A name may have several addresses; most of them fail for one reason.

@@ -11,7 +11,7 @@
 /// | 6 | the newest checkpoints up to one | its number, varint |
 /// | 7 | orders of the account by time, from a stamp on | instrument · `HistoryWindow` · stamp |
 ///
-/// It is no case of `ClientQuery`, so that a program that switches over all of them goes on to compile. A node of an
+/// It is not a case of `ClientQuery`, so that programs that switch over all cases still compile. A node of an
 /// earlier version refuses it with `unsupported`.
 public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case order(OrderReference)
@@ -71,7 +71,7 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
 public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   public static let countMax = 1_000
 
-  /// Of trades their number, of orders `Dot.orderNumber`; 0 for none.
+  /// A trade's number, or an order's `Dot.orderNumber`; 0 for none.
   public var first: UInt64
   /// Milliseconds since 1970, inclusive.
   public var since: UInt64

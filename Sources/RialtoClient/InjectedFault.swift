@@ -33,7 +33,7 @@ public enum InjectedFault: Hashable, Sendable, ByteCodable {
   }
 }
 
-/// What a node of a demo cluster may be damaged by.
+/// A kind of damage that can be injected into a node of a demo cluster.
 public enum Corruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// A bit of the book in memory flips: an order's open or filled quantity, or a level's sum.
   case bitflipBook = 1
@@ -60,7 +60,7 @@ extension RawRepresentable<UInt8> {
 /// One other node, as a partition has it.
 public struct CutLink: Hashable, Sendable, ByteRecord {
   public enum Direction: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-    /// What it says is lost. It still hears this node, until this one gives up a connection on which nothing comes.
+    /// Its messages are lost. It still hears this node, until this one gives up a connection on which nothing comes.
     case inbound = 0
     /// Neither hears the other, and no connection can be made.
     case both = 1

@@ -1,7 +1,7 @@
 /// Damage to a run of neighbours in the file of a demo cluster's node.
 ///
 /// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`, as the bytes of an `inspect`
-/// query. It is no case of `InjectedFault`, so that a program that switches over all of them goes on to compile.
+/// query. It is not a case of `InjectedFault`, so that programs that switch over all cases still compile.
 public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
   package static let mark = TunnelledProtocol.fault.rawValue
 
@@ -27,7 +27,7 @@ public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
   }
 }
 
-/// What may happen to neighbours in a node's file: disks lose sectors and pages, not single batches.
+/// Damage to adjacent data in a node's file: disks lose sectors and pages, not single batches.
 public enum LogCorruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// A bit of each of some batches flips that follow each other in one log.
   case bitflipLog = 1

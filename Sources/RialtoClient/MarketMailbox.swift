@@ -1,7 +1,7 @@
 import DequeModule
 import Synchronization
 
-/// What a subscription yields.
+/// An event of a market subscription.
 public enum MarketEvent: Equatable, Sendable {
   /// Forget what was known of this instrument and start from here. The first event of each instrument; later ones mean
   /// that something was missed (by a slow reader, for example), and trades in between are not told.

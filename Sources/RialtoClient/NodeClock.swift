@@ -27,7 +27,7 @@ public struct NodeClock: Sendable {
     machineAheadMilliseconds = Int64(clamping: machineMilliseconds) - Int64(clamping: milliseconds)
   }
 
-  /// What the node's clock shows when something that is sent now arrives there, milliseconds since 1970: as much later
+  /// The node's clock at the moment when a message sent now arrives there, in milliseconds since 1970: as much later
   /// as the question took to get there.
   public var nowMilliseconds: UInt64 {
     let (seconds, attoseconds) = asked.duration(to: .now).components
@@ -47,7 +47,7 @@ public struct NodeClock: Sendable {
     return NodeClock(milliseconds: now, asked: .now, machineMilliseconds: now)
   }
 
-  /// What this machine's clock shows, since 1970.
+  /// This machine's clock, since 1970.
   package static var machineMilliseconds: UInt64 { UInt64(max(0, Date().timeIntervalSince1970 * 1_000)) }
 }
 

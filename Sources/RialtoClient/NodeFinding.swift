@@ -1,7 +1,7 @@
 /// Something that a node has found to be wrong: what, where, and what was done about it. JSON on the wire, so that
 /// fields may be added.
 public struct NodeFinding: Codable, Equatable, Sendable {
-  /// One order that the damaged book had otherwise than the one that was made anew; nil on a side that lacks it.
+  /// An order that differs between the damaged book and the rebuilt one; nil on a side that lacks it.
   public struct Difference: Codable, Equatable, Sendable {
     public var order: String
     public var here: Side?
@@ -54,7 +54,7 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   /// Milliseconds since 1970.
   public var noticedAt: UInt64
   public var changedAt: UInt64
-  /// Who is accused, or said something else; nil if the node noticed it by itself.
+  /// The member that is accused, or that disagreed; nil if the node noticed it by itself.
   public var origin: UInt32?
   /// The name of that one.
   public var member: String?
@@ -62,7 +62,7 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var checkpoint: UInt64 = 0
   public var mine = ""
   public var theirs = ""
-  /// What of the book is damaged, and where; empty and 0 if that is not known.
+  /// The damaged part of the book, and its place; empty and 0 if that is not known.
   public var damage = ""
   public var symbol = ""
   public var side = ""
@@ -73,7 +73,7 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var attempts: UInt64 = 0
   public var differences: [Difference] = []
   public var differencesTotal: UInt64 = 0
-  /// What the rebuilt book showed to have been missing; nil if that is not known, or nothing was.
+  /// A fill that the rebuilt book showed to be missing; nil if none is known.
   public var fill: Fill?
   /// All of it in words.
   public var text: String

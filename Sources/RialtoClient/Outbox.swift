@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// What callers on any thread ask of the connection's event loop.
+/// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [Command], after: Stamp, sink: SubmitBatch.Sink)
   case query(ClientQuery, Reply<ClientAnswer>)
@@ -9,7 +9,7 @@ enum ClientCall: Sendable {
   /// The reader of this subscription was too slow, and is back.
   case restart(id: UInt64)
   case unsubscribe(id: UInt64)
-  /// What comes is told in bytes, then why no more will come.
+  /// The callback gets the bytes of each update, and finally the error that ends them.
   case follow(id: UInt64, SubscribeRequest.Content, @Sendable (Result<[UInt8], ClientError>) -> Void, Reply<Void>)
   case unfollow(id: UInt64)
   case ping(Reply<Void>)

@@ -40,7 +40,7 @@ package struct CandlePage: Hashable, Sendable, ByteRecord, ByteMessage {
   /// So many fit a frame.
   package static let candlesMax = 1_500
 
-  /// What lies before the first candle.
+  /// The data that precedes the first candle.
   package enum Older: UInt8, Sendable, ByteCodable {
     case nothing = 0
     /// The node has more candles.

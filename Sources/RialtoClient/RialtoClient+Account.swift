@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What is final: events and history of this account, and the tape of all trades.
+/// Final data: events and history of this account, and the tape of all trades.
 ///
 /// An answer is whole. Otherwise the node refuses, and its text says what it lacks: `busy` while its tables are behind,
 /// `notFound` if the answer reaches back before the snapshot that it joined from.
@@ -9,9 +9,9 @@ import Synchronization
 extension RialtoClient {
   /// Follows everything that becomes of this account's orders, through whatever node they came.
   ///
-  /// Only what is final is told, so nothing is ever taken back. The stream is for one reader; it ends, by throwing,
-  /// with the connection, or if the reader is more than `ClientLimits.marketEventsBufferedMax` updates behind.
-  /// Releasing it unsubscribes.
+  /// Only final results are reported, so nothing is ever rolled back. The stream is for one reader; it ends, by
+  /// throwing, with the connection, or if the reader is more than `ClientLimits.marketEventsBufferedMax` updates
+  /// behind. Releasing it unsubscribes.
   public func accountUpdates() async throws(ClientError) -> AsyncThrowingStream<AccountUpdate, any Error> {
     try await stream(.accountOrders)
   }
@@ -78,7 +78,7 @@ extension RialtoClient {
     try await ask(.trades(instrument: instrument, window)) { if case .trades(let trades) = $0 { trades } else { nil } }
   }
 
-  /// What this account has bought and sold in all, and the number of the last trade that is in it.
+  /// This account's totals bought and sold, and the number of the last trade that they include.
   public func holdings() async throws(ClientError) -> (holdings: [AccountHolding], through: UInt64) {
     try await ask(.holdings) { if case .holdings(let holdings, let through) = $0 { (holdings, through) } else { nil } }
   }

@@ -22,13 +22,13 @@ import Synchronization
 /// is known of it. The connection closes when the client and its market streams are released; a client does not
 /// reconnect.
 public final class RialtoClient: Sendable {
-  /// What the node said of itself: name, origin, clock.
+  /// The node's name, origin and clock, from the handshake.
   public let welcome: Welcome
   /// The node's key, which it has proved to hold.
   public let nodeKey: PublicKey
   public let clusterID: Hash256
   public let account: AccountID
-  /// What becomes of this connection's own entries, in order, for one reader.
+  /// Updates of this connection's own entries, in order, for one reader.
   ///
   /// At most `ClientLimits.updatesBufferedMax` wait for the reader; then the oldest are dropped and `updatesDropped`
   /// counts them. Empty if `connect` was given `onUpdates`. Ends with the connection.
@@ -176,12 +176,12 @@ extension RialtoClient {
     /// 32 bytes that nobody can foretell.
     func random() -> [UInt8] { (0..<32).map { _ in UInt8.random(in: 0...255) } }
     // The key signs nothing here; the library needs one to check the node's signature with.
-    guard let signatures = Ed25519(seed: random()) else { throw ClientError.protocolViolation("no key could be made") }
+    guard let signatures = Ed25519(seed: random()) else { throw ClientError.protocolViolation("cannot generate a key") }
     return .client(
       clusterID: clusterID, account: account.value, name: name, nonce: random(), signatures: signatures)
   }
 
-  /// Closes the connection. What waits for an answer fails with `ClientError.closed`.
+  /// Closes the connection. Calls that wait for an answer fail with `ClientError.closed`.
   public func close() async {
     let handler = link.handler
     try? await link.channel.eventLoop.submit { handler.value.end(.closed) }.get()
@@ -232,7 +232,7 @@ extension RialtoClient {
 
   /// Turns the updates of this connection's own entries off, but for those that the book rejects for good.
   ///
-  /// For whoever submits much: it costs the node almost nothing. When everything up to an entry is final
+  /// Use it for high rates of orders: it costs the node almost nothing. When everything up to an entry is final
   /// (`finalStamp`), all rejections up to it have been told.
   /// - Precondition: the node's `status` says `tellsRejections`; another one ends the connection.
   public func followRejections() async throws(ClientError) { try await call { .ownRejections($0) } }
@@ -361,7 +361,8 @@ extension RialtoClient {
   @discardableResult
   public func damage(_ fault: LogFault) async throws(ClientError) -> String { try await order(fault.query) }
 
-  /// Makes the node leave its cluster: what it took becomes final, the others go on without it, and it ends.
+  /// Makes the node leave its cluster: the orders that it accepted become final, the others continue without it, and it
+  /// exits.
   /// - Throws: `requestRefused` if it is the only member, or if no majority lets it go; then it stays a member.
   public func leaveCluster() async throws(ClientError) { _ = try await order(.leave) }
 
@@ -375,7 +376,7 @@ extension RialtoClient {
     }
   }
 
-  /// What the node has found to be wrong, with itself or with others; oldest first.
+  /// The faults that the node has found in itself or in others; oldest first.
   public func findings() async throws(ClientError) -> [NodeFinding] {
     try ClientAnswer.parse(try await ask(.findings) { if case .findings(let json) = $0 { json } else { nil } })
   }

@@ -93,7 +93,7 @@ struct BookSearchTests {
       let levels = try #require(found.book?.levels)
       #expect(levels.left?.sumLots == UInt128(flip.before) && levels.right?.sumLots == UInt128(flip.after))
       #expect(found.culprit == .right && found.order == nil)
-      #expect(found.remarks.contains { $0.contains("what n2 keeps as their sum") })
+      #expect(found.remarks.contains { $0.contains("the sum or count that n2 keeps for them is wrong") })
     }
     #expect(fields == Set(BookFlip.Field.allCases))
   }
@@ -113,7 +113,7 @@ struct BookSearchTests {
     let mended = Mended(Self.held("n2", &damaged), Self.held("n2", &sound))
     let found = try await Self.search(Self.held("n1", &sound), mended)
     #expect(found.verdict == .equal && found.cause == nil && found.book == nil)
-    #expect(found.remarks.contains { $0.contains("are alike now") })
+    #expect(found.remarks.contains { $0.contains("are equal now") })
   }
 
   /// That nothing else differs does not make them equal.

@@ -3,7 +3,7 @@ struct FrameLoss: Sendable {
   private(set) var came = 0
   private(set) var lost = 0
   private var highest: UInt64?
-  /// Of the number `highest` − i, bit i: it came, or is not counted.
+  /// Bit i is set if number `highest` − i has arrived or is not counted.
   private var seen = UInt64.max
   private static let remembered = 64
   /// A number counts as lost once one so much later has come: frames may overtake each other. With more it takes too
@@ -52,9 +52,9 @@ struct FrameLoss: Sendable {
   }
 }
 
-/// What a node makes of the frames that it misses.
+/// Estimates how badly this node's links lose frames.
 struct LossWatch: Sendable {
-  /// So many are lost that payloads are wanted over all busy links; else who misses one asks for it.
+  /// So many are lost that payloads are wanted over all busy links; otherwise a node requests what it misses.
   private(set) var isHeavy = false
   /// Enough that requests get lost as well: two peers are asked at once, with little grace, and rounds are shorter.
   private(set) var isThere = false
@@ -62,7 +62,7 @@ struct LossWatch: Sendable {
   private var isFresh = false
   private var seenMicroseconds: UInt64 = 0
 
-  /// Of all frames; the state ends at half of it.
+  /// Shares of all frames. A state ends when the loss falls to half of its threshold.
   private static let heavyPerMille = 100
   private static let perMille = 30
   /// Fewer say little.

@@ -22,13 +22,13 @@ public struct Frontier: Sendable {
   private var acked: [VersionVector]
   /// Acks of what is not held here yet: which log they speak of is known when it is. Oldest first, bounded.
   private var early: [(place: Int, ack: Ack)] = []
-  /// Of each origin, what more than half of the members have on disk.
+  /// By origin, the sequence that a majority of the members has on disk.
   private var majority = VersionVector()
   /// Something was received, or more is held, since the last update.
   private var isDirty = true
   private var heldBefore: UInt64 = 0
   public private(set) var final: Stamp
-  /// What the next `update` makes of `final` and `complete`, without the cap.
+  /// The values of `final` and `complete` after the next `update`, before the cap applies.
   private var reached: (final: Stamp, complete: Stamp)
 
   /// Beats kept a member; beyond it the middle ones give way to the newest, which only delays finality.

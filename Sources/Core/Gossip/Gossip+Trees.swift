@@ -4,10 +4,10 @@ import Primitives
 /// How payloads travel where the author does not reach everybody by itself.
 ///
 /// Each node keeps a few links busy: `fanout` that it chose at random, and those over which others, who chose it, speak
-/// to it. The first batch of an origin floods these links. Whoever gets a payload that it holds already tells the
-/// sender so (`prune`); from then on the sender only announces that origin's batches to it. What is left is, for each
-/// origin, the tree of the fastest ways from it. Announcements, gathered per peer, go over the other busy links: who
-/// misses a payload asks for it, and that link joins the tree again. Digests find what both of these missed.
+/// to it. The first batch of an origin floods these links. A node that receives a duplicate tells the
+/// sender so (`prune`); from then on the sender only announces that origin's batches to it. For each origin this leaves
+/// a tree of the fastest paths. Announcements, gathered per peer, go over the other busy links: a node that misses a
+/// payload asks for it, and that link joins the tree again. Digests find what both of these missed.
 ///
 /// Sources: Leitão et al., "Epidemic Broadcast Trees", 2007, with a tree for each origin, since there are few of them
 /// and each is then as flat as its neighbourhood allows; Demers et al., "Epidemic Algorithms", 1987, for the digests.
@@ -19,14 +19,14 @@ struct BusyLink: Sendable {
   var greets = false
   /// By origin, whether its batches are only announced.
   private var announced: [Bool] = []
-  /// What waits to be told, an origin at most once each.
+  /// Pending announcements and prunes, at most one of each for an origin.
   var announcements: [LogRange] = []
   var prunes: [OriginIndex] = []
   /// The other side misses frames: it gets every payload, and is told of each as well.
   var losesFrames = false
-  /// What it is told a second time, or after a push.
+  /// Ranges to announce a second time, or after a push.
   private(set) var again: [LogRange] = []
-  /// Of the last announcement that it was sent.
+  /// The number of the last announcement sent to this peer.
   private var number: UInt64 = 0
   /// Announcements that came from it, and did not.
   var loss = FrameLoss()
@@ -49,7 +49,7 @@ struct BusyLink: Sendable {
     if losesFrames { again.merge(range) }
   }
 
-  /// What there is to tell, with its number.
+  /// Builds the next numbered announcement.
   /// - Parameter news: of `announcements`, those that the other side may lack.
   mutating func announcement(_ news: [LogRange], losesFrames isLossy: Bool) -> Announcement {
     number += 1
@@ -160,7 +160,7 @@ extension Gossip {
     peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], sequence)
     guard !authorReachesAll, repairs.asked(origin, of: peer) == nil else { return }
     makeBusy(peer)
-    // The peer that gave it first must go on pushing: this node may have asked that one, too, to announce only.
+    // The peer that gave it first must keep pushing: this node may have asked that one, too, to announce only.
     guard origin.int < parents.count, let parent = parents[origin.int], parent != peer, isConnected(parent),
       !peers[parent.int].link.isAnnounced(origin)
     else { return }
@@ -211,7 +211,7 @@ extension Gossip {
     lookForLoss(isNew: false)
   }
 
-  // MARK: What waits
+  // MARK: Pending pushes
 
   /// Payloads, prunes and announcements whose time has come. They may speak of batches of this node that are not on its
   /// disk yet, and must not leave before those are.
@@ -248,7 +248,7 @@ extension Gossip {
     peers[index].link.waiting.removeAll(keepingCapacity: true)
     peers[index].link.waitingBytes = 0
     peers[index].link.waitingSince = nil
-    // What else there is to tell goes with them.
+    // Pending announcements go with them.
     if hasNews(index) { tell(index, &actions) }
   }
 

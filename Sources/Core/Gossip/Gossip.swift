@@ -32,9 +32,9 @@ public enum GossipAction: Equatable, Sendable {
 /// Dissemination: who gets which batch, who is asked for what is missing, and what each peer is known to hold.
 ///
 /// In a small cluster the author pushes to everybody. Else payloads travel along trees that grow among randomly chosen
-/// links, one for each origin, and are announced beside them; who lacks what is announced asks for it (`BusyLink`).
-/// What pushes miss, acks show and requests repair; a digest a round finds what both miss. Nothing is sent to a peer
-/// that is known to hold it.
+/// links, one for each origin, and are announced beside them; a node requests announced batches that it lacks
+/// (`BusyLink`). Acks reveal the gaps that pushes leave, and requests fill them; one digest a round finds the rest.
+/// Nothing is sent to a peer that is known to hold it.
 ///
 /// Source: `docs/internals/protocol.md`, which names the papers.
 public struct Gossip: Sendable {
@@ -176,7 +176,7 @@ public struct Gossip: Sendable {
     peers[peer.int].link.waitingBytes += batch.bytes.count
   }
 
-  // MARK: What others say
+  // MARK: Incoming messages
 
   /// - Parameter origin: the member that the peer is; nil if it is none.
   public mutating func receive(
@@ -414,7 +414,7 @@ public struct Gossip: Sendable {
   /// Nothing later than this may become final in this view, if it is not yet.
   public mutating func capFinal(at stamp: Stamp) { frontier.capFinal(at: stamp) }
 
-  /// What is known to exist but not held here.
+  /// Counts the entries that are known to exist but are not held here.
   public func missing(held: (OriginIndex) -> UInt64) -> UInt64 {
     var count: UInt64 = 0
     for (index, known) in repairs.highestKnown.sequences.enumerated() {

@@ -2,7 +2,7 @@ import EventLog
 import Membership
 import Primitives
 
-/// What members send each other once the handshake is done. The raw frame types are part of the protocol.
+/// A message between members, after the handshake. The raw frame types are part of the protocol.
 ///
 /// ```
 /// 0x10 batch      sealed batch
@@ -43,7 +43,7 @@ public enum PeerMessage: Hashable, Sendable {
   case snapshot(SnapshotMessage)
   /// "This author has signed two logs."
   case proof(Equivocation)
-  /// "This is how my log goes on, once I have it on disk."
+  /// "This will be the head of my log once the next batch is on disk."
   case head(SignedHead)
 
   public enum FrameType {

@@ -37,14 +37,14 @@ public struct Ack: Hashable, Sendable, ByteRecord {
 }
 
 public struct ClockReading: Hashable, Sendable {
-  /// What a stamp can hold.
+  /// The latest time that a stamp can hold.
   public static let wallMillisecondsMax: UInt64 = (1 << 48) - 1
 
-  /// Its own clock as it is, not as others correct it.
+  /// The speaker's own clock, without corrections from peers.
   ///
   /// Not its promise: promises follow the stamps that others give, so a fast clock would hear itself in them.
   public var wallMilliseconds: UInt64
-  /// By how much the time that it goes by is ahead of that clock, in milliseconds; mostly 0.
+  /// How far the time that the speaker uses is ahead of that clock, in milliseconds; mostly 0.
   public var leadMilliseconds: Int64
   public init(wallMilliseconds: UInt64, leadMilliseconds: Int64 = 0) {
     self.wallMilliseconds = wallMilliseconds
@@ -58,7 +58,7 @@ public struct ClockReading: Hashable, Sendable {
   }
 }
 
-/// What a member tells every other on each commit, and from time to time: its promise, and what changed of its acks.
+/// A member's promise and its changed acks. It sends one to every peer on each commit, and periodically.
 ///
 /// Without promise and acks it only says that the speaker is there, and in which view.
 public struct Heartbeat: Hashable, Sendable, ByteRecord {
@@ -100,7 +100,7 @@ public struct Heartbeat: Hashable, Sendable, ByteRecord {
     let flags = try field.flags("heartbeat flags", known: 127, \.flags)
     speaker = try field.optional(\.speaker, if: flags & 1 != 0)
     beat = try field.optional(\.beat, if: flags & 2 != 0)
-    let wall = try field.optional(\.clock?.wallMilliseconds, if: flags & 4 != 0)
+    let wall = try field.optional({ $0.clock?.wallMilliseconds }, if: flags & 4 != 0)
     let lead: Int64 = flags & 64 == 0 ? 0 : try field { $0.clock?.leadMilliseconds ?? 0 }
     clock = wall.map { ClockReading(wallMilliseconds: $0, leadMilliseconds: lead) }
     unheard = flags & 8 == 0 ? [] : try field.list(\.unheard, "unheard count", max: Limits.membersMax)
@@ -122,7 +122,7 @@ public struct Digest: Hashable, Sendable, ByteRecord {
   public var checkpointHash: Hash256
   /// Hash of the vector of applied entries.
   public var appliedHash: Hash256
-  /// Of the book at that vector, if it is known already.
+  /// Hash of the book at that vector, if it is known already.
   public var bookHash: Hash256?
   /// True in the answer to a digest; it is not answered again.
   public var isAnswer: Bool
@@ -167,7 +167,7 @@ public struct LogRange: Hashable, Sendable, ByteRecord {
 
 /// A member's word: its beat and all its acks, signed, for those who do not hear it. Others pass it on.
 ///
-/// What it says is a fact whenever it is heard: beats and acks only grow, and count in their own view only. So a word
+/// It is true whenever it arrives: beats and acks only grow, and count in their own view only. So a word
 /// that comes late, twice or again means nothing new.
 /// Source: `docs/internals/protocol.md`.
 public struct SignedHeartbeat: Hashable, Sendable, ByteRecord {
@@ -211,7 +211,7 @@ public struct SignedHead: Hashable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var view: UInt64
   public var head: Head
-  /// Of the batch's last entry.
+  /// The stamp of the batch's last entry.
   public var stamp: Stamp
   public var signature: Signature
 

@@ -1,8 +1,8 @@
 import EventLog
 import Primitives
 
-/// Names a node that this node is linked to: a member, or one that only follows. Given out by whoever keeps the links,
-/// in no order that matters; free again once the link is down.
+/// Names a node that this node is linked to: a member, or one that only follows. The owner of the links assigns it, in
+/// no particular order, and may reuse it once the link is down.
 public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let value: UInt32
   public init(_ value: UInt32) { self.value = value }
@@ -11,7 +11,7 @@ public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible
   public static func < (left: PeerIndex, right: PeerIndex) -> Bool { left.value < right.value }
 }
 
-/// What a heartbeat asks of its receiver.
+/// The requests that a heartbeat carries.
 struct HeartbeatRequests: Hashable, Sendable {
   /// Members that the sender does not hear: it wants their signed heartbeats.
   var unheard: [OriginIndex] = []
@@ -20,7 +20,7 @@ struct HeartbeatRequests: Hashable, Sendable {
   /// Readers of the sender wait for promises up to here.
   var awaited = Stamp.zero
 
-  /// That readers do not wait any longer is none.
+  /// A lower `awaited` is not news.
   func isNews(after told: HeartbeatRequests) -> Bool {
     unheard != told.unheard || wantsWord != told.wantsWord || awaited > told.awaited
   }
@@ -51,7 +51,7 @@ struct PeerState: Sendable {
   var heardMicroseconds: UInt64 = 0
   /// The member as which it speaks.
   var speaker: OriginIndex?
-  /// What it asked for last, and what it was asked for.
+  /// Its latest requests, and our latest requests to it.
   var wants = HeartbeatRequests()
   var toldWishes = HeartbeatRequests()
   /// Signed heartbeats that it was sent, each member's newest.

@@ -25,7 +25,7 @@ struct Relay: Sendable {
   static let repeatMicroseconds: UInt64 = 200_000
   /// A peer that was asked and has brought no news for so long, although entries wait to become final, is replaced.
   static let reviewMicroseconds: UInt64 = 300_000
-  /// How many are asked for one member's word at first, and of those who bring it, how many go on.
+  /// How many peers are first asked to relay a member's word, and how many of them keep relaying it.
   static let askedMax = 3
   static let keptMax = 2
 
@@ -41,12 +41,12 @@ struct Relay: Sendable {
     /// Asked peers that have brought news since the last review. Old news do not count: two peers that do not hear the
     /// member either would tell them to each other for ever.
     var broughtBy: [PeerIndex] = []
-    /// Its newest word, whoever brought it, and how many there were before.
+    /// Its newest word from any relay, and how many there were before.
     var word: SignedHeartbeat?
     var version: UInt64 = 0
   }
 
-  /// Of the present view, by place; this node among them if it is a member.
+  /// The members of the present view, by place. They may include this node.
   private(set) var members: [Member]
   /// Since when something waits to become final.
   private var busySinceMicroseconds: UInt64?
@@ -215,7 +215,7 @@ extension Gossip {
     }
   }
 
-  /// Whether a peer is linked and has sent a heartbeat in the last `span`, whoever it speaks as.
+  /// Whether a peer is linked and has sent a heartbeat in the last `span`, under any origin.
   public func isHeard(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].heardMicroseconds > 0 && now < peers[peer.int].heardMicroseconds + span
   }

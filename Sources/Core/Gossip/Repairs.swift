@@ -6,8 +6,7 @@ import Primitives
 struct Repairs: Sendable {
   /// A gap is left this long, or three answers' time, to the pushes that are under way.
   static let graceMicroseconds: UInt64 = 20_000
-  /// What somebody offered is left this long, or half an answer's time, to a copy that may be on its way from somebody
-  /// else.
+  /// An offered batch is requested only after this long, or half an answer's time: another copy may be on its way.
   static let offerGraceMicroseconds: UInt64 = 3_000
   /// A request that brings nothing for this long is given to another peer, as long as it is not known how long answers
   /// take. Then it is half as long again as they do, and the double from the fourth time on.
@@ -22,7 +21,7 @@ struct Repairs: Sendable {
   static let askedTwiceMax: UInt64 = 1_000
   static let roundsWhileLossy: UInt64 = 3
 
-  /// What a peer was asked for and has not finished answering.
+  /// A request that a peer has not finished answering.
   private struct Request: Sendable {
     let peer: PeerIndex
     let from: UInt64
@@ -35,7 +34,7 @@ struct Repairs: Sendable {
     var held: UInt64
   }
 
-  /// What is known to exist of one origin's log, and what is done to get it.
+  /// How far one origin's log is known to reach, and the state of fetching it.
   private struct Want: Sendable {
     /// Highest sequence known to exist.
     var known: UInt64 = 0
@@ -52,7 +51,7 @@ struct Repairs: Sendable {
     var isOffered = false
     var offeredSince: UInt64?
     /// The last answer was cut at its limit: ask for the rest at once.
-    var goesOn = false
+    var isContinuing = false
     var request: Request?
     /// A request that was given up and may be answered still.
     var left: Request?
@@ -100,7 +99,7 @@ struct Repairs: Sendable {
     wants[origin.int].known = min(wants[origin.int].known, sequence)
   }
 
-  /// What a peer was asked for and has not finished answering.
+  /// The range of the open request to this peer, if there is one.
   func asked(_ origin: OriginIndex, of peer: PeerIndex) -> ClosedRange<UInt64>? {
     guard origin.int < wants.count, let request = wants[origin.int].request, request.peer == peer else { return nil }
     return request.from...max(request.from, request.through)
@@ -112,7 +111,7 @@ struct Repairs: Sendable {
     let want = wants[origin.int]
     if let request = want.request, request.peer == peer {
       wants[origin.int].request = nil
-      wants[origin.int].goesOn = want.isOpen
+      wants[origin.int].isContinuing = want.isOpen
       if !request.isRepeated { answered.append(request.askedMicroseconds) }
     } else if let left = want.left, left.peer == peer {
       wants[origin.int].left = nil
@@ -165,7 +164,7 @@ struct Repairs: Sendable {
 
   var highestKnown: VersionVector { VersionVector(wants.map(\.known)) }
 
-  /// What to ask now.
+  /// The requests to send now.
   /// - Parameters:
   ///   - isDirect: authors push to everybody.
   ///   - held: contiguous sequence held of an origin.
@@ -203,12 +202,12 @@ struct Repairs: Sendable {
       if want.left?.peer == peer { want.left = nil }
       want.isOffered = false
       want.offeredSince = nil
-      want.goesOn = false
+      want.isContinuing = false
       requests.append((peer, range))
       if isLossy, candidates.count > 1, range.through - range.from < Self.askedTwiceMax {
         let rest = candidates.filter { $0 != peer }
         let second = rest[Int(generator.below(UInt64(rest.count)))]
-        // What it answers will not tell which of its requests it is the answer to.
+        // Its answer could belong to either of its requests.
         if want.left?.peer == second { want.left = nil }
         requests.append((second, range))
       }
@@ -251,7 +250,7 @@ struct Repairs: Sendable {
 
   /// Whether it has been missing for long enough to ask for it.
   private func isDue(_ want: inout Want, _ have: UInt64, _ isDirect: Bool, _ now: UInt64) -> Bool {
-    // What comes by itself, over others, need not be asked for: then the grace is that of a gap that stays.
+    // Batches that keep arriving through others need no request, so the grace starts again whenever the gap shrinks.
     if want.missingSince == nil || (!isDirect && have > want.heldWhenMissing) {
       want.heldWhenMissing = have
       want.missingSince = now
@@ -264,7 +263,7 @@ struct Repairs: Sendable {
       isDirect ? Self.graceMicroseconds + pushMicroseconds : max(Self.graceMicroseconds, isLossy ? trip : 6 * trip)
     let offerGrace = isDirect ? Self.offerGraceMicroseconds : max(Self.offerGraceMicroseconds, trip)
     let offeredSince = isDirect && want.isOffered ? want.missingSince : want.offeredSince
-    return want.goesOn || want.failures > 0 || want.missingSince.map { now >= $0 + grace } ?? false
+    return want.isContinuing || want.failures > 0 || want.missingSince.map { now >= $0 + grace } ?? false
       || offeredSince.map { now >= $0 + offerGrace } ?? false
   }
 }

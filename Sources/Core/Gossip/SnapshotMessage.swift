@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// How one who lacks what others keep no more as entries comes by a snapshot.
+/// Transfers a snapshot to a node that lacks entries which its peers have compacted.
 ///
 /// ```
 /// 0x30 query      empty: which snapshots do you have?

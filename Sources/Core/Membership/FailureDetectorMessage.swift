@@ -19,7 +19,7 @@ public enum DetectorUpdate: Hashable, Sendable {
   }
 }
 
-/// What failure detectors say to each other. Any message is also evidence that its sender lives.
+/// A message between failure detectors. Any message is also evidence that its sender lives.
 ///
 /// ```
 /// 0x18 ping          view varint, sequence varint, updates

@@ -7,7 +7,7 @@ public enum ViewPeer: Hashable, Sendable {
   case node(PublicKey)
 }
 
-/// What members and joiners tell each other to get from one view to the next. The raw frame types are part of the
+/// A message of the view change, between members and joiners. The raw frame types are part of the
 /// protocol.
 ///
 /// ```

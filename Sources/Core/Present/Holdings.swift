@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What an account has bought and sold of one instrument. Values are price × quantity, in ticks × lots.
+/// An account's totals bought and sold in one instrument. Values are price × quantity, in ticks × lots.
 package struct Holding: Hashable, Sendable {
   package let instrument: Dot
   package var boughtLots: UInt128 = 0

@@ -2,7 +2,7 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// What has been traded of one instrument: its newest trades, and its newest candles of each length.
+/// The trading history of one instrument: its newest trades, and its newest candles of each length.
 struct MarketRecord: Sendable {
   /// The candles of one length that have trades, oldest first.
   struct Series: Sendable {

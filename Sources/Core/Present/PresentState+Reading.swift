@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What the present answers.
+/// Queries of the present.
 extension PresentState {
   package func symbol(of instrument: Dot) -> Symbol? { market(instrument).map { markets[$0].symbol } }
 

@@ -40,6 +40,6 @@ extension PresentState {
     }
   }
 
-  /// What it has taken up to now may be wrong: it counts as lacking.
+  /// The entries applied so far may be wrong, so they count as missing.
   mutating func distrust() { beginning = TradeMark(number: max(fills, 1), stamp: position.stamp) }
 }

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What traders need in order to trade, as of the newest final entry: open orders with what they have traded, the sums
+/// The state that traders need, as of the newest final entry: open orders with what they have traded, the sums
 /// behind balances, and the newest trades and candles. It also keeps the orders that ended last.
 ///
 /// A node answers from it without its tables, however far behind they are. It takes every final entry, in order.
@@ -48,7 +48,7 @@ package struct PresentState: Sendable {
 
   // MARK: Final entries
 
-  /// What an entry did to the orders of one followed account.
+  /// The effect of an entry on the orders of one followed account.
   package struct Change: Sendable {
     package struct Step: Sendable {
       package let event: OrderEvent
@@ -66,7 +66,7 @@ package struct PresentState: Sendable {
     package internal(set) var rejection: (reason: RejectReason, order: Dot)?
   }
 
-  /// What a run did.
+  /// The effects of a run.
   package struct News: Sendable {
     package internal(set) var changes: [Change] = []
     package internal(set) var fills: [StoredFill] = []

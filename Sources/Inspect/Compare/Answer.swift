@@ -111,7 +111,7 @@ extension Answer: ByteMessage {
   }
 }
 
-/// What a replica says of itself as a whole.
+/// A replica's summary of its own state.
 public struct Overview: Hashable, Sendable {
   public var name: String
   public var node: NodeID
@@ -123,7 +123,7 @@ public struct Overview: Hashable, Sendable {
   /// Everything up to here is final, and applied.
   public var finalStamp: Stamp
   public var finalEntries: UInt64
-  /// Of the vector of final entries: equal ones mean equally much of every log.
+  /// Hash of the vector of final entries: equal hashes mean the same prefix of every log.
   public var finalVector: Hash256
   public var checkpoint: Checkpoint?
   /// 0 if there is none.
@@ -186,7 +186,7 @@ public struct LogPosition: Hashable, Sendable {
   public var lastSequence: UInt64
   /// In the run; or kept ones after the place from which they were to be counted, up to and with this one.
   public var batches: UInt64
-  /// Of the chain up to here: as it is stored; or, if asked for, worked out from the stored bytes.
+  /// Chain hash up to here: the stored one or, on request, one computed from the stored bytes.
   public var hash: Hash256
 }
 
@@ -197,14 +197,14 @@ public struct StoredBatch: Hashable, Sendable {
   public var publicKey: PublicKey
   public var firstSequence: UInt64
   public var lastSequence: UInt64
-  /// Of the chain before it, as it is stored.
+  /// The stored chain hash before this batch.
   public var previous: Hash256
-  /// Of the chain up to it, as it is stored.
+  /// The stored chain hash including this batch.
   public var hash: Hash256
   public var sealed: SealedBatch
 }
 
-/// What the row of a stored batch says of its stamps, which its bytes say as well.
+/// The stamp columns of a stored batch. They must match the stamps in its bytes.
 public struct RowStamps: Hashable, Sendable {
   public var first: Stamp
   public var last: Stamp

@@ -7,7 +7,7 @@ public struct BookCapture: Sendable {
   public private(set) var summary: BookSummary
   /// By rising price.
   private let queues: [QueueName: [HashedLevel]]
-  /// Of all levels, or of those that were named.
+  /// The orders of all levels, or only of the named ones.
   private let orders: [LevelName: [ComparedOrder]]
   private let hasAllOrders: Bool
 
@@ -143,7 +143,7 @@ public struct BookCapture: Sendable {
     var writer = ByteWriter(reserving: 64 * levels.count)
     for level in levels {
       writer.writeFixed(level.priceTicks)
-      // Beside the orders: whoever reads the book is told these.
+      // Readers of the book see these totals, so they are hashed as well as the orders.
       writer.writeFixed(UInt64(clamping: level.orders))
       writer.writeFixed(UInt64(truncatingIfNeeded: level.sumLots >> 64))
       writer.writeFixed(UInt64(truncatingIfNeeded: level.sumLots))

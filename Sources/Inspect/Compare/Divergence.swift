@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What a comparison of two replicas has found.
+/// The result of comparing two replicas.
 public struct Divergence: Sendable {
   public enum Verdict: String, Sendable {
     case equal
@@ -20,7 +20,7 @@ public struct Divergence: Sendable {
     case altered
     /// Both have it, and its author signed both.
     case equivocation
-    /// What was to be applied is the same, what came of it is not.
+    /// The logs are equal, but their results differ.
     case sameLog = "same log, different book"
     /// One is behind, or has a tentative tail that the other has not; that is never a divergence.
     case onlyLag = "only lag: no divergence"
@@ -73,7 +73,7 @@ public struct Divergence: Sendable {
     /// Origins in whose logs something else differs as well.
     public var otherOrigins: [OriginIndex] = []
 
-    /// Of the entry, as far as one of the two can be read.
+    /// The entry's key, from whichever side can be read.
     var key: OrderKey {
       OrderKey(stamp: (entries.left ?? entries.right)?.stamp ?? .zero, origin: dot.origin)
     }
@@ -89,7 +89,7 @@ public struct Divergence: Sendable {
     public var isLinked = false
     /// The author has signed exactly these bytes after exactly this history.
     public var isSigned = false
-    /// What its row says beside its bytes; nil if that was not asked for.
+    /// The stamp columns of its row; nil if they were not requested.
     public var stamps: RowStamps?
 
     /// Columns of its row that say otherwise than its bytes, as far as they can be read.
@@ -124,7 +124,7 @@ public struct Divergence: Sendable {
     /// Levels and orders that differ besides the first.
     public var otherLevels = 0
     public var otherOrders = 0
-    /// What differs, where it is no level: last trade price, client order ids, instruments.
+    /// A difference outside the levels: last trade price, client order ids, instruments.
     public var other: String?
   }
 }

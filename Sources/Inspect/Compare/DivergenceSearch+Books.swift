@@ -19,14 +19,14 @@ extension DivergenceSearch {
     var sources: (left: any ReplicaSource, right: any ReplicaSource)
     /// Whose book it is if they differ, if that can be told.
     var culprit: Divergence.Culprit?
-    /// What differs then, where it is not plain from the two names.
+    /// Explains a difference, where the two names do not.
     var remark: String?
   }
 
-  /// What is compared with what.
+  /// The two books to compare.
   private enum Plan {
     case both(BookPoint)
-    /// What a directory has with what its own log leads to.
+    /// A directory's stored book, and the one replayed from its own log.
     case own(Divergence.Culprit, BookPoint, derived: BookPoint)
   }
 
@@ -49,7 +49,7 @@ extension DivergenceSearch {
         let cost = divergence.cost
         divergence = before
         divergence.cost = cost
-        divergence.remarks.append("the books differed when they were compared first, and are alike now")
+        divergence.remarks.append("the books differed at first, but are equal now")
         continue
       }
       if divergence.culprit == nil { divergence.culprit = try await culprit(pair) }
@@ -96,7 +96,7 @@ extension DivergenceSearch {
     let (mine, theirs) = try await ask(.book(wanted, hashing, levels: levels))
     if case .book(let one) = mine, case .book(let other) = theirs {
       guard one.finalVector == other.finalVector else {
-        divergence.remarks.append("\(left.label) and \(right.label) have two states under one name")
+        divergence.remarks.append("\(left.label) and \(right.label) have different entries applied at the same point")
         return nil
       }
       return Pair(point: wanted, left: one, right: other, sources: (left, right))
@@ -148,7 +148,7 @@ extension DivergenceSearch {
       return Pair(
         point: .now, left: isLeft ? running : derived, right: isLeft ? derived : running, sources: (left, right),
         culprit: isLeft ? .left : .right,
-        remark: "the book of \(node.label) is not what the log leads to, which both have alike")
+        remark: "the book of \(node.label) does not match the log, which is the same on both sides")
     }
     noteNoPoint()
     return nil
@@ -156,10 +156,11 @@ extension DivergenceSearch {
 
   private mutating func noteNoPoint() {
     divergence.remarks.append(
-      "\(left.label) and \(right.label) were at no time found at one point of the history: books were not compared")
+      "\(left.label) and \(right.label) never reached the same point in the history: books were not compared")
   }
 
-  /// What a directory has, and what its own log leads to: that stands for the other side, whose log is the same.
+  /// A directory's stored book and the one replayed from its log. The replay stands in for the other side, whose log is
+  /// the same.
   private mutating func captureOwn(
     _ side: Divergence.Culprit, _ stored: BookPoint, _ derived: BookPoint
   ) async throws -> Pair? {
@@ -167,7 +168,7 @@ extension DivergenceSearch {
     let found = try await ask(directory, .book(stored, hashing, levels: []))
     let expected = try await ask(directory, .book(derived, hashing, levels: []))
     guard case .book(let mine) = found, case .book(let wanted) = expected else {
-      divergence.remarks.append("a book at \(directory.label) cannot be judged: \(Self.reasons(found, expected))")
+      divergence.remarks.append("a book at \(directory.label) cannot be checked: \(Self.reasons(found, expected))")
       if side == .left { noteUnreadable(stored, found, expected) } else { noteUnreadable(stored, expected, found) }
       return nil
     }
@@ -177,11 +178,11 @@ extension DivergenceSearch {
     return Pair(
       point: stored, left: isLeft ? mine : wanted, right: isLeft ? wanted : mine, sources: (directory, directory),
       culprit: side,
-      remark: "\(what) of \(directory.label) \(stored == .tables ? "are" : "is") not what the log leads to, which both "
-        + "have alike")
+      remark: "\(what) of \(directory.label) \(stored == .tables ? "do" : "does") not match the log, which is the same "
+        + "on both sides")
   }
 
-  /// Of two directories, the one that does not have what its log leads to; nil if that cannot be told.
+  /// The directory whose book does not match its log; nil if that cannot be determined.
   private mutating func culprit(_ pair: Pair) async throws -> Divergence.Culprit? {
     let derived: BookPoint
     switch pair.point {
@@ -210,7 +211,7 @@ extension DivergenceSearch {
       other: "a snapshot that cannot be read")
   }
 
-  // MARK: What differs
+  // MARK: Differences
 
   /// - Returns: false if nothing differs any more: a node that runs puts its book right by itself.
   private mutating func compare(_ pair: Pair) async throws -> Bool {
@@ -236,8 +237,8 @@ extension DivergenceSearch {
       return
         "the last trade price of instrument \(one.instrument): \(one.lastTradeTicks) and \(other.lastTradeTicks) ticks"
     }
-    if pair.left.ids != pair.right.ids { return "the client order ids that are remembered" }
+    if pair.left.ids != pair.right.ids { return "the remembered client order ids" }
     if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders" }
-    return "what is kept of hashes: the orders themselves are the same"
+    return "the cached hashes; the orders themselves are the same"
   }
 }

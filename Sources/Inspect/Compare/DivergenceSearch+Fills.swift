@@ -6,14 +6,14 @@ import Primitives
 extension DivergenceSearch {
   /// - Returns: whether a difference was found.
   mutating func searchFills(_ range: Range) async throws -> Bool {
-    // What both have in their tables for good: a running node writes them behind its log.
+    // Compare only the fills that both have stored: a running node's tables lag behind its log.
     var end = min(divergence.left.fills, divergence.right.fills)
     var isCertain = divergence.left.tables == divergence.right.tables
     if let differing = divergence.differing, let one = differing.left, let other = differing.right {
       if one.fills == other.fills && one.fillsHash == other.fillsHash && !isDeep { return false }
       // Far behind its log a node's table does not say which fill it is.
       guard hasStored || divergence.left.fills >= one.fills && divergence.right.fills >= other.fills else {
-        divergence.remarks.append("the tables of fills have not come so far yet: compare again")
+        divergence.remarks.append("the fill tables have not caught up yet: compare again")
         return false
       }
       isCertain = true
@@ -80,11 +80,12 @@ extension DivergenceSearch {
       if culprit == haver {
         divergence.cause = .extra
         divergence.culprit = haver
-        divergence.remarks.append("\(having) has a fill that does not follow from the log, which both have alike")
+        divergence.remarks.append(
+          "\(having) has a fill that does not follow from the log, which is the same on both sides")
       } else {
         divergence.cause = .missing
         divergence.culprit = isMoreLeft ? .right : .left
-        let rest = isGap ? "the next has kept its number" : "\(hasStored ? "the others" : "the next ones") are alike"
+        let rest = isGap ? "the next has kept its number" : "\(hasStored ? "the others" : "the next ones") are equal"
         divergence.remarks.append("\(lacking) lacks a fill that \(having) has; \(rest)")
       }
     } else {
@@ -96,7 +97,7 @@ extension DivergenceSearch {
       }
       if let culprit {
         divergence.remarks.append(
-          "the table of \(culprit == .left ? left : right) is not what the log leads to, which both have alike")
+          "the table of \(culprit == .left ? left : right) does not match the log, which is the same on both sides")
       }
     }
     divergence.fill = difference

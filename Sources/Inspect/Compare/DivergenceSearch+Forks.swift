@@ -22,7 +22,7 @@ extension Divergence {
     public var left: Kept
     public var right: Kept
 
-    /// The author has signed both, and they are two: whoever reads this need believe nobody.
+    /// The author has signed two different batches. Checking this requires no trust in either side.
     public var isProven: Bool { first.isSigned && second.isSigned && first.batch.hash != second.batch.hash }
 
     /// - Parameters:
@@ -55,7 +55,7 @@ extension Divergence.CheckedBatch {
   /// The first sequence at which the two have not the same entry; where they begin, if there is none.
   public func firstDifference(from other: Divergence.CheckedBatch) -> UInt64 {
     let start = min(batch.firstSequence, other.batch.firstSequence)
-    // What a row says of its last sequence may be damage.
+    // A row's last sequence may be damaged, so count its entries.
     let last = [self, other].map { $0.batch.firstSequence &+ UInt64($0.entries.count) }.max() ?? start
     return (start...max(start, last)).first { entry(at: $0) != other.entry(at: $0) } ?? start
   }
@@ -75,7 +75,7 @@ extension DivergenceSearch {
           break
         }
         let place = known.firstIndex { $0.origin == fork.origin }
-        // Of two forks of one log the earlier one counts.
+        // If a log forks twice, the earlier fork counts.
         if let place, known[place].sequence > fork.sequence { known[place] = fork }
         if let place, known[place].sequence == fork.sequence { known[place].end = known[place].end ?? fork.end }
         if place == nil { known.append(fork) }
@@ -93,7 +93,7 @@ extension DivergenceSearch {
       let noted = Divergence.Fork(
         fork, left: one?.hash, right: other?.hash, cluster: divergence.left.cluster, signatures)
       guard noted.isProven else {
-        divergence.remarks.append("what is said of a forked log of origin \(fork.origin) proves nothing")
+        divergence.remarks.append("the reported fork in the log of origin \(fork.origin) proves nothing")
         continue
       }
       divergence.forks.append(noted)

@@ -119,7 +119,7 @@ extension DivergenceSearch {
       if kept.sumLots == sum, kept.orders == all.count { continue }
       divergence.culprit = side
       divergence.remarks.append(
-        "the orders of the level are alike; what \(label) keeps as their sum or number is not that of them")
+        "the orders of the level are equal; the sum or count that \(label) keeps for them is wrong")
     }
     return true
   }

@@ -16,7 +16,7 @@ extension DivergenceSearch {
     let through = isDeep ? min(divergence.left.finalStamp, divergence.right.finalStamp) : range.through
     guard after < through else { return false }
     var differing: [OriginIndex] = []
-    // What is asked one after the other may change in between; what differs for good does so every time.
+    // Logs may change between two questions. A real difference shows in every attempt.
     for _ in 1...options.attemptsMax {
       let (mine, theirs) = try await ask(.heads(after: after, through: through, isDeep: isDeep))
       guard case .heads(let one) = mine, case .heads(let other) = theirs else {
@@ -134,7 +134,7 @@ extension DivergenceSearch {
       batches: Divergence.Pair(left, right))
   }
 
-  /// Who is right: whoever has what its author has signed.
+  /// Blames the side whose batch the author did not sign.
   private mutating func judge(_ difference: Divergence.EntryDifference) {
     switch (difference.batches.left, difference.batches.right) {
     case (let left?, let right?):
@@ -159,8 +159,8 @@ extension DivergenceSearch {
       let (having, lacking) = hasLeft ? (left.label, right.label) : (right.label, left.label)
       divergence.remarks.append(
         one.isSigned
-          ? "\(lacking) does not have what \(difference.author) has signed"
-          : "\(having) has what \(difference.author) has not signed")
+          ? "\(lacking) lacks a batch that \(difference.author) signed"
+          : "\(having) has a batch that \(difference.author) did not sign")
     case (nil, nil): break
     }
   }
@@ -172,7 +172,7 @@ extension DivergenceSearch {
     )
     guard columns.0 != columns.1 else {
       divergence.cause = .missing
-      divergence.remarks.append("the batches are the same; what comes before them is not")
+      divergence.remarks.append("the batches are the same; the history before them differs")
       return
     }
     divergence.cause = .altered
@@ -180,14 +180,14 @@ extension DivergenceSearch {
     if columns.1.isEmpty { divergence.culprit = .left }
     for (label, names) in [(self.left.label, columns.0), (self.right.label, columns.1)] where !names.isEmpty {
       divergence.remarks.append(
-        "the bytes are the same; beside them \(label) has another \(names.joined(separator: ", ")) than they lead to")
+        "the bytes are the same; these columns at \(label) do not match them: \(names.joined(separator: ", "))")
     }
   }
 
   private static func fault(of batch: Divergence.CheckedBatch, at label: String, author: String) -> String {
     if let error = batch.unreadable { return "the bytes at \(label) are damaged: \(error)" }
-    if !batch.isLinked { return "the bytes at \(label) are not those that the hash beside them was made of" }
-    return "the batch at \(label) is not what \(author) has signed"
+    if !batch.isLinked { return "the bytes at \(label) do not match their stored hash" }
+    return "the batch at \(label) is not the one that \(author) signed"
   }
 }
 

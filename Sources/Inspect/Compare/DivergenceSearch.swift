@@ -40,7 +40,7 @@ public struct DivergenceSearch: Sendable {
   var hasStored: Bool { left.isStored || right.isStored }
 
   /// - Parameter signatures: checks authors' signatures.
-  /// - Throws: what a witness throws; `SearchError` if one answers what was not asked.
+  /// - Throws: what a source throws; `SearchError` if an answer does not match its question.
   public static func run(
     _ left: any ReplicaSource, _ right: any ReplicaSource, signatures: any Signatures, options: Options = Options()
   ) async throws -> Divergence {
@@ -76,7 +76,7 @@ public struct DivergenceSearch: Sendable {
       divergence.cause = .sameLog
       divergence.checkpoint = differing.left?.number
       divergence.remarks.append(
-        "only the checkpoints show it: \(differingParts(differing)) is another one, what is kept now is the same")
+        "only the checkpoints differ, in \(differingParts(differing)); the stored data is the same now")
       return
     }
     if isBookUnknown {
@@ -89,7 +89,7 @@ public struct DivergenceSearch: Sendable {
     divergence.cause = isBehind ? .onlyLag : nil
   }
 
-  /// What of two checkpoints is not the same.
+  /// Names the parts in which two checkpoints differ.
   func differingParts(_ pair: Divergence.Pair<Checkpoint>) -> String {
     guard let left = pair.left, let right = pair.right else { return "a checkpoint" }
     var parts: [String] = []
@@ -161,14 +161,14 @@ public struct DivergenceSearch: Sendable {
     return range
   }
 
-  /// Who is ahead keeps fewer of the old checkpoints, and all of these the other one has.
+  /// The side that is ahead keeps fewer old checkpoints, and the other side has all of those.
   private var byReach: (ahead: any ReplicaSource, behind: any ReplicaSource) {
     let isLeftAhead = divergence.left.checkpoint?.number ?? 0 >= divergence.right.checkpoint?.number ?? 0
     return isLeftAhead ? (left, right) : (right, left)
   }
 
-  /// Checkpoints are made of what was applied. What is stored of it may differ long before the newest that is alike:
-  /// then the two are alike up to one before that.
+  /// Checkpoints cover the entries as they were applied. Stored entries may differ long before the newest equal
+  /// checkpoint; the two then agree only up to the checkpoint before that difference.
   private mutating func correctAgreed() async throws {
     guard divergence.entry != nil || divergence.fill != nil, let agreed = divergence.agreed,
       let number = divergence.checkpoint, number <= agreed.number
@@ -211,7 +211,7 @@ public struct DivergenceSearch: Sendable {
 
   static func reasons(_ answers: Answer...) -> String {
     let texts = answers.compactMap { if case .unavailable(let text) = $0 { text } else { nil } }
-    return texts.isEmpty ? "an answer of another kind came" : texts.joined(separator: "; ")
+    return texts.isEmpty ? "the answer does not match the question" : texts.joined(separator: "; ")
   }
 
   /// At most `Question.partsMax` numbers in (after, through], evenly spread, the last one `through`.

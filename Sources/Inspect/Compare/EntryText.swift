@@ -36,7 +36,7 @@ public struct EntryText: Sendable {
     instrument.flatMap { instruments[$0] }?.lot.decimal(lots) ?? "\(lots) lots"
   }
 
-  /// What kind of entry it is, in one word.
+  /// The kind of an entry, in one word.
   public static func kind(_ payload: Payload) -> String {
     switch payload {
     case .command(.instrument): "instrument"
@@ -49,7 +49,7 @@ public struct EntryText: Sendable {
     }
   }
 
-  /// What an entry says, without its key.
+  /// Describes an entry, without its key.
   /// - Parameter instrument: of the order that a fill, a cancel or an amend names, if it is known.
   public func describe(_ payload: Payload, instrument: Dot? = nil) -> String {
     switch payload {
@@ -63,7 +63,7 @@ public struct EntryText: Sendable {
     }
   }
 
-  /// Of two entries that read alike, the first thing that `describe` leaves out and that differs, with its name.
+  /// For two entries with the same description, names the first differing field that `describe` omits.
   /// - Returns: nil if nothing does.
   public static func unwrittenDifference(_ one: Entry, _ other: Entry) -> (one: String, other: String)? {
     zip(unwritten(one), unwritten(other)).first { $0 != $1 }.map { ($0, $1) }

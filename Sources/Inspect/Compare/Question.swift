@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What one replica is asked about itself by somebody who compares it with another one.
+/// A question to a replica, for comparing it with another one.
 ///
 /// Answers are small and bounded, whatever the history's length: a search narrows a range sixteenfold with each.
 ///
@@ -34,19 +34,19 @@ public enum Question: Hashable, Sendable {
   case checkpointHashes([UInt64])
   /// How an entry came to this node.
   case trace(Dot, Stamp)
-  /// What has become of an order.
+  /// The outcome of an order.
   case fate(Dot)
   /// The first origin at or after one that is known to have signed two logs, with the proof.
   case fork(from: OriginIndex)
   /// The batch that held a sequence when it was found to be damaged.
   case damaged(OriginIndex, sequence: UInt64)
-  /// What is kept beside the orders of a level.
+  /// The totals and the hash of a level.
   case level(book: UInt64, LevelName)
   /// The stamps that the row of a stored batch says it has.
   case rowStamps(OriginIndex, sequence: UInt64)
   /// Fills as they follow from the log.
   case derivedFills(from: UInt64, count: Int)
-  /// What became of an entry that a view has cut off with the end of its log.
+  /// The fate of an entry beyond the end of a sealed log.
   case past(Dot)
 
   /// Sequences, numbers or prices in one question.

@@ -12,12 +12,12 @@ public protocol ReplicaSource: Sendable {
 public struct SearchCost: Hashable, Sendable {
   /// Questions that were put, to either side.
   public var exchanges = 0
-  /// Of questions and answers, without frames.
+  /// The size of all questions and answers, without frame headers.
   public var bytes = 0
   public init() {}
 }
 
-/// Why a search could not go on.
+/// Why a search could not continue.
 public struct SearchError: Error, Sendable, CustomStringConvertible {
   public let description: String
   public init(_ description: String) { self.description = description }

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What one node knows of an entry's way to it.
+/// How an entry reached one node.
 public struct EntryTrace: Hashable, Sendable {
   public struct Rollback: Hashable, Sendable {
     public var milliseconds: UInt64
@@ -18,7 +18,7 @@ public struct EntryTrace: Hashable, Sendable {
   public var name: String
   /// By that node's clock, since 1970; nil if it is not known any more.
   public var arrivedMilliseconds: UInt64?
-  /// Who brought it; empty for the node where it entered.
+  /// The peer that delivered it; empty at the entry's own node.
   public var source: String
   public var isHeld: Bool
   public var isFinal: Bool
@@ -39,7 +39,7 @@ public struct EntryTrace: Hashable, Sendable {
   }
 }
 
-/// What has become of an order, as the tables of one node have it.
+/// The outcome of an order, according to one node's tables.
 public struct OrderOutcome: Hashable, Sendable {
   /// A fill, and the entry with which the taker's home node published it.
   public struct AttestedFill: Hashable, Sendable {
@@ -51,20 +51,20 @@ public struct OrderOutcome: Hashable, Sendable {
   public static let fillsMax = 64
 
   public var status: OrderStatus
-  /// Of status `cancelled` or `rejected`; else 0.
+  /// The reason for status `cancelled` or `rejected`; otherwise 0.
   public var reason: UInt8
   public var openLots: Int64
   public var filledLots: Int64
   public var changedBy: Dot
   public var changedStamp: Stamp
-  /// Of a stop; zero if it was not triggered.
+  /// When a stop was triggered; zero if it was not.
   public var triggeredStamp: Stamp
   /// The oldest ones.
   public var fills: [AttestedFill]
   public var fillsTotal: UInt64
 }
 
-/// What became of an entry that was cut off with the end of its log: its author was sealed before it.
+/// The fate of an entry that is void because its log was sealed before it.
 public struct VoidEntry: Hashable, Sendable {
   public var end: UInt64
   /// Nil if that was more than an hour ago, or before this node was started.

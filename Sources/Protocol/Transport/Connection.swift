@@ -2,7 +2,7 @@ import NIOCore
 import Primitives
 import Wire
 
-/// Who is told what happens on a connection; all calls come on the connection's event loop.
+/// Receives a connection's events; all calls come on the connection's event loop.
 public protocol ConnectionOwner: AnyObject {
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established)
   func connection(_ connection: Connection, received frame: Frame)
@@ -35,7 +35,7 @@ public final class Connection: ChannelInboundHandler {
   public private(set) var refusal: Refusal?
   /// Why this side did not let the other one in.
   public private(set) var ownRefusal: Refusal?
-  /// What has ended its TLS session, if that failed.
+  /// The error that ended its TLS session, if any.
   package private(set) var tlsError: TLSError?
   /// Whether it speaks TLS.
   public private(set) var isSecure = false
@@ -49,7 +49,7 @@ public final class Connection: ChannelInboundHandler {
   public var isOneOfSeveral = false
 
   private weak var owner: (any ConnectionOwner)?
-  /// What is said of this side depends on where the other one sees it.
+  /// Deferred, because this side's hello depends on the address at which the peer sees it.
   private var makeHandshake: ((Connection) -> Handshake)?
   private var handshake: Handshake?
   private var splitter = FrameSplitter()

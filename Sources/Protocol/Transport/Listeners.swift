@@ -31,7 +31,7 @@ public struct Listeners: Sendable {
     hosts.count == 1 && !isWildcard ? Address(host: hosts[0].description, port: port) : nil
   }
 
-  /// Where this node can be dialled by whoever sees this as its address; nil if nobody listens there.
+  /// Where a peer that sees this node at the given address can dial it; nil if nobody listens there.
   public func address(seenAs local: IPAddress?) -> Address? {
     guard let local else { return nil }
     // A socket for IPv6 takes both.

@@ -25,7 +25,7 @@ import Primitives
 /// add evidence to it, a client sends a proof frame of evidence alone, and the welcome begins with a reply to that: see
 /// `HandshakeGate`. On a plain connection, a relay can read and alter everything after the proofs.
 public struct Handshake: Sendable {
-  /// What the shell has to do, in order.
+  /// A step for the caller to perform. Steps come in order.
   public enum Action: Equatable, Sendable {
     case send(type: UInt8, body: [UInt8])
     /// The handshake is over; frames that follow are not its concern. Raise the frame limit to the role's.
@@ -36,14 +36,14 @@ public struct Handshake: Sendable {
     case fail(Refusal)
   }
 
-  /// What both sides have agreed upon.
+  /// The result of a successful handshake.
   public struct Established: Equatable, Sendable {
     public typealias Peer = Hello.Sender
 
     public var peer: Peer
     public var clusterID: Hash256
     public var isInitiator: Bool
-    /// What the responder said of itself; nil at the responder.
+    /// The responder's welcome; nil at the responder.
     public var welcome: Welcome?
 
     public init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
@@ -53,7 +53,7 @@ public struct Handshake: Sendable {
       self.welcome = welcome
     }
 
-    /// What the other side is.
+    /// The peer's role.
     public var role: PeerRole { peer.role }
 
     public var publicKey: PublicKey? {
@@ -81,7 +81,7 @@ public struct Handshake: Sendable {
   }
 
   private(set) var state = State.idle
-  /// Of the TLS session below; nil on a plain connection. Set before `start`.
+  /// Identifies the underlying TLS session; nil on a plain connection. Set before `start`.
   package var binding: Hash256?
   /// Nil shows nothing, and lets everybody in.
   package var gate: (any HandshakeGate)?
@@ -215,12 +215,12 @@ extension Handshake {
     return greeting
   }
 
-  /// What both sides ask of the other's hello before anything is signed.
+  /// Validates the peer's hello before anything is signed.
   private func check(_ peer: Hello) throws(Refusal) {
     let takesAny = peer.sender.role == .client && peer.clusterID == .zero || acceptsAnyCluster
     guard takesAny || peer.clusterID == own.clusterID else {
       let (mine, other) = (own.clusterID.prefix(8), peer.clusterID.prefix(8))
-      throw Refusal(.cluster, "this side is of cluster \(mine)…, the hello of \(other)…: check cluster id and address")
+      throw Refusal(.cluster, "this side is in cluster \(mine)…, the other in \(other)…: check cluster id and address")
     }
     guard peer.nonce != own.nonce else { throw Refusal(.badProof, "the hello repeats this side's nonce") }
     guard case .member(let key, _, _) = peer.sender else {
@@ -232,7 +232,7 @@ extension Handshake {
       throw Refusal(.yourself, "the node has connected to itself: take its own address out of its peers")
     }
     guard admits(key) else {
-      throw Refusal(.notAMember, "node \(key.nodeID.hash.prefix(8))… is not let in by this node")
+      throw Refusal(.notAMember, "node \(key.nodeID.hash.prefix(8))… is not admitted by this node")
     }
   }
 
@@ -264,8 +264,8 @@ extension Handshake {
       verifierRole: own.sender.role, binding: binding)
     guard signatures.isValid(signature, of: message, by: key) else {
       let node = key.nodeID.hash.prefix(8)
-      let hint = binding == nil ? "" : ": does something stand between the two that ends TLS?"
-      return refuse(.badProof, "the proof of node \(node)… does not fit its key and this challenge\(hint)")
+      let hint = binding == nil ? "" : ": does a proxy terminate TLS between the two?"
+      return refuse(.badProof, "the proof of node \(node)… does not match its key and this challenge\(hint)")
     }
     if let responder { return admit(peer, evidence: evidence, by: responder) }
     do throws(Refusal) { _ = try gate?.examine(peer, evidence, binding: binding) } catch { return refuse(error) }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What one side of a handshake shows besides its key, and what it asks of the other side.
+/// Supplies one side's evidence in a handshake, and checks the other side's.
 ///
 /// Evidence travels only over TLS, and whatever proves a secret covers the session's binding. So it is worth nothing on
 /// any other connection.

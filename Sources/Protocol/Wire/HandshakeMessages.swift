@@ -8,7 +8,7 @@ public enum HandshakeFrame: UInt8, Sendable, CaseIterable {
   case refusal = 0x04
 }
 
-/// What one side of a connection is.
+/// The role of one side of a connection.
 public enum PeerRole: UInt8, Hashable, Sendable, CaseIterable {
   case member = 1
   case client = 2
@@ -155,7 +155,8 @@ public struct Welcome: Equatable, Sendable, ByteRecord, ByteMessage {
   }
 }
 
-/// What a proof signs: whoever holds the key has seen the verifier's fresh nonce, for this cluster and this role.
+/// The bytes that a proof signs. They show that the key's holder has seen the verifier's fresh nonce, for this cluster
+/// and this role.
 enum Proof {
   static let tag: [UInt8] = Array("rialto.handshake.1".utf8)
 

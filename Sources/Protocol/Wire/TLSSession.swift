@@ -12,7 +12,7 @@ package struct TLSError: Error, Hashable, CustomStringConvertible {
   fileprivate static func last() -> TLSError { TLSError(description: "TLS: " + String(cString: rialto_tls_reason())) }
 }
 
-/// What the sessions of one side have in common. Any thread may use it.
+/// The settings that all sessions of one side share. Any thread may use it.
 package final class TLSContext: @unchecked Sendable {
   fileprivate let pointer: OpaquePointer
   let isServer: Bool
@@ -34,7 +34,7 @@ package final class TLSContext: @unchecked Sendable {
   private static let client = Result { () throws(TLSError) in try TLSContext(rialto_tls_dialling(), isServer: false) }
   private static let node = Result { () throws(TLSError) in try TLSContext(rialto_tls_listening(), isServer: true) }
 
-  /// For whoever dials a node. It checks no certificate: the proofs of `Handshake` cover the session.
+  /// The context for dialling a node. It checks no certificate: the proofs of `Handshake` cover the session.
   package static func dialling() throws(TLSError) -> TLSContext { try client.get() }
 
   /// For a node. Its certificate is made by this process, and proves nothing by itself.
@@ -120,7 +120,7 @@ package final class TLSSession {
 
   func end() { rialto_tls_end(pointer) }
 
-  /// What the session has to say by itself: its handshake, an alert, its end.
+  /// The session's own output: its handshake, an alert or its close notification.
   package func takeOutput() -> ByteBuffer {
     var output = ByteBuffer()
     take(into: &output)
