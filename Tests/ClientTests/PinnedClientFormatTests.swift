@@ -24,26 +24,26 @@ struct PinnedClientFormatTests {
   }
 
   @Test func frames() {
-    #expect(digest(of: .query, seeds: 120) == "PIN1")
-    #expect(digest(of: .subscribe, seeds: 20) == "PIN2")
-    #expect(digest(of: .refused, seeds: 10) == "PIN3")
-    #expect(digest(of: .updates, seeds: 30) == "PIN4")
-    #expect(digest(of: .answer, seeds: 120) == "PIN5")
-    #expect(digest(of: .marketSnapshot, seeds: 20) == "PIN6")
-    #expect(digest(of: .marketChange, seeds: 40) == "PIN7")
+    #expect(digest(of: .query, seeds: 120) == "bytes d063ee1caa09, verdicts aa4337111769")
+    #expect(digest(of: .subscribe, seeds: 20) == "bytes 847bf7bbdb2a, verdicts cfa8da65d75e")
+    #expect(digest(of: .refused, seeds: 10) == "bytes 33fa98d18527, verdicts ef0437737040")
+    #expect(digest(of: .updates, seeds: 30) == "bytes 692b27099dd5, verdicts 600d31186a74")
+    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts 219e24d527ca")
+    #expect(digest(of: .marketSnapshot, seeds: 20) == "bytes 2147ad4d0e72, verdicts 9d7faad0553b")
+    #expect(digest(of: .marketChange, seeds: 40) == "bytes 8985ed1959b4, verdicts 22570bc1f613")
   }
 
   @Test func accountsAndHistory() {
     let updates = digest({ $0.accountUpdate().bytes }, decode: AccountUpdate.init(bytes:))
-    #expect(updates == "PIN8")
+    #expect(updates == "bytes d64f79172ee8, verdicts ffcd9ab28a89")
     let tape = digest(
       { TapeUpdate(through: $0.number(), trades: $0.list(upTo: 2) { $0.storedFill() }).bytes },
       decode: TapeUpdate.init(bytes:))
-    #expect(tape == "PIN9")
+    #expect(tape == "bytes c77b90d638f3, verdicts ce4dc5e1b92c")
     let questions = digest({ $0.historyQuestion().bytes }, decode: HistoryQuestion.init(bytes:))
-    #expect(questions == "PIN10")
+    #expect(questions == "bytes d2e15bd0a4d4, verdicts 61eb53b0c624")
     let answers = digest({ $0.historyAnswer().bytes }, decode: HistoryAnswer.init(bytes:))
-    #expect(answers == "PIN11")
+    #expect(answers == "bytes 6bb541bb4f69, verdicts 21a084c815d6")
   }
 
   @Test func presentAndOrdersByTime() throws {

@@ -25,6 +25,6 @@ struct PinnedTrustFormatTests {
       .account(key: "bot", code: genesis.clusterID), .node(keys[0].publicKey, proof.signature),
     ]
     for one in evidence { digest.add(one.bytes, decode: ClientEvidence.init(bytes:)) }
-    #expect(digest.text == "PIN19")
+    #expect(digest.text == "bytes d91f0ee41494, verdicts da16d9f8afc1")
   }
 }

@@ -76,8 +76,8 @@ struct InspectionCodecTests {
       questions.add(random.question().bytes, decode: Question.init(bytes:))
       answers.add(random.answer().bytes, alteredBytesMax: 300, decode: Answer.init(bytes:))
     }
-    #expect(questions.text == "PIN17")
-    #expect(answers.text == "PIN18")
+    #expect(questions.text == "bytes cc228a6b587b, verdicts 42f02385afa7")
+    #expect(answers.text == "bytes b60ed0399e77, verdicts 5e9916b83007")
   }
 
   /// Numbers rise, counts are bounded, names are whole.

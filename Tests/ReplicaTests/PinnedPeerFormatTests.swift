@@ -43,7 +43,7 @@ struct PinnedPeerFormatTests {
     Decision(value: value, electors: [one, two], ballot: ballot, certificate: certificate)
   }
 
-  private func digest(_ messages: [PeerMessage]) throws -> String {
+  private func check(_ messages: [PeerMessage], _ expected: String) throws {
     var digest = FormatDigest()
     for message in messages {
       func decode(_ body: [UInt8]) throws -> PeerMessage {
@@ -52,7 +52,7 @@ struct PinnedPeerFormatTests {
       #expect(try decode(message.body) == message)
       digest.add([message.frameType] + message.body, alteredBytesMax: 600) { try decode(Array($0.dropFirst())) }
     }
-    return digest.text
+    #expect(digest.text == expected)
   }
 
   @Test func gossip() throws {
@@ -76,7 +76,7 @@ struct PinnedPeerFormatTests {
       .digest(digests[1]), .vector(VersionVector([1, 0, 300])), .served(origin: two, through: 5), .prune([one, two]),
       .addresses([AddressRecord(origin: one, bootMilliseconds: 5, address: "h:80", signature: signature)]),
     ]
-    #expect(try digest(messages) == "PIN12")
+    try check(messages, "bytes 2159488c9c3d, verdicts 023fe8bdfa21")
   }
 
   @Test func snapshotsAndFailureDetection() throws {
@@ -87,13 +87,15 @@ struct PinnedPeerFormatTests {
       .query, .offer(infos), .request(hash: Self.hash(5), offset: UInt64(Limits.snapshotPieceBytes)),
       .piece(hash: Self.hash(5), offset: 0, bytes: [1, 2, 3]), .compacted(origin: two, through: 300),
     ]
-    #expect(try digest(snapshots.map { .snapshot($0) }) == "PIN13")
+    try check(snapshots.map { .snapshot($0) }, "bytes a82329bac2af, verdicts f56f3602d49c")
     let updates: [DetectorUpdate] = [.suspect(one, refutations: 3, accuser: two), .refute(two, refutations: 4)]
     let kinds: [DetectorMessage.Kind] = [
       .ping(sequence: 5), .pingRequest(sequence: 5, subject: one), .rumours,
       .ack(sequence: 5, subject: one, ageMilliseconds: 6), .ack(sequence: 5, subject: one, ageMilliseconds: nil),
     ]
-    #expect(try digest(kinds.map { .detector(DetectorMessage(view: 7, kind: $0, updates: updates)) }) == "PIN14")
+    try check(
+      kinds.map { .detector(DetectorMessage(view: 7, kind: $0, updates: updates)) },
+      "bytes 09aeaf22d102, verdicts 5f25e64ceaa8")
   }
 
   @Test func viewChange() throws {
@@ -119,7 +121,7 @@ struct PinnedPeerFormatTests {
       let sender: ViewPeer = index % 2 == 0 ? .origin(one) : .node(key.publicKey)
       return PeerMessage.view(SignedViewMessage(sender: sender, message, cluster: Self.hash(9), signatures: key))
     }
-    #expect(try digest(signed) == "PIN15")
+    try check(signed, "bytes de480264cab3, verdicts ef099a12a3af")
   }
 
   @Test func storedRecords() throws {
@@ -135,6 +137,6 @@ struct PinnedPeerFormatTests {
       #expect(try ViewRecord(key: record.key, stored: record.bytes) == record)
       digest.add(record.bytes, alteredBytesMax: 600) { try ViewRecord(key: record.key, stored: $0) }
     }
-    #expect(digest.text == "PIN16")
+    #expect(digest.text == "bytes 495eb56302f2, verdicts b0e66cf8c6eb")
   }
 }

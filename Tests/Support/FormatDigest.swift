@@ -2,7 +2,7 @@ import Primitives
 
 /// Pins a format: the bytes of many messages, and which altered copies of them the decoder accepts.
 ///
-/// The expected digests are those of version 0.1.0. If one changes, old and new nodes no longer understand each other.
+/// If an expected digest changes, old and new nodes no longer understand each other.
 public struct FormatDigest {
   /// Numbers on either side of the decoders' limits.
   private static let edges: [UInt64] =
