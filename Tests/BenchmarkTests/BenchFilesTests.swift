@@ -123,12 +123,13 @@ struct BenchFilesTests {
   @Test("what cannot be written fails before the work")
   func unwritable() async throws {
     let output = try BenchOutput.parse(["--csv", "/nowhere/a.csv"])
-    await #expect(throws: ExitCode.couldNot) {
+    let error = await #expect(throws: CommandError.self) {
       try await output.report(seed: 1) { () -> DetectReport in
         Issue.record("the work began")
         throw CancellationError()
       }
     }
+    #expect(error?.message == "cannot write /nowhere/a.csv: No such file or directory")
   }
 
   @Test("files of bench converge are written when everything is measured, repairs included")

@@ -60,34 +60,32 @@ extension BenchCommand {
     }
 
     func run() async throws {
-      try await explaining {
-        do {
-          try FileManager.default.createDirectory(atPath: out, withIntermediateDirectories: true)
-        } catch {
-          throw CommandError("\(out) cannot be created", advice: "Give --out a writable directory.")
-        }
-        // Fails here rather than after the work.
-        let readme = try AtomicFile(out + "/README.md")
-        let measured: AllReport
-        var report: AllReport
-        if let from {
-          measured = try AllReport(file: from)
-          report = measured
-        } else {
-          let new = AllReport(machine: .here(), command: commandLine, seed: seed, isQuick: quick, steps: [])
-          let old = try existing(fitFor: new)
-          measured = await measure(new)
-          report = old ?? measured
-          if old != nil { report.take(measured) }
-        }
-        try bringPictures(&report)
-        for file in report.files() {
-          try (file.name == "README.md" ? readme : AtomicFile(out + "/" + file.name)).commit(file.text)
-        }
-        if json { Output.result(report.json(path: out + "/README.md").text) } else { Output.result(out + "/README.md") }
-        for step in measured.steps { if let error = step.error { Output.errorLine("\(step.name): \(error)") } }
-        if !measured.steps.allSatisfy(\.isGood) { throw ExitCode.notGood }
+      do {
+        try FileManager.default.createDirectory(atPath: out, withIntermediateDirectories: true)
+      } catch {
+        throw CommandError("\(out) cannot be created", advice: "Give --out a writable directory.")
       }
+      // Fails here rather than after the work.
+      let readme = try AtomicFile(out + "/README.md")
+      let measured: AllReport
+      var report: AllReport
+      if let from {
+        measured = try AllReport(file: from)
+        report = measured
+      } else {
+        let new = AllReport(machine: .here(), command: commandLine, seed: seed, isQuick: quick, steps: [])
+        let old = try existing(fitFor: new)
+        measured = await measure(new)
+        report = old ?? measured
+        if old != nil { report.take(measured) }
+      }
+      try bringPictures(&report)
+      for file in report.files() {
+        try (file.name == "README.md" ? readme : AtomicFile(out + "/" + file.name)).commit(file.text)
+      }
+      if json { Output.result(report.json(path: out + "/README.md").text) } else { Output.result(out + "/README.md") }
+      for step in measured.steps { if let error = step.error { Output.errorLine("\(step.name): \(error)") } }
+      if !measured.steps.allSatisfy(\.isGood) { throw ExitCode.notGood }
     }
 
     /// The report that is there, if this run is to measure parts of it again.

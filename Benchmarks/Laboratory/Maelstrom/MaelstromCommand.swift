@@ -32,10 +32,8 @@ struct MaelstromCommand: ParsableCommand {
 
   func run() throws {
     signal(SIGPIPE, SIG_IGN)
-    try explaining {
-      let node = MaelstromNode(configuration: gossip.configuration, seed: seed)
-      var loop = MaelstromLoop(node: node, write: Output.verbatim)
-      do { try loop.run() } catch let error as MaelstromLoop.Failure { throw CommandError(error.description) }
-    }
+    let node = MaelstromNode(configuration: gossip.configuration, seed: seed)
+    var loop = MaelstromLoop(node: node, write: Output.verbatim)
+    do { try loop.run() } catch let error as MaelstromLoop.Failure { throw CommandError(error.description) }
   }
 }

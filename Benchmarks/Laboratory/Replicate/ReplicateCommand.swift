@@ -135,17 +135,15 @@ extension BenchCommand {
     @Option var seed: UInt64
 
     func run() throws {
-      try explaining {
-        guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
-        var load = try ReplicateLoad(
-          to.addresses, credential: ClientKey.given()?.credential, instrument: dot,
-          symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
-          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed)
-        let outcome = try load.run(Output.result)
-        Output.result(outcome.words)
-        // Stay alive until the parent has read this process's CPU time.
-        while readLine() != nil {}
-      }
+      guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
+      var load = try ReplicateLoad(
+        to.addresses, credential: ClientKey.given()?.credential, instrument: dot,
+        symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
+        warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed)
+      let outcome = try load.run(Output.result)
+      Output.result(outcome.words)
+      // Stay alive until the parent has read this process's CPU time.
+      while readLine() != nil {}
     }
   }
 }

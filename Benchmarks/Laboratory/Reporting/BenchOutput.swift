@@ -20,19 +20,17 @@ struct BenchOutput: ParsableArguments {
   func report<Report: BenchReport>(
     seed: UInt64, isStrict: Bool = false, inputs: [String] = [], _ measure: () async throws -> Report
   ) async throws {
-    try await explaining {
-      try OutputPaths.check(["--csv": csv, "--svg": svg], inputs: inputs)
-      let (table, picture) = (try csv.map { try AtomicFile($0) }, try svg.map { try AtomicFile($0) })
-      var step = BenchStepResult(name: "", command: Program.commandLine, loadHundredths: Machine.loadHundredths())
-      let report = try await measure()
-      let result = report.json
-      step.output = result.text
-      try table?.commit(result.csv)
-      try picture?.commit(report.ownPicture ?? Self.figure(Report.fields.tables, step, seed: seed).svg)
-      (json ? [step.output] : report.lines).forEach(Output.result)
-      for failure in report.failures { Output.errorLine(failure) }
-      if !report.isGood || isStrict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
-    }
+    try OutputPaths.check(["--csv": csv, "--svg": svg], inputs: inputs)
+    let (table, picture) = (try csv.map { try AtomicFile($0) }, try svg.map { try AtomicFile($0) })
+    var step = BenchStepResult(name: "", command: Program.commandLine, loadHundredths: Machine.loadHundredths())
+    let report = try await measure()
+    let result = report.json
+    step.output = result.text
+    try table?.commit(result.csv)
+    try picture?.commit(report.ownPicture ?? Self.figure(Report.fields.tables, step, seed: seed).svg)
+    (json ? [step.output] : report.lines).forEach(Output.result)
+    for failure in report.failures { Output.errorLine(failure) }
+    if !report.isGood || isStrict && !report.goals.allSatisfy(\.isMet) { throw ExitCode.notGood }
   }
 
   private static func figure(_ tables: [Table], _ step: BenchStepResult, seed: UInt64) -> Figure {

@@ -123,12 +123,10 @@ struct SimulateCommand: ParsableCommand {
   }
 
   func run() throws {
-    try explaining {
-      if let scenario { return try runScenario(scenario) }
-      let summary = SimulateRun(plan: try plan()).run()
-      if json { Output.result(summary.json.text) } else { summary.lines.forEach(Output.result) }
-      if summary.exitCode != .good { throw summary.exitCode }
-    }
+    if let scenario { return try runScenario(scenario) }
+    let summary = SimulateRun(plan: try plan()).run()
+    if json { Output.result(summary.json.text) } else { summary.lines.forEach(Output.result) }
+    if summary.exitCode != .good { throw summary.exitCode }
   }
 
   /// The runs that the options ask for.

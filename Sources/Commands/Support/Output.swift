@@ -129,23 +129,6 @@ package enum Output {
   }
 }
 
-/// Prints an error of `work` on stderr and turns it into an exit code, like an error of a command's `run`.
-package func explaining(_ work: () throws -> Void) throws {
-  do { try work() } catch { throw ExitCode(explaining: error) }
-}
-
-package func explaining(_ work: () async throws -> Void) async throws {
-  do { try await work() } catch { throw ExitCode(explaining: error) }
-}
-
-extension ExitCode {
-  /// An `ExitCode` passes silently: the code that threw it has said why.
-  fileprivate init(explaining error: any Error) {
-    if !(error is ExitCode) { Output.explain(error) }
-    self = error as? ExitCode ?? .couldNot
-  }
-}
-
 extension AsyncParsableCommand {
   /// The whole life of a program whose root command this is.
   ///
@@ -167,8 +150,11 @@ extension AsyncParsableCommand {
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       let code = exitCode(for: error)
-      // Neither a mistake in the arguments nor a text that was asked for.
-      if code == .failure { Output.end(ExitCode(explaining: error)) }
+      // A command failed. An `ExitCode` passes silently: the code that threw it has printed the reason.
+      if code == .failure, !(error is ExitCode) {
+        Output.explain(error)
+        Output.end(.couldNot)
+      }
       let text = wrappingUsage(fullMessage(for: error))
       if code == .validationFailure {
         Output.note(lines: lines(of: "error: " + text.dropFirst("Error: ".count)))
