@@ -34,6 +34,6 @@ struct MaelstromCommand: ParsableCommand {
     signal(SIGPIPE, SIG_IGN)
     let node = MaelstromNode(configuration: gossip.configuration, seed: seed)
     var loop = MaelstromLoop(node: node, write: Output.verbatim)
-    do { try loop.run() } catch let error as MaelstromLoop.Failure { throw CommandError(error.description) }
+    do { try loop.run() } catch { throw CommandError(error.description) }
   }
 }
