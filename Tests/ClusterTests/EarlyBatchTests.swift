@@ -36,7 +36,7 @@ import Testing
       for command in ["verify", "log", "replay"] {
         let run = try await rialto(command, cluster.directory("n1"))
         #expect(
-          run.code == 0 && (run.output + run.errors).contains("origin 7 is not yet in any view"), "\(command): \(run)")
+          run.code == 0 && (run.output + run.errors).contains("origin 7 is in no view"), "\(command): \(run)")
       }
       try await cluster.startAll()
       #expect(try await cluster.connect("n1").status().restingOrders == 1)
