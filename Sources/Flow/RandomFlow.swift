@@ -29,10 +29,10 @@ public struct RandomFlow: Sequence, Sendable {
     public var quantityUnitLots: Int64
     /// The target once the book has filled; above about 475 there are not enough orders to cancel.
     public var cancelPermille: UInt64
-    public var marketPermille: UInt64
-    public var immediateOrCancelPermille: UInt64
-    public var fillOrKillPermille: UInt64
-    public var replacePermille: UInt64
+    let marketPermille: UInt64 = 10
+    let immediateOrCancelPermille: UInt64 = 10
+    let fillOrKillPermille: UInt64 = 5
+    let replacePermille: UInt64 = 15
     /// The most orders that are open at once, including waiting stops.
     public var restingOrdersMax: Int
     /// With `Mix.all`, the first of `accountCount` accounts; with `Mix.basic` operations name none.
@@ -44,9 +44,7 @@ public struct RandomFlow: Sequence, Sendable {
     /// The defaults suit `BTC-USD` with a tick of 0.01 and a lot of 0.00000001.
     public init(
       firstID: UInt64 = 1, midPriceTicks: Int64 = 6_000_000, quantityUnitLots: Int64 = 50_000,
-      cancelPermille: UInt64 = 450, marketPermille: UInt64 = 10, immediateOrCancelPermille: UInt64 = 10,
-      fillOrKillPermille: UInt64 = 5, replacePermille: UInt64 = 15, restingOrdersMax: Int = 4_096, mix: Mix = .basic,
-      firstAccount: UInt64 = 1
+      cancelPermille: UInt64 = 450, restingOrdersMax: Int = 4_096, mix: Mix = .basic, firstAccount: UInt64 = 1
     ) {
       self.mix = mix
       self.firstAccount = firstAccount
@@ -54,10 +52,6 @@ public struct RandomFlow: Sequence, Sendable {
       self.midPriceTicks = midPriceTicks
       self.quantityUnitLots = quantityUnitLots
       self.cancelPermille = cancelPermille
-      self.marketPermille = marketPermille
-      self.immediateOrCancelPermille = immediateOrCancelPermille
-      self.fillOrKillPermille = fillOrKillPermille
-      self.replacePermille = replacePermille
       self.restingOrdersMax = restingOrdersMax
     }
 
