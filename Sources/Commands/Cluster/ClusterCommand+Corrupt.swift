@@ -72,7 +72,8 @@ extension ClusterCommand {
         if let keep { try await client.inject(.pause(milliseconds: keep.milliseconds)) }
         let text = try await kind.inject(into: client, run: run, seed: seed)
         await client.close()
-        tell(text, seed)
+        let line = JSONLine(["node": name, "kind": kind.name, "seed": seed, "done": text])
+        Output.result(asJSON: json, line, ["\(name), seed \(seed): \(text)"])
       } catch {
         guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
         await client.close()
@@ -81,10 +82,6 @@ extension ClusterCommand {
       }
     }
 
-    private func tell(_ text: String, _ seed: UInt64) {
-      guard json else { return Output.result("\(name), seed \(seed): \(text)") }
-      Output.result(json: ["node": name, "kind": kind.name, "seed": seed, "done": text])
-    }
   }
 }
 

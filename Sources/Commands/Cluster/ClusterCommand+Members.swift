@@ -88,7 +88,7 @@ extension ClusterCommand {
     @OptionGroup var place: DirectoryOption
 
     func run() throws {
-      let node = try ClusterCommand.signal(name, place, SIGSTOP)
+      let node = try place.directory.signal(name, SIGSTOP)
       // On a busy machine that takes a moment.
       for _ in 0..<500 where !ProcessTable.isStopped(node.pid) { Thread.sleep(forTimeInterval: 0.001) }
       Output.result("\(name) is paused")
@@ -103,17 +103,10 @@ extension ClusterCommand {
     @OptionGroup var place: DirectoryOption
 
     func run() async throws {
-      let node = try ClusterCommand.signal(name, place, SIGCONT)
+      let node = try place.directory.signal(name, SIGCONT)
       try await ClusterCommand.tellMissedPartition(node, place.directory)
       Output.result("\(name) is resumed")
     }
-  }
-
-  private static func signal(_ name: String, _ place: DirectoryOption, _ signal: Int32) throws -> RunningNode {
-    try place.directory.knows(name)
-    guard let running = place.directory.node(name).running else { throw CommandError("\(name) is not running") }
-    guard kill(running.pid, signal) == 0 else { throw CommandError("process \(running.pid) cannot be signalled") }
-    return running
   }
 
   /// Connects first, because a paused process cannot leave.

@@ -132,10 +132,7 @@ extension ClusterCommand {
     @OptionGroup var place: DirectoryOption
 
     func run() async throws {
-      guard let process = try place.claimed([name]).node(name).process else {
-        throw CommandError("\(name) is not running")
-      }
-      try process.signal(SIGKILL)
+      let process = try place.claimed().signal(name, SIGKILL)
       try await ClusterCommand.waitForEnd(process.pid, seconds: 5)
       Output.result("\(name) was killed")
     }

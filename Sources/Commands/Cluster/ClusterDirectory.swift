@@ -193,6 +193,16 @@ package struct ClusterDirectory {
     }
   }
 
+  /// Signals a running node.
+  func signal(_ name: String, _ signal: Int32) throws -> RunningNode {
+    try knows(name)
+    guard let running = node(name).running, let process = node(name).process else {
+      throw CommandError("\(name) is not running")
+    }
+    try process.signal(signal)
+    return running
+  }
+
   package func running() throws -> [RunningNode] {
     try settings().names.compactMap { node($0).running }.sorted(byName: \.name)
   }

@@ -74,4 +74,13 @@ extension Address {
       "\(option) \(text) is not of the form host:port",
       advice: isBare ? "Put an IPv6 address in brackets: [::1]:7001." : nil)
   }
+
+  /// Reads the address of a node, which needs a port.
+  static func dialable(_ text: String, option: String) throws -> Address {
+    let address = try listening(text, option: option)
+    guard address.port > 0 else {
+      throw CommandError("\(option) \(text) has no port", advice: "Give the port that the node listens on.")
+    }
+    return address
+  }
 }

@@ -49,9 +49,8 @@ struct ExplainCommand: AsyncParsableCommand {
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")
     }
-    let (state, place) = (
-      try await source.ask(.overview), try await source.ask(.batch(dot.origin, sequence: dot.sequence))
-    )
+    let state = try await source.ask(.overview)
+    let place = try await source.ask(.batch(dot.origin, sequence: dot.sequence))
     if case .unavailable(let reason) = place { throw CommandError(reason) }
     guard case .overview(let overview) = state, case .batch(var stored) = place
     else { throw CommandError("\(client.welcome.nodeName) did not return the order's batch") }

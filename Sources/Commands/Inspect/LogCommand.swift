@@ -150,8 +150,8 @@ struct LogCommand: AsyncParsableCommand {
     case .keys(let keys)?: return isFirst ? keys.lowerBound : keys.upperBound
     case .entry(let dot)?:
       let found = try await client.log(of: dot.origin, from: dot.sequence, through: dot.sequence).batches.first
-      let batch = try found.map { try $0.decoded() }
-      guard let batch, batch.firstSequence <= dot.sequence, dot.sequence <= batch.lastSequence else {
+      guard let batch = try found?.decoded(), batch.firstSequence <= dot.sequence, dot.sequence <= batch.lastSequence
+      else {
         throw CommandError("entry \(dot) is not in this log")
       }
       return OrderKey(stamp: batch.entries[Int(dot.sequence - batch.firstSequence)].stamp, origin: dot.origin)

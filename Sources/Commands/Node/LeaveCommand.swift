@@ -29,10 +29,7 @@ struct LeaveCommand: AsyncParsableCommand {
   func validate() throws { try name.map(MemberOptions.check) }
 
   func run() async throws {
-    guard let address = Address(to), address.port > 0 else {
-      throw CommandError("--to \(to) is not of the form host:port")
-    }
-    let client = try await NodeConnector.connect(to: address)
+    let client = try await NodeConnector.connect(to: try .dialable(to, option: "--to"))
     let asked = try await client.status().name
     let name = name ?? asked
     let refusal =

@@ -168,7 +168,7 @@ struct NodeCommand: AsyncParsableCommand {
     let invitation = try join.map(InvitationSetup.read)
     let listen = try listen.map { try Address.listening($0, option: "--listen") }
     let keys = try access.keys.map(AccountKeyFile.load)
-    let peers = try peers.map { try Self.dialable($0, of: "--peer") }
+    let peers = try peers.map { try Address.dialable($0, option: "--peer") }
     var logger = try Logger.standardError(logLevel)
     do {
       try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
@@ -227,14 +227,6 @@ struct NodeCommand: AsyncParsableCommand {
       configuration.advertise = address
     }
     return configuration
-  }
-
-  private static func dialable(_ text: String, of option: String) throws -> Address {
-    let address = try Address.listening(text, option: option)
-    guard address.port > 0 else {
-      throw CommandError("\(option) \(text) has no port", advice: "Give the port that the node listens on.")
-    }
-    return address
   }
 
   private func announce(_ server: NodeServer, _ open: RunningGateway?) {

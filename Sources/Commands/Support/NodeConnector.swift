@@ -211,11 +211,7 @@ package enum Instruments {
   }
 
   private static func listings(of symbol: Symbol, at clients: [RialtoClient]) async throws -> [InstrumentRecord?] {
-    var found: [InstrumentRecord?] = []
-    for client in clients {
-      found.append(try await client.instruments().first { $0.instrument.symbol == symbol })
-    }
-    return found
+    try await clients.mapAtOnce { try await $0.instruments().first { $0.instrument.symbol == symbol } }
   }
 
   /// The default definition: a tick of 0.01 and a lot of 0.00000001.

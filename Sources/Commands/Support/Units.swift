@@ -14,8 +14,6 @@ extension Instruments {
   /// To be asked for after what is to be shown: a node that is catching up may have learnt of an order and of its
   /// instrument while it was waited for.
   package static func known(to client: RialtoClient) async throws(ClientError) -> [Symbol: Instrument] {
-    var instruments: [Symbol: Instrument] = [:]
-    for record in try await client.instruments() { instruments[record.instrument.symbol] = record.instrument }
-    return instruments
+    Dictionary(try await client.instruments().map { ($0.instrument.symbol, $0.instrument) }) { $1 }
   }
 }
