@@ -106,6 +106,8 @@ struct SourceTree: Sendable {
   let root: String
   let files: [SourceText]
   let manifest: Manifest
+  /// The README and the pages in `docs`.
+  var documents: [(path: String, text: String)] = []
 
   /// The repository that this file is part of.
   static func load(from file: String = #filePath) throws -> SourceTree {
@@ -121,7 +123,11 @@ struct SourceTree: Sendable {
     }
     files.sort { $0.path < $1.path }
     let manifest = Manifest(try String(contentsOfFile: "\(root)/Package.swift", encoding: .utf8))
-    return SourceTree(root: root, files: files, manifest: manifest)
+    let pages = try FileManager.default.subpathsOfDirectory(atPath: "\(root)/docs").filter { $0.hasSuffix(".md") }
+    let documents = try (["README.md"] + pages.sorted().map { "docs/\($0)" }).map {
+      (path: $0, text: try String(contentsOfFile: "\(root)/\($0)", encoding: .utf8))
+    }
+    return SourceTree(root: root, files: files, manifest: manifest, documents: documents)
   }
 
   func files(under folder: String) -> [SourceText] { files.filter { $0.path.hasPrefix(folder + "/") } }

@@ -11,6 +11,7 @@ struct TidyRules {
   static let systemModules = ["Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization"]
   static let fileLinesMax = 600
   static let lineColumnsMax = 120
+  static let manualWordsMax = 22_000
 
   /// Bounds that nothing in Sources uses, each with its reason.
   static let unusedLimits: [String: String] = [:]
@@ -65,6 +66,21 @@ struct TidyRules {
     return tree.files(under: "Sources").flatMap { file in
       file.matches(code) + file.lines.indices.filter { file.lines[$0].contains(anywhere) }.map { file.place($0) }
     }
+  }
+
+  /// The product, the laboratory and the documents use the words of the field.
+  func vocabulary() -> [String] {
+    let sources = (tree.files(under: "Sources") + tree.files(under: "Benchmarks")).map {
+      (path: $0.path, text: $0.lines.joined(separator: "\n"))
+    }
+    return (sources + tree.documents).flatMap { Vocabulary.faults(in: $0.text, path: $0.path) }
+  }
+
+  /// The manual is the README and the pages directly in `docs`.
+  func manualLength() -> [String] {
+    let manual = tree.documents.filter { !$0.path.hasPrefix("docs/internals/") }
+    let words = manual.reduce(0) { $0 + $1.text.split(whereSeparator: \.isWhitespace).count }
+    return words > Self.manualWordsMax ? ["the manual has \(words) words, \(Self.manualWordsMax) at most"] : []
   }
 
   func sizes() -> [String] {

@@ -8,6 +8,8 @@ struct TidyTests {
     ("imports follow the arrows", { $0.imports() }),
     ("pure targets are pure", { $0.purity() }),
     ("no forbidden words", { $0.forbiddenWords() }),
+    ("the words of the field", { $0.vocabulary() }),
+    ("the manual is short", { $0.manualLength() }),
     ("files and lines are short enough", { $0.sizes() }),
     ("every limit is used", { $0.limits() }),
     ("pure targets iterate nothing unordered", { $0.unorderedIteration() }),
@@ -100,6 +102,30 @@ struct TidyMutationTests {
     ])
   func words(text: String, isFine: Bool) {
     #expect(Self.rules("Sources/Node/A.swift", text).forbiddenWords().isEmpty == isFine, "\(text)")
+  }
+
+  @Test(
+    "private words are found in names, messages and comments, and their replacement is named",
+    arguments: [
+      ("func beginAnew() {}", "again"), ("final class HTTP_Door {}", "listener"), ("/// Whoever asks.", "the actor"),
+      ("log(\"the order was taken back\")", "roll back"), ("var goesOn = true", "continue"),
+      ("func amend() {}", nil), ("// Orders go once, or go only later.", nil), ("let indoors = 1", nil),
+    ] as [(String, String?)])
+  func vocabulary(text: String, instead: String?) {
+    let found = Self.rules("Sources/Node/A.swift", text).vocabulary()
+    #expect(found.count == (instead == nil ? 0 : 1), "\(found)")
+    if let instead { #expect(found.first?.contains(instead) == true) }
+  }
+
+  @Test("a long manual is found; internals do not count")
+  func manualLength() {
+    func found(_ path: String) -> Int {
+      var tree = Self.rules("Sources/Node/A.swift", "").tree
+      tree.documents = [("README.md", String(repeating: "word\n", count: TidyRules.manualWordsMax)), (path, "more")]
+      return TidyRules(tree: tree).manualLength().count
+    }
+    #expect(found("docs/guide.md") == 1)
+    #expect(found("docs/internals/wire.md") == 0)
   }
 
   @Test("long lines and files are found")
