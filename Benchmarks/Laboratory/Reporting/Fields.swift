@@ -29,7 +29,7 @@ struct Fields<Subject> {
     value: @escaping Value
   ) {
     table.show(key, label, unit)
-    detail(key, help: help ?? label, isOptional: isOptional, value: value)
+    detail(key, help: help ?? (label == key ? "" : label), isOptional: isOptional, value: value)
   }
 
   /// Adds a field that only JSON and CSV have.
