@@ -318,7 +318,7 @@ extension ClientSession {
     expire(\.pings, now, late)
     let silence = now - min(now, lastHeardMilliseconds)
     if silence >= Self.silenceMillisecondsLost {
-      throw .connectionLost(reason: "the node has been silent for \(silence) ms")
+      throw .connectionLost(reason: "nothing was heard from the node for \(silence) ms")
     }
     if silence >= Self.silenceMillisecondsMax, now - lastAskedMilliseconds >= Self.silenceMillisecondsMax {
       lastAskedMilliseconds = now

@@ -135,7 +135,7 @@ struct ClientSessionTests {
     #expect(try sent(session) == [])
     try session.tick(nowMilliseconds: 10_100)
     #expect(try sent(session) == [.ping(nonce: 2)])
-    #expect(throws: ClientError.connectionLost(reason: "nothing was heard of the node for 15000 ms")) {
+    #expect(throws: ClientError.connectionLost(reason: "nothing was heard from the node for 15000 ms")) {
       try session.tick(nowMilliseconds: 20_100)
     }
   }

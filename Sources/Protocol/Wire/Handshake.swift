@@ -264,8 +264,8 @@ extension Handshake {
       verifierRole: own.sender.role, binding: binding)
     guard signatures.isValid(signature, of: message, by: key) else {
       let node = key.nodeID.hash.prefix(8)
-      let hint = binding == nil ? "" : ": does a proxy terminate TLS between the two?"
-      return refuse(.badProof, "the proof of node \(node)… does not match its key and this challenge\(hint)")
+      let hint = binding == nil ? "" : ": is there a proxy between the two that ends TLS?"
+      return refuse(.badProof, "the proof of node \(node)… does not fit its key and this challenge\(hint)")
     }
     if let responder { return admit(peer, evidence: evidence, by: responder) }
     do throws(Refusal) { _ = try gate?.examine(peer, evidence, binding: binding) } catch { return refuse(error) }
