@@ -41,11 +41,13 @@ public struct MatchingEngine: ~Copyable {
   /// Stops whose price has not been reached.
   public internal(set) var waitingStops = 0
   /// Position after the newest undo record. Only what this is between two entries is a mark.
-  // Do not read it for each entry: the getter copies the whole engine. `apply` returns it.
   public var undoMark: UInt64 { undoLog.end }
   @available(*, deprecated, renamed: "undoMark")
   public var journalMark: UInt64 { undoMark }
   package var seam = Seam()
+  /// Never set. An existential makes the compiler pass the engine, and every value that holds one, by address. It would
+  /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
+  private let passedByAddress: (any Sendable)? = nil
   let bounds = Bounds()
   /// Entries stamped before this find neither an order to expire nor a clock to advance nor a tombstone.
   var quietEnd: UInt64 = 0
