@@ -54,6 +54,17 @@ import Testing
     }
   }
 
+  @Test func filesThatAKilledCommandLeftHalfWrittenAreRemovedToo() async throws {
+    try await BackgroundCluster.with(nodes: 1) { background in
+      for name in ["genesis.json.4242.partial", "settings.json.4242.partial"] {
+        try #require(FileManager.default.createFile(atPath: background.directory.path + "/" + name, contents: nil))
+      }
+      let down = try await background.run("down", "--remove")
+      #expect(down.code == 0 && !background.directory.exists(background.directory.path), "\(down)")
+      #expect(try await background.run("up", "--nodes", "1").code == 0)
+    }
+  }
+
   @Test func anInterruptedOneEndsWhatItHasStarted() async throws {
     try await BackgroundCluster.with { background in
       let up = try background.start("up", "--nodes", "9")

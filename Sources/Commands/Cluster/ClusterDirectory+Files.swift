@@ -74,7 +74,10 @@ extension ClusterDirectory {
 
   private func removeFiles() throws {
     for name in nodesOnDisk() { try FileManager.default.removeItem(atPath: node(name).path) }
-    for file in [genesisPath, path + "/remove.lock", removedPath] where exists(file) {
+    // A command that was killed while it replaced a file has left the new one under another name.
+    let partial = ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).map { path + "/" + $0 }
+      .filter { $0.hasSuffix(".partial") && [genesisPath + ".", settingsPath + "."].contains(where: $0.hasPrefix) }
+    for file in partial + [genesisPath, path + "/remove.lock", removedPath] where exists(file) {
       try FileManager.default.removeItem(atPath: file)
     }
   }
