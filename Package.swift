@@ -203,12 +203,18 @@ let package = Package(
       name: "TestSupport", dependencies: ["RialtoClient", "Wire", argumentParser, nioCore, nioPosix],
       path: "Tests/Support",
       swiftSettings: cold),
+    // The loops of seeded tests. Unlike the tests, they are optimised: they run for millions of steps.
+    .testTarget(name: "BookHarness", dependencies: ["OrderBook", "Oracle", "Primitives"], swiftSettings: strict),
     .testTarget(
-      name: "OrderBookTests", dependencies: ["OrderBook", "Oracle", "Primitives"], swiftSettings: tests),
+      name: "MembershipHarness", dependencies: ["Membership", "EventLog", "Primitives", "Simulator"],
+      swiftSettings: strict),
+    .testTarget(
+      name: "OrderBookTests", dependencies: ["BookHarness", "OrderBook", "Oracle", "Primitives"], swiftSettings: tests),
     .testTarget(name: "FlowTests", dependencies: ["Flow"], swiftSettings: tests),
     .testTarget(name: "EventLogTests", dependencies: ["EventLog"], swiftSettings: tests),
     .testTarget(
-      name: "MembershipTests", dependencies: ["Membership", "EventLog", "Primitives", "Simulator"],
+      name: "MembershipTests",
+      dependencies: ["MembershipHarness", "Membership", "EventLog", "Primitives", "Simulator"],
       swiftSettings: tests),
     .testTarget(
       name: "ReplicaTests", dependencies: ["Replica", "Membership", "Runtime", "Simulator", "TestSupport"],

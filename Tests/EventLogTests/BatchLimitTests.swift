@@ -15,9 +15,8 @@ struct BatchLimitTests {
     var builder = BatchBuilder(origin: OriginIndex(2), firstSequence: 1_000_000)
     var count: UInt64 = 0
     while true {
-      var stamp = flow.nextStamp()
-      if count % 5 == 0 { stamp = Stamp(milliseconds: 1_700_000_000_000 + count / 5, counter: 0) }
-      guard stamp > builder.entries.last?.stamp ?? .zero else { continue }
+      if count % 5 == 0 { flow.stamp = Stamp(milliseconds: 1_700_000_000_000 + count / 5, counter: 0) }
+      let stamp = count % 5 == 0 ? flow.stamp : flow.nextStamp()
       guard builder.canTake(stamp: stamp) else { return builder }
       builder.append(Entry(stamp: stamp, payload: .command(.order(flow.order()))))
       count += 1

@@ -9,7 +9,7 @@ struct PlausibleFlow {
   var names = true
   /// Stamps advance by this many milliseconds at most from one entry to the next.
   var pauseMillisecondsMax: UInt64 = 1
-  private(set) var stamp = Stamp(milliseconds: 1_700_000_000_000)
+  var stamp = Stamp(milliseconds: 1_700_000_000_000)
   private var middles: [Int64] = [6_500_000, 250_000, 14_200, 1_043_311, 98, 7_215, 64_000, 3_141_592]
   private var ids: [UInt64]
   private var placed: [(dot: Dot, order: Order, stamp: Stamp)] = []

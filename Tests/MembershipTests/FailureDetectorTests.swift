@@ -3,6 +3,7 @@ import Primitives
 import Testing
 
 @testable import Membership
+@testable import MembershipHarness
 
 /// One detector, by hand. The members are 1, 3, 5, 7 and 9; the detector is 1.
 struct FailureDetectorTests {

@@ -2,6 +2,8 @@ import Membership
 import Primitives
 import Testing
 
+@testable import MembershipHarness
+
 /// Nobody who lives is given up, and each safeguard is what prevents it.
 struct FalseVerdictTests {
   /// Virtual time of a scenario: ten minutes where `RIALTO_SEEDS` asks for many seeds.

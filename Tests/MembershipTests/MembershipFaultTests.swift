@@ -2,6 +2,8 @@ import Membership
 import Primitives
 import Testing
 
+@testable import MembershipHarness
+
 /// Pauses, partitions and returns.
 struct MembershipFaultTests {
   static func state(_ world: DetectorWorld, _ subject: Int, at observer: Int) -> MemberState? {

@@ -3,6 +3,7 @@ import Primitives
 import Testing
 
 @testable import Membership
+@testable import MembershipHarness
 
 /// Single steps, and runs in which somebody dies at a chosen one.
 @Suite struct ViewChangeStepTests {

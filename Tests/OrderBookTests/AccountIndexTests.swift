@@ -1,6 +1,7 @@
 import Primitives
 import Testing
 
+@testable import BookHarness
 @testable import OrderBook
 
 /// An account's orders, asked for seldom. `UndoTests` and `OracleTests` ask often.

@@ -1,6 +1,7 @@
 import Oracle
 import Primitives
 
+@testable import BookHarness
 @testable import OrderBook
 
 /// What the engine and the oracle have in common.

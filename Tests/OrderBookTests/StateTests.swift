@@ -2,6 +2,7 @@ import Oracle
 import Primitives
 import Testing
 
+@testable import BookHarness
 @testable import OrderBook
 
 /// The engine's state in bytes, and back.

@@ -1,6 +1,7 @@
 import Primitives
 import Testing
 
+@testable import BookHarness
 @testable import OrderBook
 
 /// Taking entries back, and settling them.

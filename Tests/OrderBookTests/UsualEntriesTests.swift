@@ -2,6 +2,7 @@ import Oracle
 import Primitives
 import Testing
 
+@testable import BookHarness
 @testable import OrderBook
 
 /// The short way that most entries go and the way that every entry can go: one book, one tape, one undoing.
@@ -97,7 +98,7 @@ import Testing
       if position % 500 == 499 { engine.settle(through: engine.undoMark) }
       guard position % 50 == 49 || position == entries.count - 1 else { continue }
       if let broken = engine.brokenInvariant { return "after \(entry.dot): \(broken)" }
-      if let text = OracleTests.differenceInState(&engine, oracle) { return "after \(entry.dot): \(text)" }
+      if let text = OracleComparison.differenceInState(&engine, oracle) { return "after \(entry.dot): \(text)" }
     }
     return nil
   }
