@@ -4,7 +4,8 @@ import PackageDescription
 // Two variables shape the build of a checkout. Without them this is a plain package, as those who depend on it need:
 // unsafe flags would forbid that.
 // - RIALTO_TESTS, which Scripts/build sets: tests may look into the modules of the release build, so one build serves
-//   both. Modules that only parse options and print are not optimised. `quick` leaves out the laboratory's tests.
+//   both. Cold modules, which no order passes through, are not optimised.
+//   `quick` leaves out the laboratory's tests.
 // - RIALTO_CI: warnings are errors, and every module is optimised as in a package, so what is tested is what ships.
 let isTestable = Context.environment["RIALTO_TESTS"] != nil
 let isQuick = Context.environment["RIALTO_TESTS"] == "quick"
@@ -100,7 +101,7 @@ let package = Package(
     // Verifies a copy, finds where two differ, and repairs one.
     .target(
       name: "Inspect", dependencies: ["Storage", "Replica", "EventLog", "OrderBook", "Membership", "Primitives"],
-      swiftSettings: strict),
+      swiftSettings: cold),
     .target(
       name: "Server",
       dependencies: [
