@@ -1,7 +1,7 @@
 import Primitives
 
 extension MatchingEngine {
-  /// What a cancel's or amend's reference leads to.
+  /// The target of a cancel's or amend's reference.
   enum Target {
     case resting(UInt32)
     case refused(RejectReason, Dot)
@@ -9,7 +9,6 @@ extension MatchingEngine {
     case unknown(Dot)
   }
 
-  // Mutating, here and below, though it only reads: else it is given a copy of the engine's fields.
   @inline(__always) mutating func resolve(_ reference: OrderReference, _ account: UInt64) -> Target {
     switch reference {
     case .dot(let dot):

@@ -13,7 +13,6 @@ extension MatchingEngine {
   /// Entries of a run: what they ask for fits into the smallest cache.
   public static var lookaheadRun: Int { 32 }
 
-  // Mutating, as is all that is called often: a method that only reads is given a copy of the engine's fields.
   /// Asks for the memory that a batch's entries will need. `apply(_ batch:)` does so by itself.
   public mutating func prepare(_ batch: borrowing EntryBatch) {
     for start in stride(from: 0, to: batch.count, by: Self.lookaheadRun) {
