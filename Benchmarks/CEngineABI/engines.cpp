@@ -39,7 +39,7 @@ struct Transport {
   void (*destroy)(void *queue);
 };
 
-// A message of a run. What an engine gets that takes them one by one starts with its id.
+// A message of a run. An engine that takes messages one by one gets the part that starts at its id.
 struct Message {
   uint8_t type;
   uint8_t reserved1[7];

@@ -122,7 +122,7 @@ public struct GossipNode {
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) { gossip.linkUp(peer, isMember: isMember) }
   public mutating func linkDown(_ peer: PeerIndex) { gossip.linkDown(peer) }
 
-  /// What was taken in since the last call.
+  /// The batches accepted since the last call.
   public mutating func takeAccepted() -> [Batch] {
     guard !accepted.isEmpty else { return [] }
     var taken: [Batch] = []
@@ -161,7 +161,7 @@ public struct GossipNode {
 
   // MARK: Messages
 
-  /// Takes one message. What is malformed or does not fit is dropped.
+  /// Takes one message. Drops it if it is malformed or does not fit.
   public mutating func receive(
     _ message: PeerMessage, from peer: PeerIndex, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -247,7 +247,7 @@ public struct GossipNode {
     gossip.flush(nowMicroseconds: now, &actions)
   }
 
-  /// What is due by time: requests, announcements, a round's digest.
+  /// Runs the timers that are due: requests, announcements, a round's digest.
   public mutating func tick(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     endTurn(now, &actions)
     if let peer = gossip.roundPeer(nowMicroseconds: now) {

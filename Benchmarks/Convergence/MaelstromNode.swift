@@ -7,7 +7,7 @@ import Primitives
 /// One node behind the Maelstrom protocol: `init`, `topology`, `broadcast`, `read` and `echo` from clients, `gossip`
 /// among nodes. Lines in, lines out; a value that is broadcast is one entry of its node's log.
 ///
-/// What gossip sends to a peer within one turn goes as one message.
+/// All gossip for a peer within one turn is sent as one message.
 /// Source: https://github.com/jepsen-io/maelstrom, doc/protocol.md.
 public struct MaelstromNode {
   /// Maelstrom's error codes.
@@ -41,7 +41,7 @@ public struct MaelstromNode {
     return endTurn()
   }
 
-  /// What is due by time.
+  /// Runs the timers that are due.
   public mutating func tick(nowMicroseconds: UInt64) -> [String] {
     node?.tick(nowMicroseconds: nowMicroseconds, &actions)
     return endTurn()

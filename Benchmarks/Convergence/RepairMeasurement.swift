@@ -3,7 +3,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// What anti-entropy costs: two nodes of which one lacks what the other holds, and a digest.
+/// Measures the cost of anti-entropy: one of two nodes lacks entries that the other holds, and a digest is sent.
 public enum RepairMeasurement {
   public static let sizes: [UInt64] = [1, 1_000, 1_000_000]
   public static let latencyMicroseconds: UInt64 = 1_000
@@ -15,12 +15,12 @@ public enum RepairMeasurement {
     public var missing: UInt64
     /// From the sending of the digest that finds it until the last entry is there; nil if it never was.
     public var repairedMicroseconds: UInt64?
-    /// Of all frames of both sides meanwhile.
+    /// Bytes of all frames that both sides sent during the repair.
     public var bytes: UInt64 = 0
     public var frames: UInt64 = 0
-    /// Of the batches alone.
+    /// Bytes of the batches alone.
     public var payloadBytes: UInt64 = 0
-    /// Of a round when both hold the same.
+    /// Bytes of a round in which both nodes hold the same entries.
     public var equalBytes: UInt64 = 0
     public var equalFrames: UInt64 = 0
   }

@@ -1,11 +1,11 @@
-/// What callgrind counted within the two functions of `ProfiledRun`, read from its output.
+/// Callgrind's counts within the two functions of `ProfiledRun`, read from its output.
 ///
 /// Names must hold their callers (`--separate-callers`): `function'caller'caller…`. So each count belongs to the one of
 /// the two functions that it happened within, even in shared code; what has neither name in it counts as applying.
 ///
 /// - Source: "Callgrind Format Specification", Valgrind manual.
 public struct CallgrindProfile: Hashable, Sendable {
-  /// What happened within one of the functions.
+  /// The counts within one of the functions.
   public struct Part: Hashable, Sendable {
     public internal(set) var instructions: UInt64 = 0
     /// Calls of functions that give out memory, by functions that do not.
@@ -168,6 +168,6 @@ public enum CallgrindError: Error, Hashable, CustomStringConvertible {
 }
 
 extension Substring {
-  /// What follows `key` at the beginning of the line; nil if it begins otherwise.
+  /// The rest of the line after `key`; nil if the line does not begin with `key`.
   fileprivate func value(of key: String) -> Substring? { hasPrefix(key) ? dropFirst(key.count) : nil }
 }

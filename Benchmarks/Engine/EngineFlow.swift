@@ -57,7 +57,7 @@ public struct FlowMix: Hashable, Sendable {
   public internal(set) var orders = 0
   public internal(set) var cancels = 0
   public internal(set) var amends = 0
-  /// Of the orders.
+  /// How many of the orders are immediate.
   public internal(set) var immediateOrders = 0
 }
 

@@ -8,7 +8,7 @@ import Primitives
 /// once a batch is decoded; making them is not measured.
 struct EngineLane: ~Copyable {
   var engine = MatchingEngine()
-  /// What the newest batch did; gone when the next one is applied.
+  /// The newest batch's events; cleared when the next batch is applied.
   var tape = EventTape()
   private var changes: [LevelChange] = []
   /// The levels that the newest look found changed.
@@ -42,14 +42,14 @@ struct EngineLane: ~Copyable {
     }
   }
 
-  /// The measured loop: applies the batch and settles it. What it did is on the tape.
+  /// The measured loop: applies the batch and settles it. Its events are on the tape.
   @inline(never) mutating func applyBatch() {
     tape.removeAll()
     engine.apply(batch, into: &tape)
     settle()
   }
 
-  /// What a market data desk asks for.
+  /// Takes the changed levels, as a market data feed would.
   @inline(never) mutating func takeLevels() {
     engine.takeChangedLevels(into: &changes)
     unseenBatches = 0

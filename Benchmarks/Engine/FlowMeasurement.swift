@@ -11,9 +11,9 @@ public struct ThroughputReport: Sendable {
   public let flowHash: Hash256
   /// CPU time of the measured steps, one a repetition.
   public internal(set) var engineNanoseconds: [UInt64] = []
-  /// What of that went into taking the changed levels, by wall time.
+  /// The part of that time spent taking the changed levels, by wall time.
   public internal(set) var levelsNanoseconds: [UInt64] = []
-  /// Of the repetition with the same number, right after it; empty if the reference does not understand the flow.
+  /// The reference's time, measured right after each repetition; empty if the reference does not support the flow.
   public internal(set) var referenceNanoseconds: [UInt64] = []
   public internal(set) var outcome = FlowOutcome()
   /// Nil if the reference does not understand the flow.

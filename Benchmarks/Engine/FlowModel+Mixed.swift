@@ -3,8 +3,8 @@ import Primitives
 
 /// The order types, flags and amends of `mixed`.
 extension FlowModel {
-  /// Of 100 new orders: 56 plain limit, 10 immediate-or-cancel, 4 fill-or-kill, 6 market, 8 iceberg, 4 stop,
-  /// 3 stop-limit, 4 good-till-date, 5 post-only. 15 of 100, whatever they are, prevent self-trades, in one of four
+  /// Per 100 new orders: 56 plain limit, 10 immediate-or-cancel, 4 fill-or-kill, 6 market, 8 iceberg, 4 stop,
+  /// 3 stop-limit, 4 good-till-date, 5 post-only. 15 in 100, of any kind, prevent self-trades, in one of four
   /// ways.
   mutating func takeManners(_ step: inout FlowStep) {
     switch random.below(100) {
@@ -24,7 +24,7 @@ extension FlowModel {
     }
   }
 
-  /// What depends on the step's price and quantity.
+  /// Sets the fields that depend on the step's price and quantity.
   mutating func completeManners(_ step: inout FlowStep) {
     if step.displayLots != 0 {
       step.quantityLots = 20 + step.quantityLots * 5

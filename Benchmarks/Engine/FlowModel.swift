@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What a modelled flow is like.
+/// The shape of a modelled flow.
 public enum FlowShape: String, Sendable, CaseIterable {
   /// The mid price wanders within 2 %; some ten thousand orders rest.
   case normal
@@ -15,7 +15,7 @@ public enum FlowShape: String, Sendable, CaseIterable {
 
 /// An order flow made up from a seed: the same one on every machine, since only integers are used.
 ///
-/// What it models, in steps that are one new order each:
+/// The model advances in steps of one new order each:
 /// - **Mid price**: a random walk by single ticks from 40,000, or a straight move with that walk on top of it.
 /// - **New orders** are placed on either side with equal chance. 85 % rest: their distance from the mid follows a power
 ///   law (each octave of ticks holds less than half as many orders as the one before), so most lie near the touch. 15 %
@@ -165,7 +165,7 @@ public struct FlowModel {
 }
 
 extension FlowModel {
-  /// What is due when: a wheel of lists, a slot for each moment ahead.
+  /// A timing wheel: one list of due items for each moment ahead.
   struct Calendar {
     private struct Item {
       var step: UInt32

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import ReferenceBook
 
-/// What a flow led to, as far as a plain book can tell: the engine and the reference must agree on all of it.
+/// The outcome of a flow, as far as a plain book can tell: the engine and the reference must agree on all of it.
 public struct FlowOutcome: Hashable, Sendable {
   public internal(set) var fills = 0
   public internal(set) var tradedLots: UInt64 = 0

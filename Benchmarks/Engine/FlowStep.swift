@@ -22,7 +22,7 @@ public struct FlowStep: Hashable, Sendable {
   public var keepsPlace = false
   /// A cancel or amend comes from its target's account.
   public var account: UInt32 = 1
-  /// Of a cancel or amend: the step that placed the order; `unknownTarget` if none did.
+  /// For a cancel or amend: the step that placed the order; `unknownTarget` if none did.
   public var target: UInt32 = 0
   /// With `goodTillDate`: from the order's own stamp to its expiry.
   public var lifetimeMilliseconds: UInt32 = 0

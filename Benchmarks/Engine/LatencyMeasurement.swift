@@ -3,7 +3,7 @@ import ReferenceBook
 
 /// Times of single operations, in nanoseconds by the wall clock; the clock's own cost is part of each.
 public struct LatencyReport: Sendable {
-  /// Of one repetition.
+  /// The percentiles of one repetition.
   public struct Percentiles: Hashable, Sendable {
     public var p50: UInt64
     public var p99: UInt64

@@ -13,7 +13,7 @@ struct Population: ~Copyable {
   private static let lotsMax = 100
   /// With more orders than these gone, new ones come faster.
   private static let vacatedWanted = 128
-  /// Of the slots that `places` has for sequences: this one does not rest.
+  /// In `places`, marks a sequence whose order is not resting.
   private static let absent = UInt32.max
 
   private(set) var lane = EngineLane()

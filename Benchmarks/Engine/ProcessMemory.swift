@@ -38,7 +38,7 @@ package enum SystemText {
     return String(decoding: bytes[..<used], as: UTF8.self)
   }
 
-  /// What follows `name:` on its line, without spaces at the ends.
+  /// The text after `name:` on its line, without spaces at the ends.
   static func value(_ name: String, in text: String) -> String? {
     for line in text.split(separator: "\n") {
       guard let colon = line.firstIndex(of: ":"), line[..<colon].trimmed == name else { continue }

@@ -9,7 +9,7 @@ public enum ProfiledRun {
   /// Takes the changed levels after all batches.
   public static let levelsFunction = "rialto_bench_engine_levels"
 
-  /// What valgrind is to be told before the program and its arguments.
+  /// Valgrind's own arguments, which precede the program and its arguments.
   /// - Parameter outputPath: `CallgrindProfile` reads this file.
   public static func valgrindArguments(outputPath: String) -> [String] {
     [

@@ -6,8 +6,8 @@ import Primitives
 /// The engine behind the interface of flash1-dev/matching-engine-benchmark.
 ///
 /// Every message is an entry of one origin's log; the undo log and both kinds of marks are on. The undo log is
-/// settled every 256 messages; a replica keeps what is not final, which is more. What is kept here is what a gateway
-/// keeps: which order a client's id names. A cancel or a modify whose id names none is refused here and makes no entry.
+/// settled every 256 messages; a replica keeps what is not final, which is more. Like a gateway, this maps client ids
+/// to orders. A cancel or a modify with an unknown id is refused here and makes no entry.
 ///
 /// The benchmark allows nobody to look at a message before the one ahead of it is matched and reported. So nothing here
 /// looks ahead, unlike a replica, which has its entries in batches and asks for the memory that the later ones need.
@@ -48,7 +48,7 @@ struct EngineABI: ~Copyable {
   private let recent = UnsafeMutablePointer<UInt64>.allocate(capacity: Int(Self.recentCount))
   /// By cell, whether an order has made way for another one.
   private let hasMadeWay = UnsafeMutablePointer<Bool>.allocate(capacity: Int(Self.recentCount))
-  /// What a report says of an order besides what the tape tells.
+  /// The details of an order that a report needs and the tape lacks.
   private struct SentOrder {
     /// Where it rests, or did last.
     var ticks: Int64
@@ -93,7 +93,7 @@ struct EngineABI: ~Copyable {
   /// A run of messages. The benchmark's rules want each matched and reported before the next one is looked at.
   mutating func apply(_ messages: UnsafePointer<abi_message>, _ count: Int) {
     for index in 0..<count {
-      // What it says starts after its first word.
+      // The message's payload starts after its first word.
       let message = UnsafeRawPointer(messages + index) + 8
       switch messages[index].type {
       case 0: place(message.assumingMemoryBound(to: abi_new_order.self))
@@ -181,7 +181,7 @@ struct EngineABI: ~Copyable {
     cell.pointee = id | sequence &<< 32
   }
 
-  /// What a cell holds goes into the table of all.
+  /// Moves a cell's contents into the table of all ids.
   @inline(never) private mutating func makeWay(_ cell: UnsafeMutablePointer<UInt64>, _ id: UInt64) {
     guard id < Self.nobody else { abi_refuse("order ids from 2^32 - 1 on are not served") }
     let older = cell.pointee & 0xFFFF_FFFF

@@ -15,7 +15,7 @@ public struct FileFault: Hashable, Sendable {
     case bitflipRun = "bitflip-run"
     /// Several batches that follow each other are gone.
     case dropRun = "drop-run"
-    /// Of several that follow each other, some are altered and the others gone; the first is altered.
+    /// In a consecutive run, the first and some others are altered, and the rest are dropped.
     case mixedRun = "mixed-run"
     /// An entry is another one, and the chain was rebuilt over it; signatures are as they were.
     case alterEntry = "alter-entry"

@@ -230,7 +230,7 @@ public struct FileFaults {
       let order = orders[Int(generator.below(UInt64(orders.count)))]
       guard let offset = Self.offset(ofOpenLotsOf: order, in: bytes) else { continue }
       var flipped = bytes
-      // Of the first byte seven bits are part of the number; its length stays.
+      // Seven bits of the first byte belong to the number, so its length does not change.
       flipped[offset] ^= 1 << UInt8(generator.below(6))
       guard let now = SnapshotComparison.orders(flipped), now.count == orders.count,
         let after = now.first(where: { $0.dot == order.dot }), after.openLots != order.openLots

@@ -107,7 +107,7 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
 }
 
 extension GRPCConnection {
-  /// What a member says of itself.
+  /// The status that a member reports.
   func status() throws -> (member: UInt64, leader: UInt64, version: String) {
     let answer = Protobuf(bytes: try call("/etcdserverpb.Maintenance/Status", []))
     let header = Protobuf(bytes: answer.field(1)?.bytes ?? [])

@@ -6,7 +6,7 @@ public struct PeerError: Error, Hashable, CustomStringConvertible {
 
 /// A replicated system that Rialto is compared with: three members on this machine, and a connection to one of them.
 ///
-/// Not bound to a thread, and used from one at a time. What waits for the system blocks its thread.
+/// Not bound to a thread, and used from one at a time. A call that waits for the system blocks its thread.
 public protocol PeerSystem: AnyObject, Sendable {
   /// With its version and what matters of its settings.
   var title: String { get }

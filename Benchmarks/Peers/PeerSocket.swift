@@ -99,7 +99,7 @@ final class PeerSocket {
     }
   }
 
-  /// What comes before the next CR LF.
+  /// Reads up to the next CR LF.
   func readLine(bytesMax: Int = 1 << 20) throws -> String {
     var searched = start
     while true {

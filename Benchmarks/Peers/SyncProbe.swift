@@ -1,7 +1,7 @@
 import Foundation
 import Synchronization
 
-/// What a small synced write costs on a disk: some bytes, then `fdatasync`.
+/// Measures the cost of a small synced write on a disk: some bytes, then `fdatasync`.
 public final class SyncProbe: Sendable {
   public enum Kind: Sendable {
     /// 100 bytes make the file longer.

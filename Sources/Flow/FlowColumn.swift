@@ -1,4 +1,4 @@
-/// What a flow file may hold, by the name in its header: the first five always, the others where a file needs them.
+/// The columns of a flow file, by header name: the first five always, the others where a file needs them.
 public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   case op
   case id

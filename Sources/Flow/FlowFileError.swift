@@ -41,7 +41,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     self.problem = problem
   }
 
-  /// What is wrong and what was expected, without the line: a caller puts file and line before it.
+  /// Describes the error and the expected input. The caller prefixes the file and line.
   public var reason: String {
     let place = column.map { "column '\($0)': " } ?? ""
     return place + explanation

@@ -20,7 +20,7 @@ struct FlowParser {
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
   private static let furtherBytes = 96
   private static let columnCount = FlowColumn.allCases.count
-  /// What stands for "nothing" where a tool writes no empty field.
+  /// Words that mean "no value", for tools that do not write empty fields.
   private static let missingWords: Set<String> = ["na", "n/a", "nan", "null", "none", "nil"]
   static let unitsLetter = UInt8(ascii: "T")
 

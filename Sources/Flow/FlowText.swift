@@ -1,4 +1,4 @@
-/// What a saved file holds, as UTF-8: editors and spreadsheets on Windows also write UTF-16.
+/// Converts a saved file's contents to UTF-8: editors and spreadsheets on Windows also write UTF-16.
 public enum FlowText {
   /// - Returns: UTF-8, perhaps with a byte order mark.
   /// - Throws: for a file that is no text, with what it is and how to make text of it.

@@ -1,6 +1,6 @@
 import OrderBook
 
-/// What the prices and quantities of a file are: counts of ticks and lots, or decimals.
+/// The units of a file's prices and quantities: counts of ticks and lots, or decimals.
 public struct FlowUnits: Hashable, Sendable {
   /// One tick, in a file of decimal prices; nil if its prices are ticks.
   public var tick: Increment?

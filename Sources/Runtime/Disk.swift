@@ -48,8 +48,8 @@ package protocol Disk: AnyObject {
   var historyEntries: UInt64 { get }
   /// Reads the log as `LogRecovery` does, and cuts off what is damaged.
   /// - Parameters:
-  ///   - own: of whose log damage is an error; nil for nobody.
-  ///   - willCut: is told of damage before it is cut off. What it writes is durable first.
+  ///   - own: damage in this origin's log is an error; nil for no origin.
+  ///   - willCut: called with the damage before it is cut off. Its writes become durable before the cut.
   func recover(
     own: OriginIndex?, from bases: [LogBase], chainStart: (OriginIndex) -> Hash256,
     willCut: ([LogDamage]) throws -> Void, _ body: (Batch) throws -> Void
@@ -103,6 +103,6 @@ package protocol Disk: AnyObject {
 /// Reads a stored log in order of (first stamp, origin), each batch checked.
 package protocol LogReader {
   mutating func next() throws -> Batch?
-  /// What is damaged, as far as was read.
+  /// The damage found in the part read so far.
   var damages: [LogDamage] { get }
 }

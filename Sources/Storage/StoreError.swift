@@ -47,7 +47,7 @@ public enum StoreError: Error, Equatable, Sendable {
   // Writing
   /// Another program holds SQLite's write lock, and nothing was written: the same may be tried again.
   case locked(path: String, by: String?)
-  /// There is no room: the disk, a quota or a limit is full. What was written before is there, and may be read.
+  /// There is no room: the disk, a quota or a limit is full. Earlier writes are intact and readable.
   case full(path: String)
   /// The disk failed. The process must stop: after a failed sync, the state of the disk is unknown.
   case io(path: String, code: Int32, message: String)

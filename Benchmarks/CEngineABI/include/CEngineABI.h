@@ -90,7 +90,7 @@ typedef struct {
   uint64_t places;
   uint64_t known_drained;
   uint8_t line1[88];
-  // What each side tells the other: how many reports were published, and drained.
+  // Counters that the two sides share: how many reports were published, and how many drained.
   uint64_t published;
   uint8_t line2[120];
   uint64_t drained;
@@ -149,7 +149,7 @@ abi_ring *_Nullable abi_ring_create(uint32_t capacity);
 // The ring as the harness sees it: an abi_transport.
 const void *_Nonnull abi_transport_of_ring(void);
 
-// What the shared library gives: the harness finds it by name. Written in Swift, in EngineABI.
+// The shared library's exports, which the harness finds by name. Written in Swift, in EngineABI.
 void engine_init(uint64_t seed, const void *_Nullable transport, void *_Nullable sink);
 void engine_shutdown(void);
 const void *_Nonnull engine_get_transport(void);

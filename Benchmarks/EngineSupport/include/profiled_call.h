@@ -1,7 +1,7 @@
 #ifndef RIALTO_PROFILED_CALL_H
 #define RIALTO_PROFILED_CALL_H
 
-/// What a profiler is told to count within: functions that only call `work(context)`, under names that no optimiser
+/// The scopes in which a profiler counts: functions that only call `work(context)`, under names that no optimiser
 /// changes, inlines or goes around.
 
 #ifdef __cplusplus

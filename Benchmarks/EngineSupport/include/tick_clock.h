@@ -27,7 +27,7 @@ static inline uint64_t tick_clock_now(void) {
 #endif
 }
 
-/// What `tick_clock_now` reads.
+/// The name of the clock that `tick_clock_now` reads.
 static inline const char *tick_clock_name(void) {
 #if defined(__x86_64__)
   return "lfence and rdtsc";

@@ -25,15 +25,15 @@ enum {
 enum { reference_side_buy = 0, reference_side_sell = 1 };
 
 typedef struct {
-  /// Of the order that is placed, cancelled or replaced. A new order's id must not be that of a resting one.
+  /// The id of the order that is placed, cancelled or replaced. A new order's id must not be that of a resting one.
   uint64_t id;
   /// Not read for a cancel, as is the quantity.
   int64_t price;
   int64_t quantity;
   uint8_t kind;
-  /// Of a new order.
+  /// The side of a new order.
   uint8_t side;
-  /// What a new order cannot trade at once does not rest.
+  /// If set, the part of a new order that cannot trade at once does not rest.
   uint8_t immediate;
 } reference_operation;
 

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What the first bytes of a batch say, without decoding its entries.
+/// The header of a batch, read from its first bytes without decoding its entries.
 public struct BatchHeader: Hashable, Sendable {
   public let origin: OriginIndex
   public let firstSequence: UInt64
@@ -21,7 +21,7 @@ public struct BatchBuilder: Sendable {
   public private(set) var entries = EntryList()
   private var body = ByteWriter(reserving: 4096)
   private var context = PayloadContext()
-  /// Of the last entry; and the second in which all lie.
+  /// The last entry's stamp, and the second in which all entries lie.
   private var lastStamp = Stamp.zero
   private var second: UInt64 = 0
   /// An entry never needs more than this. The longest takes 142 bytes: an iceberg stop-limit order, good till date,

@@ -19,7 +19,7 @@ public struct CheckpointList: Hashable, Sendable {
   /// Blocks that an age's octave has, as a power of two.
   private static let blocksPerOctaveLog2 = 3
 
-  /// What is known of a number.
+  /// The result of looking up a checkpoint number.
   public enum Finding: Hashable, Sendable {
     case kept(Checkpoint)
     /// That second held nothing.

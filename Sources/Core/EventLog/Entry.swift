@@ -15,7 +15,7 @@ public struct Entry: Hashable, Sendable {
 
 public enum Payload: Hashable, Sendable {
   case command(Command)
-  /// What this origin's replica derived: never input, always compared with the reader's own derivation.
+  /// A fill that this origin's replica derived: never input, always compared with the reader's own derivation.
   case fill(FillAttestation)
   case checkpoint(CheckpointAttestation)
 }
@@ -34,7 +34,7 @@ public struct FillAttestation: Hashable, Sendable {
   }
 }
 
-/// What a member derived at the end of a second of stamp time.
+/// The checkpoint that a member derived at the end of a second of stamp time.
 public struct CheckpointAttestation: Hashable, Sendable {
   /// Boundary in seconds since 1970.
   public var number: UInt64

@@ -5,7 +5,7 @@ import Primitives
 /// Those bytes are a function of the final log and of nothing else: not of who wrote them, nor of restarts. So all
 /// nodes that are right have the same snapshot of a number, and the hash of one says that another one is genuine.
 public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
-  /// Of the checkpoint; its boundary in seconds since 1970.
+  /// The checkpoint's number: its boundary in seconds since 1970.
   public let number: UInt64
   public let checkpointHash: Hash256
   /// Final entries that the snapshot stands for.

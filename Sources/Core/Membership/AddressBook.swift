@@ -55,7 +55,7 @@ public struct AddressRecord: Hashable, Sendable, ByteRecord {
 /// A member that listens on all of its host's addresses is seen under another one from each network, and under loopback
 /// from its own host. Each of them is a record, and those of its newest start add up.
 public struct AddressBook: Sendable {
-  /// Of one member.
+  /// The limit per member.
   public static let addressesMax = 4
 
   /// By place in the register, in the order in which they came.
@@ -87,7 +87,7 @@ public struct AddressBook: Sendable {
     return true
   }
 
-  /// What this node says next of itself is newer than this.
+  /// Makes this node's next address record newer than the given time.
   public mutating func outdo(_ milliseconds: UInt64) { ownMilliseconds = max(ownMilliseconds, milliseconds + 1) }
 
   /// The one that came first.
@@ -141,7 +141,7 @@ extension AddressRecord {
   }
 }
 
-/// What a connection shows of where its two sides are reached.
+/// The addresses of a connection's two ends, as the connection shows them.
 public struct LinkEnds: Hashable, Sendable {
   /// `host:port` at which the other side can dial this node, which listens on several addresses; empty if it tells one
   /// address to everybody.

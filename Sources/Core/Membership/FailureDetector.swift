@@ -2,11 +2,11 @@ import EventLog
 import Primitives
 
 public enum DetectorInput: Equatable, Sendable {
-  /// Comes at least every 50 ms. What is missing between two of them was overslept.
+  /// Comes at least every 50 ms. Any extra time between two ticks counts as overslept.
   case tick
-  /// Anything at all came over the member's own link. What others relayed of it does not count.
+  /// Anything at all came over the member's own link. Messages that others relayed do not count.
   case heard(OriginIndex)
-  /// What another member's detector says; includes `heard`.
+  /// A message from another member's detector; implies `heard`.
   case message(from: OriginIndex, DetectorMessage)
   case linkUp(OriginIndex)
   case linkDown(OriginIndex)
@@ -14,7 +14,7 @@ public enum DetectorInput: Equatable, Sendable {
   case dialRefused(OriginIndex)
 }
 
-/// What a failure detector wants done, and what it has found out.
+/// A failure detector's requests and findings.
 public enum DetectorAction: Equatable, Sendable {
   case send(to: OriginIndex, DetectorMessage)
   /// A probe of the member failed, directly and through others.
@@ -80,7 +80,7 @@ public struct FailureDetector: Sendable {
   /// Monotonic time of the input at hand, and the time awake then.
   var now: UInt64 = 0
   var awake: UInt64 = 0
-  /// What it has led to so far.
+  /// The actions produced so far.
   var actions: [DetectorAction] = []
   /// Nothing is due before this time awake.
   var nextScanMicroseconds: UInt64 = 0
@@ -100,7 +100,7 @@ public struct FailureDetector: Sendable {
     fill(view, graceMicroseconds: configuration.bootMicroseconds)
   }
 
-  /// Goes over to another view. What is known of members of both is kept.
+  /// Switches to another view. Keeps the records of members that are in both views.
   public mutating func setMembers(_ view: View) {
     guard view.number != self.view else { return }
     self.view = view.number
@@ -152,7 +152,7 @@ public struct FailureDetector: Sendable {
       if let place = other(member) { receive(message, from: place) }
     case .linkUp(let member):
       guard let place = other(member) else { return }
-      // What it was silent for without a link says nothing of how slow it is.
+      // A member's silence while it had no link says nothing about how slow it is.
       records[place].slackMicroseconds = 0
       records[place].isLinkUp = true
       records[place].isRefused = false
@@ -177,7 +177,7 @@ public struct FailureDetector: Sendable {
 
   /// A member was heard over its own link.
   mutating func hear(_ place: Int) {
-    // What was read of a link that is closed by now makes no new one.
+    // Data read from a link that has since closed does not count as a new link.
     if records[place].heardNowMicroseconds == nil { records[place].isLinkUp = true }
     records[place].heardNowMicroseconds = now
     learn(place, heardMicroseconds: awake, isRefutation: false)

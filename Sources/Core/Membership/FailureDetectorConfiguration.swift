@@ -50,7 +50,7 @@ public struct DetectorConfiguration: Hashable, Sendable {
   public init() {}
 }
 
-/// What bounds a failure detector's memory and messages.
+/// Limits on a failure detector's memory and messages.
 public enum DetectorLimits {
   public static let updatesPerMessageMax = 8
   /// Rumours waiting to be passed on; beyond it the one told most often gives way.

@@ -146,7 +146,7 @@ struct RumourQueue: Sendable {
 
   mutating func removeAll(where isObsolete: (DetectorUpdate) -> Bool) { rumours.removeAll { isObsolete($0.update) } }
 
-  /// What the next message carries.
+  /// The rumours for the next message.
   /// - Parameters:
   ///   - count: at most so many.
   ///   - transmissions: a rumour told this often is forgotten.

@@ -143,7 +143,7 @@ extension FailureDetector {
       return
     }
     if records[place].isLinkUp, let heard = records[place].heardNowMicroseconds, now - heard < freshMicroseconds {
-      // Of the real time: what this process overslept is part of the age.
+      // The age is in real time: it includes any time that this process overslept.
       let age = min((now - heard + 999) / 1_000, DetectorLimits.ageMillisecondsMax)
       send(.ack(sequence: sequence, subject: subject, ageMilliseconds: age), to: requester)
       return

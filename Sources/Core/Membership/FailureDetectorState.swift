@@ -73,7 +73,7 @@ struct MemberRecord: Sendable {
   var probe: Probe = .resting(untilMicroseconds: 0)
   /// SWIM's incarnation number of the member, as far as is known.
   private(set) var refutations: UInt32 = 0
-  /// Of the present number, and when each was learned in time awake; at most `DetectorLimits.accusersMax`.
+  /// Accusations for the current number, and when each arrived (in time awake); at most `DetectorLimits.accusersMax`.
   private var accusations: [(accuser: OriginIndex, atMicroseconds: UInt64)] = []
   /// The longest silence that it came back from lately.
   var slackMicroseconds: UInt64 = 0

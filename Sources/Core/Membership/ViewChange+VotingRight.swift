@@ -39,7 +39,7 @@ extension ViewValue {
 }
 
 extension ViewFacts {
-  /// What a node says in the place of a member that has lost its disk.
+  /// The facts that a node reports on behalf of a member that has lost its disk.
   static let forgotten = ViewFacts(acks: [], ceiling: Stamp(.max))
 
   /// Every node has at least one log to speak of.

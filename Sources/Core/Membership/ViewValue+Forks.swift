@@ -32,10 +32,10 @@ extension ViewValue {
   /// A log of which there are two, by its author's doing: the branch that may be final has to stay, and what nobody can
   /// have made final goes.
   ///
-  /// What is final was acked by a majority. Its author may have acked both; each other member acks one. So a branch can
-  /// be final if those who hold it, those who have not promised, and the author make a majority; of the silent, those
-  /// are left out who must have acked another one that is final. If that is so of two, or of one that nobody has told
-  /// of, more promises are waited for: once all others have promised, it is known what they have made final.
+  /// A majority has acked any final branch. The author may have acked both; each other member acks one. So a branch can
+  /// be final if those who hold it, those who have not promised, and the author make a majority; silent members that
+  /// must have acked another final branch do not count. If two branches qualify, or an unreported one does, wait for
+  /// more promises: once all others have promised, it is known what they have made final.
   /// - Source: `docs/internals/views.md`, rule 26.
   func branch(of origin: OriginIndex, _ promises: [ViewFacts], of promisers: [OriginIndex]) -> BranchChoice {
     let others = members.count - 1
@@ -72,8 +72,8 @@ extension ViewValue {
       let free = silent - min(silent, max(0, view.majority - 1 - holders(final)))
       candidates = branches.filter { $0 == final || free > 0 && holders($0) + free + 1 >= view.majority }
     }
-    // All others have told what is final with them. What is so with the author alone does not count against that, but
-    // where nothing is, its clients may as well have been told the truth.
+    // All other members have reported their final branch. One that is final only at the author cannot override theirs,
+    // but if they have none, prefer it: then the author's clients were told the truth.
     if candidates.count > 1, silent == 0 {
       let told = finalBranch(of: origin, promises, of: promisers)
       candidates = finals.isEmpty ? candidates.filter { $0 == told } : finals
@@ -90,7 +90,7 @@ extension ViewValue {
     return .ends(end)
   }
 
-  /// What an author has made final of its own log.
+  /// The branch of its own log that an author has made final.
   private func finalBranch(
     of origin: OriginIndex, _ promises: [ViewFacts], of promisers: [OriginIndex]
   ) -> Hash256? {

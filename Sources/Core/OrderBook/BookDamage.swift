@@ -11,7 +11,7 @@ public struct BookDamage: Hashable, Sendable {
     case links = 3
     /// An order is not found by its dot.
     case index = 4
-    /// What an order shows, or when it expires, cannot be.
+    /// An order's visible quantity or expiry is impossible.
     case terms = 5
     /// A level's kept hash is not that of its blocks.
     case level = 6
@@ -28,9 +28,9 @@ public struct BookDamage: Hashable, Sendable {
   public var kind: Kind
   /// Dot of the instrument's definition; none if it is of all.
   public var instrument: Dot
-  /// Of orders, nil if no side is meant.
+  /// The side of the orders; nil if no side is meant.
   public var side: Side?
-  /// Of a stop its trigger price; 0 if no level is meant.
+  /// For a stop, the trigger price; 0 if no level is meant.
   public var priceTicks: Int64
   /// Those of the block that is damaged, or the one; at most 64. Dots are read from what may be damaged.
   public var orders: [Dot]
@@ -56,7 +56,7 @@ public struct ScrubCursor: Hashable, Sendable {
   var place = 0
   /// Within a level, a block that comes next; of names, the ordinal at which to end; of tombstones, how many are done.
   var inner = 0
-  /// Of a level `BookHasher.generation`, of tombstones `stonesGeneration`, when `inner` began to be more than 0.
+  /// `BookHasher.generation` (for a level) or `stonesGeneration` (for tombstones) when `inner` first exceeded 0.
   var generation: UInt64 = 0
   /// Blocks of the level so far: a chain that is longer than there are blocks goes in a circle.
   var steps: UInt32 = 0

@@ -4,7 +4,7 @@ import Primitives
 public struct BookFlip: Hashable, Sendable, CustomStringConvertible {
   public enum Field: UInt8, Hashable, Sendable, CaseIterable {
     case open = 0
-    /// What of an order has traded.
+    /// An order's filled quantity.
     case filled = 1
     case sum = 2
   }
@@ -14,7 +14,7 @@ public struct BookFlip: Hashable, Sendable, CustomStringConvertible {
   public var order: Dot
   public var instrument: Dot
   public var side: Side
-  /// Of a stop its trigger price.
+  /// For a stop, the trigger price.
   public var priceTicks: Int64
   public var bit: UInt8
   public var before: Int64
@@ -57,7 +57,7 @@ extension MatchingEngine {
   private mutating func flip(_ slot: UInt32, _ generator: inout SeededGenerator) -> BookFlip {
     let order = orders[slot]
     var field = BookFlip.Field.allCases[generator.pick(0...2)]
-    // What an iceberg shows and hides is checked at every trade.
+    // An iceberg's visible and hidden quantities are checked at every trade.
     if field == .open, order.terms != noSlot { field = .filled }
     let head = ladder.pages[order.level].head
     let before: Int64
@@ -66,7 +66,7 @@ extension MatchingEngine {
     case .filled: before = order.filledLots
     case .sum: before = Int64(truncatingIfNeeded: ladder.pages[order.level].total)
     }
-    // Of what is compared with its parts, only a bit that is not set.
+    // In a value that is compared with its parts, flip only a bit that is not set.
     var bit = UInt8(generator.pick(0...20))
     let mayFall = field != .sum && order.terms == noSlot
     while before & 1 << Int64(bit) != 0 && (!mayFall || before ^ 1 << Int64(bit) <= 0) { bit += 1 }

@@ -30,7 +30,7 @@ extension MatchingEngine {
   /// The hash of what the books hold now. Two engines that applied the same entries have the same one.
   ///
   /// - Complexity: O(k log n) hashes for k levels changed since the last call, and one each for instruments and the
-  ///   buckets of client order ids. Of a long queue, only the blocks that changed are read.
+  ///   buckets of client order ids. Only the changed blocks of a long queue are read.
   public mutating func bookHash() -> Hash256 {
     while let (level, marks) = ladder.pages.takeDirty() {
       hasher.refresh(level, marks, &ladder.pages, ofStops: false, &books, orders, ids)

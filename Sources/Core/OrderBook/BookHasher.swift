@@ -13,9 +13,9 @@ struct BookHasher: ~Copyable {
   var stonesGeneration: UInt64 = 0
   /// How often the book was hashed: what is kept was last brought up to date then.
   var generation: UInt64 = 0
-  /// Of the tombstones' blocks, while they are looked at bit by bit.
+  /// The hash input of the tombstones' blocks, while they are checked incrementally.
   var stones = HashInput()
-  /// What is kept of the client order ids' hashes, oldest first.
+  /// The cached hashes of the client order ids, oldest first.
   var idBlocks: ContiguousArray<ClientIDBlock> = []
 
   @inline(__always) mutating func put(

@@ -27,7 +27,7 @@ struct BookTable: ~Copyable {
   private(set) var count: UInt32 = 0
   private var byDot = Slab<UInt32>(capacity: 64)
   private var mask = 63
-  /// What was found last: most orders in a row name one instrument.
+  /// Caches the last lookup: consecutive orders mostly name the same instrument.
   private var recentDot = Dot.none
   private(set) var recentBook: UInt32 = 0
 

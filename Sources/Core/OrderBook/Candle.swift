@@ -13,7 +13,7 @@ package struct Candle: Hashable, Sendable, ByteRecord {
   package private(set) var lots: UInt128 = 0
   /// Price × quantity, in ticks × lots.
   package private(set) var value: UInt128 = 0
-  /// What takers bought.
+  /// The quantity that takers bought.
   package private(set) var boughtLots: UInt128 = 0
   package private(set) var boughtValue: UInt128 = 0
   /// Numbers of the first and the last trade.

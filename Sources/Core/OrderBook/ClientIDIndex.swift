@@ -17,7 +17,7 @@ struct ClientIDRecord {
   var chain: UInt32 = noSlot
   /// The record of the order's first name, which its slot names; none if this is it, or if that is gone.
   var head: UInt32 = noSlot
-  /// Of a first name the newest other name; of that one the next older.
+  /// A first name links to the newest other name, and each other name to the next older one.
   var nextName: UInt32 = noSlot
   /// Cleared when the record has left the window for good.
   var isInWindow = true

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What a client may ask of the book; each becomes one entry of its node's log.
+/// A client's request to the book; each becomes one entry of its node's log.
 ///
 /// Plain values without references: a command is copied through log, undo log and book without touching the heap.
 public enum Command: Hashable, Sendable {
@@ -84,8 +84,8 @@ public struct Order: Hashable, Sendable {
     if !firstDot.isNone { self.firstDot = firstDot }
   }
 
-  /// Of an order that its node sends again because the first one is void: the first dot that it ever had, by which its
-  /// client knows it. Else none.
+  /// For an order that its node resubmits because the first one is void: the order's original dot, by which its client
+  /// knows it. Otherwise none.
   ///
   /// It is a name of the order, like its client order id and its own dot. A cancel of any of them cancels this order.
   /// Two orders of an account that share a name are the same order, sent twice.

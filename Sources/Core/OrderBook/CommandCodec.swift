@@ -11,11 +11,11 @@ public enum PayloadKind: UInt8, Sendable, CaseIterable {
   case checkpoint = 7
 }
 
-/// What the last payload of a run looked like; the next one says only what differs.
+/// The state after the last payload of a run; the next payload encodes only the differences.
 ///
 /// `docs/internals/formats.md` says every byte of format 1. Canonical: there is one encoding of a run of commands, and
 /// the decoder refuses any other. Both move through the same states, so a context belongs to one run in one direction.
-/// "Same" must be used where it applies. What the format has no room for, `Command.canonical` clears.
+/// "Same" must be used where it applies. `Command.canonical` clears fields that the format cannot hold.
 public struct CommandContext: Sendable {
   public var instrument = Dot.none
   public var account = AccountID(0)
@@ -74,7 +74,7 @@ extension OrderReference {
 }
 
 extension ByteCursor {
-  /// What an order takes at most that is packed whole: head, shape, instrument, account, price and quantity.
+  /// The maximum size of an order that is packed whole: head, shape, instrument, account, price and quantity.
   public static var orderBytesMax: Int { 48 }
 
   /// Writes an order that is packed whole, as `ByteWriter.write(command:_:)` does.

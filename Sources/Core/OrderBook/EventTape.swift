@@ -1,6 +1,6 @@
 import Primitives
 
-/// What happened, in order, as packed words in raw memory.
+/// The book's events, in order, as packed words in raw memory.
 ///
 /// An engine writes two or three events an entry, millions a second: an `OrderEvent` takes 88 bytes and its tape 16 to
 /// 72. Positions count from the tape's beginning and stay valid while earlier events are let go.
@@ -102,7 +102,7 @@ public struct EventTape: ~Copyable {
 
   /// The events from one position to another; positions between two events are no positions.
   ///
-  /// What this returns must not be used after the tape has changed.
+  /// The result must not be used after the tape has changed.
   @inlinable public func run(from first: UInt64, to last: UInt64) -> EventRun {
     precondition(first >= start && first <= last && last <= end, "no such position on the tape")
     return EventRun(words + Int(first - start), count: Int(last - first))
@@ -137,7 +137,7 @@ public struct EventTape: ~Copyable {
     used = 0
   }
 
-  /// What the events from a position on say of the entry that they are of.
+  /// The outcome of an entry, derived from its events, which begin at `start`.
   func outcome(since start: UInt64) -> EntryOutcome {
     let at = words + Int(start - self.start)
     func kind(_ word: Int) -> UInt8 { UInt8(truncatingIfNeeded: at[word]) }

@@ -84,7 +84,7 @@ struct ExpiryQueue: ~Copyable {
     orders.terms[items[place].terms].expiryPlace = UInt32(place) + 1
   }
 
-  // MARK: What is due
+  // MARK: Due orders
 
   /// The orders that expire later than `start` and not later than `end`, by slot, in no particular order.
   /// - Complexity: O(k) for k orders that expire by `end`; nothing is allocated if there is none.

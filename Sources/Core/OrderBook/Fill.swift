@@ -59,7 +59,7 @@ public struct StoredFill: Hashable, Sendable {
   public var priceTicks: Int64
   public var quantityLots: Int64
   public var takerSide: Side
-  /// Of the entry that was being applied.
+  /// The stamp of the entry that was being applied.
   public var stamp: Stamp
 
   public init(

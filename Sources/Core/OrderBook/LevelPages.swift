@@ -7,8 +7,8 @@ struct Level {
   private var ends: UInt64 = 0
   var count: UInt32 = 0
 
-  /// Sum of the open quantities, hidden parts included, in 96 bits: 2^32 orders of 2^62 lots fit. What is above would
-  /// be damage; left out, it cannot overflow what others add up.
+  /// Sum of the open quantities, hidden parts included, in 96 bits: 2^32 orders of 2^62 lots fit. Higher bits could
+  /// only be corruption; omitting them keeps callers' sums from overflowing.
   var total: UInt128 {
     @inline(__always) get { sum & (1 << 96 - 1) }
     set { sum = newValue }
@@ -66,7 +66,7 @@ struct Level {
   }
 }
 
-/// What is to be known of a level on each side, as bits: those of its bids; those of its asks lie one higher.
+/// A level's flags for each side. These are the bits for its bids; the bits for its asks are one higher.
 enum LevelMark {
   /// Its hash is out of date.
   static let dirty: UInt32 = 1
@@ -118,7 +118,7 @@ struct LevelPages: ~Copyable {
   /// Levels that are dirty, once each; there is always room for all.
   private var dirty = SlabList<UInt32>(capacity: 64 * 16)
   private(set) var changed = SlabList<UInt32>(capacity: 64 * 16)
-  /// What a change of a level leaves on it.
+  /// The marks that a level gets when it changes.
   private var changeMarks = LevelMark.dirty
 
   var tracksChanges: Bool {
@@ -326,7 +326,7 @@ struct LevelPages: ~Copyable {
     return (level, unmark(level, LevelMark.ofBoth(LevelMark.changed)))
   }
 
-  // MARK: What only some levels have
+  // MARK: Optional parts of a level
 
   @inline(__always) func hiddenLots(_ level: UInt32) -> UInt128 {
     Int(level) < hidden.capacity ? hidden[level] : 0

@@ -34,7 +34,7 @@ extension MatchingEngine {
       .amended(order: order.dot, by: dot, priceTicks: ticks, openLots: open, reducedLots: order.openLots - open))
     if keepsPlace {
       if open == order.openLots { return }
-      // What is hidden goes first.
+      // The hidden quantity is reduced first.
       if order.flags.isIceberg, !order.isWaiting, orders.visibleLots(slot) > open { show(slot, open) }
       reduce(slot, by: order.openLots - open)
     } else {
@@ -58,7 +58,7 @@ extension MatchingEngine {
       tape.append(.waiting(order: order.dot, openLots: open))
       return
     }
-    // What rests is good till cancelled or till a date, whatever it was when it came.
+    // A resting order is good till cancelled or till a date, whatever its original time in force.
     enter(&incoming, .goodTillCancel, &tape)
     if triggered.count != 0 { enterTriggered(&tape) }
   }

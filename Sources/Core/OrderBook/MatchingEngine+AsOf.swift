@@ -71,12 +71,12 @@ extension MatchingEngine {
   }
 
   struct DueLots {
-    /// Of what the book shows.
+    /// Counts only the visible quantity.
     var lots: UInt128 = 0
     var orders = 0
   }
 
-  /// What is due, by level. Looked up, never iterated.
+  /// The quantities due to expire, by level. Looked up, never iterated.
   func dueByLevel(_ stamp: Stamp) -> [UInt32: DueLots] {
     var due: [UInt32: DueLots] = [:]
     for slot in expiries.slots(after: 0, through: stamp.value) where !orders[slot].isWaiting {

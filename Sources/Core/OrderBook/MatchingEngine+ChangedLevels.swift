@@ -1,6 +1,6 @@
 import Primitives
 
-/// What has changed in the public book since somebody last asked.
+/// Changes to the public book since the last query.
 extension MatchingEngine {
   /// Collect what `takeChangedLevels` returns? Off by default, and then without cost. Turning it on starts from
   /// nothing.

@@ -40,7 +40,7 @@ extension MatchingEngine {
     enterTerms(slot)
   }
 
-  /// What it hides and when it expires take effect.
+  /// Applies an order's hidden quantity and expiry.
   private mutating func enterTerms(_ slot: UInt32) {
     let hidden = orders[slot].openLots - orders.visibleLots(slot)
     if hidden > 0 { ladder.pages.hide(orders[slot].level, hidden) }

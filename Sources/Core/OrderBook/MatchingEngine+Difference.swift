@@ -12,7 +12,7 @@ public struct OrderDifference: Hashable, Sendable {
   }
 }
 
-/// What two books do not have in common; the first few of it, and how much there is.
+/// The differences between two books: the first few, and their total number.
 public struct BookDifference: Hashable, Sendable {
   /// Orders that are kept; the rest are counted.
   public static let ordersMax = 32

@@ -8,7 +8,7 @@ extension MatchingEngine {
     if let broken = brokenRule { preconditionFailure("\(broken)") }
   }
 
-  /// What `checkInvariants` would stop for; nil if all is well.
+  /// The rule on which `checkInvariants` would trap; nil if all rules hold.
   var brokenRule: StaticString? {
     var found = 0
     for book in 0..<books.count {

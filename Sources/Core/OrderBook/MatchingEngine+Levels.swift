@@ -6,7 +6,7 @@ public enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
   case asks = 1
   case buyStops = 2
   case sellStops = 3
-  /// Of its orders.
+  /// The side of its orders.
   public var side: Side { self == .bids || self == .buyStops ? .buy : .sell }
   public var isOfStops: Bool { self == .buyStops || self == .sellStops }
   var int: Int { Int(rawValue) }
@@ -62,16 +62,16 @@ public struct LevelName: Hashable, Comparable, Sendable {
   }
 }
 
-/// What the books hold at one moment, as the book hash sees it: held still, to be compared with another one.
+/// A frozen copy of the books' contents, as the book hash sees them, for comparison with another copy.
 public struct BookImage: Sendable {
   public let root: Hash256
   public let books: [(instrument: Dot, lastTradeTicks: Int64)]
-  /// Of the client order ids that are remembered, and of the cancels that wait for their orders.
+  /// The hash of the remembered client order ids and of the cancels that wait for their orders.
   public let ids: Hash256
   public let stones: Hash256
   /// By rising price; those without levels are left out.
   public let queues: [QueueName: [HashedLevel]]
-  /// Of all levels, or of those that were named.
+  /// The orders of all levels, or of the requested ones.
   public let orders: [LevelName: [RestingOrder]]
   public let hasAllOrders: Bool
 
@@ -111,7 +111,7 @@ extension MatchingEngine {
   /// - Parameter isRaw: hashes every order again instead of using the cached hashes.
   /// - Complexity: O(levels log levels), or O(orders) hashes if raw.
   public mutating func hashedLevels(of instrument: Dot, _ queue: BookQueue, isRaw: Bool) -> [HashedLevel] {
-    // What is kept is current then.
+    // This brings the cached hashes up to date.
     if !isRaw { _ = bookHash() }
     return books.search(instrument).map { hashedLevels($0, queue, isRaw: isRaw) } ?? []
   }

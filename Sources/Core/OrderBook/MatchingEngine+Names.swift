@@ -123,7 +123,7 @@ extension MatchingEngine {
     touch(value.dot)
   }
 
-  /// What is hashed of an open order has changed, and none of its quantities.
+  /// Records that a hashed field of an open order has changed, though none of its quantities has.
   private mutating func touch(_ dot: Dot) {
     let slot = index.slot(of: dot)
     if slot == noSlot { return }

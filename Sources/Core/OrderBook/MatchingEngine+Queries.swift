@@ -13,7 +13,7 @@ public struct LevelSummary: Hashable, Sendable {
   }
 }
 
-/// What has become of one level; no orders means that it is gone.
+/// The new state of one level; no orders means that it is gone.
 public struct LevelChange: Hashable, Sendable {
   public var instrument: Dot
   public var side: Side
@@ -45,7 +45,7 @@ public struct RestingOrder: Hashable, Sendable {
   public var filledLots: Int64
   /// Largest visible quantity of an iceberg; 0 shows everything.
   public var displayLots: Int64
-  /// What the book shows of `openLots`: everything unless it is an iceberg; 0 while a stop waits.
+  /// The visible part of `openLots`: everything unless it is an iceberg; 0 while a stop waits.
   public var visibleLots: Int64
   /// Trigger price while it waits; else 0.
   public var stopPriceTicks: Int64

@@ -64,7 +64,7 @@ extension MatchingEngine {
     }
   }
 
-  /// What an open order goes by in the window is a name of it, as the order says.
+  /// Checks that each name that the window holds for an open order is one that the order itself lists.
   private func checkNames() throws(CodecError) {
     for ordinal in ids.first..<ids.total {
       let record = ids[ids.record(at: ordinal)]
@@ -229,7 +229,7 @@ extension MatchingEngine {
       return record
     }
     let at = try reader.readVarint("second of a name", max: second)
-    // What is neither too old nor one too many is in the window.
+    // A name must be in the window unless it is too old or beyond the window's capacity.
     guard at + ClientIDIndex.windowSeconds < second || age > ids.recordsMax else {
       throw .invalid(field: "second of a name")
     }

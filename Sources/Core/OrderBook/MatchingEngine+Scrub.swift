@@ -169,7 +169,7 @@ extension MatchingEngine {
       }
       block = hasher.blocks[block].next
     }
-    // Hashed in between, the level may be another one. Of a chain that had no end the level's hash tells what it is.
+    // If the book was hashed meanwhile, this may be another level. For an endless chain, the level's hash decides.
     let isSame = cursor.generation == hasher.generation
     cursor.inner = 0
     guard !isDirty, isSame || isPassing, self[ofStops: isStops].pages.row(of: level) != LevelPages.noRow else { return }
@@ -300,7 +300,7 @@ extension MatchingEngine {
     return terms.visibleLots > 0 && terms.visibleLots <= min(terms.displayLots, order.openLots)
   }
 
-  // MARK: What is kept above the levels
+  // MARK: Cached data above the levels
 
   private mutating func scrubNodes(_ cursor: inout ScrubCursor, _ left: inout Int, _ damages: inout [BookDamage]) {
     if cursor.place == 0 { cursor.place = 1 }

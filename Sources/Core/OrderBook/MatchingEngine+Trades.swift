@@ -174,7 +174,7 @@ extension MatchingEngine {
     while level != noSlot {
       let ticks = ladder.pages.price(of: level)
       if makers == .sell ? ticks > incoming.limitTicks : ticks < incoming.limitTicks { break }
-      // What is wanted besides what the level shows up to here; and besides all that it has.
+      // The quantity still wanted after the level's visible lots up to here; and after all of its lots.
       var shown = wanted
       var slot = ladder.pages[level].head
       while slot != noSlot {
@@ -217,8 +217,8 @@ extension MatchingEngine {
     return own
   }
 
-  /// What the level trades before the account's first order in it is met: what the orders ahead show. Refreshed slices
-  /// queue behind it.
+  /// The quantity that trades before the account's first order in the level: the visible lots of the orders ahead.
+  /// Refreshed slices queue behind it.
   private mutating func visibleAhead(ofAccount account: UInt64, in level: UInt32) -> UInt128 {
     var found: UInt128 = 0
     var slot = ladder.pages[level].head

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What most entries do, done whole or not at all.
+/// The fast path for most entries: it applies an entry completely or not at all.
 ///
 /// Nearly all that a market sends are limit orders that rest, immediate ones that meet nobody, cancels of such orders
 /// by their dots, and replaces. Each function here first asks, reading only, whether its entry is of that kind and

@@ -176,7 +176,7 @@ public struct MatchingEngine: ~Copyable {
   /// How far an origin's log is applied; 0 for an origin never seen.
   public func appliedSequence(_ origin: OriginIndex) -> UInt64 { index.applied(origin) }
 
-  // MARK: What every entry does
+  // MARK: Steps common to all entries
 
   @inline(__always) private mutating func begin(_ dot: Dot, _ stamp: Stamp, _ tape: inout EventTape) {
     let before = lastKey

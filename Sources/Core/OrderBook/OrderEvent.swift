@@ -103,7 +103,7 @@ public enum OrderEvent: Hashable, Sendable {
   case waiting(order: Dot, openLots: Int64)
   /// The last trade reached the stop's price: it enters now, and what it trades follows.
   case triggered(order: Dot)
-  /// What is left rests in the book.
+  /// The remainder rests in the book.
   case rested(order: Dot, openLots: Int64)
   /// An iceberg's visible quantity was used up. It now shows this much, last in its queue.
   case refreshed(order: Dot, visibleLots: Int64)

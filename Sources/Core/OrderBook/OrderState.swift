@@ -1,6 +1,6 @@
 import Primitives
 
-/// What the book's events have made of an order.
+/// An order's state, derived from the book's events.
 ///
 /// `apply` is the only code that turns events into a state. Reports to clients, the open orders in a node's memory and
 /// the rows of its tables all come from it.
@@ -8,7 +8,7 @@ package struct OrderState: Hashable, Sendable {
   package var dot: Dot
   /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
   package var stamp: Stamp
-  /// What the entry asked for, with price and quantity as amended or reduced last. The client's time is not kept.
+  /// The entry's order, with price and quantity as last amended or reduced. The client's time is not kept.
   package var order: Order
   package var status = OrderStatus.pending
   /// Why it was cancelled, with status `cancelled`.

@@ -20,7 +20,7 @@ struct OrderSlot {
   var previous: UInt32 = noSlot
   var next: UInt32 = noSlot
   var clientRecord: UInt32 = noSlot
-  /// What only some orders have: display, expiry, stop price; or none.
+  /// The slot of the order's optional terms (display, expiry, stop price), or none.
   var terms: UInt32 = noSlot
   /// Block of its level whose hash is kept, or none.
   var block: UInt32 = noSlot
@@ -45,7 +45,7 @@ struct OrderFlags {
 
   @inline(__always) init(bits: UInt32) { self.bits = bits }
 
-  /// Of a limit order that is good till cancelled, without any flags.
+  /// Describes a plain good-till-cancelled limit order.
   @inline(__always) init(_ side: Side) { bits = UInt32(side.rawValue) }
 
   @inline(__always) init(_ order: Order) {
@@ -71,18 +71,18 @@ struct OrderFlags {
   }
 }
 
-/// What only icebergs, stops and good-till-date orders have.
+/// The terms that only icebergs, stops and good-till-date orders have.
 struct OrderTerms {
   /// Largest visible quantity; 0 for an order that shows everything.
   var displayLots: Int64 = 0
   var visibleLots: Int64 = 0
   /// Stamp at which the order leaves, or 0.
   var expiry: UInt64 = 0
-  /// Of a stop: its trigger price, or 0.
+  /// For a stop: its trigger price, or 0.
   var stopPriceTicks: Int64 = 0
-  /// Of a stop: its limit price, 0 if it becomes a market order.
+  /// For a stop: its limit price, 0 if it becomes a market order.
   var limitTicks: Int64 = 0
-  /// Of a stop: the key of the entry by which it began to wait.
+  /// For a stop: the key of the entry by which it began to wait.
   var sinceStamp: UInt64 = 0
   var sinceOrigin: UInt32 = 0
   /// Place in the queue of expiries, from 1; 0 if it is not there.
@@ -169,7 +169,7 @@ struct OrderStore: ~Copyable {
   /// Slots from here on have never been used: what names them is damaged.
   var slotsEnd: UInt32 { used }
 
-  // MARK: What an order shows
+  // MARK: Visible quantity
 
   /// The open quantity that the book shows and that trades before others at its price do.
   @inline(__always) func visibleLots(_ slot: UInt32) -> Int64 {

@@ -3,8 +3,8 @@ import Primitives
 
 /// An entry of a log as the engine reads it fastest: one cache line.
 ///
-/// What most entries say fits in it: a limit order that rests or is immediate, a cancel or a replace of an order by its
-/// dot. Whatever else an entry says is kept beside it (`EntryBatch`).
+/// Most entries fit in it: a limit order that rests or is immediate, a cancel or a replace of an order by its
+/// dot. Any other data is kept beside it (`EntryBatch`).
 public struct PackedEntry: Sendable {
   @usableFromInline enum Kind: UInt8, Sendable {
     /// A limit order, good till cancelled.
@@ -24,7 +24,7 @@ public struct PackedEntry: Sendable {
   /// Sequence of the instrument's definition, or of the order that is to be cancelled or replaced.
   @usableFromInline var named: UInt64
   @usableFromInline var account: UInt64
-  /// Price of an order or a replace. Of anything else any price near which the next entries may be.
+  /// Price of an order or a replace. For other kinds, any price that the next entries may be near.
   @usableFromInline var priceTicks: Int64
   /// Quantity; of a cancel the target's stamp.
   @usableFromInline var lots: Int64
@@ -32,16 +32,16 @@ public struct PackedEntry: Sendable {
   @usableFromInline var namedOrigin: UInt32
   /// Kind, side and `Trait`s in one word, a byte each: written apart they would take four times as long.
   @usableFromInline var traits: UInt32
-  /// Of `other`: where it is kept. Of a fill: the taker's origin; its sequence is in `account`.
+  /// For `other`: where it is kept. For a fill: the taker's origin; its sequence is in `account`.
   @usableFromInline var other: UInt32 = 0
 
-  /// Of a replace: the quantity is the open one; it goes to the tail whatever it changes.
+  /// For a replace: the quantity is the open one; it goes to the tail whatever it changes.
   @usableFromInline enum Trait {
     @inlinable @inline(__always) static var isOpen: UInt32 { 1 << 16 }
     @inlinable @inline(__always) static var forfeits: UInt32 { 1 << 24 }
   }
 
-  // What is cast here was written as what it is cast to.
+  // The cast is safe: the value was written as this type.
   @inlinable @inline(__always) var kind: Kind {
     unsafeBitCast(UInt8(truncatingIfNeeded: traits), to: Kind.self)
   }
@@ -132,7 +132,7 @@ public struct PackedEntry: Sendable {
     self.other = other
   }
 
-  /// What a log keeps of a command, if that is all that the command says.
+  /// Packs a command as a log keeps it; nil if that would lose part of the command.
   public init?(whole command: Command, at dot: Dot, stamp: Stamp) {
     if case .amend(let amend) = command, amend.targetStamp != .zero { return nil }
     self.init(command, at: dot, stamp: stamp, other: 0, nearTicks: 0)

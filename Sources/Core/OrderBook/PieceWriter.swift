@@ -5,7 +5,7 @@ public struct PieceWriter: Sendable {
   /// Bytes of every piece but the last.
   public let pieceBytes: Int
   public private(set) var pieces: [[UInt8]] = []
-  /// What comes after them; `cut` keeps it below a piece and a record.
+  /// The bytes after them; `cut` keeps it below a piece and a record.
   public var open: ByteWriter
 
   /// - Precondition: `pieceBytes` is positive.

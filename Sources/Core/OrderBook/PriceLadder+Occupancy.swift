@@ -122,7 +122,7 @@ extension PriceLadder {
       let number = UInt64(bitPattern: ticks) &>> 4
       position = Self.position(of: number, in: candidates)
       if position < candidates.count, candidates[position].number == number {
-        // Of the price's own page, those below it.
+        // Selects the levels below the price on its own page.
         let below: UInt32 = 1 << (UInt32(truncatingIfNeeded: ticks & 15) ^ UInt32(side.rawValue) * 15) - 1
         let rest = pages.occupied(candidates[position].page, side) & below
         if rest != 0 { return LevelPages.bestLevel(candidates[position].page, rest, side) }

@@ -82,8 +82,8 @@ extension PriceLadder {
       pages.mark(covered: number, side, adding: 0, removing: LevelMark.occupied)
       return vacated(number, side)
     }
-    // What is written to a neighbour that is not there goes to slot 0, which is no order's and which nobody reads: that
-    // is cheaper than asking whether it is there.
+    // A write to a missing neighbour goes to slot 0, which holds no order and is never read. That is cheaper than
+    // checking whether the neighbour exists.
     orders.address(previous).pointee.next = next
     orders.address(next).pointee.previous = previous
     level.pointee.remove(slot, order.pointee.openLots, previous: previous, next: next)

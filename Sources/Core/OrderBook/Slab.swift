@@ -1,7 +1,7 @@
 import CMemory
 import Primitives
 
-/// Plain values in raw memory, by index, with every access checked. What nobody has written is zero, bit by bit.
+/// Plain values in raw memory, by index, with every access checked. Unwritten memory is all zero bits.
 ///
 /// `ContiguousArray` pays for uniqueness and reference counts at each write; this pays one comparison. It grows without
 /// copying what is large, and memory that is never touched is never resident. Slot 0 is the callers' "none" wherever

@@ -31,7 +31,7 @@ enum UndoKind: UInt8 {
   case tombstoneLaid = 12
   /// The newest book was defined. slot: the book.
   case defined = 13
-  /// What an iceberg shows changed. slot: the order; old: visible lots before.
+  /// An iceberg's visible quantity changed. slot: the order; old: visible lots before.
   case shown = 14
   /// An order went from the head of its level's queue to the tail. slot: the order.
   case requeued = 15
@@ -46,9 +46,9 @@ struct UndoRecord {
   private let head: UInt64
   let old: UInt64
 
-  // What is asked of every record when it is settled is a bit of its tag: there are millions.
+  // Settling visits millions of records, so each property that it tests is one bit of the tag.
 
-  /// Of a record that releases an order: it has a name or terms, which go with it.
+  /// On a record that releases an order: the order has a name or terms, which are released with it.
   static let extras: UInt32 = 32
   private static let releasesBit: UInt32 = 6
   /// There is more to it when it is settled.

@@ -23,7 +23,7 @@ public enum TimeInForce: UInt8, Hashable, Sendable, CaseIterable {
   case goodTillDate = 3
 }
 
-/// What happens when both sides of a trade belong to one account.
+/// The action to take when both sides of a trade belong to one account.
 public enum SelfTradePrevention: UInt8, Hashable, Sendable, CaseIterable {
   case none = 0
   case cancelNewest = 1

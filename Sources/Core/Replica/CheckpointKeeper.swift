@@ -6,7 +6,7 @@ import Primitives
 ///
 /// It is given every final entry in key order, and told at each boundary what the book is.
 package struct CheckpointKeeper: ~Copyable {
-  /// What one member has attested.
+  /// One member's attestations.
   package struct Member: Hashable, Sendable {
     /// The newest checkpoint of which it said the same as was derived here. Equal hashes mean equal histories, so it
     /// speaks for all before.
@@ -19,7 +19,7 @@ package struct CheckpointKeeper: ~Copyable {
   package struct Difference: Equatable, Sendable {
     package var number: UInt64
     package var origin: OriginIndex
-    /// Of the checkpoints; of the books, if only those differ. Zero if there is no such checkpoint here.
+    /// The checkpoint hash, or the book hash if only the books differ. Zero if there is no such checkpoint here.
     package var mine: Hash256
     package var theirs: Hash256
     var notice: Notice { .attestationDiffers(number: number, origin: origin, mine: mine, theirs: theirs) }
@@ -93,8 +93,8 @@ package struct CheckpointKeeper: ~Copyable {
 
   // MARK: Attestations
 
-  /// Holds a member's word against what was derived here. Of a checkpoint that was dropped since nothing is known; one
-  /// that is not closed here yet is looked at when it is.
+  /// Compares a member's attestation with the checkpoint derived here. A checkpoint that was already dropped cannot be
+  /// compared; one that is still open here is compared when it closes.
   /// - Returns: the difference; nil if there is none, or none yet.
   /// - Complexity: O(log kept).
   package mutating func compare(_ attestation: CheckpointAttestation, by origin: OriginIndex) -> Difference? {
@@ -128,7 +128,7 @@ package struct CheckpointKeeper: ~Copyable {
 }
 
 extension FillAttestation {
-  /// What is published of a fill.
+  /// Takes the published fields of a fill.
   package init(_ fill: Fill) {
     self.init(maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
   }

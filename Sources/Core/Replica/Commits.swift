@@ -2,11 +2,11 @@ import EventLog
 import Gossip
 import Primitives
 
-/// What joins the next commit, and the commits that the disk has not confirmed yet.
+/// The writes for the next commit, and the commits that the disk has not confirmed yet.
 struct Commits: Sendable {
   /// A new ceiling is this far ahead of what is wanted.
   static let ceilingAheadMilliseconds: UInt64 = 200
-  /// One that the disk writes, and one behind it. What comes then waits for a later one.
+  /// One that the disk writes, and one behind it. Further writes wait for a later commit.
   static let underWayMax = 2
 
   private struct UnderWay: Sendable {

@@ -3,14 +3,14 @@ import Gossip
 import Membership
 import Primitives
 
-/// What is known of authors that have signed two logs, and how it is found out.
+/// Detects and records authors that have signed two logs.
 struct Equivocations: Sendable {
   /// A log that somebody holds otherwise: his is asked for, from where nothing is final on or a
   /// little before, batch by batch.
   struct Search: Sendable {
     static let patienceMicroseconds: UInt64 = 2_000_000
     static let searchesMax = 16
-    /// What was final here before anybody noticed is looked at as well: so many batches.
+    /// The search also covers this many batches that became final here before the fork was noticed.
     static let finalBatches = 64
 
     var origin: OriginIndex
@@ -74,13 +74,13 @@ struct Equivocations: Sendable {
 /// Two signed batches of one author for one place: both are kept as proof and passed on, neither is acknowledged, and
 /// the author is proposed for sealing.
 ///
-/// What leads there is a difference: an ack that names another hash, a batch that does not continue this log, or one
+/// A mismatch starts the search: an ack that names another hash, a batch that does not continue this log, or one
 /// for a place that is taken. The peer is asked for its log from where nothing is final on, or a little before; the
 /// first batch that differs continues the same head as the own one, and if the author has signed both, that is the
 /// proof.
 /// Source: `docs/internals/integrity.md`.
 extension Replica {
-  /// What proves that authors have signed two logs, one proof an author, by rising origin.
+  /// Proofs that authors have signed two logs: one per author, in ascending order of origin.
   public var forkProofs: [Equivocation] { equivocations.proofs.sorted { $0.origin < $1.origin } }
 
   /// Where a view has ended the log of an origin; nil if none has.
@@ -194,7 +194,7 @@ extension Replica {
     orderedLog[proof.origin].isForkNoticed = true
     persist(RecordKey.equivocations, equivocations.bytes)
     for other in gossip.connectedPeers where other != peer { send(.proof(proof), to: other) }
-    // Of an earlier fork of the same log nobody has to be told again.
+    // Report one finding per log: an earlier fork of the same log needs no second one.
     if known == nil {
       var finding = newFinding(.equivocation, .accused)
       let branches = proof.branches(sha)
@@ -210,7 +210,7 @@ extension Replica {
       equivocations.endsAfter = commits.next
     }
     freezeForked()
-    // What is told of this log differs from now on.
+    // This node's report of this log changes from now on.
     if views.isWedged { change(.facts(facts)) }
   }
 
@@ -234,7 +234,7 @@ extension Replica {
     views.forked = equivocations.proofs.map(\.origin).filter { orderedLog[$0].end == nil }
     for origin in views.forked {
       orderedLog[origin].freeze()
-      // What a PROMISE tells of it must stay so.
+      // The log must stay as a PROMISE reported it.
       guard let proof = equivocations[origin], orderedLog[origin].final < proof.sequence,
         let key = orderedLog[origin].key(after: proof.sequence - 1)
       else { continue }
@@ -245,7 +245,7 @@ extension Replica {
   /// Members that have to go, because they have signed two logs.
   var forkedMembers: [OriginIndex] { views.forked.filter { $0 != me && view.contains($0) } }
 
-  /// What is held here of logs that fork, for a PROMISE.
+  /// This node's branches of forked logs, for a PROMISE.
   var forkReports: [ForkReport] {
     views.forked.compactMap { origin in
       guard let proof = equivocations[origin] else { return nil }
@@ -255,7 +255,7 @@ extension Replica {
       guard log.onDisk.sequence >= proof.sequence else {
         return ForkReport(origin: origin, before: before, branch: nil, isFinal: isFinal)
       }
-      // What is in memory no more is final.
+      // A batch that is no longer in memory is final.
       let branch = log.batch(from: proof.sequence)?.batch.hash ?? .zero
       return ForkReport(origin: origin, before: before, branch: branch, isFinal: isFinal)
     }

@@ -4,10 +4,9 @@ import Primitives
 
 /// Fills as they are derived here, against fills as members publish them.
 ///
-/// A fill's home is the origin of its taker's dot. A home publishes its fills in the order of execution, so what it has
-/// published is a beginning of what is derived, and mostly nothing is looked up. Of a home that was sealed the first
-/// member publishes, and may repeat what stands in the sealed log. Equal fills are told apart by nothing, and need not
-/// be.
+/// A fill's home is the origin of its taker's dot. A home publishes its fills in the order of execution, so its
+/// published fills are a prefix of the derived ones, and lookups are rare. The first member publishes for a sealed
+/// home, and may repeat fills from the sealed log. Equal fills are indistinguishable, which does no harm.
 package struct FillLedger: Sendable {
   package struct Home: Sendable {
     /// Final fills whose entries are not final yet, in the order of execution.
@@ -135,7 +134,7 @@ package struct FillLedger: Sendable {
     waiting += 1
     guard waiting > Limits.unpublishedFillsMax else { return }
     homes[home.int].derived.removeFirst()
-    // What stands in this node's own log stays a beginning of what is derived.
+    // The fills in this node's own log remain a prefix of the derived ones.
     if homes[home.int].isRegular, !homes[home.int].own.isEmpty { homes[home.int].own.removeFirst() }
     homes[home.int].isTrimmed = true
     homes[home.int].trimmed += 1
@@ -178,7 +177,7 @@ package struct FillLedger: Sendable {
     return .equal
   }
 
-  /// Of the fills that another ledger of the same log has derived of late, the first that this one has not.
+  /// The first fill that another ledger of the same log has recently derived and this one lacks.
   /// - Complexity: O(fills kept in both).
   func firstMissing(of other: FillLedger) -> FillAttestation? {
     for (place, home) in other.homes.enumerated() {

@@ -8,7 +8,7 @@ public struct SessionID: Hashable, Comparable, Sendable {
   public static func < (left: SessionID, right: SessionID) -> Bool { left.value < right.value }
 }
 
-/// What became of an entry that a client sent through this node.
+/// The outcome of an entry that a client sent through this node.
 public struct OrderReport: Hashable, Sendable {
   public var entry: Dot
   public var state: EntryState
@@ -35,8 +35,8 @@ public struct OrderReport: Hashable, Sendable {
 /// Tells clients what became of their orders, and corrects it when a rollback changed what was told.
 ///
 /// For each entry of a listening client it keeps the events that concern it, as they stand on the tape now, and how
-/// many of them were told. A rollback takes events away; what is told next is the difference. What was told as
-/// tentative is told again, with nothing new in it, once all of it is final.
+/// many of them were told. A rollback removes events; the next report is the difference. Tentative events are reported
+/// again, unchanged, once all of them are final.
 struct FollowedOrders: Sendable {
   private enum Happening: Equatable, Sendable {
     case event(OrderEvent)
@@ -196,7 +196,7 @@ struct FollowedOrders: Sendable {
       }
       entry.isChanged = false
       let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
-      // What became final is told once nothing tentative is left: then the client knows where it stands.
+      // Report finality once no tentative event is left: then the client knows where it stands.
       let isNewlyFinal = entry.isFinal && entry.toldFinalCount < entry.finalCount
       if standing < entry.told.count || standing < entry.now.count || isNewlyFinal {
         var report = Self.report(dot, entry.name, entry.now, standing: standing, told: entry.told)

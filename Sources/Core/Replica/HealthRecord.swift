@@ -4,7 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// What a replica knows of its own health, and what it is doing about it.
+/// A replica's findings about its own health, and its remedies in progress.
 struct HealthRecord: ~Copyable {
   var state = Health.sound
   var findings: FindingLog
@@ -50,7 +50,7 @@ struct Scrubbing: Sendable {
   }
 }
 
-/// What others say that is not what was derived here, until it is known who is wrong.
+/// Peers' claims that contradict this node's results, kept until it is known which side is wrong.
 struct Disputes: Sendable {
   /// A member's attestation of another checkpoint.
   struct Contrary: Sendable {
@@ -69,7 +69,7 @@ struct Disputes: Sendable {
     var origin: OriginIndex?
     var mine: Hash256
     var theirs: Hash256
-    /// What was applied then lies below this.
+    /// All entries applied at that time lie below this stamp.
     var stamp: Stamp
     /// After so many passes of the scrubber, the whole book has been looked at since.
     var afterPasses: UInt64
@@ -101,7 +101,7 @@ struct Disputes: Sendable {
     }
   }
 
-  /// What was applied when the newest wrong digest came lies below this.
+  /// All entries that had been applied when the newest wrong digest arrived lie below this stamp.
   var newestWrongDigest: Stamp? { wrongDigests.map(\.stamp).max() }
 
   /// Whether a member attests otherwise that was not found wrong.
@@ -128,7 +128,7 @@ struct Disputes: Sendable {
     wantsCheck = false
   }
 
-  /// What more than half of the members attest of one checkpoint, and is not what was derived here.
+  /// An attestation of one checkpoint that more than half of the members share and that contradicts this node.
   func majority(in view: View) -> Contrary? {
     for (place, one) in contraries.enumerated().reversed() {
       var members: [OriginIndex] = []
@@ -203,7 +203,7 @@ struct BookRepair: ~Copyable {
     return attempts >= Self.attemptsMax
   }
 
-  /// What it needs may be there a moment later.
+  /// Delays the next attempt: the data that it needs may arrive a moment later.
   mutating func pause(nowMicroseconds now: UInt64) { nextAttemptMicroseconds = now + Self.attemptPauseMicroseconds }
 
   func isDue(nowMicroseconds now: UInt64) -> Bool { made == nil && !isReading && now >= nextAttemptMicroseconds }

@@ -3,7 +3,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// What came in of others' logs and is looked at when the turn ends.
+/// Batches received from other logs, which are examined when the turn ends.
 struct IncomingBatches: Sendable {
   /// A log that grew in this turn: its state before, and who sent the newest batch.
   struct Growth: Sendable {
@@ -120,14 +120,14 @@ extension Replica {
     for growth in incoming.takeGrown() {
       var batches = growth.batches
       if !isSigned(batches[batches.count - 1]) {
-        // Of two logs of one author, batches may have come in one turn.
+        // Batches from two logs of one author may have arrived in one turn.
         batches.removeSubrange((batches.firstIndex { !isSigned($0) } ?? 0)...)
         let last = batches.last
         orderedLog[growth.origin].truncate(
           to: last.map { Head(sequence: $0.lastSequence, hash: $0.hash) } ?? growth.headBefore,
           stamp: last?.lastStamp ?? growth.stampBefore)
-        // What comes next may continue another log of this author than the one that is held here; if a view rests on
-        // that one, this one goes.
+        // The next batches may continue a different branch of this author's log. If a view rests on that branch, drop
+        // the one held here.
         if batches.isEmpty, awaitsMore(of: growth.origin), dropBranch(of: growth.origin) { continue }
         if !searchFork(of: growth.origin, with: growth.source.peer, isOnProbation: true) {
           refuse(growth.source.peer, badSignatureOf: growth.origin, reason: "batch with a bad signature")
@@ -156,7 +156,7 @@ extension Replica {
       let newest = orderedLog[origin].reveal(nowMilliseconds: origin == me ? .max : now.wallMilliseconds)
       watchQuarantine(origin)
       guard let newest else { continue }
-      // What is believed only because a view rests on it must not lead this clock away.
+      // A stamp that is believed only because a view rests on it must not pull this clock ahead.
       if origin == me || !clock.isTooFarAhead(newest) { clock.merge(newest) }
       acknowledge(origin)
       if before == orderedLog[origin].applied, let key = orderedLog[origin].nextKey {
@@ -199,7 +199,7 @@ extension Replica {
   }
 }
 
-/// What one origin has stamped too far ahead of this node's time to be believed yet.
+/// Batches that one origin has stamped too far ahead of this node's time to be believed yet.
 struct Quarantine: Sendable {
   /// An episode is over when nothing has waited for this long; until then it is told once.
   static let episodeMicroseconds: UInt64 = 10_000_000

@@ -18,8 +18,8 @@ import Primitives
 /// A node that starts meanwhile has not seen the jump, and one that was away for a moment has seen it late. So every
 /// heartbeat also carries its sender's time, and a node keeps its time within 250 ms of the majority's.
 ///
-/// What says where time stands are clocks as they are. Were it stamps or promises, a clock that is ahead would hear
-/// itself in those of the others, which follow its stamps, and lead all of them away step by step.
+/// Only raw clock readings determine the time. Stamps and promises follow a clock that is ahead, so with them that
+/// clock would hear its own echo from the others and pull all of them ahead step by step.
 /// Source: `docs/internals/protocol.md`.
 struct MedianClock: Sendable {
   static let reachMilliseconds: Int64 = 250
@@ -27,7 +27,7 @@ struct MedianClock: Sendable {
   private static let togetherMilliseconds: Int64 = 1_000
   /// A message that was on its way for long shows an old time: of about two of these the highest counts.
   static let spanMicroseconds: UInt64 = 1_000_000
-  /// What is carried on for longer counts no more.
+  /// A reading that has been extrapolated for longer than this no longer counts.
   static let memoryMicroseconds: UInt64 = 600_000_000
 
   /// A time that some node has used. It advances at half speed at least.
@@ -53,17 +53,17 @@ struct MedianClock: Sendable {
     var ahead: Int64 { max(highest, before ?? highest) }
   }
 
-  /// Of members, ascending.
+  /// The members' samples, ascending.
   private var samples: [Sample] = []
   private var isDirty = false
   private var majoritySinceMicroseconds: UInt64?
   private var updatedMicroseconds: UInt64 = 0
-  /// Between which differences to the monotonic clock here, in milliseconds, the own clock counts; nil for any. What is
-  /// held counts as well.
+  /// The range of offsets from the local monotonic clock, in milliseconds, within which this node's clock counts; nil
+  /// for any offset. A held time counts as well.
   private var ahead: ClosedRange<Int64>?
   /// The lower one of these before most clocks went back.
   private var held: Held?
-  /// What this node's time had come to at the least when it was started.
+  /// A lower bound on this node's time when it was started.
   private var promised: Held?
   private let promisedMilliseconds: UInt64
   private var isSinking = false
@@ -88,7 +88,7 @@ struct MedianClock: Sendable {
         at: place)
     }
     if micros >= samples[place].spanStartMicroseconds + Self.spanMicroseconds {
-      // What was heard long ago says nothing of a clock that was set since.
+      // An old sample says nothing about a clock that has been set since.
       let isRecent = micros < samples[place].heardMicroseconds + 2 * Self.spanMicroseconds
       samples[place].before = isRecent ? samples[place].highest : nil
       samples[place].highest = ahead
@@ -136,7 +136,7 @@ struct MedianClock: Sendable {
     clocks.sort()
     times.sort()
     let lowest = clocks[(clocks.count - 1) / 2] - Self.reachMilliseconds
-    // What a right clock shows, too, if no more are wrong than may be, and just those were heard first.
+    // A correct clock shows this too, even if the wrong clocks (no more than are tolerated) were heard first.
     let wrongMax = view.members.count - view.majority
     let place = min((clocks.count - 1) / 2, clocks.count - 1 - wrongMax)
     let sure = clocks[place] - Self.reachMilliseconds
@@ -148,7 +148,7 @@ struct MedianClock: Sendable {
     ahead = lowest...clocks[clocks.count / 2] + Self.reachMilliseconds
   }
 
-  /// What this node says of its time, as the others say it of theirs.
+  /// This node's own time, comparable to the times that the others report.
   ///
   /// A node whose clock is behind what it promised before a restart knows that clocks have gone back, but not how long
   /// it was away. If there is no majority without it, it believes those whose clocks went back with its own. The lowest
@@ -163,7 +163,7 @@ struct MedianClock: Sendable {
     return max(known, near.map { $0.time.ahead(now) }.min() ?? known)
   }
 
-  /// What this node tells the others.
+  /// The reading that this node sends to the others.
   /// - Parameter now: what its own clocks show.
   func reading(_ now: LogicalTime) -> ClockReading {
     let passed = Int64(now.monotonicMicroseconds / 1_000)

@@ -54,7 +54,7 @@ struct MemberAddresses: Sendable {
       && corrections < Self.correctionsMax
   }
 
-  /// What this node says of itself is newer than this from here on.
+  /// Makes this node's later address records newer than `record`.
   mutating func outdo(_ record: AddressRecord) {
     corrections += 1
     book.outdo(record.bootMilliseconds)
@@ -198,7 +198,7 @@ extension Replica {
   }
 
   private mutating func take(_ record: AddressRecord, of key: PublicKey) {
-    // Of an earlier start.
+    // Records from an earlier start.
     for old in addresses.book.records(of: record.origin) where old.bootMilliseconds != record.bootMilliseconds {
       if old.address != record.address { addresses.dialer.remove(old.address) }
     }

@@ -10,7 +10,7 @@ public struct LeaseCounts: Hashable, Sendable {
   public var used: UInt64 = 0
 }
 
-/// What a replica knows of views besides the view change itself.
+/// A replica's state about views, apart from the view change itself.
 struct MembershipState: Sendable {
   /// Under which this node joins.
   var name: String

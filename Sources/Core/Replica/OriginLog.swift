@@ -39,7 +39,7 @@ struct OriginLog: Sendable {
   var end: UInt64?
   /// Up to here it is believed whatever its stamps: it is in a view's base.
   private var believed: UInt64 = 0
-  /// What was on disk at the start.
+  /// The head that was on disk at the start.
   private var recovered: Head?
   var quarantine = Quarantine()
 
@@ -173,8 +173,8 @@ struct OriginLog: Sendable {
 
   mutating func finishRecovery() { recovered = onDisk }
 
-  /// All that was ever acked. What was on disk at the start may have been acked before; what came since has been if it
-  /// is believed. What waits for its time has not.
+  /// The highest head ever acked. Batches on disk at the start may have been acked before. Later batches were acked if
+  /// they are believed, but not if they still wait for their time.
   var everAcked: Head { recovered.flatMap { $0.sequence > acked.sequence ? $0 : nil } ?? acked }
 
   mutating func believe(through sequence: UInt64) { believed = max(believed, sequence) }

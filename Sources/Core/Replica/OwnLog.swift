@@ -3,7 +3,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// What this node writes: the batch that is being filled, those that were sealed, and what it has promised.
+/// This node's own log: the batch that is being filled, the sealed batches, and the node's promises.
 struct OwnLog: Sendable {
   var open: BatchBuilder
   /// Clients' entries in it.
@@ -12,7 +12,7 @@ struct OwnLog: Sendable {
   var sealed: [Batch] = []
   /// The newest promise that was sent.
   var lastBeat: Beat?
-  /// What was cut off earlier logs of this node, and is written again.
+  /// Entries that were cut off this node's earlier logs and are resubmitted.
   var voidTails: Resubmitter
   var confirmation = DiskConfirmation()
   var term = Term.plain

@@ -20,7 +20,7 @@ public struct RecoveredFinality: Sendable {
   private let auditedEntries: UInt64
   /// Entries in the log at or before the tables' position.
   private var foundEntries: UInt64 = 0
-  /// Of each origin, in what its log has left.
+  /// For each origin, the newest stamp that remains in its log.
   private var newest: [Stamp]
 
   /// - Parameters:

@@ -4,7 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// What other members say.
+/// Handles messages from other members.
 extension Replica {
   // MARK: Messages
 

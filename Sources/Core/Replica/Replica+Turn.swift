@@ -10,14 +10,14 @@ extension Replica {
   mutating func recover(_ batch: Batch) {
     precondition(!orderedLog.hasRecovered)
     let isOwn = batch.origin == me
-    // What was known final before the restart needs no undo log: apply it as it comes. Batches arrive by first
+    // Entries known to be final before the restart need no undo log: apply them as they come. Batches arrive by first
     // stamp, so everything below this one's is here.
     applyRecovered(through: min(Stamp(batch.firstStamp.value - 1), configuration.finalStamp))
     if isOwn { notePublished(batch) }
     orderedLog.append(batch)
     orderedLog[batch.origin].becameDurable(through: batch.lastSequence)
-    // What is this node's own, or was final before the restart, is believed even if the clock has jumped back since:
-    // nothing later may become final without it.
+    // Believe this node's own batches, and those final before the restart, even if the clock has jumped back since:
+    // nothing later may become final without them.
     let isBelieved =
       isOwn || batch.firstStamp <= configuration.finalStamp
       || batch.lastSequence <= views.value.base[batch.origin.int].sequence
@@ -43,7 +43,7 @@ extension Replica {
     if let me, own.term.isOver { notify(.termOver(me)) }
     noticeLostVoidTail()
     orderedLog.hasRecovered = true
-    // What was closed while the log was read is on no disk yet, or this is a file of an older version.
+    // Checkpoints closed while reading the log are not on disk yet, or the file is from an older version.
     if audit.checkpoints.list.newest != nil { effects.append(.keepCheckpoints(audit.checkpoints.list)) }
     resumeHealth()
     freezeForked()
@@ -149,7 +149,7 @@ extension Replica {
     commits.take(batch)
   }
 
-  /// What this node has sealed in this turn is written before its log ends, without being offered to anybody.
+  /// Writes the batches sealed in this turn before this node's log ends, without offering them to peers.
   mutating func storeSealed() { for batch in own.takeSealed() { append(batch) } }
 
   /// Writes a record with the next commit.

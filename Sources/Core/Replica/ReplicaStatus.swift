@@ -32,7 +32,7 @@ public struct ReplicaStatus: Hashable, Sendable {
   public var work: ApplicationCounts
   public var comparison: Comparison
 
-  /// What other members say, compared with what was derived here.
+  /// Other members' claims, compared with this node's results.
   public struct Comparison: Hashable, Sendable {
     /// Digests that named another book for the same entries.
     public var bookMismatches: UInt64

@@ -17,8 +17,8 @@ import Primitives
 /// early to be compared. Homes have what `FillLedger` holds of them: the final fills whose entries are not final yet,
 /// and the last ones whose entries are, by which a repetition is told from a mistake.
 ///
-/// All of it follows from the final entries below the boundary. What a node knows besides, such as its own entries
-/// above, it has from its own log.
+/// All of it follows from the final entries below the boundary. A node gets everything else, such as its own later
+/// entries, from its own log.
 public struct SnapshotContents: ~Copyable {
   public let info: SnapshotInfo
   /// Final fills below the boundary.
@@ -104,7 +104,7 @@ public struct SnapshotContents: ~Copyable {
     homes = rest.homes
   }
 
-  /// What comes after the book.
+  /// The parts that follow the book.
   private struct Rest {
     var checkpoints: CheckpointList
     var newestAttested: UInt64

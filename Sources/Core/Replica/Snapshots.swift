@@ -44,7 +44,7 @@ struct Snapshots {
   /// Logs of which nobody has been found that keeps what is missing; and up to where it is missing.
   var missing: [(origin: OriginIndex, through: UInt64)] = []
   var neededSince: UInt64?
-  /// What each peer has, as it said last.
+  /// The snapshots that each peer last offered.
   var offers: [(peer: PeerIndex, infos: [SnapshotInfo])] = []
   var fetch: Fetch?
   var refused: [Hash256] = []

@@ -81,7 +81,7 @@ extension Replica {
     return true
   }
 
-  /// Asks for a view in which a new origin has the place of this one. What the others hold by then keeps its dots.
+  /// Asks for a view in which a new origin replaces this one. Entries that the others hold by then keep their dots.
   /// Also while it is wedged: where ballots compete, whichever wins should renew somebody.
   mutating func renewTerm() {
     let micros = now.monotonicMicroseconds

@@ -2,7 +2,7 @@ import EventLog
 import Foundation
 import Primitives
 
-/// What a salvage lost, and what the new file still needs.
+/// The losses of a salvage, and the repairs that the new file still needs.
 public struct Salvage: Sendable {
   /// Some of the log could not be read.
   public var isLogDamaged = false
@@ -22,8 +22,8 @@ public struct Salvage: Sendable {
 /// Salvages a node's file that has damaged pages.
 ///
 /// SQLite notices a lost page only where it needs it, and can then neither read past it nor write. So everything that
-/// can be read is copied into a new file, which takes the place of the old one. What is missing of the log is found
-/// there as any other damage is, and fetched again from peers.
+/// can be read is copied into a new file, which takes the place of the old one. Missing parts of the log are detected
+/// there like any other damage, and fetched again from peers.
 extension Store {
   private static let salvageDirectory = "salvage"
   /// The damaged file is kept under this name, as evidence.
