@@ -128,7 +128,7 @@ public enum WorkloadFileError: Error, Hashable, CustomStringConvertible {
     case .noRecords: "the file holds no records"
     case .tooManyRecords(let count): "\(count) records are more than \(WorkloadFile.recordsMax)"
     case .otherSize(let bytes, let wanted): "the file has \(bytes) bytes; its header promises \(wanted)"
-    case .otherType(let value, let record): "record \(record): type \(value) is none of 0 (new), 1 (cancel), 2 (modify)"
+    case .otherType(let value, let record): "record \(record): type \(value) is not 0 (new), 1 (cancel) or 2 (modify)"
     case .otherSide(let value, let record): "record \(record): side \(value) is neither 0 (buy) nor 1 (sell)"
     case .otherIOC(let value, let record): "record \(record): ioc \(value) is not 0, nor 1 on a new order"
     case .otherSequence(let value, let record): "record \(record): its sequence is \(value), not \(record)"

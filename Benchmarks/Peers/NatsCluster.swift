@@ -69,7 +69,7 @@ public final class NatsCluster: PeerSystem, @unchecked Sendable {
       return try any.createStream(Self.stream, subject: Self.subject, replicas: Self.memberCount)
     }
     guard let place = Int(leader.dropFirst()), (1...Self.memberCount).contains(place) else {
-      throw PeerError("the stream's leader is '\(leader)', which is none of the servers")
+      throw PeerError("the stream's leader is '\(leader)', which is not one of the servers")
     }
     let leading = try NatsConnection(port: clientPorts[place - 1], inbox: Self.inbox)
     version = leading.version

@@ -69,7 +69,7 @@ struct BenchAllTests {
     let all = try BenchCommand.All.parse(["--quick", "--out", "x", "--seed", "3", "--only", "diff"])
     #expect(all.quick && all.out == "x" && all.seed == 3 && all.only == ["diff"])
     for (wrong, words) in [
-      (["--only", "everything"], "none of latency"), (["--out", ""], "directory"), (["--seed", "-1"], "--seed"),
+      (["--only", "everything"], "not one of latency"), (["--out", ""], "directory"), (["--seed", "-1"], "--seed"),
       (["--from", "a.json", "--quick"], "--from runs nothing"), (["more"], "more"),
     ] {
       let error = #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.All.parse(wrong) }

@@ -52,7 +52,7 @@ extension BenchCommand {
       guard !out.isEmpty else { throw ValidationError("--out must name a directory.") }
       let names = BenchStep.plan(isQuick: quick, seed: seed, peers: []).map(\.name)
       for name in only where !names.contains(name) {
-        throw ValidationError("--only: '\(name)' is none of \(names.joined(separator: ", ")).")
+        throw ValidationError("--only: '\(name)' is not one of \(names.joined(separator: ", ")).")
       }
       guard from == nil || only.isEmpty && !quick && peers == nil && seed == 1 else {
         throw ValidationError("--from runs nothing: leave out --quick, --seed, --only and --peers.")

@@ -197,7 +197,7 @@ extension BenchCommand {
       sweep(try Self.values("rate", rate ?? (real ? "10" : "100"), 1...100_000)) { $0.rate = $1 }
       let topologies = try topology.split(separator: ",").map { text in
         if let topology = Topology(String(text)) { return topology }
-        throw ValidationError("--topology: '\(text)' is none of full, ring, grid, random-K, tree-K.")
+        throw ValidationError("--topology: '\(text)' is not one of full, ring, grid, random-K, tree-K.")
       }
       sweep(topologies) { $0.topology = $1 }
       guard (1...Self.pointsMax).contains(plans.count) else {

@@ -40,7 +40,7 @@ extension BenchCommand {
 
     @Option(help: "Nodes to run.") var nodes = 25
     @Option(help: "Rounds.") var rounds = 5
-    @Option(help: "What happens to the victim: kill or pause.") var fault: Fault = .kill
+    @Option(help: "The fault to inject into the victim: kill or pause.") var fault: Fault = .kill
     @Option(help: "Seconds of overload after the rounds.") var overload = 0
     @Option(help: "Seed of the victims.") var seed: UInt64 = 1
     @Option(help: BenchCluster.directoryHelp) var dir: String?

@@ -60,7 +60,7 @@ extension BenchCommand {
     var window: Int?
     @Option(help: "Final books a second that are asked for meanwhile, of all nodes in turn.") var reads = 0
     @Flag(help: "Look for the highest rate within the limit.") var search = false
-    @Option(help: "Of --search: 99 % of orders final within this.") var limitMs = 20
+    @Option(help: "With --search: 99 % of orders must be final within this time.") var limitMs = 20
     @Flag(name: .customLong("no-drain"), help: "Do not wait for the tables for audit.") var noDrain = false
     @Flag(name: .customLong("no-latency"), help: "Leave out the run at half the peak.") var noLatency = false
     @Option(

@@ -98,7 +98,7 @@ extension MatchingEngine {
       incoming.openLots = 0
     }
     switch incoming.flags.selfTradePrevention {
-    case .none: preconditionFailure("a self-trade that nobody minds is a trade")
+    case .none: preconditionFailure("without self-trade prevention, a self-trade is an ordinary trade")
     case .cancelNewest: endIncoming()
     case .cancelOldest: cancel(slot, .selfTrade, &tape)
     case .cancelBoth:
