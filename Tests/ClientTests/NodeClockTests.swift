@@ -32,7 +32,7 @@ struct NodeClockTests {
     return try #require(found)
   }
 
-  @Test func aNodesTimeGoesOnFromWhereItWas() async throws {
+  @Test func aNodesTimeContinuesFromWhereItWas() async throws {
     let clock = try await Self.clock(1_000)
     let first = clock.nowMilliseconds
     #expect(first >= 1_000)

@@ -99,7 +99,7 @@ private struct FollowedAccount {
       #expect(told.entries.map(\.stamp) == told.entries.map(\.stamp).sorted())
       try await expectHistory(client, instrument, told, followed.tape.withLock { $0 })
 
-      // Whoever comes later, to whatever node, begins with what is open.
+      // A client that connects later, to any node, begins with the open orders.
       for name in cluster.names {
         let late = Followed()
         defer { late.end() }

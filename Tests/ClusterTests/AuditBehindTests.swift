@@ -37,7 +37,7 @@ import Testing
         var clients: [RialtoClient] = []
         for name in cluster.names { clients.append(try await cluster.connect(name)) }
         _ = try await clients.expectAgreement()
-        // One that is told to stop while it is behind goes on from there.
+        // One that is told to stop while it is behind resumes from there.
         if round == 2 {
           try await flow.run(150, to: clients[0])
           #expect(try await cluster.stop("n2") == nil)

@@ -40,7 +40,7 @@ import Wire
     }
   }
 
-  /// The others are told at once, and it is when it goes on.
+  /// The others are told at once; the paused node is told when it resumes.
   @Test func whoIsPausedMissesNoPartition() async throws {
     try await BackgroundCluster.with(nodes: 3) { cluster in
       func cuts(_ name: String) async throws -> [String] {

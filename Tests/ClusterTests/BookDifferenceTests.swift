@@ -69,7 +69,7 @@ import Testing
     }
   }
 
-  /// A directory that is behind goes on with what the node has, up to where the node is.
+  /// A directory that is behind continues with the node's entries, up to the node's position.
   @Test func aDirectoryThatIsBehind() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

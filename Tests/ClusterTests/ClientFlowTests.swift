@@ -131,7 +131,7 @@ import Wire
     }
   }
 
-  @Test func nonsenseIsRejectedWithItsReasonAndTheRestGoesOn() async throws {
+  @Test func nonsenseIsRejectedWithItsReasonAndTheRestContinues() async throws {
     try await withCluster(2) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()

@@ -31,7 +31,7 @@ import Testing
       do {
         return try await client.findings().last { $0.cause == cause && $0.state == state }
       } catch ClientError.goodbye {
-        // It begins anew.
+        // It reloads.
         client = try await cluster.connect(name)
         return nil
       }
@@ -104,7 +104,7 @@ import Testing
     }
   }
 
-  /// A node that begins anew ends its connections: that is no verdict, and says what to do.
+  /// A node that reloads ends its connections: that is no verdict, and says what to do.
   @Test func whoIsInterruptedIsToldToTryAgain() async throws {
     try await withCluster(2) { cluster in
       try await cluster.startAll()
@@ -133,7 +133,7 @@ import Testing
     }
   }
 
-  /// A fill that was left out is named, whoever published it.
+  /// A fill that was left out is named, regardless of which node published it.
   @Test(arguments: ["n1", "n2"]) func aFillThatWasLeftOutIsNamed(_ home: String) async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()

@@ -14,7 +14,7 @@ import Wire
     cluster.directory(name) + "/" + Store.fileName
   }
 
-  /// Whoever looks at it may not have the member list; files of the first versions do not have it either.
+  /// A reader of the directory may not have the member list; files of the first versions do not have it either.
   @Test(arguments: [false, true]) func aFileSaysWhoseItIs(isOld: Bool) async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()

@@ -68,7 +68,7 @@ import Wire
       for invitation in [renamed, prolonged, ownMade] {
         #expect(try await cluster.knock(as: "n2", with: invitation) == Denial.falseInvitation.refusal)
       }
-      // Whoever n2 has dialled has seen this.
+      // Every node that n2 has dialled has seen this.
       let seen = ShownEvidence(bytes: good.accepted(by: cluster.key("n2").publicKey).proof.bytes)
       #expect(try await cluster.knock(cluster.memberHandshake("thief"), gate: seen) == Denial.falseInvitation.refusal)
     }

@@ -10,7 +10,7 @@ import Storage
 import Testing
 import Wire
 
-/// Logs that clients ask for, and files of real nodes that are looked at and mended.
+/// Logs that clients ask for, and files of real nodes that are inspected and repaired.
 @Suite(.endsIfItHangs) struct LogQueryTests {
   private func change(_ file: String, _ sql: String) throws {
     var database: OpaquePointer?
@@ -34,7 +34,7 @@ import Wire
     }
   }
 
-  @Test func logsAreAskedForAndFilesMended() async throws {
+  @Test func logsAreAskedForAndFilesRepaired() async throws {
     try await withCluster(3, salt: 31) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
@@ -87,7 +87,7 @@ import Wire
       repair.close()
       #expect(try Verification.run(try NodeFile(directory, genesis: cluster.genesis)).isSound)
 
-      // And its node goes on with it.
+      // And its node continues with it.
       try await cluster.start("n1", peers: ["n2"])
       let again = try await cluster.connect("n1")
       try await eventually("n1 is back") { try await again.status().ready }

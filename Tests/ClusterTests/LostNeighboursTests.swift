@@ -62,7 +62,7 @@ import Testing
 
   private func repaired(_ cluster: TestCluster, _ name: String) async throws -> [NodeFinding] {
     try await eventually("\(name) has repaired everything that it found") {
-      // Its connections end when it starts anew.
+      // Its connections end when it reloads.
       let found = try? await cluster.connect(name).findings()
       guard let found, !found.isEmpty, found.allSatisfy({ $0.state == "repaired" }) else { return nil }
       return found
@@ -103,7 +103,7 @@ import Testing
   }
 
   @Test(arguments: Place.allCases, [false, true])
-  func aRunThatIsDamagedWhileTheNodeIsStoppedIsMended(_ place: Place, isGone: Bool) async throws {
+  func aRunThatIsDamagedWhileTheNodeIsStoppedIsRepaired(_ place: Place, isGone: Bool) async throws {
     try await withCluster(3) { cluster in
       try await trade(cluster)
       try await cluster.stop("n3")
@@ -123,7 +123,7 @@ import Testing
   }
 
   /// Each kind of `rialto cluster corrupt` that hits neighbours, while the node runs.
-  @Test(arguments: LogCorruption.allCases) func neighboursAreMendedWhileTheNodeRuns(_ kind: LogCorruption) async throws
+  @Test(arguments: LogCorruption.allCases) func neighboursAreRepairedInARunningNode(_ kind: LogCorruption) async throws
   {
     try await withCluster(3) { cluster in
       try await trade(cluster)
@@ -135,8 +135,8 @@ import Testing
     }
   }
 
-  /// A page is lost while the node is stopped: SQLite cannot read past it, and the node goes on with what can be read.
-  @Test(arguments: [0.2, 0.5, 0.9]) func lostPagesAreMendedAtAStart(_ part: Double) async throws {
+  /// A page is lost while the node is stopped: SQLite cannot read past it; the node continues with the readable rest.
+  @Test(arguments: [0.2, 0.5, 0.9]) func lostPagesAreRepairedAtAStart(_ part: Double) async throws {
     try await withCluster(3) { cluster in
       try await trade(cluster)
       try await cluster.stop("n3")
@@ -155,7 +155,7 @@ import Testing
 
   /// It is stopped before anything was fetched again. The next start meets no damage any more, only a log that is
   /// shorter than what was final, and tables that do not know that either.
-  @Test func aNodeThatIsStoppedWhileItRepairsGoesOnWithIt() async throws {
+  @Test func aNodeThatIsStoppedDuringARepairResumesIt() async throws {
     try await withCluster(3) { cluster in
       try await trade(cluster)
       for name in cluster.names { try await cluster.stop(name) }

@@ -32,7 +32,7 @@ struct NodeHistoryTests {
     #expect(history.isAdmitted(by: .entered(View(number: 3, members: Self.members([0, 1, 3])), me: OriginIndex(3))))
   }
 
-  /// A node that begins anew from its log, as one does that has found damage, has not been started again.
+  /// A node that reloads from its log, as it does after finding damage, has not been restarted.
   @Test func whoBroughtAnOrderIsKnownAfterANewBeginning() async throws {
     try await withCluster(2) { cluster in
       try await cluster.startAll()

@@ -84,7 +84,7 @@ import Testing
 
   private func ready(_ name: String, _ cluster: TestCluster) async throws -> RialtoClient {
     try await eventually("\(name) takes orders") {
-      // Its connections end when it starts anew.
+      // Its connections end when it reloads.
       let client = try? await cluster.connect(name)
       return try? await client?.status().ready == true ? client : nil
     }

@@ -24,7 +24,7 @@ final class RawConnection {
     case closed
   }
 
-  /// The socket, for whoever sends: a test, and a thread that keeps the link alive meanwhile.
+  /// The socket, shared by the senders: a test, and a thread that keeps the link alive meanwhile.
   private final class Line: Sendable {
     let descriptor: Int32
     private let isOver = Mutex(false)
@@ -145,7 +145,7 @@ final class RawConnection {
     }
   }
 
-  /// Reads until a frame has what is looked for. A node that goes on and on is not listened to for ever.
+  /// Reads until a frame has what is looked for. Gives up if the node keeps sending other frames.
   /// - Returns: nil if the other side has closed before.
   func find<Value>(_ what: String, _ probe: (Frame) throws -> Value?) async throws -> Value? {
     let deadline = ContinuousClock.now + .seconds(Patience.seconds)

@@ -136,7 +136,7 @@ import Testing
     }
   }
 
-  /// What these nodes say to whoever is told so is lost.
+  /// A node with this fault loses all messages from the named nodes.
   private static func deafness(to names: [String], _ cluster: TestCluster) -> InjectedFault {
     .links(names.map { CutLink(node: cluster.key($0).publicKey.nodeID, direction: .inbound) })
   }

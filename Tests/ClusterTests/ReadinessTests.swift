@@ -121,7 +121,7 @@ import Testing
     func now() -> UInt64 { NodeConfiguration.systemMilliseconds() + ahead.load(ordering: .relaxed) }
   }
 
-  @Test func tradingGoesOnAfterAClockWasAhead() async throws {
+  @Test func tradingContinuesAfterAClockWasAhead() async throws {
     try await withCluster(1) { cluster in
       let clock = SteppedClock()
       clock.ahead.store(3_600_000, ordering: .relaxed)

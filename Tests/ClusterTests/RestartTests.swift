@@ -25,7 +25,7 @@ import Wire
         #expect(after.bookHash == before.bookHash && after.tradesHash == before.tradesHash)
         #expect(after.vector == before.vector)
       }
-      // And goes on where it stopped.
+      // And it resumes where it stopped.
       let next = try await cluster.connect("n1").accepted(.limit(instrument, .buy, 5, 1))
       #expect(next.dot.sequence == before.entries + 1)
     }

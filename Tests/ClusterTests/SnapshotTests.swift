@@ -59,7 +59,7 @@ import Testing
       }
       try await cluster.start("n4", peers: ["n2"], snapshotSeconds: 1, retainedEntries: 0)
       let fourth = try await eventually("n4 takes orders") {
-        // Its connections end when it starts anew.
+        // Its connections end when it reloads.
         let client = try? await cluster.connect("n4")
         return try? await client?.status().ready == true ? client : nil
       }

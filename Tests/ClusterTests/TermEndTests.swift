@@ -42,7 +42,7 @@ import Wire
     }
   }
 
-  /// A repair starts the node anew from its disk, and so ends its term.
+  /// A repair reloads the node from its disk, and so ends its term.
   @Test func oneProcessRenewsItsTermAgainAndAgain() async throws {
     try await withCluster(2) { cluster in
       try await cluster.startAll()

@@ -36,7 +36,7 @@ import Testing
     }
   }
 
-  /// Whoever is killed leaves what the next one can go on with.
+  /// A killed process leaves a state from which the next one can continue.
   @Test(arguments: ["n1/key", "genesis.json", "settings.json", "n1/node.log", "n1/running.json"])
   func theNextCommandCompletesWhatAKilledOneBegan(_ file: String) async throws {
     try await BackgroundCluster.with { background in

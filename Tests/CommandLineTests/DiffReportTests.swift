@@ -31,7 +31,7 @@ struct DiffReportTests {
     report(divergence).lines.drop { !$0.hasPrefix("what to do") }.joined()
   }
 
-  /// The log is alike: it is not what has to be mended. A node that runs mends its table by itself.
+  /// The log is alike: it needs no repair. A running node repairs its table by itself.
   @Test(arguments: [Divergence.Cause.missing, .sameLog], [true, false])
   func aWrongTableOfFillsIsNamed(_ cause: Divergence.Cause, _ isRunning: Bool) {
     var divergence = Self.divergence(isRunning: isRunning)
@@ -97,7 +97,7 @@ struct DiffReportTests {
     #expect(report.divergence.culprit == .right)
   }
 
-  /// What was mended before has nothing to do with what differs now.
+  /// An earlier repair has nothing to do with the present difference.
   @Test(arguments: [false, true]) func whatIsPastIsNotToldOfADifference(isPast: Bool) {
     var divergence = Self.divergence()
     divergence.verdict = .divergent

@@ -41,7 +41,7 @@ import Testing
     }
   }
 
-  @Test func aGatewayGoesOnWithTheNextNode() async throws {
+  @Test func aGatewayContinuesWithTheNextNode() async throws {
     try await BackgroundCluster.with(nodes: 3) { background in
       let addresses = try ["n1", "n2", "n3"].map { try background.address($0).description }
       let gateway = try RialtoProcess([

@@ -7,7 +7,7 @@ import Testing
 /// Times and places in a history, as they are shown and given.
 @Suite("History text")
 struct HistoryTextTests {
-  /// Whoever pastes a time finds what it was shown for.
+  /// A user who pastes a displayed time finds the item that it was shown for.
   @Test func timesAreThoseOfTheirStamps() {
     #expect(EntryText.time(Stamp(milliseconds: 1_797_706_233_074)) == "2026-12-19T18:50:33.074Z")
     for milliseconds in 1_797_706_233_000...1_797_706_233_999 as ClosedRange<UInt64> {

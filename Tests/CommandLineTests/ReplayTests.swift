@@ -324,7 +324,7 @@ struct ReplayTests {
     #expect(result.counts.trades == 5 && result.restingOrders == 0)
   }
 
-  @Test("what makes no sense is rejected with its reason, and the rest goes on")
+  @Test("nonsense is rejected with its reason, and the rest continues")
   func rejections() throws {
     let result = try replay(
       """

@@ -118,7 +118,7 @@ struct BatchLimitTests {
     var value = Stamp(milliseconds: (1 << 48) - 1_000).value
     let kinds = longest
     while builder.canTake(stamp: Stamp(value)) {
-      // Orders and amends take turns, so that each must say everything anew.
+      // Orders and amends take turns, so that each must encode every field again.
       builder.append(Entry(stamp: Stamp(value), payload: kinds[builder.entries.count % 2]))
       value += 1
     }

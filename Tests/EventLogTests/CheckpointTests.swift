@@ -87,8 +87,8 @@ struct CheckpointTests {
     #expect(log(histories[6]) == log(histories[6]))
   }
 
-  /// The next interval starts anew, so its hashes do not depend on how much came before it.
-  @Test func everyIntervalStartsAnew() {
+  /// The next interval starts from scratch, so its hashes do not depend on how much came before it.
+  @Test func everyIntervalStartsFromScratch() {
     func close(_ interval: inout CheckpointInterval, second: UInt64, count: Int) -> Checkpoint {
       for index in 0..<count {
         interval.take(

@@ -46,7 +46,7 @@ import Testing
   @Test func twoSignedStoriesAreProof() throws {
     let proof = proof(batch(5), batch(6))
     #expect(isProof(proof))
-    // Whoever finds it out has the same proof, whichever of the two it holds.
+    // Every node that detects it has the same proof, whichever of the two it holds.
     #expect(proof == self.proof(batch(6), batch(5)))
     let branches = proof.branches(sha)
     #expect(branches.first < branches.second)

@@ -4,7 +4,7 @@ import OrderBook
 import Primitives
 import Testing
 
-/// The format is what Tests/Golden says it is. To write the files anew, for a change of format that is meant:
+/// The format is what Tests/Golden says it is. To regenerate the files after a deliberate change of format:
 ///
 ///     RIALTO_REGENERATE=1 swift test --filter GoldenTests
 ///

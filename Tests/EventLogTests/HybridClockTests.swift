@@ -28,7 +28,7 @@ struct HybridClockTests {
     var clock = HybridClock(last: Stamp(milliseconds: 1_000, counter: .max - 1))
     #expect(clock.next(nowMilliseconds: 1_000) == Stamp(milliseconds: 1_000, counter: .max))
     #expect(clock.next(nowMilliseconds: 1_000) == Stamp(milliseconds: 1_001, counter: 0))
-    // The node's time reaches the millisecond that was borrowed: counting goes on there.
+    // The node's time reaches the millisecond that was borrowed: counting continues there.
     #expect(clock.next(nowMilliseconds: 1_001) == Stamp(milliseconds: 1_001, counter: 1))
     #expect(clock.next(nowMilliseconds: 1_002) == Stamp(milliseconds: 1_002, counter: 0))
   }

@@ -175,8 +175,8 @@ struct LogScrubberTests {
     #expect(last.next == nil && !last.isFilled(by: [other], sha) && last.isFilled(by: [batches[9]], sha))
   }
 
-  /// Whoever alters a batch can link what follows anew, but not sign it.
-  @Test(arguments: [1, 1_000_000]) func findsWhatWasLinkedAnew(_ bytesMax: Int) throws {
+  /// A forger who alters a batch can relink the later batches, but cannot sign them.
+  @Test(arguments: [1, 1_000_000]) func findsRelinkedBatches(_ bytesMax: Int) throws {
     let batches = batches(10)
     let end = Head(sequence: 30, hash: batches[9].hash)
     let genuine = batches.map(\.hash)

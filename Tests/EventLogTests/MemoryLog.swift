@@ -98,7 +98,7 @@ struct ChainWriter {
     return batch
   }
 
-  /// A batch that is well formed and hashed after `head`, whoever its origin and whatever its place; it joins no chain.
+  /// A batch that is well formed and hashed after `head`, with any origin and at any place; it joins no chain.
   mutating func alternative(
     _ origin: UInt32, first: UInt64, after head: Head, second: UInt64, entries: Int = 5
   ) -> Batch {

@@ -109,7 +109,7 @@ struct MarketBookTests {
     _ = side.change([level(count + 1, 1)], update: 2)
     #expect(side.openCount == Int(count) / 2)
     #expect(side.open.map(\.priceTicks) == Array(1...count / 2))
-    // Whoever had them hears that they are gone.
+    // A subscriber that had them hears that they are gone.
     #expect(side.levels.filter { $0.update > 1 }.map(\.quantityLots) == Array(repeating: 0, count: Int(count) / 2 + 1))
   }
 

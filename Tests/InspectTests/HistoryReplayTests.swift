@@ -62,7 +62,7 @@ import Testing
     #expect(notes.snapshots == (try store.snapshots.map { try store.snapshot($0) }))
   }
 
-  @Test func goesOnFromASnapshot() throws {
+  @Test func continuesFromASnapshot() throws {
     let (history, store, scratch) = try built()
     defer { withExtendedLifetime(scratch) {} }
     let info = try #require(store.snapshots.first)

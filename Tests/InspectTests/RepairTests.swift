@@ -9,7 +9,7 @@ import Storage
 import TestSupport
 import Testing
 
-/// What is damaged is mended from what others have, if they can prove it.
+/// Damage is repaired from the others' copies, if they can prove it.
 @Suite struct RepairTests {
   private func verify(_ directory: String) throws -> VerificationReport {
     try Verification.run(try NodeFile(directory))
@@ -33,7 +33,7 @@ import Testing
       .bitflipBook,
     ] as [FileFault.Kind],
     [false, true])
-  func faultIsMended(kind: FileFault.Kind, isCompacted: Bool) async throws {
+  func faultIsRepaired(kind: FileFault.Kind, isCompacted: Bool) async throws {
     let made = try (isCompacted ? VerificationTests.compacted : VerificationTests.built).get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)
     let directory = copy.path
@@ -55,7 +55,7 @@ import Testing
 
   /// Of logs up to where a snapshot stands for them, whatever is gone: all of one, or of all.
   @Test(arguments: [[0], [0, 1, 2]] as [[UInt32]], [false, true])
-  func everythingBelowASnapshotIsMended(origins: [UInt32], isAltered: Bool) async throws {
+  func everythingBelowASnapshotIsRepaired(origins: [UInt32], isAltered: Bool) async throws {
     let made = try VerificationTests.built.get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)
     let directory = copy.path
@@ -165,7 +165,7 @@ import Testing
   }
 
   /// Which of two signed versions of a log is right, no repair decides.
-  @Test func anEquivocationIsNotMended() async throws {
+  @Test func anEquivocationIsNotRepaired() async throws {
     let made = try VerificationTests.built.get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)
     let directory = copy.path

@@ -174,7 +174,7 @@ import Testing
     #expect(!isValid([0, 2, 4], electors: all, cluster: .zero))
   }
 
-  // MARK: Whoever dies
+  // MARK: Any node may die
 
   /// Who proposes dies after its n-th message: the others go on without waiting for it.
   @Test func everyWedgeEnds() {

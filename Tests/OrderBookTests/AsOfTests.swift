@@ -55,7 +55,7 @@ import Testing
     return nil
   }
 
-  /// Compares the answers as of a stamp with those after an entry of that stamp, which is then taken back.
+  /// Compares the answers as of a stamp with those after an entry of that stamp, which is then rolled back.
   /// - Returns: what is not the same, or nil; and how many orders were due.
   private static func difference(
     _ engine: inout MatchingEngine, next: Entry, asOf stamp: Stamp, expiries: [Stamp]

@@ -11,7 +11,7 @@ import Testing
       quantityLots: 1, clientOrderID: ClientOrderID(number), clientTimeMilliseconds: stamp.milliseconds)
   }
 
-  /// Many ids a second, few or many seconds, taken back and settled at random: kept hashes are the recomputed ones.
+  /// Many ids a second, few or many seconds, rolled back and settled at random: kept hashes are the recomputed ones.
   @Test(arguments: [UInt64(0), 1, 2, 3, 4, 5])
   func keptHashesHold(seed: UInt64) {
     var generator = SeededGenerator(seed: seed)

@@ -61,7 +61,7 @@ import Testing
       books.apply(.amend(amend)) == [
         .amended(order: now, by: Self.dot(0, 2), priceTicks: 100, openLots: 3, reducedLots: 2)
       ])
-    // Nobody else's, whoever names it.
+    // Nobody else's, no matter who names it.
     #expect(books.apply(Self.cancel(.dot(Self.void), account: 2)) == [])
     #expect(
       books.apply(Self.cancel(.dot(Self.void))) == [.cancelled(order: now, reason: .requested, openLots: 3)])

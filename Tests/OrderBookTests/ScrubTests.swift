@@ -230,7 +230,7 @@ import Testing
     #expect(slices <= planned)
   }
 
-  /// The same, while what it looks at changes all the time, and some of it is taken back after it was hashed.
+  /// The same, while what it looks at changes all the time, and some of it is rolled back after it was hashed.
   @Test(arguments: [true, false]) func endsWhileTheBookGrows(_ ofNames: Bool) {
     var crowd = Crowd(600, ofNames: ofNames)
     _ = crowd.engine.bookHash()

@@ -28,7 +28,7 @@ import Testing
     return engine
   }
 
-  /// A damaged quantity may be below zero once a fill is taken back: writing it stops nobody, and nobody reads it.
+  /// A damaged quantity may be below zero once a fill is rolled back: writing it stops nobody, and nobody reads it.
   @Test func aDamagedQuantityIsWrittenAndNotRead() throws {
     var engine = MatchingEngine()
     var log = TestLog()
@@ -60,7 +60,7 @@ import Testing
       original.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       restored.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &other)
       if tape.events != other.events { return "\(entry) gave \(other.events), without a restart \(tape.events)" }
-      // What came after the restart can be taken back as ever.
+      // Entries after the restart can be rolled back as usual.
       if generator.chance(1, of: 9) {
         restored.rollback(to: mark)
         other.removeAll()
@@ -81,7 +81,7 @@ import Testing
     return settled > entries.count / 40 ? nil : "hardly ever restored"
   }
 
-  @Test(arguments: FlowProfile.all) func goesOnAsIfNothingHadBeen(profile: FlowProfile) throws {
+  @Test(arguments: FlowProfile.all) func continuesAsIfNothingHadHappened(profile: FlowProfile) throws {
     for seed in 1...UInt64(12) {
       var flow = RandomFlow(seed: seed, profile)
       let idsMax = seed % 3 == 0 ? 5 : Limits.clientOrderIDsMax

@@ -87,7 +87,7 @@ import Testing
     #expect(failure == nil, "\(failure ?? "")")
   }
 
-  @Test(arguments: FlowProfile.all) func everythingCanBeTakenBack(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all) func everythingCanBeRolledBack(on profile: FlowProfile) {
     var flow = RandomFlow(seed: 77, profile)
     var engine = MatchingEngine()
     var tape = EventTape()

@@ -64,7 +64,7 @@ struct AddressTests {
     relink(cluster, 0, 2, LinkEnds(here: "10.0.0.1:7"))
     cluster.run(milliseconds: 100)
     for index in 0..<3 { #expect(known(by: index) == ["node0:1", "127.0.0.1:7", "10.0.0.1:7"]) }
-    // The host gets new ones again and again: the oldest are taken back.
+    // The host gets new ones again and again: the oldest are withdrawn.
     for number in 2...6 { relink(cluster, 0, 2, LinkEnds(here: "10.0.0.\(number):7")) }
     cluster.run(milliseconds: 100)
     for index in 0..<3 { #expect(known(by: index) == ["10.0.0.3:7", "10.0.0.4:7", "10.0.0.5:7", "10.0.0.6:7"]) }

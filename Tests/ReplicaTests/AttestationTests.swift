@@ -131,7 +131,7 @@ struct AttestationTests {
     #expect(look(110_000) == [fill(2, home: 1)], "the other one came in time")
     #expect(look(111_000).isEmpty && ledger.missing == 1, "once")
 
-    // Finality that leaps, or time that goes on without it, is no time for a home to speak.
+    // Finality that leaps, or time that passes without it, is no time for a home to speak.
     ledger.derive(fill(3))
     #expect(look(150_000, own: 112_000).isEmpty && look(150_000, own: 200_000).isEmpty)
     for step in 1...18 as ClosedRange<UInt64> { #expect(look(150_000 + step * 500, own: 200_000 + step * 500).isEmpty) }

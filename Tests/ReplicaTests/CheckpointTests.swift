@@ -208,7 +208,7 @@ struct CheckpointTests {
     #expect(replica.checkpointNumber > cluster.nodes[0].replica.newestAttestedNumber)
   }
 
-  /// Entries that are taken back for the hash are put back before anybody is told anything.
+  /// Entries that are rolled back for the hash are reapplied before anybody is told anything.
   @Test func clientsHearNothingOfIt() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 7)
     let instrument = cluster.defineInstrument()

@@ -41,7 +41,7 @@ struct EquivocationTests {
       #expect(node.halted == nil && !node.replica.status.members.contains(liar))
       #expect(findings(cluster, index).map(\.origin) == [liar])
       #expect(findings(cluster, index).map(\.state) == [.accused])
-      // It is on disk, and is proof for whoever reads it.
+      // It is on disk, and is proof for any reader.
       let record = try #require(node.records.last { $0.key == RecordKey.equivocations }?.value)
       let proof = try #require(try Equivocation.read(record).first)
       let known = node.replica.registered(liar)
@@ -54,7 +54,7 @@ struct EquivocationTests {
     #expect(cluster.nodes[0].replica.bookHash() == cluster.nodes[1].replica.bookHash())
   }
 
-  /// Of two members neither can expel the other: whoever is told to lie there would end the cluster.
+  /// Of two members neither can expel the other: a node that is told to lie there would end the cluster.
   @Test func ofTwoMembersNobodyLies() throws {
     let cluster = try VirtualCluster(nodes: 2, observers: 2, seed: 6)
     for from in 0..<4 { for to in 0..<4 where from != to && max(from, to) > 1 { cluster.link(from, to) } }

@@ -126,7 +126,7 @@ struct ExpiryTests {
   }
 
   /// An entry ends the order tentatively, then its date becomes final, then an earlier entry comes and the first one is
-  /// taken back: the order is in the book again, and still expired.
+  /// rolled back: the order is in the book again, and still expired.
   @Test func aRollbackDoesNotBringItBack() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 34)
     let instrument = cluster.defineInstrument()

@@ -114,7 +114,7 @@ struct FollowedOrdersTests {
     desk.applied(dot(2), events: events)
     let cancelled = "0-1 cancelled open 3 filled 2 reason \(CancelReason.market.rawValue) new 1"
     #expect(told(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 1", cancelled])
-    // The entry that triggered it is taken back: it waits again. Nothing is told before the entry comes anew.
+    // The entry that triggered it is rolled back: it waits again. Nothing is reported until the entry is reapplied.
     desk.undone(dot(2), events: events)
     #expect(told(&desk) == ["corrected 0-1 open open 5 filled 0 reason 0 new 0"])
     desk.applied(dot(2), events: events)

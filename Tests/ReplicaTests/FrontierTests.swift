@@ -64,7 +64,7 @@ import Testing
     #expect(!frontier.update(held: { _ in 5 }) && frontier.final == Stamp(60))
   }
 
-  /// What is final moves with `update` alone: it is made final in the same step, and whoever asks in between would be
+  /// Only `update` moves finality: entries are made final in the same step, and a caller that asked in between would be
   /// told that something is final which nobody finds. That it could move is said until it has.
   @Test func lookingMovesNothing() {
     var frontier = Frontier(view: view)

@@ -95,7 +95,7 @@ struct HealthTests {
     }
   }
 
-  /// Whoever was wrong once, and is right again, counts when others are.
+  /// A member that was wrong once, and is right again, counts when others are.
   @Test(arguments: 1...3 as ClosedRange<UInt64>) func eachIsHealedInItsTurn(_ seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)
     _ = Self.trading(cluster, commands: 60, seed: seed)

@@ -85,7 +85,7 @@ import Testing
     #expect(late.time(time(3)) == time(3, ahead: -550))
   }
 
-  @Test func whenMostGoBackTimeGoesOnMoreSlowly() {
+  @Test func whenMostGoBackTimeContinuesMoreSlowly() {
     var (clock, _) = clock(3, own: 0, others: [0, 0])
     let view = View(number: 0, members: [0, 1, 2].map { OriginIndex($0) })
     var before = clock.time(time(0)).wallMilliseconds
@@ -158,7 +158,7 @@ import Testing
   }
 
   /// Nobody is left who knows the time: each knows what it has promised.
-  @Test(arguments: [1, 3]) func afterAllHaveStoppedTimeGoesOnFromWhatWasPromised(members: Int) {
+  @Test(arguments: [1, 3]) func afterAllHaveStoppedTimeContinuesFromWhatWasPromised(members: Int) {
     let view = View(number: 0, members: (0..<members).map { OriginIndex(UInt32($0)) })
     var clocks = (0..<members).map { MedianClock(promisedMilliseconds: Self.start - UInt64($0) * 10) }
     for second in 0...200 as ClosedRange<UInt64> {

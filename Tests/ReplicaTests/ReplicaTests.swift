@@ -221,7 +221,7 @@ struct ReplicaTests {
   }
 
   /// It has its store's token still, so it is a member at first; the others' proof makes it a new one.
-  @Test func aNodeThatLostItsLogGoesOnUnderAnotherName() throws {
+  @Test func aNodeThatLostItsLogContinuesUnderAnotherName() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 10)
     let instrument = cluster.defineInstrument()
     cluster.submit([limit(instrument, .buy, price: 1, quantity: 1)], to: 1)
@@ -242,7 +242,7 @@ struct ReplicaTests {
 
   /// An old copy of its disk was put back, and of those who know better nobody is heard: the one who is has nothing to
   /// object, and that is not enough to write on.
-  @Test func aDiskThatWasSetBackIsNoticedByWhoeverAcked() throws {
+  @Test func aDiskThatWasSetBackIsNoticedByPeersThatAcked() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 10)
     let instrument = cluster.defineInstrument()
     cluster.submit([limit(instrument, .buy, price: 1, quantity: 1)], to: 1)

@@ -47,7 +47,7 @@ struct ResubmitterTests {
     return dots
   }
 
-  @Test func goesOnWhereItWas() throws {
+  @Test func continuesWhereItWas() throws {
     let tail = Self.batches(0, from: 8, (0..<5).map { _ in Self.order() })
     for stop in 0...5 {
       var first = Resubmitter(ResubmissionRecord())

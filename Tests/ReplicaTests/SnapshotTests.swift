@@ -35,7 +35,7 @@ struct SnapshotTests {
     }
   }
 
-  /// It goes on as if it had read everything, makes the same snapshots after it, and says what it had not said.
+  /// It continues as if it had read everything, makes the same snapshots after it, and says what it had not said.
   @Test(arguments: [UInt64(1), 2, 3, 4, 5, 6]) func aRestartReadsOnlyTheTail(seed: UInt64) throws {
     let cluster = try cluster(seed)
     let snapshot = cluster.nodes[1].snapshots[Int(seed % 2)]
@@ -230,7 +230,7 @@ struct SnapshotTests {
     #expect(asked(after: [1, 2]))
   }
 
-  /// One member's word is nothing, however often it gives it, and whoever else repeats it that is no member.
+  /// One member's word is nothing, however often it gives it, and however many non-members repeat it.
   @Test func oneLiarIsNotBelieved() throws {
     let cluster = try late(5)
     let genuine = cluster.nodes[0].snapshots[1].info
@@ -274,8 +274,8 @@ struct SnapshotTests {
     #expect(cluster.nodes[3].installed?.snapshot == genuine)
   }
 
-  /// Who has half of it and loses the link goes on with another one.
-  @Test func anotherNodeGoesOnWhereOneStopped() throws {
+  /// A node that has half of it and loses the link continues with another peer.
+  @Test func anotherNodeContinuesWhereOneStopped() throws {
     let cluster = try late(7)
     var generator = SeededGenerator(seed: 1)
     // Larger than a piece, whatever it says: it is never read.

@@ -66,7 +66,7 @@ import Testing
     Known(testDescription: "no wedge", defect: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
       testDescription: "no floor", defect: .noFloor, profile: .membership, first: 60,
-      // Whoever joins stamps later than every order that it has heard of, floor or not: it takes a moment without any.
+      // A joining node stamps later than every order that it has heard of, floor or not: it takes a moment without any.
       burstMicroseconds: 900_000, checkers: final),
     Known(
       testDescription: "a floor that is not carried over", defect: .floorNotCarried, profile: .membership, first: 160,
@@ -115,7 +115,7 @@ import Testing
       testDescription: "no scrubber", defect: .noScrub, profile: .damage, first: 102,
       checkers: ["damage", "liveness"]),
     Known(
-      testDescription: "orders while the book is made anew", defect: .servesWhileRebuilding, profile: .damage,
+      testDescription: "orders while the book is rebuilt", defect: .servesWhileRebuilding, profile: .damage,
       first: 2, checkers: ["damage"]),
     Known(
       testDescription: "a book that is believed without proof", defect: .believesRebuild, profile: .damage, first: 78,

@@ -23,7 +23,7 @@ import Testing
       testDescription: "a replay from a snapshot that had the damage in it"),
     Run(
       seed: 2, seconds: 4, profile: .damage, nodes: nil,
-      testDescription: "a hole that was called mended when the log's beginning had moved into it"),
+      testDescription: "a hole that was called repaired when the log's beginning had moved into it"),
     Run(
       seed: 35, seconds: 20, profile: .liars, nodes: nil,
       testDescription: "a branch that was set aside and went on being reported"),

@@ -198,8 +198,8 @@ import Testing
     #expect(store.heads[OriginIndex(1)]?.sequence == 100)
   }
 
-  /// The snapshot stands for a batch that the file has lost: the log goes on behind it, and a scrub finds the hole.
-  @Test func aLogGoesOnBehindItsSnapshot() throws {
+  /// The snapshot stands for a batch that the file has lost: the log continues after it, and a scrub finds the hole.
+  @Test func aLogContinuesAfterItsSnapshot() throws {
     let (directory, batches) = try fixture()
     let lost = try #require(of(1, batches).last)
     let store = try directory.open()
@@ -237,7 +237,7 @@ import Testing
   }
 
   /// Pages are gone: everything that can be read is in a new file, and what is lost of the log shows there.
-  @Test(arguments: 0..<12) func aFileWithLostPagesIsWrittenAnew(part: Int) throws {
+  @Test(arguments: 0..<12) func aFileWithLostPagesIsRewritten(part: Int) throws {
     let directory = try TemporaryDirectory()
     var log = LogWriter(seed: 6)
     let batches = (0..<600).map { log.batch(UInt32($0 % 3), entries: 20) }
@@ -284,7 +284,7 @@ import Testing
   /// Each kind of damage that a demonstration does is found by the scrubber, at one place, and filled by what was
   /// there; an altered order looks right but for its signature.
   @Test(arguments: [Store.LogDamageKind.flippedBit, .droppedRow, .alteredOrder], [1, 2, 4])
-  func demonstratedDamageIsFoundAndMended(kind: Store.LogDamageKind, run: Int) throws {
+  func demonstratedDamageIsFoundAndRepaired(kind: Store.LogDamageKind, run: Int) throws {
     for seed in 1...6 as ClosedRange<UInt64> {
       let (directory, batches) = try fixture()
       let store = try directory.open()

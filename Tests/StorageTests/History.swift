@@ -178,7 +178,7 @@ struct History {
       history.emit(
         .amended(
           order: target, by: dot, priceTicks: price, openLots: open, reducedLots: row.openLots - open), by: dot)
-      // Entered anew, it may trade as a taker.
+      // Entered again, it may trade as a taker.
       if history.generator.chance(1, of: 2) { history.trade(target, by: dot) }
       if let now = history.expected[target], !now.status.isTerminal {
         history.emit(.rested(order: target, openLots: now.openLots), by: dot)

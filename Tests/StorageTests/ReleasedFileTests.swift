@@ -6,7 +6,7 @@ import Testing
 
 @testable import Storage
 
-/// A file of an earlier version gets the columns that came later; that version goes on to write it.
+/// A file of an earlier version gets the columns that came later; that version can still write it.
 @Suite struct ReleasedFileTests {
   private static let released = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .appendingPathComponent("Released/46244c0/n1.tar.gz").path

@@ -149,7 +149,7 @@ import Testing
       found.append($0)
     }
     #expect(found.sealed == third.sealed)
-    // And the log goes on.
+    // And the log continues.
     try store.commit(batches: [log.batch(0)])
   }
 
@@ -218,7 +218,7 @@ import Testing
     #expect(try store.compact(retaining: 0, batchesMax: 100) == 3)
     #expect(store.heads[OriginIndex(0)] == Head(sequence: 50, hash: batches[9].hash))
     store.close()
-    // Nothing is left of the log, and it goes on where it was.
+    // Nothing is left of the log, and it continues where it was.
     store = try directory.open()
     #expect(store.heads[OriginIndex(0)] == Head(sequence: 50, hash: batches[9].hash))
     let next = log.batch(0)

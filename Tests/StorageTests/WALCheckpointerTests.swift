@@ -44,7 +44,7 @@ import Testing
     try check(try directory.open(), batches)
   }
 
-  /// While somebody looks at an old state the log cannot begin anew: it grows, and is short again afterwards.
+  /// While a reader holds an old state, the log cannot restart: it grows, and is short again afterwards.
   @Test func aReaderKeepsItsState() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
@@ -68,7 +68,7 @@ import Testing
     try check(try directory.open(), batches)
   }
 
-  /// Else the next sync, which knows nothing of it, would let the log begin anew.
+  /// Else the next sync, which knows nothing of it, would let the log restart.
   @Test func aFailedSyncOfTheMainFileStopsAllWriting() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
