@@ -41,7 +41,7 @@ import Wire
       let instrument = try await client.accepted(.instrument(Instrument(symbol: TestCluster.symbol))).dot
       try await client.accepted(.limit(instrument, .buy, 5, 1))
       try await before.ping()
-      let lines = process.errors.split(separator: "\n").filter { $0.contains("no more files may be opened (64)") }
+      let lines = process.errors.split(separator: "\n").filter { $0.contains("open file limit reached (64)") }
       #expect(lines.count == 1 && lines[0].contains("ulimit -n"), "\(process.errors)")
       withExtendedLifetime(silent) {}
     }
