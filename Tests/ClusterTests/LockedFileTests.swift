@@ -128,7 +128,8 @@ import Testing
     }
   }
 
-  @Test func aNodeThatHasSteppedAsideReturnsOnceTheLockIsGone() async throws {
+  @Test(arguments: [DiskOutage.locked, .journalFull])
+  func aNodeThatHasSteppedAsideReturnsOnceTheLockIsGone(_ outage: DiskOutage) async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
@@ -137,7 +138,7 @@ import Testing
       _ = try await agreement(cluster, cluster.names)
       let locked = try lock(cluster, "n3")
       let server = try cluster.server("n3")
-      try await server.loop.submit { server.becomeReadOnly(.locked) }.get()
+      try await server.loop.submit { server.becomeReadOnly(outage) }.get()
       try await eventually("the others go on without it") {
         try await others[0].status().members.sorted() == ["n1", "n2"]
       }

@@ -20,7 +20,7 @@ struct NodePhaseTests {
     #expect(phase == .halted(nil))
   }
 
-  @Test(arguments: [DiskOutage.full, .locked])
+  @Test(arguments: [DiskOutage.full, .locked, .journalFull])
   func anOutageOutlastsAReloadAndAStop(_ outage: DiskOutage) {
     var phase = NodePhase.running
     phase.beginReload()

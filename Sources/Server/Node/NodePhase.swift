@@ -4,6 +4,11 @@ enum DiskOutage {
   case full
   /// Another program has held the write lock for too long. Ends when the lock is released.
   case locked
+  /// The journal has reached its limit, whether or not the file is locked. Ends when the file has caught up.
+  case journalFull
+
+  /// Whether the node resumes without a restart.
+  var isTemporary: Bool { self != .full }
 
   var text: String {
     switch self {
@@ -12,6 +17,9 @@ enum DiskOutage {
     case .locked:
       "another program has locked this node's file for too long: the node takes no orders, serves only final data, "
         + "and resumes by itself when the lock is released"
+    case .journalFull:
+      "this node's journal is full: the node takes no orders, serves only final data, and resumes by itself when its "
+        + "file has caught up; `rialto status` shows whether another program has locked the file"
     }
   }
 }

@@ -99,7 +99,7 @@ extension NodeServer {
     tendTables()
     if isRunning, disk.isJournalFull {
       logger.error("the journal has reached its limit")
-      becomeReadOnly(.locked)
+      becomeReadOnly(.journalFull)
     }
     if isRunning, configuration.scrubMicroseconds > 0 {
       let bytes = tables.isNodeIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy

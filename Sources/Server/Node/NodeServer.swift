@@ -245,9 +245,9 @@ public final class NodeServer: @unchecked Sendable {
     }
   }
 
-  /// The thread of the tables has given up, so a node that waits for a lock would wait forever.
+  /// The thread of the tables has given up, so a node in a temporary outage would wait forever.
   func tableThreadFailed(_ error: StoreError) {
-    if phase.outage == .locked { phase.setOutage(nil) }
+    if phase.outage?.isTemporary == true { phase.setOutage(nil) }
     cannotWrite("cannot write the tables", error)
   }
 
@@ -262,11 +262,11 @@ public final class NodeServer: @unchecked Sendable {
     sessions.dropAll(outage.text)
   }
 
-  /// - Returns: whether the lock is released; the node then reloads.
+  /// - Returns: whether a temporary outage has ended; the node then reloads.
   func resumeIfUnlocked() -> Bool {
-    guard phase.outage == .locked, disk.isUnlocked() else { return false }
+    guard phase.outage?.isTemporary == true, disk.isUnlocked() else { return false }
     phase.setOutage(nil)
-    logger.notice("the lock is released; reloading from disk")
+    logger.notice("the file is writable and has caught up; reloading from disk")
     mustRecover()
     return true
   }
