@@ -69,6 +69,8 @@ import enum Simulator.Defect
     for seed in Self.defectSeeds {
       for settings in [WorldSettings(harsh: seed, defect: defect), WorldSettings(seed: seed, defect: defect)] {
         guard let first = ViewWorld(settings).run().first else { continue }
+        // Acks after a promise break safety; a run that only stalls does not show that.
+        if defect == .wedgeTimesOut, first.contains("not settled") { continue }
         print("\(defect): \(first)")
         var whole = settings
         whole.defect = nil

@@ -178,7 +178,9 @@ public struct ViewChange: Sendable {
   private mutating func tick() {
     if isProposing {
       resend()
-      if seam(.takeover, wedge.isOverdue(nowMicroseconds: now)) { endWedge() }
+      let isOverdue = wedge.isOverdue(nowMicroseconds: now)
+      wedge.isActive = seam(.wedge, wedge.isActive, with: isOverdue)
+      if seam(.takeover, isOverdue) { endWedge() }
       removeSilentNewcomers()
     } else if me == nil {
       tickJoiner()
@@ -191,7 +193,7 @@ public struct ViewChange: Sendable {
   public var value: ViewValue { records.view.value }
   public var register: Register { value.register }
   /// Whether beats and acks have stopped until the next view.
-  public var isWedged: Bool { seam(.wedge, wedge.isActive, with: wedge.isOverdue(nowMicroseconds: now)) }
+  public var isWedged: Bool { wedge.isActive }
   /// Whether a later view is decided that this node has not entered.
   public var isBehind: Bool { target != nil || entering != nil }
   public var newestKnown: Decision { target ?? records.view }
