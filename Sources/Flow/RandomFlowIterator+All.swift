@@ -14,50 +14,16 @@ extension RandomFlowIterator {
   private static let lifetimeUnitMilliseconds: Int64 = 8
   private static let lifetimeDoublingsMax = 6
   /// One operation in this many cancels all orders of an account.
-  private static let cancelAllOneIn: UInt64 = 4_000
+  static let cancelAllOneIn: UInt64 = 4_000
   /// One change in this many is an amend; the others are replacements.
-  private static let amendOneIn: UInt64 = 3
+  static let amendOneIn: UInt64 = 3
 
-  mutating func nextOfAll() -> FlowOperation {
-    market.expire()
-    let operation = drawOfAll()
-    market.apply(operation)
-    return operation
-  }
-
-  private mutating func drawOfAll() -> FlowOperation {
-    if generator.chance(1, of: Self.cancelAllOneIn) { return FlowOperation(.cancelAll, id: 0, account: drawAccount()) }
-    if generator.below(1_000) < cancelPermilleNow, let target = market.pick(age: recentAge(), forget: false) {
-      return FlowOperation(.cancel, id: market.id(of: target), account: target.account)
-    }
-    let draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
-    var bound = configuration.replacePermille
-    if draw < bound, let target = market.pick(age: recentAge(), forget: false) {
-      return generator.chance(1, of: Self.amendOneIn) ? amendment(of: target) : replacement(of: target)
-    }
-    for (kind, permille) in [
-      (FlowOperation.Kind.market, configuration.marketPermille),
-      (.immediateOrCancel, configuration.immediateOrCancelPermille), (.fillOrKill, configuration.fillOrKillPermille),
-    ] {
-      bound += permille
-      if draw < bound { return taker(kind) }
-    }
-    return generator.chance(Self.stopPermille, of: 1_000) ? stop() : limitOfAll()
-  }
-
-  /// A market stop has no price to change: it is cancelled instead.
-  private mutating func replacement(of target: RestingOrder) -> FlowOperation {
-    if target.isWaiting && target.type == .stop {
-      return FlowOperation(.cancel, id: market.id(of: target), account: target.account)
-    }
-    let price = limitPrice(target.side)
-    return FlowOperation(
-      .replace, id: market.id(of: target), priceTicks: target.postOnly ? passive(target.side, price) : price,
-      quantityLots: size(), account: target.account)
+  mutating func limitOrStop() -> FlowOperation {
+    generator.chance(Self.stopPermille, of: 1_000) ? stop() : limitOfAll()
   }
 
   /// Mostly a lower quantity, which keeps the queue position; otherwise a higher one, or another price.
-  private mutating func amendment(of target: RestingOrder) -> FlowOperation {
+  mutating func amendment(of target: RestingOrder) -> FlowOperation {
     let hasPrice = !(target.isWaiting && target.type == .stop)
     let quarters = Int64(generator.below(6))
     let open = Swift.max(1, target.openLots / 4 * quarters)
@@ -66,14 +32,6 @@ extension RandomFlowIterator {
       .amend, id: market.id(of: target),
       priceTicks: price != 0 && target.postOnly ? passive(target.side, price) : price,
       quantityLots: target.filledLots + open, account: target.account)
-  }
-
-  private mutating func taker(_ kind: FlowOperation.Kind) -> FlowOperation {
-    let side = drawSide()
-    return FlowOperation(
-      kind, id: takeID(), side: side, priceTicks: crossingPrice(side),
-      quantityLots: size(doublingsMax: Self.takerSizeDoublingsMax), account: drawAccount(),
-      selfTradePrevention: drawSelfTradePrevention())
   }
 
   private mutating func limitOfAll() -> FlowOperation {
@@ -111,16 +69,16 @@ extension RandomFlowIterator {
   // MARK: Attributes
 
   /// The nearest price at which an order of this side does not trade.
-  private func passive(_ side: Side, _ ticks: Int64) -> Int64 {
+  func passive(_ side: Side, _ ticks: Int64) -> Int64 {
     guard let best = market.best(side.opposite), side == .buy ? ticks >= best : ticks <= best else { return ticks }
     return side == .buy ? Swift.max(1, best - 1) : best + 1
   }
 
-  private mutating func drawAccount() -> AccountID {
+  mutating func drawAccount() -> AccountID {
     AccountID(configuration.firstAccount + generator.below(RandomFlow.Configuration.accountCount))
   }
 
-  private mutating func drawSelfTradePrevention() -> SelfTradePrevention {
+  mutating func drawSelfTradePrevention() -> SelfTradePrevention {
     guard generator.chance(Self.selfTradePreventionPermille, of: 1_000) else { return .none }
     switch generator.below(4) {
     case 0: return .cancelNewest

@@ -38,31 +38,35 @@ public struct RandomFlowIterator: IteratorProtocol {
 
   public mutating func nextOperation() -> FlowOperation {
     walk()
-    if configuration.mix == .all { return nextOfAll() }
-    let operation = drawBasic()
+    if isMixOfAll { market.expire() }
+    let operation = drawOperation()
     market.apply(operation)
     return operation
   }
 
-  private mutating func drawBasic() -> FlowOperation {
-    var draw = generator.below(1_000)
-    if draw < cancelPermilleNow, let target = market.pick(age: recentAge(), forget: true) {
-      return FlowOperation(.cancel, id: market.id(of: target))
+  private var isMixOfAll: Bool { configuration.mix == .all }
+
+  /// The basic mix draws no number for what it lacks.
+  private mutating func drawOperation() -> FlowOperation {
+    if isMixOfAll, generator.chance(1, of: Self.cancelAllOneIn) {
+      return FlowOperation(.cancelAll, id: 0, account: drawAccount())
     }
-    draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
+    if generator.below(1_000) < cancelPermilleNow, let target = pickTarget() { return cancel(of: target) }
+    let draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
     var bound = configuration.replacePermille
-    if draw < bound, let target = market.pick(age: recentAge(), forget: true) {
-      return FlowOperation(
-        .replace, id: market.id(of: target), priceTicks: limitPrice(target.side), quantityLots: size())
+    if draw < bound, let target = pickTarget() {
+      return isMixOfAll && generator.chance(1, of: Self.amendOneIn) ? amendment(of: target) : replacement(of: target)
     }
     bound += configuration.marketPermille
-    if draw < bound { return take(.market) }
+    if draw < bound { return taker(.market) }
     bound += configuration.immediateOrCancelPermille
-    if draw < bound { return take(.immediateOrCancel) }
+    if draw < bound { return taker(.immediateOrCancel) }
     bound += configuration.fillOrKillPermille
-    if draw < bound { return take(.fillOrKill) }
-    return limit()
+    if draw < bound { return taker(.fillOrKill) }
+    return isMixOfAll ? limitOrStop() : limit()
   }
+
+  private mutating func pickTarget() -> RestingOrder? { market.pick(age: recentAge(), forget: !isMixOfAll) }
 
   // MARK: Operations
 
@@ -87,12 +91,27 @@ public struct RandomFlowIterator: IteratorProtocol {
     return generator.chance(crowd, of: half)
   }
 
-  private mutating func take(_ kind: FlowOperation.Kind) -> FlowOperation {
+  private mutating func taker(_ kind: FlowOperation.Kind) -> FlowOperation {
     let side = drawSide()
     let price = crossingPrice(side)
     // Takers stay small; otherwise one of them would empty the book.
     let quantity = size(doublingsMax: Self.takerSizeDoublingsMax)
-    return FlowOperation(kind, id: takeID(), side: side, priceTicks: price, quantityLots: quantity)
+    return FlowOperation(
+      kind, id: takeID(), side: side, priceTicks: price, quantityLots: quantity,
+      account: isMixOfAll ? drawAccount() : nil, selfTradePrevention: isMixOfAll ? drawSelfTradePrevention() : .none)
+  }
+
+  private func cancel(of target: RestingOrder) -> FlowOperation {
+    FlowOperation(.cancel, id: market.id(of: target), account: isMixOfAll ? target.account : nil)
+  }
+
+  /// A market stop has no price to change: it is cancelled instead.
+  private mutating func replacement(of target: RestingOrder) -> FlowOperation {
+    if target.isWaiting && target.type == .stop { return cancel(of: target) }
+    let price = limitPrice(target.side)
+    return FlowOperation(
+      .replace, id: market.id(of: target), priceTicks: target.postOnly ? passive(target.side, price) : price,
+      quantityLots: size(), account: isMixOfAll ? target.account : nil)
   }
 
   mutating func takeID() -> UInt64 {
