@@ -81,7 +81,7 @@ final class PeerSocket {
   }
 
   /// Lets `body` look at the next line, without its end, as bytes.
-  func nextLine<Value>(_ body: (UnsafeRawBufferPointer) throws -> Value) throws -> Value {
+  func nextLine<Value>(bytesMax: Int = .max, _ body: (UnsafeRawBufferPointer) throws -> Value) throws -> Value {
     var searched = start
     while true {
       let end = buffer.withUnsafeBytes { raw -> Int? in
@@ -94,26 +94,12 @@ final class PeerSocket {
         return try buffer.withUnsafeBytes { try body(UnsafeRawBufferPointer(rebasing: $0[start..<last])) }
       }
       let known = buffer.count - start
+      guard known < bytesMax else { throw PeerError("a line without an end") }
       try fill()
       searched = start + known
     }
   }
 
   /// Reads up to the next CR LF.
-  func readLine(bytesMax: Int = 1 << 20) throws -> String {
-    var searched = start
-    while true {
-      if let end = buffer[searched...].firstIndex(of: UInt8(ascii: "\n")) {
-        var line = buffer[start..<end]
-        if line.last == UInt8(ascii: "\r") { line.removeLast() }
-        let text = String(decoding: line, as: UTF8.self)
-        start = end + 1
-        return text
-      }
-      guard buffer.count - start < bytesMax else { throw PeerError("a line without an end") }
-      let known = buffer.count - start
-      try fill()
-      searched = start + known
-    }
-  }
+  func readLine() throws -> String { try nextLine(bytesMax: 1 << 20) { String(decoding: $0, as: UTF8.self) } }
 }
