@@ -123,12 +123,7 @@ public struct GossipNode {
   public mutating func linkDown(_ peer: PeerIndex) { gossip.linkDown(peer) }
 
   /// The batches accepted since the last call.
-  public mutating func takeAccepted() -> [Batch] {
-    guard !accepted.isEmpty else { return [] }
-    var taken: [Batch] = []
-    swap(&taken, &accepted)
-    return taken
-  }
+  public mutating func takeAccepted() -> [Batch] { exchange(&accepted, with: []) }
 
   // MARK: Writing
 

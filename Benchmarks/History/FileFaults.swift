@@ -33,12 +33,6 @@ public struct FileFaults {
     }
   }
 
-  private init(store: Store, file: NodeFile, generator: SeededGenerator) {
-    self.store = store
-    self.file = file
-    self.generator = generator
-  }
-
   private mutating func put(_ kind: FileFault.Kind, _ key: Ed25519?) throws -> FileFault {
     switch kind {
     case .bitflipBook: try flipBook()

@@ -8,7 +8,7 @@ import Synchronization
 /// The runs that `rialto simulate` is asked for.
 struct SimulatePlan: Sendable {
   var first: SimulationRecipe
-  var seeds: Int
+  var seeds = 1
   var jobs = 1
   /// Nil if nothing is to be shrunk.
   var shrinkRunsMax: Int?
@@ -17,11 +17,6 @@ struct SimulatePlan: Sendable {
   var isJSON = false
   /// For tests: what is wrong with the nodes.
   var defect: Defect?
-
-  init(first: SimulationRecipe, seeds: Int = 1) {
-    self.first = first
-    self.seeds = seeds
-  }
 
   func recipe(_ index: Int) -> SimulationRecipe {
     var recipe = first
