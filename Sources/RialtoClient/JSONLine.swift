@@ -48,7 +48,6 @@ package struct JSONLine {
 
   /// Adds text that is JSON already.
   package mutating func add(_ key: String, json: String?) { members.append((key, .raw(json ?? "null"))) }
-  package mutating func addNull(_ key: String) { add(key, json: nil) }
 
   package var text: String { JSON(self).text }
 }

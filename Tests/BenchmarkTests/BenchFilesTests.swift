@@ -59,7 +59,7 @@ struct BenchFilesTests {
     run.add("runs", [percentiles])
     var peer = JSONLine()
     peer.add("title", "a, \"b\"")
-    peer.addNull("rate")
+    peer.add("rate", json: nil)
     var line = JSONLine()
     line.add("seed", 3)
     line.add("runs", [run, run])

@@ -94,7 +94,7 @@ struct CheckpointTests {
       #expect(status.checkpointNumber == expected.last?.number && status.checkpointHash == expected.last?.hash)
       #expect(status.attestationDifferences == 0 && status.fillDifferences == 0 && status.fillsMissing == 0)
       #expect(status.fillsCompared == status.finalFills && status.finalFills > 0)
-      let isAttested = node.replica.isAttestedByAll(node.replica.newestAttestedNumber)
+      let isAttested = node.replica.attesters(of: node.replica.newestAttestedNumber) == node.replica.view.members
       #expect(isAttested)
       #expect(node.replica.newestAttestedNumber == seconds(node.final).last)
       let isAhead = node.replica.isAttestedByMajority(node.replica.newestAttestedNumber + 10)
@@ -182,7 +182,7 @@ struct CheckpointTests {
     for node in cluster.nodes {
       #expect(node.replica.status.vector == entries, "nothing was written")
       #expect(node.replica.checkpoints == before[0] && node.notices.isEmpty)
-      let isAttested = node.replica.isAttestedByAll(node.replica.newestAttestedNumber)
+      let isAttested = node.replica.attesters(of: node.replica.newestAttestedNumber) == node.replica.view.members
       #expect(isAttested)
     }
     expectEverythingSaidOnce(cluster, replayed(cluster.nodes[0], cluster: cluster.genesis.clusterID))

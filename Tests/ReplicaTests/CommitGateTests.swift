@@ -12,7 +12,8 @@ struct CommitGateTests {
     var committed: CommitNumber { gate.committed }
     func admit(_ effect: Effect) -> Bool { gate.admit(effect) }
     func open(through commit: CommitNumber) -> [Effect] { gate.open(through: commit) }
-    func dropAll() { gate.dropAll() }
+    /// As the runtime does after a failed commit.
+    func reset() { gate = CommitGate() }
   }
 
   /// An effect that a test knows again.
@@ -79,8 +80,8 @@ struct CommitGateTests {
     #expect(numbers(gate.open(through: 1)) == [])
     #expect(!gate.admit(report(1, after: 2)))
     #expect(!gate.admit(report(2, after: 3)))
-    gate.dropAll()
     #expect(gate.committed == 1)
+    gate.reset()
     #expect(gate.open(through: 3).isEmpty)
   }
 }

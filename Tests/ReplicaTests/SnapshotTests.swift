@@ -54,7 +54,8 @@ struct SnapshotTests {
       #expect(cluster.nodes[index].snapshots == cluster.nodes[0].snapshots)
       #expect(status[index].finalFills == status[0].finalFills && status[index].finalOrders == status[0].finalOrders)
       #expect(cluster.nodes[index].notices.isEmpty && cluster.nodes[index].halted == nil)
-      let isAttested = cluster.nodes[index].replica.isAttestedByAll(cluster.nodes[0].replica.newestAttestedNumber)
+      let attesters = cluster.nodes[index].replica.attesters(of: cluster.nodes[0].replica.newestAttestedNumber)
+      let isAttested = attesters == cluster.nodes[index].replica.view.members
       #expect(isAttested)
     }
     #expect(cluster.nodes[0].snapshots[0].info.number > snapshot.info.number)

@@ -121,9 +121,6 @@ public struct CommitGate: Sendable {
     return ready
   }
 
-  /// Drops everything that waits: its commit failed, and will never be durable.
-  public mutating func dropAll() { waiting.removeAll() }
-
   private func mustWait(_ effect: Effect) -> Bool {
     guard let commit = effect.waitsFor else { return false }
     return commit > committed

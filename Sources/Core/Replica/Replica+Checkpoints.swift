@@ -28,8 +28,6 @@ extension Replica {
   /// More than half of the members agree with it.
   public func isAttestedByMajority(_ number: UInt64) -> Bool { attesters(of: number).count >= view.majority }
 
-  public func isAttestedByAll(_ number: UInt64) -> Bool { attesters(of: number).count == view.members.count }
-
   /// Nothing waits: not to become final, not to be closed, not to be published. Then nothing more is written unless
   /// somebody asks for something.
   public var isAtRest: Bool {
