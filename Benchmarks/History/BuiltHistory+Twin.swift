@@ -1,6 +1,5 @@
 import EventLog
 import Foundation
-import OrderBook
 import Primitives
 
 /// The same history as another member has it, but for one thing from which everything after it follows: two nodes that

@@ -1,5 +1,4 @@
 import DequeModule
-import OrderBook
 import Primitives
 import RialtoClient
 import Workloads

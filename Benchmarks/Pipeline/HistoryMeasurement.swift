@@ -1,7 +1,6 @@
 import EngineBenchmark
 import EventLog
 import Glibc
-import Membership
 import OrderBook
 import Primitives
 import Replica

@@ -1,5 +1,3 @@
-import EventLog
-import Gossip
 import Membership
 import Primitives
 import Replica

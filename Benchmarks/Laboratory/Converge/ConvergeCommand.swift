@@ -1,7 +1,6 @@
 import ArgumentParser
 import Commands
 import Convergence
-import EngineBenchmark
 import Glibc
 import Gossip
 import Primitives

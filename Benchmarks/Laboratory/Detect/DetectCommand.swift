@@ -4,7 +4,6 @@ import Foundation
 import Load
 import Primitives
 import RialtoClient
-import Workloads
 
 extension BenchCommand {
   enum Fault: String, CaseIterable, ExpressibleByArgument, Sendable {

@@ -4,7 +4,6 @@ import EventLog
 import Foundation
 import Histories
 import Inspect
-import Load
 import Primitives
 
 extension BenchCommand {

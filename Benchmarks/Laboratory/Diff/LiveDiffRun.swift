@@ -5,7 +5,6 @@ import Load
 import OrderBook
 import Primitives
 import RialtoClient
-import Wire
 
 struct LiveDiffPlan: Hashable, Sendable {
   var nodes: Int

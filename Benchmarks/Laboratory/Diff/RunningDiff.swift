@@ -5,7 +5,6 @@ import Histories
 import Inspect
 import OrderBook
 import Primitives
-import Wire
 
 /// Compares two nodes that run on long histories, over loopback.
 ///

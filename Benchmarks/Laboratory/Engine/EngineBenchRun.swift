@@ -1,6 +1,5 @@
 import Commands
 import EngineBenchmark
-import Workloads
 
 /// The parts and sizes of a run of `bench engine`.
 struct EngineBenchPlan {

@@ -3,7 +3,6 @@ import Foundation
 import Load
 import Primitives
 import RialtoClient
-import Server
 
 /// Members are killed, stopped and sealed, and come back, while others join, or die joining.
 struct JoinStorm {

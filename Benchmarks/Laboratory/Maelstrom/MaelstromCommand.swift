@@ -2,7 +2,6 @@ import ArgumentParser
 import Commands
 import Convergence
 import Glibc
-import Gossip
 
 /// `rialto maelstrom`: the gossip of a node behind the Maelstrom protocol.
 struct MaelstromCommand: ParsableCommand {

@@ -6,7 +6,6 @@ import OrderBook
 import PeerSystems
 import Primitives
 import RialtoClient
-import Wire
 import Workloads
 
 extension BenchCommand {

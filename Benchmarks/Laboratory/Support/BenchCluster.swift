@@ -7,7 +7,6 @@ import Primitives
 import RialtoClient
 import Storage
 import Wire
-import Workloads
 
 /// Starts, awaits and stops the clusters of benchmarks.
 enum BenchCluster {

@@ -1,5 +1,4 @@
 import Foundation
-import Membership
 import RialtoClient
 import Server
 

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Says where each commit is written: behind the one before, or at the start of a free segment if that one's is full.

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Decides whom to dial and when: exponential backoff with jitter, one attempt at a time for an address.

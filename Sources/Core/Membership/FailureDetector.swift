@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 public enum DetectorInput: Equatable, Sendable {

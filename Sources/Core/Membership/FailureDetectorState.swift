@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 public enum MemberState: String, Hashable, Sendable {

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// The join mutex at both its ends, and the sponsor's part.

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// As what a node votes on the successor of its view.

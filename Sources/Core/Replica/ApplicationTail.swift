@@ -1,5 +1,3 @@
-import EventLog
-import OrderBook
 import Primitives
 
 /// One applied entry that is not final.

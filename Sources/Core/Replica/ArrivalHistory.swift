@@ -1,6 +1,5 @@
 import DequeModule
 import EventLog
-import OrderBook
 import Primitives
 
 /// Records when and through which peer batches arrived, when stamps became final, and what was rolled back. Order

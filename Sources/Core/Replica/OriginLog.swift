@@ -1,7 +1,6 @@
 import DequeModule
 import EventLog
 import Gossip
-import OrderBook
 import Primitives
 
 /// The recent part of one origin's log, and how far each stage has come with it.

@@ -1,6 +1,5 @@
 import EventLog
 import Gossip
-import OrderBook
 import Primitives
 
 /// The steps of a start, a turn, a commit and a tick.

@@ -1,4 +1,3 @@
-import NIOCore
 import RialtoClient
 
 /// One account at one node: its open orders, and its commands that are not final yet.

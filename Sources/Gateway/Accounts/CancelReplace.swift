@@ -1,4 +1,3 @@
-import NIOCore
 import RialtoClient
 
 /// The results of a cancel and of the order that replaces it.

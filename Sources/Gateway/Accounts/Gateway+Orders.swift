@@ -1,4 +1,3 @@
-import NIOCore
 import RialtoClient
 
 /// Placing, cancelling and querying orders.

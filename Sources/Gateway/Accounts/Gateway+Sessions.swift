@@ -1,4 +1,3 @@
-import NIOCore
 import RialtoClient
 
 /// Connections to the node, one for each account.

@@ -1,4 +1,3 @@
-import NIOCore
 import RialtoClient
 
 /// Sockets that follow the market, by stream.

@@ -1,5 +1,4 @@
 import EventLog
-import OrderBook
 import Primitives
 
 /// The first entry in which two logs differ.

@@ -1,5 +1,4 @@
 import EventLog
-import OrderBook
 import Primitives
 
 /// A log of which its author has signed two versions: the proof, and where the log was ended for it.

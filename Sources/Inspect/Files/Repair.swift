@@ -1,6 +1,5 @@
 import EventLog
 import Membership
-import OrderBook
 import Primitives
 import Replica
 import Storage

@@ -1,6 +1,5 @@
 import Foundation
 import NIOCore
-import NIOPosix
 import Primitives
 import Wire
 

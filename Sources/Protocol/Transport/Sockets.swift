@@ -2,7 +2,6 @@ import Foundation
 import NIOCore
 import NIOPosix
 import Primitives
-import Wire
 
 /// Opens sockets the way Rialto wants them: no Nagle, large fixed reads, a bounded queue of unsent bytes.
 public enum Sockets {

@@ -1,4 +1,3 @@
-import EventLog
 import Foundation
 
 /// A node's file with damaged pages, made ready to be read as far as it can be.
