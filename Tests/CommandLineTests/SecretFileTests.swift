@@ -65,6 +65,6 @@ struct SecretFileTests {
   @Test func whyItCannotBeWrittenIsSaid() throws {
     try Data().write(to: URL(fileURLWithPath: root + "/file"))
     let refused = #expect(throws: StartError.self) { try KeyFile.loadOrCreate(self.root + "/file/key") }
-    #expect(refused?.description.contains("\(root)/file/key cannot be written: Not a directory") == true)
+    #expect(refused?.description.contains("cannot write \(root)/file/key: Not a directory") == true)
   }
 }

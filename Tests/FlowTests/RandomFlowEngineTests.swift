@@ -4,7 +4,7 @@ import Testing
 
 @testable import Flow
 
-/// A random flow follows its orders by their dots; an engine that gets them by client order id must see the same market.
+/// A random flow follows its orders by dot; an engine that gets them by client order id must see the same market.
 @Suite("Random flow and engine")
 struct RandomFlowEngineTests {
   /// An engine to which a flow is applied, operation n as entry n + 1.

@@ -118,7 +118,7 @@ extension Replica {
     guard header.firstSequence == held.sequence + 1, isSigned(sealed, origin: me, previous: held.hash) else {
       return false
     }
-    if takeBackLostBatch(through: header.lastSequence) { return true }
+    if restoreLostBatch(through: header.lastSequence) { return true }
     notify(.diskLost(peer: peer, held: held.sequence, theirs: header.lastSequence))
     giveUpName()
     return true

@@ -74,7 +74,7 @@ extension Replica {
 
   /// A batch that continues this node's log, with its signature, has come from a peer.
   /// - Returns: false if no crash can have lost it.
-  mutating func takeBackLostBatch(through sequence: UInt64) -> Bool {
+  mutating func restoreLostBatch(through sequence: UInt64) -> Bool {
     guard case .over(isWhole: false, let since) = own.term else { return false }
     own.term = .over(isWhole: true, sinceMicroseconds: since)
     own.confirmation.caughtUp(through: sequence)
