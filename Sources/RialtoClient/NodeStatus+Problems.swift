@@ -34,11 +34,11 @@ extension NodeStatus {
   public var notReadyReason: String? {
     if let obstacle = self.obstacle { return obstacle }
     // Earlier versions give no reason.
-    let waiting = self.awaited.map { "; it is waiting for \($0)" } ?? ""
+    let waiting = self.awaited.map { "; it waits for \($0)" } ?? ""
     if self.isFinalityStopped { return "finality has stopped at this node" + waiting }
     if self.ready { return nil }
-    if !serves || self.health == Self.diskFull { return "this node is not accepting orders; health: \(self.health)" }
-    return (self.origin == nil ? "this node is not a member" : "this node is not accepting orders yet") + waiting
+    if !serves || self.health == Self.diskFull { return "this node takes no orders; its health: \(self.health)" }
+    return (self.origin == nil ? "this node is not a member" : "this node takes no orders yet") + waiting
   }
 
   /// Whether it is meant to make orders final and cannot. An observer is not meant to.
