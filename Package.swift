@@ -260,7 +260,7 @@ let package = Package(
     .testTarget(
       name: "GatewayTests", dependencies: ["Gateway", "RialtoClient", "Primitives", nioCore, nioPosix, log],
       swiftSettings: tests),
-    .testTarget(name: "TidyTests", swiftSettings: tests),
+    .testTarget(name: "TidyTests", swiftSettings: warnings),
   ],
   swiftLanguageModes: [.v6]
 )

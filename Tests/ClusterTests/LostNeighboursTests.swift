@@ -55,6 +55,8 @@ import Testing
         var flow = TestFlow(instrument, seed: seed)
         try await flow.run(40, to: client)
       }
+      // Snapshots come by the clock, so a faster flow would only make the log longer.
+      try await Task.sleep(for: .milliseconds(100))
       return try await clients[1].status().snapshotEntries > 300 ? seed : nil
     }
     _ = try await clients.rested()

@@ -22,16 +22,16 @@ struct SourceText: Sendable {
   var name: String { String(path.split(separator: "/").last ?? "") }
 
   /// Lines of code that `pattern` is found in, as `path:line: text`.
-  /// - Parameter word: is in each of them; to look for it first is much faster.
-  func matches(_ pattern: Regex<Substring>, with word: String = "") -> [String] {
+  /// - Parameter words: each such line has one of them; to look for them first is much faster.
+  func matches(_ pattern: Regex<Substring>, with words: [String]) -> [String] {
     // By default `\b` follows Unicode, for which `keys.sorted` is one word.
     let pattern = pattern.wordBoundaryKind(.simple)
-    return lines(with: word).filter { code[$0].contains(pattern) }.map { place($0) }
+    return lines(with: words).filter { code[$0].contains(pattern) }.map { place($0) }
   }
 
-  /// Lines of code that have these bytes somewhere.
-  func lines(with word: String) -> [Int] {
-    word.isEmpty ? Array(code.indices) : code.indices.filter { strstr(code[$0], word) != nil }
+  /// Lines of code that have the bytes of one of these words somewhere.
+  func lines(with words: [String]) -> [Int] {
+    code.indices.filter { index in words.contains { strstr(code[index], $0) != nil } }
   }
 
   func place(_ index: Int) -> String {

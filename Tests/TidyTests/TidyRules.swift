@@ -38,7 +38,7 @@ struct TidyRules {
       }
       let isPure = Self.pureTargets.contains(target.name)
       let allowed = isPure ? target.dependencies : tree.manifest.reach(of: target.name) + Self.systemModules
-      for index in file.code.indices {
+      for index in file.lines(with: ["import"]) {
         guard let match = file.code[index].firstMatch(of: pattern) else { continue }
         if !allowed.contains(String(match.1)) { found.append(file.place(index)) }
       }
@@ -54,7 +54,8 @@ struct TidyRules {
       | \b (?: Double|Float|Float16|Float80|CGFloat ) \b
       | \b (?: ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|DispatchQueue|Thread ) \b
       /#
-    return Self.pureTargets.flatMap { tree.files(of: $0) }.flatMap { $0.matches(pattern) }
+    let words = ["Date", "random", "shuffled", "Task", "Double", "Float", "Clock", "Random", "Dispatch", "Thread"]
+    return Self.pureTargets.flatMap { tree.files(of: $0) }.flatMap { $0.matches(pattern, with: words) }
   }
 
   // MARK: Text
@@ -64,7 +65,11 @@ struct TidyRules {
     let code = /\bfatalError\(|\btry!/
     let anywhere = /\b(?:TODO|FIXME)\b/.wordBoundaryKind(.simple)
     return tree.files(under: "Sources").flatMap { file in
-      file.matches(code) + file.lines.indices.filter { file.lines[$0].contains(anywhere) }.map { file.place($0) }
+      let notes = file.lines.indices.filter { index in
+        ["TODO", "FIXME"].contains { (word: String) in strstr(file.lines[index], word) != nil }
+          && file.lines[index].contains(anywhere)
+      }
+      return file.matches(code, with: ["fatalError", "try!"]) + notes.map { file.place($0) }
     }
   }
 
@@ -105,7 +110,7 @@ struct TidyRules {
     let others = tree.files(under: "Sources").filter { $0.path != home }
     var found: [String] = names.isEmpty ? ["\(home) names no limit"] : []
     let uses = others.flatMap { file in
-      file.lines(with: "Limits.").flatMap { line in
+      file.lines(with: ["Limits."]).flatMap { line in
         file.code[line].matches(of: /\bLimits\.(\w+)/.wordBoundaryKind(.simple)).map { String($0.1) }
       }
     }
@@ -135,8 +140,11 @@ struct TidyRules {
       /#
     return Self.pureTargets.flatMap { target -> [String] in
       let files = tree.files(of: target)
-      let names = files.flatMap {
-        $0.code.flatMap { $0.matches(of: declaration.wordBoundaryKind(.simple)).map { String($0.1) } }
+      let pattern = declaration.wordBoundaryKind(.simple)
+      let names = files.flatMap { file in
+        file.lines(with: ["[", "Set<", "Dictionary<"]).flatMap {
+          file.code[$0].matches(of: pattern).map { String($0.1) }
+        }
       }
       return Set(names).sorted().flatMap { name -> [String] in
         guard Self.unorderedIterations["\(target).\(name)"] == nil else { return [] }
@@ -144,7 +152,7 @@ struct TidyRules {
           "map|flatMap|compactMap|filter|forEach|reduce|sorted|enumerated|first|min|max|allSatisfy|keys|values"
         let text = "\\bin (?:self\\.)?\(name)\\b(?!\\[)|(?:^|[^\\w.]|self\\.)\(name)\\.(?:\(members))\\b"
         guard let use = try? Regex<Substring>(text, as: Substring.self) else { return ["no pattern for \(name)"] }
-        return files.flatMap { $0.matches(use, with: name) }
+        return files.flatMap { $0.matches(use, with: [name]) }
       }
     }
   }
