@@ -14,9 +14,11 @@ struct SlotIndex: Sendable {
   private var cells = ContiguousArray(repeating: Cell(), count: 16)
   private var count = 0
 
-  /// Fibonacci hashing: the top bits of the product spread consecutive keys evenly.
+  /// Fibonacci hashing spreads runs of eight keys evenly. The keys of a run stay neighbours, since orders come in the
+  /// order of their dots and would otherwise miss the cache one by one.
   @inline(__always) private func home(_ key: UInt64) -> Int {
-    Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) &>> UInt64(64 &- cells.count.trailingZeroBitCount))
+    let run = ((key &>> 3) &* 0x9E37_79B9_7F4A_7C15) &>> UInt64(64 &- cells.count.trailingZeroBitCount)
+    return Int(truncatingIfNeeded: run &+ (key & 7)) & (cells.count &- 1)
   }
 
   /// The cell of a key, or the free one where it belongs.
