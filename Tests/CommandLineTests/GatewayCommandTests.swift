@@ -50,7 +50,7 @@ import Testing
       try await eventually("it listens") { gateway.output.hasSuffix("\n") }
       struct Said: Decodable { var http: String }
       let place = try JSONDecoder().decode(Said.self, from: Data(gateway.output.utf8)).http
-      #expect(gateway.errors.contains("HTTP and WebSocket: http://\(place)"), "\(gateway.errors)")
+      try await eventually("it logs its address") { gateway.errors.contains("HTTP and WebSocket: http://\(place)") }
       func isReady() async throws -> Bool { try await get("/rialto/v1/ready", at: place).status == 200 }
       try await eventually("it has found a node", isReady)
       #expect(try await background.run("kill", "n1").code == 0)
