@@ -22,8 +22,8 @@ struct Tombstone {
 
 /// The cancels that wait for their orders, oldest first: at most `Limits.clientOrderIDsMax`, none older than 600 s.
 ///
-/// Unlike remembered ids these are lifted when their time is up or their order has come, and each lifting is a record
-/// of the undo log: at any entry exactly those are here that an earlier cancel laid.
+/// Unlike a remembered id, a tombstone is removed when it expires or its order arrives. The undo log records each
+/// removal, so a rollback restores exactly the tombstones that were there at that entry.
 struct Tombstones: ~Copyable {
   private var stones = Pool<Tombstone>(capacity: 16)
   private var chains = Slab<UInt32>(capacity: 16)
