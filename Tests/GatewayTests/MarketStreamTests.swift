@@ -88,7 +88,21 @@ struct MarketStreamTests {
     #expect(feed.isEmpty)
   }
 
-  @Test func followersGoWithTheirSocket() throws {
+  @Test func aClosingSocketLeavesAllItsStreams() async throws {
+    func subscribeAndClose(_ gateway: isolated Gateway) {
+      gateway.market.take(Self.markets.all.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) })
+      let session = StreamSession(ClientAddress(nil), [], isCombined: false)
+      let request = #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@depth","gold@trade"],"id":1}"#
+      session.take(Array(request.utf8), gateway)
+      let followed = gateway.market.followers.feeds.values.joined().count
+      session.close(gateway)
+      let left = gateway.market.followers.feeds.count
+      #expect(followed == 3 && left == 0)
+    }
+    try await withLonelyGateway { gateway, _ in await subscribeAndClose(gateway) }
+  }
+
+  @Test func aFeedGoesWithItsLastFollower() throws {
     var followers = MarketFollowers()
     let streams = try ["btcusd@trade", "btcusd@depth", "gold@trade"].map { try #require(Stream($0, Self.markets)) }
     let (one, other) = (Socket(), Socket())
