@@ -25,6 +25,11 @@ public struct Credential: Sendable {
   /// A node's own key, which may do everything at the nodes of its cluster.
   /// - Parameter expected: the key of the node that is dialled; nil believes any.
   package init(node: Ed25519, expected: PublicKey? = nil) { kind = .node(node, expected: expected) }
+
+  /// The same credential for dialling another node. An account's secret proves any node that knows it.
+  package func expecting(_ peer: PublicKey) -> Credential {
+    if case .node(let key, _) = kind { Credential(node: key, expected: peer) } else { self }
+  }
 }
 
 extension Credential: CustomStringConvertible, CustomReflectable {

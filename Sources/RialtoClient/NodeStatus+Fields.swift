@@ -94,6 +94,24 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
+    ] + writerFields
+  }
+
+  /// An earlier version tells none of these, and follows rules 1.
+  private var writerFields: [StatusField] {
+    [
+      Row("writer", writes, gauge: "rialto_writer", "Whether the node is a writer of its view."),
+      Row("writers", writerNames),
+      Row(nil, writerNames.count, gauge: "rialto_view_writers", "Writers of the current view."),
+      Row("holding_up", cluster.holdingUp ?? []),
+      Row(
+        "writers_dropped", cluster.writersDropped ?? 0, counter: "rialto_writers_dropped_total",
+        "Writers that views have dropped, orderly stops included."),
+      Row("rules", cluster.rules ?? 1, gauge: "rialto_rules", "Version of the rules that the view names."),
+      Row("upgrade_awaits", cluster.upgradeAwaits ?? []),
+      Row("origins", originCounts.used, gauge: "rialto_origins", "Origins that the cluster has used."),
+      Row("origins_max", originCounts.max, gauge: "rialto_origins_max", "Origins that the cluster may use."),
+      Row("sync_ms", condition.syncMilliseconds ?? 0),
     ]
   }
 

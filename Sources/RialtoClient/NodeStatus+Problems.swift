@@ -29,6 +29,8 @@ public struct MissingNode: Codable, Hashable, Sendable {
 extension NodeStatus {
   /// A smaller difference between two clocks causes no warning.
   package static let clockLeadMillisecondsMax: Int64 = 2_000
+  /// A node whose sync lasts this long is not ready.
+  package static let syncMillisecondsMax: UInt64 = 1_000
 
   /// Why an order could not become final at this node now; nil if it could.
   public var notReadyReason: String? {
@@ -47,7 +49,7 @@ extension NodeStatus {
     return notReadyReason != nil && (!mayObserve || !serves || self.health == Self.diskFull)
   }
 
-  /// The nodes that the view has dropped, and the members that this member has no connection to.
+  /// The nodes that the view has removed, and the members that this member has no connection to.
   public var missingNodes: [MissingNode] {
     let silent = self.origin == nil ? [] : self.peers.filter { !$0.connected }
     return silent.map { MissingNode(name: $0.name, address: $0.address) } + (self.dropped ?? [])
@@ -57,6 +59,9 @@ extension NodeStatus {
   package var warnings: [String] {
     [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader].compactMap(\.self)
   }
+
+  /// Whether one sync has lasted so long that the node cannot follow the others.
+  package var isSyncStalled: Bool { self.syncMilliseconds ?? 0 >= Self.syncMillisecondsMax }
 
   /// - Parameter lead: by how many milliseconds the cluster's time is ahead of a node's clock.
   package static func clockWarning(lead: Int64) -> String? {

@@ -88,6 +88,8 @@ extension NodeStatus {
     public var clockLeadMilliseconds: Int64?
     /// Whether it only follows the others; nil from a node that does not tell it.
     public var isObserver: Bool?
+    /// Whether its log is open; nil from an earlier version, where every member is a writer.
+    public var isWriter: Bool?
     /// Whether it knows `SubscribeRequest.Content.ownRejections`; nil from a node that has never heard of it.
     public var tellsRejections: Bool?
     /// Whether the node answers `HistoryQuestion`s, and subscriptions to `accountOrders` and `tape`.
@@ -146,8 +148,23 @@ extension NodeStatus {
   /// The cluster as it sees it.
   public struct Cluster: Codable, Equatable, Sendable {
     public var view: UInt64
-    /// Names of the view's members.
+    /// Names of the view's members, also of those that are down.
     public var members: [String] = []
+    /// The members that take orders, and that finality waits for. Nil from an earlier version, as are the next seven.
+    public var writers: [String]?
+    /// The members that finality has waited for longer than `--drop-after`.
+    public var holdingUp: [String]?
+    /// How many writers the views since the node's start have dropped, orderly stops included.
+    public var writersDropped: UInt64?
+    /// Members that stopped or resumed writing, oldest first; the newest 64.
+    public var writerChanges: [WriterChange]?
+    /// The version of the rules that the view names. Under 1, every member is a writer.
+    public var rules: UInt8?
+    /// While the rules are older than this node's: the nodes that are not known to have the new program.
+    public var upgradeAwaits: [String]?
+    /// How many origins the cluster has used, and how many it may use.
+    public var origins: Int?
+    public var originsMax: Int?
     /// Former members that have neither left nor been expelled; the newest 64. Nil from a node that forgets them.
     public var dropped: [MissingNode]?
     /// Between two views: nothing becomes final meanwhile.
@@ -196,6 +213,8 @@ extension NodeStatus {
     public var lastFinding = ""
     public var fsyncP50Microseconds: UInt64 = 0
     public var fsyncP99Microseconds: UInt64 = 0
+    /// How long the current sync has lasted; 0 if none is running, nil from an earlier version.
+    public var syncMilliseconds: UInt64?
     public var queues = QueueStatus()
     /// Nil from a node that does not measure them.
     public var latencies: NodeLatencies?
@@ -302,6 +321,20 @@ public struct NodeEvent: Codable, Hashable, Sendable {
   }
 }
 
+/// A member has stopped or resumed writing. This is no `NodeEvent`, because earlier clients reject unknown kinds.
+public struct WriterChange: Codable, Hashable, Sendable {
+  public var member: String
+  /// Whether it is a writer from this view on.
+  public var writes: Bool
+  public var view: UInt64
+  /// By the node's clock, microseconds since 1970.
+  public var at: UInt64
+
+  public init(member: String, writes: Bool, view: UInt64, at: UInt64) {
+    (self.member, self.writes, self.view, self.at) = (member, writes, view, at)
+  }
+}
+
 /// A time in which something waited and nothing became final.
 public struct FinalityPause: Codable, Hashable, Sendable {
   /// By the node's clock, microseconds since 1970.
@@ -325,6 +358,8 @@ public struct PeerStatus: Codable, Equatable, Sendable {
   public var roundTripMicroseconds: UInt64?
   /// Bytes that wait to be sent to it.
   public var queuedBytes: UInt64
+  /// Its public key in hexadecimal; nil from an earlier version.
+  public var publicKey: String?
 
   public init(
     origin: UInt32, name: String, address: String, connected: Bool, roundTripMicroseconds: UInt64? = nil,
