@@ -50,6 +50,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 12 | what is final of the account, or has been traded | bytes of a `HistoryQuestion` | 12 |
 /// | 12 | the node to leave its cluster; it ends when it has | the byte 0 | 11 |
 /// | 12 | damage to neighbours in its log, of a demo cluster's node | `LogFault` | 15 |
+/// | 12 | a slow disk, of a demo cluster's node | `SyncFault` | 11 |
 /// | 13 | stored batches of one origin's log | origin, from, through: sequences, from 1 … through | 13 |
 /// | 14 | what the node has found to be wrong | | 14 |
 ///

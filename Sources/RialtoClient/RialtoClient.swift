@@ -361,6 +361,12 @@ extension RialtoClient {
   @discardableResult
   public func damage(_ fault: LogFault) async throws(ClientError) -> String { try await order(fault.query) }
 
+  /// Makes each sync of a demo cluster's node take that much longer; 0 ends it.
+  /// - Throws: `requestRefused` with `notADemo`.
+  package func slowSyncs(milliseconds: UInt64) async throws(ClientError) {
+    _ = try await order(.inspect(SyncFault(milliseconds: milliseconds).bytes))
+  }
+
   /// Makes the node leave its cluster: the orders that it accepted become final, the others continue without it, and it
   /// exits.
   /// - Throws: `requestRefused` if it is the only member, or if no majority lets it go; then it stays a member.

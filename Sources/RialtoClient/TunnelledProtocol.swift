@@ -2,7 +2,7 @@
 ///
 /// They are not cases of `ClientQuery`, so that a program that switches over all queries still compiles.
 package enum TunnelledProtocol: UInt8 {
-  /// `LogFault`. The byte alone is `ClientQuery.leave`.
+  /// `LogFault` and `SyncFault`. The byte alone is `ClientQuery.leave`.
   case fault = 0
   /// The `Question`s that compare two nodes. It has all first bytes that no other protocol has.
   case comparison = 1

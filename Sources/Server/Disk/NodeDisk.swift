@@ -1,4 +1,5 @@
 import EventLog
+import Glibc
 import Gossip
 import Inspect
 import Journal
@@ -34,6 +35,8 @@ package final class NodeDisk {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   private(set) var commits = CommitTimes()
+  /// An injected fault: each sync of the journal takes this much longer.
+  var syncDelayMilliseconds: UInt64 = 0
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   private var present: () -> PresentState = { PresentState() }
   private var logger: Logger { configuration.logger }
@@ -243,6 +246,7 @@ extension NodeDisk: Disk {
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
+    if syncDelayMilliseconds > 0 { usleep(UInt32(syncDelayMilliseconds * 1_000)) }
     do throws(StoreError) {
       thread.add(try journal.append(commit))
     } catch {

@@ -23,6 +23,7 @@ extension NodeServer {
     switch request {
     case .leave: leave(call)
     case .fault(let fault): call.answer(try inject(fault))
+    case .slowSyncs(let fault): call.answer(try inject(fault))
     case .comparison(let question): answer(question, call)
     case .present(let question): answer(question, call)
     case .members(let request): call.answer(.inspection(try perform(request)))
@@ -166,6 +167,13 @@ extension NodeServer {
       input(.inject(.skipFill))
       return injected("the next final fill is left out of ledger, checkpoint and audit tables")
     }
+  }
+
+  private func inject(_ fault: SyncFault) throws(RequestRefusal) -> ClientAnswer {
+    try checkDemo(needsSoundBook: false)
+    disk.syncDelayMilliseconds = fault.milliseconds
+    logger.notice("syncs are delayed", metadata: ["ms": "\(fault.milliseconds)"])
+    return .done
   }
 
   private func inject(_ fault: LogFault) throws(RequestRefusal) -> ClientAnswer {

@@ -6,6 +6,7 @@ import RialtoClient
 enum TunnelledRequest {
   case leave
   case fault(LogFault)
+  case slowSyncs(SyncFault)
   case comparison(Question)
   case present(PresentQuestion)
   case members(MemberRequest)
@@ -14,6 +15,7 @@ enum TunnelledRequest {
   init(bytes: [UInt8]) throws(CodecError) {
     switch TunnelledProtocol(of: bytes) {
     case .fault where ClientQuery.inspect(bytes) == .leave: self = .leave
+    case .fault where bytes.starts(with: SyncFault.prefix): self = .slowSyncs(try SyncFault(bytes: bytes))
     case .fault: self = .fault(try LogFault(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
     case .present: self = .present(try PresentQuestion(bytes: bytes))

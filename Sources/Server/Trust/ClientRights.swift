@@ -36,7 +36,7 @@ extension ClientQuery {
       switch try? TunnelledRequest(bytes: bytes) {
       case .present(.candles), .history(.trades), .history(.checkpoints): []
       case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
-      case .present(.piece), .leave, .fault, .comparison, .members, nil: .admin
+      case .present(.piece), .leave, .fault, .slowSyncs, .comparison, .members, nil: .admin
       }
     }
   }
