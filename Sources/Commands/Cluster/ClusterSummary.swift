@@ -42,7 +42,7 @@ struct ClusterSummary {
       "seconds": report.duration, "latency_us_p50": total.latency.percentile(permille: 500).microseconds,
       "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
-      "workload": report.workload.json,
+      "writers_dropped": statuses.compactMap(\.writersDropped).max(), "workload": report.workload.json,
     ])
   }
 
