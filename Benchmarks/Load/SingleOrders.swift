@@ -1,3 +1,4 @@
+import Glibc
 import OrderBook
 import Primitives
 import RialtoClient
@@ -8,6 +9,7 @@ import Wire
 package final class SingleOrders: Sendable {
   /// An order that is not final by then fails the benchmark.
   static let patienceSeconds = 10
+  private static let retryMicroseconds: UInt32 = 20_000
 
   private struct State {
     var socket: NodeSocket
@@ -60,16 +62,22 @@ package final class SingleOrders: Sendable {
     state.pings.append(start.duration(to: .now).nanoseconds)
   }
 
-  private func one(_ state: inout State) throws {
-    let request = state.nextRequest
+  /// - Returns: the request's number.
+  private static func submit(_ order: Order, _ state: inout State) throws -> UInt64 {
+    let submission = SubmitRequest(firstRequest: state.nextRequest, commands: [.order(order)])
     state.nextRequest += 1
-    let submission = SubmitRequest(firstRequest: request, commands: [.nearTheMiddle(instrument, &state.generator)])
+    state.socket.put { ClientRequest.submit(submission).write(to: &$0) }
+    try state.socket.flush()
+    return submission.firstRequest
+  }
+
+  private func one(_ state: inout State) throws {
+    let order = Order.nearTheMiddle(instrument, &state.generator)
     var dot: Dot?
     // The final update may arrive before the acceptance.
     var final: Set<Dot> = []
     let start = ContinuousClock.now
-    state.socket.put { ClientRequest.submit(submission).write(to: &$0) }
-    try state.socket.flush()
+    var request = try Self.submit(order, &state)
     while true {
       let messages = try state.socket.receive()
       let took = start.duration(to: .now)
@@ -81,6 +89,10 @@ package final class SingleOrders: Sendable {
           state.accepted.append(took.nanoseconds)
         case .updates(let updates):
           for update in updates where update.flags.contains(.final) { final.insert(update.entry) }
+        case .refused(let run) where run.refusal.code == .notReady && took < .seconds(Self.patienceSeconds):
+          // The node is no writer for now. The wait counts as this order's latency.
+          usleep(Self.retryMicroseconds)
+          request = try Self.submit(order, &state)
         case .refused(let run): throw Self.failure("an order was refused: \(run.refusal.text)")
         case .goodbye(let reason): throw Self.failure("the node ended the connection: \(reason)")
         case .answer, .marketSnapshot, .marketChange, .pong: break

@@ -7,18 +7,48 @@ import Wire
 import Workloads
 
 /// A steady flow of orders, each followed until it is final.
+///
+/// A node that is no writer for now refuses orders. Each is then sent to the next node, and its time keeps running.
 package final class SteadyLoad: Sendable {
   private static let stepMilliseconds = 5
   private static let answersMillisecondsMax = 10_000
   /// Beyond this many orders, the times of the oldest are dropped.
   private static let ordersMax = 1_000_000
+  private static let earlyMax = 1_000
+  /// Bounds the work of a node that refuses everything.
+  private static let retriesPerStepMax = 16
+
+  /// An order that its node has reported as final and not rejected.
+  package struct FinalOrder: Sendable {
+    package let dot: Dot
+    let order: Order
+    let filledLots: Int64
+
+    /// Whether a node's later answer about this order agrees.
+    package func matches(_ detail: OrderDetail) -> Bool {
+      detail.side == order.side && detail.priceTicks == order.priceTicks && detail.quantityLots == order.quantityLots
+        && detail.filledLots >= filledLots
+    }
+  }
 
   private struct Sent {
+    let order: Order
     /// Wall clock, microseconds since 1970.
     var at: UInt64
     var accepted: UInt64?
     var final: UInt64?
+    var outcome: FinalOrder?
+
+    mutating func finish(_ update: OrderUpdate, now: UInt64) {
+      final = now - at
+      if update.state != .rejected {
+        outcome = FinalOrder(dot: update.entry, order: order, filledLots: update.filledLots)
+      }
+    }
   }
+
+  /// An order's place in the flow, and the index of the node that gets it.
+  private typealias Attempt = (place: Int, node: Int)
 
   private struct State {
     var sent: [Sent] = []
@@ -27,7 +57,10 @@ package final class SteadyLoad: Sendable {
     /// Places of orders that are accepted and not final.
     var tentative: [Dot: Int] = [:]
     /// Orders whose final update arrived before their acceptance.
-    var early: Set<Dot> = []
+    var early: [Dot: OrderUpdate] = [:]
+    /// By origin, the highest sequence that was accepted.
+    var newest: [OriginIndex: UInt64] = [:]
+    var refused: [Attempt] = []
     var isStopped = false
     var clients: [RialtoClient] = []
     var task: Task<Void, Never>?
@@ -53,9 +86,10 @@ package final class SteadyLoad: Sendable {
       while !state.withLock({ $0.isStopped }) {
         let due = Int(begun.duration(to: .now).microseconds) * rate / 1_000_000
         while count < due {
-          send(.nearTheMiddle(instrument, &generator), to: all[count % all.count])
+          send((add(.nearTheMiddle(instrument, &generator)), count), to: all)
           count += 1
         }
+        retry(all)
         try? await Task.sleep(for: .milliseconds(Self.stepMilliseconds))
       }
     }
@@ -65,28 +99,51 @@ package final class SteadyLoad: Sendable {
     }
   }
 
-  private func send(_ command: Command, to client: RialtoClient) {
-    let start = Timing.wallMicroseconds()
-    let place = state.withLock { state in
+  /// - Returns: its place.
+  private func add(_ order: Order) -> Int {
+    state.withLock { state in
       if state.sent.count == Self.ordersMax {
         state.sent.removeFirst(Self.ordersMax / 2)
         state.forgotten += Self.ordersMax / 2
       }
-      state.sent.append(Sent(at: start))
+      state.sent.append(Sent(order: order, at: Timing.wallMicroseconds()))
       return state.forgotten + state.sent.count - 1
     }
-    client.submit([command]) { [self] _, outcome in
-      guard case .accepted(let acceptance) = outcome else { return }
-      let took = Timing.wallMicroseconds() - start
-      state.withLock { state in
-        let index = place - state.forgotten
-        guard index >= 0 else { return }
+  }
+
+  private func send(_ attempt: Attempt, to clients: [RialtoClient]) {
+    let order = state.withLock { attempt.place < $0.forgotten ? nil : $0.sent[attempt.place - $0.forgotten].order }
+    guard let order else { return }
+    clients[attempt.node % clients.count].submit([.order(order)]) { [self] _, outcome in take(outcome, of: attempt) }
+  }
+
+  private func retry(_ clients: [RialtoClient]) {
+    let attempts = state.withLock { state in
+      defer { state.refused.removeFirst(min(state.refused.count, Self.retriesPerStepMax)) }
+      return Array(state.refused.prefix(Self.retriesPerStepMax))
+    }
+    for attempt in attempts { send(attempt, to: clients) }
+  }
+
+  private func take(_ outcome: Outcome, of attempt: Attempt) {
+    let now = Timing.wallMicroseconds()
+    state.withLock { state in
+      let index = attempt.place - state.forgotten
+      guard index >= 0 else { return }
+      let took = now - state.sent[index].at
+      switch outcome {
+      case .accepted(let acceptance):
+        let dot = acceptance.dot
         state.sent[index].accepted = took
-        if state.early.remove(acceptance.dot) != nil {
-          state.sent[index].final = took
+        state.newest[dot.origin] = max(dot.sequence, state.newest[dot.origin] ?? 0)
+        if let update = state.early.removeValue(forKey: dot) {
+          state.sent[index].finish(update, now: now)
         } else {
-          state.tentative[acceptance.dot] = place
+          state.tentative[dot] = attempt.place
         }
+      case .refused(let refusal) where refusal.code == .notReady && took / 1_000 < Self.answersMillisecondsMax:
+        state.refused.append((attempt.place, attempt.node + 1))
+      case .refused, .unknown: break
       }
     }
   }
@@ -95,16 +152,21 @@ package final class SteadyLoad: Sendable {
     let now = Timing.wallMicroseconds()
     state.withLock { state in
       for update in updates where update.flags.contains(.final) {
-        guard let place = state.tentative.removeValue(forKey: update.entry) else {
-          // The update may also concern an old order that a later one has traded with.
-          if state.early.count < 1_000 { state.early.insert(update.entry) }
-          continue
+        if let place = state.tentative.removeValue(forKey: update.entry) {
+          if place >= state.forgotten { state.sent[place - state.forgotten].finish(update, now: now) }
+        } else if update.entry.sequence > state.newest[update.entry.origin] ?? 0, state.early.count < Self.earlyMax {
+          state.early[update.entry] = update
         }
-        let index = place - state.forgotten
-        if index >= 0 { state.sent[index].final = now - state.sent[index].at }
       }
     }
   }
+
+  package var times: AnswerTimes {
+    let sent = state.withLock { $0.sent }
+    return AnswerTimes(requests: sent.map { sent in .init(sent: sent.at, answered: sent.final.map { sent.at + $0 }) })
+  }
+
+  package var finalOrders: [FinalOrder] { state.withLock { $0.sent.compactMap(\.outcome) } }
 
   /// The longest latencies since `start`, in microseconds. A pending order counts with its age.
   package func worst(since start: UInt64) -> (accepted: UInt64, final: UInt64) {
@@ -128,27 +190,29 @@ package final class SteadyLoad: Sendable {
   }
 
   /// Stops sending and closes the connections, after waiting for outstanding answers if `waits`.
-  package func stop(waits: Bool = true) async {
+  /// - Parameter waitsForFinal: also waits until every accepted order is final.
+  package func stop(waits: Bool = true, waitsForFinal: Bool = false) async {
     let (clients, task) = state.withLock { state in
       state.isStopped = true
       defer { (state.clients, state.task) = ([], nil) }
       return (state.clients, state.task)
     }
     await task?.value
-    for _ in 0..<Self.answersMillisecondsMax / Self.stepMilliseconds where waits && counts.unanswered > 0 {
+    for _ in 0..<Self.answersMillisecondsMax / Self.stepMilliseconds where waits {
+      guard counts.unanswered > 0 || waitsForFinal && state.withLock({ !$0.tentative.isEmpty }) else { break }
+      retry(clients)
       do { try await Task.sleep(for: .milliseconds(Self.stepMilliseconds)) } catch { break }
     }
     for client in clients { await client.close() }
   }
 }
 
-extension Command {
+extension Order {
   /// A limit order on a random side, within 50 ticks of the middle: about every second one trades.
-  static func nearTheMiddle(_ instrument: Dot, _ generator: inout SeededGenerator) -> Command {
-    .order(
-      Order(
-        instrument: instrument, account: PairedFlow.account, side: generator.below(2) == 0 ? .buy : .sell,
-        type: .limit, timeInForce: .goodTillCancel, priceTicks: 6_000_000 + Int64(generator.below(100)) - 50,
-        quantityLots: 1_000 * (1 + Int64(generator.below(100)))))
+  static func nearTheMiddle(_ instrument: Dot, _ generator: inout SeededGenerator) -> Order {
+    Order(
+      instrument: instrument, account: PairedFlow.account, side: generator.below(2) == 0 ? .buy : .sell,
+      type: .limit, timeInForce: .goodTillCancel, priceTicks: 6_000_000 + Int64(generator.below(100)) - 50,
+      quantityLots: 1_000 * (1 + Int64(generator.below(100))))
   }
 }

@@ -105,6 +105,32 @@ struct ClusterBenchCommandTests {
     #expect(report.lines.allSatisfy { $0.count <= 120 })
   }
 
+  @Test("a member that is dropped as a writer is known to have failed, even without a suspicion")
+  func detectionOfDrops() {
+    func status(_ changes: [(String, Bool, UInt64)]) -> NodeStatus {
+      var status = Self.status([])
+      status.writerChanges = changes.map { WriterChange(member: $0.0, writes: $0.1, view: 4, at: $0.2) }
+      return status
+    }
+    let one = status([("n7", false, 900), ("n2", true, 1_005), ("n7", false, 1_010)])
+    var round = DetectReport.Round(victim: "n7")
+    round.take([one, status([("n7", false, 900)])], of: 7, since: 1_000, nodes: 2)
+    #expect(round.noticedMicroseconds == 10 && round.knownMicroseconds == nil && round.alsoDropped.isEmpty)
+    round.take([one, status([("n7", false, 1_030), ("n3", false, 1_030)])], of: 7, since: 1_000, nodes: 2)
+    #expect(round.knownMicroseconds == 30 && round.view == 4 && round.alsoDropped == ["n3"])
+  }
+
+  @Test("dropped writers are counted from one answer to the next; removals stand in for them in an earlier version")
+  func droppedWriters() {
+    var (old, new) = (Self.status([]), Self.status([(.removed, 2, 10)]))
+    #expect(ClusterWatch.writersDropped(from: [("n1", old)], to: [("n1", new)]) == 0)
+    old.view = 0
+    #expect(ClusterWatch.writersDropped(from: [("n1", old)], to: [("n1", new)]) == 1)
+    (old.writersDropped, new.writersDropped) = (2, 5)
+    #expect(ClusterWatch.writersDropped(from: [("n1", old), ("n2", new)], to: [("n1", new), ("n2", new)]) == 3)
+    #expect(ClusterWatch.writersDropped(from: [("n1", old)], to: []) == nil)
+  }
+
   @Test("leases that were not counted as often as somebody joined are a failure; so are orders without an answer")
   func joining() throws {
     var report = JoinReport(plan: try BenchCommand.Join.parse(["--entries", "10", "--rate", "10", "--rounds", "2"]))
@@ -144,6 +170,12 @@ struct ClusterBenchCommandTests {
     storm.see([one, other], since: 1_000)
     storm.see([Self.status([(.added, 6, 1_401), (.added, 7, 1_500)])], since: 1_000)
     #expect(storm.joined == [5, 6, 7])
+    // n4 takes a new origin in the view that admits s1.
+    var renewal = Self.status([(.removed, 3, 1_600), (.added, 8, 1_600), (.added, 9, 1_600)])
+    renewal.rules = 2
+    for (index, name) in ["n4", "n4", "s1"].enumerated() { renewal.events[index].member = name }
+    storm.see([renewal], since: 1_000)
+    #expect(storm.joined == [5, 6, 7, 9])
   }
 
   @Test("latencies are compared with the sync and with each other")

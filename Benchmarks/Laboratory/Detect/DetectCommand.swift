@@ -14,14 +14,14 @@ extension BenchCommand {
   struct Detect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "detect",
-      abstract: "Measure how soon a cluster detects a failed member, and that it removes no healthy one.",
+      abstract: "Measure how soon a cluster detects a failed member, and that it drops no healthy one.",
       discussion: """
         Starts node processes on this machine and waits until all are members. Each round kills (kill -9) or stops \
-        (SIGSTOP) one of them, drawn from the seed, while nobody trades. Once the others have removed it, it returns \
-        and joins again. Times come from the nodes' own records, which share one clock, so polling does not blur them.
+        (SIGSTOP) one of them, drawn from the seed, while nobody trades. Once the others have dropped it, it returns \
+        and writes again. Times come from the nodes' own records, which share one clock, so polling does not blur them.
 
         --overload then runs two busy threads for each processor, for that many seconds. No living member may be \
-        sealed, during the overload or in a round.
+        dropped or sealed, during the overload or in a round. `rialto bench sick` measures faults under load.
 
         Goals, for the median round: the first node notices within 1.5 s, and all know within 2 s. A missed goal is \
         shown, but is a failure only with --strict, since another machine may be slower.
@@ -33,8 +33,8 @@ extension BenchCommand {
           rialto bench detect --nodes 5 --rounds 3 --fault pause
           rialto bench detect --nodes 25 --overload 600
 
-        Exit codes: 0 done, and no living member was sealed; 1 one was, a round did not end, or the run was \
-        interrupted; 2 could not.
+        Exit codes: 0 done, and no living member was dropped or sealed; 1 one was, a round did not end, or the run \
+        was interrupted; 2 could not.
         """)
 
     @Option(help: "Nodes to run.") var nodes = 25
@@ -114,7 +114,7 @@ struct DetectRun {
       let statuses = try await watch.statuses(others).map(\.status)
       round.take(statuses, of: origin, since: start, nodes: others.count)
     } while round.knownMicroseconds == nil && ContinuousClock.now < deadline
-    report.roundsSealed += round.alsoRemoved.count
+    report.roundsSealed += round.alsoRemoved.count + round.alsoDropped.count
     return round
   }
 
@@ -143,7 +143,8 @@ struct DetectRun {
     var nextNote = begun + .seconds(10)
     while ContinuousClock.now < begun + .seconds(plan.overload) {
       try await Task.sleep(for: .milliseconds(1_000))
-      for (_, status) in try await watch.statuses(names) {
+      let answers = try await watch.statuses(names)
+      for (_, status) in answers {
         for event in status.events where event.at >= start {
           if event.kind == .removed, let origin = event.origin { removed.insert(origin) }
           if event.kind == .suspected { suspicions.insert(event) }
@@ -152,13 +153,14 @@ struct DetectRun {
       guard ContinuousClock.now >= nextNote else { continue }
       nextNote += .seconds(10)
       let seconds = (ContinuousClock.now - begun).components.seconds
-      Output.note("overload: \(seconds) s, \(suspicions.count) suspicions, \(removed.count) sealed")
+      let dropped = ClusterWatch.writersDropped(from: before, to: answers) ?? 0
+      Output.note("overload: \(seconds) s, \(suspicions.count) suspicions, \(dropped) dropped")
     }
     load.stop()
     // Nodes keep only their newest events, but they count every view change.
     try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
-    var sealed = removed.count
     let after = try await watch.statuses(names)
+    var sealed = max(removed.count, Int(ClusterWatch.writersDropped(from: before, to: after) ?? 0))
     if sealed == 0 {
       for (name, status) in after {
         let old = before.first { $0.name == name }?.status

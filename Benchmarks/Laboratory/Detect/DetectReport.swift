@@ -9,12 +9,14 @@ struct DetectReport: BenchReport, Sendable {
     /// From the fault until the first node suspected it, or gave it up.
     var noticedMicroseconds: UInt64?
     var givenUpMicroseconds: UInt64?
-    /// Until the last of the others was in a view without it; nil if not all are.
+    /// Until the last of the others was in a view in which it does not write; nil if not all are.
     var knownMicroseconds: UInt64?
-    /// The first view without it.
+    /// The first such view.
     var view: UInt64 = 0
     /// Origins besides it that a view left out.
     var alsoRemoved: Set<UInt32> = []
+    /// Other members that a view dropped as writers.
+    var alsoDropped: Set<String> = []
 
     /// Takes what all others have seen of the victim since the fault.
     /// - Parameter nodes: how many others there are.
@@ -34,11 +36,18 @@ struct DetectReport: BenchReport, Sendable {
           default: break
           }
         }
-        if let removal = events.first(where: { $0.kind == .removed && $0.origin == origin }) {
-          known += 1
-          last = max(last, removal.at - start)
-          view = removal.view
-        }
+        let drops = (status.writerChanges ?? []).filter { !$0.writes && $0.at >= start }
+        alsoDropped.formUnion(drops.map(\.member).filter { $0 != victim })
+        // An earlier version removes the member instead.
+        let removal = events.first { $0.kind == .removed && $0.origin == origin }
+        let drop = drops.first { $0.member == victim }
+        guard let at = drop?.at ?? removal?.at else { continue }
+        known += 1
+        last = max(last, at - start)
+        view = drop?.view ?? removal?.view ?? 0
+        // A closed link leads to a drop without any suspicion.
+        noticedMicroseconds = min(noticedMicroseconds ?? .max, at - start)
+        givenUpMicroseconds = min(givenUpMicroseconds ?? .max, at - start)
       }
       if known == nodes { knownMicroseconds = last }
     }
@@ -78,12 +87,12 @@ struct DetectReport: BenchReport, Sendable {
     var found: [String] = []
     for (index, round) in rounds.enumerated() where round.knownMicroseconds == nil {
       found.append(
-        "round \(index + 1): not every node was in a view without \(round.victim) after "
+        "round \(index + 1): not every node had dropped \(round.victim) after "
           + "\(BenchCluster.patienceSeconds) s")
     }
-    if roundsSealed > 0 { found.append("sealed in the rounds: \(roundsSealed.counted("living member"))") }
+    if roundsSealed > 0 { found.append("dropped or sealed in the rounds: \(roundsSealed.counted("living member"))") }
     if let overloadSealed, overloadSealed > 0 {
-      found.append("sealed under overload: \(overloadSealed.counted("living member"))")
+      found.append("dropped or sealed under overload: \(overloadSealed.counted("living member"))")
     }
     if unanswered > 0 { found.append("no answer after the overload: \(unanswered.counted("node"))") }
     return found
@@ -96,19 +105,19 @@ struct DetectReport: BenchReport, Sendable {
     fields.list("rounds", "Time since the fault", of: \.rounds) { fields in
       fields.table.show("#", "round")
       fields.add("victim", "victim", .text) { $0.victim }
-      fields.add("noticed_ms", "noticed", .ms, help: "the first node suspects it or gives it up") {
+      fields.add("noticed_ms", "noticed", .ms, help: "the first node suspects it, gives it up or drops it") {
         $0.noticedMicroseconds.map { $0 / 1_000 }
       }
-      fields.add("given_up_ms", "given up", .ms, help: "the first node gives it up") {
+      fields.add("given_up_ms", "given up", .ms, help: "the first node gives it up or drops it") {
         $0.givenUpMicroseconds.map { $0 / 1_000 }
       }
-      fields.add("known_ms", "known to all", .ms, help: "the last node enters a view without it") {
+      fields.add("known_ms", "known to all", .ms, help: "the last node enters a view in which it is no writer") {
         $0.knownMicroseconds.map { $0 / 1_000 }
       }
       fields.detail("view") { $0.view }
       fields.table.charts = [
         Chart(
-          picture: "members", title: "A member fails: until it is noticed, given up, and removed everywhere",
+          picture: "members", title: "A member fails: until it is noticed, given up, and dropped everywhere",
           x: ["#", "victim"], y: ["noticed_ms", "given_up_ms", "known_ms"], quantity: "time")
       ]
     }
@@ -120,10 +129,10 @@ struct DetectReport: BenchReport, Sendable {
     summary("given_up_ms_median", "given up, median") { $0.givenUp.median }
     summary("known_ms_median", "known to all, median") { $0.known.median }
     summary("known_ms_max", "known to all, max") { $0.known.max() ?? 0 }
-    fields.add("rounds_sealed", "living members sealed in the rounds") { $0.roundsSealed }
+    fields.add("rounds_sealed", "living members dropped or sealed in the rounds") { $0.roundsSealed }
     fields.add("overload_seconds", "seconds of overload") { $0.plan.overload }
     fields.add("overload_threads", "busy threads") { $0.overloadThreads }
-    fields.add("overload_sealed", "living members sealed under overload") { $0.overloadSealed }
+    fields.add("overload_sealed", "living members dropped or sealed under overload") { $0.overloadSealed }
     fields.add("overload_suspicions", "suspicions under overload (harmless)") { $0.overloadSuspicions }
     fields.addGoals()
     fields.addFailures()

@@ -29,7 +29,7 @@ extension BenchCommand {
           decided   a joiner kills itself as soon as it knows that it is a member,
                     before it has sent anything
           storm     in each of --storm steps a member is killed, or stopped until it
-                    is sealed, and returns, while one or two others join, or die
+                    is dropped, and returns, while one or two others join, or die
                     joining. The joins that members saw must equal the leases that
                     made a member, both as joiners counted their votes and as the
                     views record them. The lease of a joiner that died with the

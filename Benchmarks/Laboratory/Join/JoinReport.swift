@@ -31,10 +31,16 @@ struct JoinReport: BenchReport, Sendable {
     var pauseMicrosecondsMax: UInt64 = 0
     var acceptedMicrosecondsMax: UInt64 = 0
 
-    /// Collects the joins that these nodes have recorded.
+    /// Collects the joins that these nodes have recorded. A member that only takes a new origin has not joined.
     mutating func see(_ statuses: [NodeStatus], since start: UInt64) {
-      let added = statuses.flatMap(\.events).filter { $0.kind == .added && $0.at >= start }
-      joined.formUnion(added.compactMap(\.origin))
+      for status in statuses {
+        let renewed = status.rules ?? 1 > 1 ? status.events.filter { $0.kind == .removed } : []
+        let added = status.events.filter { event in
+          event.kind == .added && event.at >= start
+            && !renewed.contains { $0.view == event.view && $0.member == event.member }
+        }
+        joined.formUnion(added.compactMap(\.origin))
+      }
     }
   }
 

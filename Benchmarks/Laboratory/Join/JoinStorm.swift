@@ -4,7 +4,7 @@ import Load
 import Primitives
 import RialtoClient
 
-/// Members are killed, stopped and sealed, and come back, while others join, or die joining.
+/// Members are killed or stopped, are dropped and come back, while others join, or die joining.
 struct JoinStorm {
   private let run: JoinRun
   private var cluster: LocalCluster { run.cluster }
@@ -80,25 +80,23 @@ struct JoinStorm {
     }
   }
 
-  /// Takes a member away until all others are in a view without it, and lets it join again.
+  /// Takes a member away until the others have dropped it, and waits until it writes again.
   /// - Returns: the leases that its process had taken, if that was killed: nobody else has counted them.
   private func disturb(_ victim: String?, isKill: Bool) async throws -> JoinReport.LeaseTally {
-    guard let victim, let status = try await run.watch.status(victim), let origin = status.origin else {
-      return JoinReport.LeaseTally()
-    }
-    let start = Timing.wallMicroseconds()
+    guard let victim, let status = try await run.watch.status(victim) else { return JoinReport.LeaseTally() }
     if isKill { cluster.kill(victim) } else { cluster.signal(victim, SIGSTOP) }
     await run.watch.forget(victim)
-    let others = Array(cluster.names.prefix(JoinRun.tradingNodes))
-    try await BenchCluster.wait(for: "\(victim) sealed", everyMilliseconds: 50) {
-      try await run.watch.statuses(others).allSatisfy { _, status in
-        status.events.contains { $0.kind == .removed && $0.origin == origin && $0.at >= start }
-      }
-    }
-    let back = Timing.wallMicroseconds()
+    try await wait(until: victim, writes: false)
     if isKill { try await cluster.restart(victim) } else { cluster.signal(victim, SIGCONT) }
-    _ = try await run.member(victim, since: back)
+    try await wait(until: victim, writes: true)
     return isKill ? Self.leases(status) : JoinReport.LeaseTally()
+  }
+
+  private func wait(until member: String, writes: Bool) async throws {
+    try await BenchCluster.wait(for: "\(member) \(writes ? "a writer again" : "dropped")", everyMilliseconds: 50) {
+      let found = try await sources()
+      return found.count == JoinRun.tradingNodes && found.allSatisfy { $0.writerNames.contains(member) == writes }
+    }
   }
 
   /// - Returns: the leases of joiners that have died.

@@ -21,7 +21,8 @@ extension BenchCommand {
         Without --rate there are two runs. The first keeps --window orders outstanding at each node, and gives the \
         peak. The second runs at half that rate, and gives the latencies that a client sees; --no-latency leaves it \
         out. With --rate there is one run. --search looks for the highest rate at which 99 % of orders are final \
-        within --limit-ms.
+        within --limit-ms. The first run is an overload, since more orders wait than the cluster can take. Every run \
+        reports the writers that were dropped although no node was sick.
 
         Throughput counts the orders that become final during the measurement. Latency covers all orders that are due \
         in that time, even if they become final later. At a fixed rate, an order's time starts when it is due, \

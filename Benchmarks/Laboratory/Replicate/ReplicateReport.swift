@@ -52,6 +52,7 @@ struct ReplicateReport: BenchReport, Sendable {
     var counts: Counts?
     /// Names of members that were sealed meanwhile.
     var sealed: [String] = []
+    var writersDropped: UInt64?
     /// The p99 of the last commits, at the slowest node.
     var commitMicroseconds: UInt64 = 0
     var peakResidentBytes: [UInt64] = []
@@ -184,6 +185,7 @@ extension ReplicateReport.Run {
       Dictionary(answers.map { ($0.name, $0.status) }, uniquingKeysWith: { $1 })
     }
     let (old, new) = (byName(before), byName(after))
+    writersDropped = ClusterWatch.writersDropped(from: before, to: after)
     let members = new.values.max { $0.view < $1.view }?.members ?? []
     sealed = names.filter { name in
       guard let old = old[name], let new = new[name] else { return false }
@@ -254,6 +256,7 @@ extension ReplicateReport {
       "members sealed meanwhile. Then wire bytes, reapplications, fills and entries are null; otherwise they count "
       + "from before the first order until the last is final"
     fields.detail("sealed", help: sealed) { $0.sealed }
+    fields.add("writers_dropped", "writers dropped") { $0.writersDropped }
     fields.add("peak_rss", "peak memory of a node", .bytesAsMiB, help: "bytes, each node") {
       $0.peakResidentBytes.map { "\($0)" }
     }

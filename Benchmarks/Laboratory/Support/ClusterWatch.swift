@@ -34,19 +34,35 @@ actor ClusterWatch {
 
   func status(_ name: String) async throws -> NodeStatus? { try await statuses([name]).first?.status }
 
-  /// Whether all of these nodes, and no others, are members of one view, linked to each other, and take orders.
+  /// Whether all of these nodes, and no others, are writers of one view, linked to each other, and take orders.
   func areMembers(_ names: [String]) async throws -> Bool {
     let found = try await statuses(names)
     guard found.count == names.count, let view = found.first?.status.view else { return false }
     return found.allSatisfy { _, status in
       status.view == view && status.origin != nil && status.ready && !status.isWedged
-        && status.members.count == names.count && status.peers.allSatisfy(\.connected)
+        && status.members.count == names.count && status.writerNames.count == names.count
+        && status.peers.allSatisfy(\.connected)
     }
   }
 
-  nonisolated func waitForMembers() async throws {
+  nonisolated func waitForMembers(everyMilliseconds: Int = 200) async throws {
     let names = cluster.names
-    try await BenchCluster.wait(for: "\(names.count) linked members of one view") { try await areMembers(names) }
+    try await BenchCluster.wait(for: "\(names.count) linked writers of one view", everyMilliseconds: everyMilliseconds)
+    {
+      try await areMembers(names)
+    }
+  }
+
+  /// How many writers were dropped between two answers, at the node that has counted most.
+  static func writersDropped(from before: [Answer], to after: [Answer]) -> UInt64? {
+    after.compactMap { name, new -> UInt64? in
+      guard let old = before.first(where: { $0.name == name })?.status else { return nil }
+      guard let first = old.writersDropped, let last = new.writersDropped else {
+        // An earlier version removes the member instead.
+        return UInt64(new.events.count { $0.kind == .removed && $0.view > old.view })
+      }
+      return last - min(first, last)
+    }.max()
   }
 
   /// Waits until all nodes hold the same book and all of it is final. The load must have stopped.
