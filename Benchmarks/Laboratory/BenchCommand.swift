@@ -7,8 +7,8 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench",
     abstract: "Measure parts of Rialto on this machine.",
     subcommands: [
-      All.self, Engine.self, Stages.self, Converge.self, Detect.self, Join.self, Latency.self, Replicate.self,
-      HTTP.self, Diff.self, EngineChild.self, ReplicateChild.self,
+      All.self, Engine.self, Stages.self, Converge.self, Detect.self, Sick.self, Join.self, Latency.self,
+      Replicate.self, HTTP.self, Diff.self, EngineChild.self, ReplicateChild.self,
     ])
 }
 

@@ -9,6 +9,9 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
   private var version = ""
   private var processes: [PeerProcess] = []
   private var connection: GRPCConnection?
+  private var clientPorts: [UInt16] = []
+  /// The index of the member that led at the start.
+  public private(set) var leader = 0
   private var puts: UInt64 = 0
   /// As many as a transaction takes by default.
   private static let putsPerTransaction = 128
@@ -27,7 +30,8 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
   public func start() async throws {
     let ports = try PeerPrograms.freePorts(2 * Self.memberCount)
     let names = (1...Self.memberCount).map { "n\($0)" }
-    let clients = ports.prefix(Self.memberCount).map { "http://127.0.0.1:\($0)" }
+    clientPorts = Array(ports.prefix(Self.memberCount))
+    let clients = clientPorts.map { "http://127.0.0.1:\($0)" }
     let peers = ports.suffix(Self.memberCount).map { "http://127.0.0.1:\($0)" }
     let initial = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
     for (index, name) in names.enumerated() {
@@ -43,11 +47,13 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
     }
     connection = try await Self.retry("etcd has no leader") {
       for process in processes where !process.isRunning { throw PeerError("a member has ended: \(process.logTail)") }
-      for port in ports.prefix(Self.memberCount) {
+      for (index, port) in clientPorts.enumerated() {
         let connection = try GRPCConnection(port: port)
         let status = try connection.status()
         version = status.version
-        if status.leader != 0, status.leader == status.member { return connection }
+        guard status.leader != 0, status.leader == status.member else { continue }
+        leader = index
+        return connection
       }
       throw PeerError("none of the members leads")
     }
@@ -61,10 +67,7 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
 
   private func request(_ value: [UInt8]) -> [UInt8] {
     puts += 1
-    var message = Protobuf()
-    message.write(1, Array("o\(puts)".utf8))
-    message.write(2, value)
-    return message.bytes
+    return Protobuf.put("o\(puts)", value)
   }
 
   public func write(_ value: [UInt8]) throws {
@@ -99,6 +102,12 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
 
   public func ping() throws { _ = try connected().status() }
 
+  public func client(of member: Int) throws -> EtcdClient { try EtcdClient(port: clientPorts[member]) }
+
+  public func signal(_ member: Int, _ signal: Int32) {
+    if processes[member].isRunning { kill(processes[member].pid, signal) }
+  }
+
   public func stop() {
     connection = nil
     for process in processes { process.stop() }
@@ -123,6 +132,14 @@ struct Protobuf {
   var bytes: [UInt8] = []
 
   init(bytes: [UInt8] = []) { self.bytes = bytes }
+
+  /// A `PutRequest` of etcd.
+  static func put(_ key: String, _ value: [UInt8]) -> [UInt8] {
+    var message = Protobuf()
+    message.write(1, Array(key.utf8))
+    message.write(2, value)
+    return message.bytes
+  }
 
   mutating func write(_ field: UInt8, _ value: [UInt8]) {
     bytes.append(field << 3 | 2)

@@ -27,8 +27,8 @@ final class GRPCConnection {
   private var received = 0
   /// Messages of streams that have not ended.
   private var messages: [UInt32: [UInt8]] = [:]
-  /// Streams that have ended, oldest first, with their messages.
-  private var ended: [[UInt8]] = []
+  /// Streams that have ended, oldest first, with their messages; nil if the call has failed.
+  private var ended: [(stream: UInt32, message: [UInt8]?)] = []
 
   init(port: UInt16) throws {
     socket = try PeerSocket(port: port)
@@ -56,7 +56,9 @@ final class GRPCConnection {
   }
 
   /// Sends a request; its answer is one that `awaitAnswer` waits for.
-  func begin(_ path: String, _ message: [UInt8]) throws {
+  /// - Returns: its stream.
+  @discardableResult
+  func begin(_ path: String, _ message: [UInt8]) throws -> UInt32 {
     let body = [0] + Self.fixed(UInt32(message.count)) + message
     while sendWindow < body.count { try readFrame() }
     sendWindow -= body.count
@@ -66,6 +68,7 @@ final class GRPCConnection {
     try socket.write(
       Self.frame(FrameType.headers, Self.endOfHeaders, stream, headers(path))
         + Self.frame(FrameType.data, Self.endOfStream, stream, body))
+    return stream
   }
 
   /// Waits until one of the requests is answered.
@@ -73,9 +76,20 @@ final class GRPCConnection {
   @discardableResult
   func awaitAnswer() throws -> [UInt8] {
     while ended.isEmpty { try readFrame() }
-    let body = ended.removeFirst()
-    guard body.count >= 5, body[0] == 0 else { throw PeerError("the call has failed") }
-    return Array(body.dropFirst(5))
+    guard let message = ended.removeFirst().message else { throw PeerError("the call has failed") }
+    return message
+  }
+
+  /// Reads the frames that have come, after waiting that long for the first.
+  /// - Returns: the calls that have ended.
+  func takeEnded(waitMilliseconds: Int32) throws -> [(stream: UInt32, message: [UInt8]?)] {
+    var wait = ended.isEmpty ? waitMilliseconds : 0
+    while socket.hasInput(waitMilliseconds: wait) {
+      try readFrame()
+      wait = 0
+    }
+    defer { ended = [] }
+    return ended
   }
 
   func call(_ path: String, _ message: [UInt8]) throws -> [UInt8] {
@@ -117,6 +131,7 @@ final class GRPCConnection {
   }
 
   private func end(_ stream: UInt32) {
-    if let message = messages.removeValue(forKey: stream) { ended.append(message) }
+    guard let body = messages.removeValue(forKey: stream) else { return }
+    ended.append((stream, body.count >= 5 && body[0] == 0 ? Array(body.dropFirst(5)) : nil))
   }
 }

@@ -73,6 +73,12 @@ final class PeerSocket {
     }
   }
 
+  /// Whether there is something to read, now or within that time.
+  func hasInput(waitMilliseconds: Int32) -> Bool {
+    var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+    return start < buffer.count || poll(&request, 1, waitMilliseconds) > 0
+  }
+
   /// The next so many bytes.
   func read(_ count: Int) throws -> ArraySlice<UInt8> {
     while buffer.count - start < count { try fill() }

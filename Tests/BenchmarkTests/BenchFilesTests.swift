@@ -41,7 +41,7 @@ struct BenchFilesTests {
 
   @Test("every command that measures has both options")
   func everyCommand() throws {
-    for name in ["replicate", "latency", "stages", "detect", "join", "diff", "engine", "converge", "http"] {
+    for name in ["replicate", "latency", "stages", "detect", "sick", "join", "diff", "engine", "converge", "http"] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])
       }

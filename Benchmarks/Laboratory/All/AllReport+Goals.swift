@@ -13,7 +13,7 @@ extension AllReport {
   }
 
   var aims: [Aim] {
-    let measured = ["replicate", "latency", "http", "detect", "join", "diff"].flatMap { step in
+    let measured = ["replicate", "latency", "http", "detect", "sick", "join", "diff"].flatMap { step in
       (result(step)?["goals"].items ?? []).map { goal in
         let name = goal["name"].text ?? ""
         return Aim(

@@ -40,6 +40,7 @@ extension AllReport {
       Section(title: "25 processes on loopback", steps: ["real"]),
       Section(title: "Sweeps of the simulated network", steps: sweeps, pictures: ["sweeps": sweeps]),
       Section(title: "Anti-entropy", steps: ["repair"], pictures: ["repair": ["repair"]]),
+      Section(title: "One sick node of three, beside etcd", steps: ["sick"], pictures: ["sick": ["sick"]]),
       Section(
         title: "Members that fail, and that join", steps: ["detect", "join", "join-short"],
         pictures: ["members": ["detect", "join"]]),
@@ -58,6 +59,7 @@ extension AllReport {
     case "engine": EngineBenchReport.fields.tables
     case "converge": ConvergeReport.fields.tables
     case "detect": DetectReport.fields.tables
+    case "sick": SickReport.fields.tables
     case "join": JoinReport.fields.tables
     case "diff": DiffBenchReport.fields.tables
     default: []
@@ -72,6 +74,7 @@ extension AllReport {
     table.show("latency_us_p50", "accepted p50", .usAsMs)
     table.show("latency_us_p99", "accepted p99", .usAsMs)
     table.show("convergence_ms", "books equal after the last order", .ms)
+    table.show("writers_dropped", "writers dropped")
     table.derive("tables behind, entries") { $0["workload"]["tables_behind"].number }
     table.note =
       "This is what `Scripts/cluster` runs. An operation is accepted when one node has it on disk. The client library "

@@ -56,6 +56,8 @@ struct BenchStep: Hashable, Sendable {
       "real", "converge --real --nodes 25 --svg real.svg",
       quick: "converge --real --nodes 25 --entries 50 --svg real.svg")
     add("detect", "detect --nodes 25 --rounds 3", quick: "detect --nodes 5 --rounds 1")
+    let withoutEtcd = peers.contains("etcd") ? "" : " --skip etcd"
+    add("sick", "sick" + withoutEtcd, quick: "sick --fault kill --fault stop --seconds 2" + withoutEtcd)
     add(
       "join", "join --entries 100000 --skip storm",
       quick: "join --entries 1000 --rounds 1 --skip storm --skip lease --skip decided")

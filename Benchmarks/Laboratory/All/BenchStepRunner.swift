@@ -53,7 +53,7 @@ final class BenchStepRunner: Sendable {
   }
 
   private func arguments(of step: BenchStep) -> [String] {
-    guard let peers, ["replicate", "latency", "http"].contains(step.arguments[1]) else { return step.arguments }
+    guard let peers, ["replicate", "latency", "http", "sick"].contains(step.arguments[1]) else { return step.arguments }
     let path = URL(fileURLWithPath: peers).path
     return step.arguments + ["--peers", path]
   }

@@ -1,0 +1,105 @@
+import ArgumentParser
+import Commands
+import Foundation
+import Load
+import PeerSystems
+
+extension BenchCommand {
+  enum SickPeer: String, CaseIterable, ExpressibleByArgument, Sendable {
+    case etcd
+  }
+
+  struct Sick: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "sick",
+      abstract: "Measure what one sick node of three costs the other two, beside etcd.",
+      discussion: """
+        Starts three node processes and sends \(SickRun.rate) orders a second through two of them, without waiting for \
+        answers. After two healthy seconds the third node gets a fault:
+          term        SIGTERM
+          kill        kill -9
+          stop        SIGSTOP
+          cut-in      messages to it are lost
+          cut-out     messages from it are lost
+          stutter     it is stopped for \(Sickness.stutterMilliseconds) ms of every second
+          slow-disk   each sync of its journal takes \(Sickness.syncMilliseconds) ms more
+
+        A gap is the time from one final answer to the next; it is 5 ms in a healthy cluster. After the fault the node \
+        returns, and every order that was final is looked up on all three. Each run has a new cluster.
+
+        Three etcd members then take puts of 100 bytes in the same way, with the fault at a follower and at the \
+        leader. etcd comes from Scripts/peers, or from the PATH. It gets only the faults that are signals.
+
+        Goals, for the median round: no gap above 40 ms (term), 60 ms (kill) or 120 ms; one long gap at most with \
+        slow-disk; a median latency within 1.5 times the healthy one. A missed goal is shown, but is a failure only \
+        with --strict. The default run takes about two minutes.
+
+        \(SickReport.fields.help)
+
+        Examples:
+          rialto bench sick --json
+          rialto bench sick --fault kill --fault stop --rounds 5 --skip etcd
+
+        Exit codes: 0 done; 1 a final order was lost, an order got no final answer, the node did not return, the nodes \
+        do not hold the same book at the end, or the run was interrupted; 2 could not.
+        """)
+
+    @Option(
+      name: .customLong("fault"),
+      help: ArgumentHelp("Only this fault; once for each. (default: all)", valueName: "fault"))
+    var chosen: [Sickness] = []
+    @Option(help: "Runs of each fault.") var rounds = 1
+    @Option(help: "How long each fault lasts.") var seconds = 4
+    @Option(name: .customLong("skip"), help: ArgumentHelp("Leave a peer out.", valueName: "peer"))
+    var skipped: [SickPeer] = []
+    @Option(help: BenchCluster.peersHelp) var peers: String?
+    @Option(help: "Seed of the orders.") var seed: UInt64 = 1
+    @Option(help: BenchCluster.directoryHelp) var dir: String?
+    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @OptionGroup var output: BenchOutput
+
+    var faults: [Sickness] { Sickness.allCases.filter { chosen.isEmpty || chosen.contains($0) } }
+
+    func validate() throws {
+      try require("--rounds", rounds, in: 1...100)
+      try require("--seconds", seconds, in: 1...600)
+    }
+
+    func run() async throws {
+      try await output.report(seed: seed, isStrict: strict) {
+        // Fails here rather than after the first run.
+        if skipped.isEmpty { _ = try PeerPrograms(directory: peers).path(of: "etcd") }
+        var report = SickReport(plan: self)
+        for round in 1...rounds {
+          for fault in faults {
+            for victim in SickReport.Victim.allCases where victim == .rialto || skipped.isEmpty {
+              guard report.obstacle(fault, victim) == nil else { continue }
+              let run = try await measure(SickReport.Run(fault: fault, victim: victim, round: round))
+              Output.note(run.text)
+              report.runs.append(run)
+            }
+          }
+        }
+        return report
+      }
+    }
+
+    private func measure(_ run: SickReport.Run) async throws -> SickReport.Run {
+      let name = "\(run.victim.rawValue)-\(run.fault.rawValue)-\(run.round)"
+      let directory = dir.map { "\($0)/\(name)" }
+      if run.victim == .rialto {
+        return try await BenchCluster.run(nodes: 3, seed: seed, directory: directory) {
+          try await SickRun(plan: self, cluster: $0, watch: $1).measure(run)
+        }
+      }
+      let path = BenchCluster.place(directory)
+      let etcd = try EtcdCluster(programs: PeerPrograms(directory: peers), directory: path)
+      return try await BenchCluster.cleaningUp {
+        try await SickRun.measure(run, etcd, seconds: seconds)
+      } finally: {
+        etcd.stop()
+        if dir == nil { try? FileManager.default.removeItem(atPath: path) }
+      }
+    }
+  }
+}

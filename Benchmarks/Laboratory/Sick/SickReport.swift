@@ -1,0 +1,181 @@
+import Load
+import Primitives
+import RialtoClient
+import Workloads
+
+/// The result of `bench sick`.
+struct SickReport: BenchReport, Sendable {
+  static let longGapMicroseconds: UInt64 = 50_000
+  /// The goal for the median latency, in per cent of the healthy one.
+  static let medianPercentMax: UInt64 = 150
+
+  /// The system, and which of its members gets the fault.
+  enum Victim: String, CaseIterable, Sendable {
+    case rialto
+    case etcdFollower = "etcd-follower"
+    case etcdLeader = "etcd-leader"
+  }
+
+  /// One fault on one cluster. Times are in microseconds.
+  struct Run: Sendable {
+    let fault: Sickness
+    let victim: Victim
+    let round: Int
+    /// Why nothing was measured.
+    var obstacle: String?
+    var gap: UInt64 = 0
+    var longGaps: UInt64 = 0
+    var median: UInt64 = 0
+    var slowest: UInt64 = 0
+    var healthyMedian: UInt64 = 0
+    var healthyGap: UInt64 = 0
+    var unanswered = 0
+    // Rialto only.
+    var writersDropped: UInt64?
+    var returnMicroseconds: UInt64?
+    var returnGapMicroseconds: UInt64?
+    var lost: Int?
+    var tablesBehind: UInt64?
+    var mishaps: [String] = []
+
+    var medianPercent: UInt64 { median * 100 / max(1, healthyMedian) }
+    private var title: String { "\(fault.rawValue), \(victim.rawValue), round \(round)" }
+
+    var text: String {
+      "\(title): " + (obstacle ?? "longest gap \((gap / 1_000).grouped) ms; \(longGaps) over 50 ms")
+    }
+
+    /// etcd may drop puts when its leader changes, and tells its client to retry. That is no failure.
+    var failures: [String] {
+      var found = mishaps
+      if let lost, lost > 0 { found.append("final, but missing or different on some node: \(lost.counted("order"))") }
+      if victim == .rialto, unanswered > 0 { found.append("no final answer: \(unanswered.counted("order"))") }
+      return found.map { "\(title): \($0)" }
+    }
+
+    mutating func take(_ times: AnswerTimes, healthy: Range<UInt64>, sick: Range<UInt64>) {
+      let (gaps, latencies) = (times.gaps(in: sick), times.latencies(in: sick))
+      gap = gaps.max() ?? 0
+      longGaps = UInt64(gaps.count { $0 > SickReport.longGapMicroseconds })
+      (median, slowest) = (latencies.median, latencies.max() ?? 0)
+      healthyMedian = times.latencies(in: healthy).median
+      healthyGap = times.gaps(in: healthy).max() ?? 0
+      unanswered = times.unanswered(in: sick)
+    }
+  }
+
+  /// All rounds of one fault.
+  struct Row {
+    let fault: Sickness
+    let runs: [Run]
+
+    /// Nil if that system was not measured.
+    func median(of victim: Victim = .rialto, _ figure: (Run) -> UInt64?) -> UInt64? {
+      let figures = runs.filter { $0.victim == victim }.compactMap(figure)
+      return figures.isEmpty ? nil : figures.median
+    }
+
+    func gapMilliseconds(_ victim: Victim) -> UInt64? { median(of: victim) { $0.gap / 1_000 } }
+  }
+
+  let plan: BenchCommand.Sick
+  var runs: [Run] = []
+
+  private var measured: [Run] { runs.filter { $0.obstacle == nil } }
+  private var rows: [Row] {
+    plan.faults.map { fault in Row(fault: fault, runs: measured.filter { $0.fault == fault }) }
+  }
+
+  /// Why a system cannot be measured with a fault, as far as is known.
+  func obstacle(_ fault: Sickness, _ victim: Victim) -> String? {
+    victim == .rialto ? runs.first { $0.fault == fault && $0.victim == victim }?.obstacle : fault.obstacleForEtcd
+  }
+
+  private var notRun: [(fault: Sickness, system: String, reason: String)] {
+    let systems: [(String, Victim)] = [("rialto", .rialto)] + (plan.skipped.isEmpty ? [("etcd", .etcdLeader)] : [])
+    return plan.faults.flatMap { fault in
+      systems.compactMap { name, victim in obstacle(fault, victim).map { (fault, name, $0) } }
+    }
+  }
+
+  var workload: Workload {
+    .limitOrders(
+      "\(SickRun.rate) a second through two nodes", behind: runs.compactMap(\.tablesBehind).max(),
+      perSecond: SickRun.rate)
+  }
+
+  var failures: [String] { runs.flatMap(\.failures) }
+
+  var goals: [BenchGoal] {
+    var goals: [BenchGoal] = []
+    for row in rows {
+      func add(_ name: String, _ limit: UInt64, _ value: UInt64?) {
+        if let value { goals.append(BenchGoal(name: "\(row.fault.rawValue), \(name)", limit: limit, value: value)) }
+      }
+      add("gap_ms", row.fault.gapMillisecondsMax, row.gapMilliseconds(.rialto))
+      if row.fault == .slowDisk { add("long_gaps", 1, row.median(\.longGaps)) }
+      add("p50_percent", Self.medianPercentMax, row.median(\.medianPercent))
+    }
+    return goals
+  }
+
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.add("rate", "requests a second") { _ in SickRun.rate }
+    fields.add("seconds", "seconds of each fault") { $0.plan.seconds }
+    fields.add("rounds", "rounds") { $0.plan.rounds }
+    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.list("runs", "Runs", of: \.measured, describeRun)
+    fields.list("faults", "The longest gap in final answers, median of the rounds", of: \.rows, describeRow)
+    fields.list("not_run", "Not run", of: \.notRun) { fields in
+      fields.add("fault", "fault", .text) { $0.fault.rawValue }
+      fields.add("system", "system", .text) { $0.system }
+      fields.add("reason", "reason", .text) { $0.reason }
+    }
+    fields.add("lost", "final orders lost") { $0.runs.compactMap(\.lost).reduce(0, +) }
+    fields.addGoals()
+    fields.addFailures()
+    fields.addGood()
+  }
+
+  private static func describeRow(_ fields: inout Fields<Row>) {
+    fields.add("fault", "fault", .text) { $0.fault.rawValue }
+    fields.add("gap_ms", "Rialto", .ms) { $0.gapMilliseconds(.rialto) }
+    fields.add("goal_ms", "goal", .ms) { $0.fault.gapMillisecondsMax }
+    fields.add("etcd_follower_gap_ms", "etcd follower", .ms) { $0.gapMilliseconds(.etcdFollower) }
+    fields.add("etcd_leader_gap_ms", "etcd leader", .ms) { $0.gapMilliseconds(.etcdLeader) }
+    fields.add("long_gaps", "long gaps", help: "Rialto's gaps above 50 ms") { $0.median(\.longGaps) }
+    fields.add("writers_dropped", "dropped", help: "writers dropped") { $0.median(\.writersDropped) }
+    fields.add("p50_percent", "p50 ÷ healthy", .hundredths, help: "Rialto's p50, in per cent of the healthy one") {
+      $0.median(\.medianPercent)
+    }
+    fields.table.note =
+      "The last three columns are Rialto's: gaps above 50 ms, writers dropped, and the median latency during the "
+      + "fault divided by that before it."
+    fields.table.charts = [
+      Chart(
+        picture: "sick", title: "The longest gap in final answers while one of three is sick", x: ["fault"],
+        y: ["gap_ms", "etcd_follower_gap_ms", "etcd_leader_gap_ms"], quantity: "time", scale: .logarithmic)
+    ]
+  }
+
+  private static func describeRun(_ fields: inout Fields<Run>) {
+    fields.add("fault", "fault", .text) { $0.fault.rawValue }
+    fields.add("system", "system", .text, help: "rialto, etcd-follower or etcd-leader") { $0.victim.rawValue }
+    fields.detail("round") { $0.round }
+    fields.add("gap_ms", "gap", .ms, help: "the longest during the fault") { $0.gap / 1_000 }
+    fields.add("long_gaps", "long gaps", help: "gaps above 50 ms") { $0.longGaps }
+    fields.add("p50_us", "p50", .us, help: "latency of answered requests during the fault") { $0.median }
+    fields.add("healthy_p50_us", "healthy p50", .us, help: "the same before the fault") { $0.healthyMedian }
+    fields.detail("healthy_gap_ms", help: "the longest gap before the fault") { $0.healthyGap / 1_000 }
+    fields.detail("slowest_ms") { $0.slowest / 1_000 }
+    fields.add("unanswered", "unanswered", help: "requests without a final answer") { $0.unanswered }
+    fields.detail("writers_dropped", help: "during the fault; null for etcd, as are the next") { $0.writersDropped }
+    fields.add("return_ms", "return", .ms, help: "from the end of the fault until all three write again") {
+      $0.returnMicroseconds.map { $0 / 1_000 }
+    }
+    fields.add("return_gap_ms", "its gap", .ms, help: "the longest gap in that time") {
+      $0.returnGapMicroseconds.map { $0 / 1_000 }
+    }
+    fields.detail("lost", help: "final orders that some node lacks at the end") { $0.lost }
+  }
+}
