@@ -38,6 +38,8 @@ package protocol Host: AnyObject {
   func halt(_ reason: String)
   /// The node has left the cluster.
   func left()
+  /// The node may end now, as `Input.handOver` asked.
+  func handedOver()
 }
 
 /// An event of recovery or of the disk.

@@ -114,6 +114,7 @@ package final class Runtime<Machine: Host> {
     case .notice(let notice): host.noticed(notice)
     case .halt(let reason): host.halt(reason)
     case .left: host.left()
+    case .handedOver: host.handedOver()
     }
   }
 

@@ -2,16 +2,18 @@ import EventLog
 import Membership
 import Primitives
 
-/// Computes how far the log is final, from the beats and acks of a view's members.
+/// Computes how far the log is final, from the beats of a view's writers and the acks of its members.
 ///
 /// ```
-/// FINAL(t)  when for every member o: a beat of o with promise ≥ t is known, the prefix that it covers is held here,
-///           and a majority of the view has acked that prefix
+/// FINAL(t)  when for every writer o: a beat of o with promise ≥ t is known, the prefix that it covers is held here,
+///           and a majority of the members has acked that prefix
 /// ```
 /// Beats and acks count only in the view in which they were said: each view has a frontier of its own.
 /// Source: `docs/internals/protocol.md`.
 public struct Frontier: Sendable {
   private let view: View
+  /// By place in `view.members`.
+  private let isWriter: [Bool]
   private let seam: Seam
   /// Beats of each member (by its place in `view.members`) that are not usable yet, oldest first, bounded; and the
   /// newest one that was.
@@ -49,6 +51,7 @@ public struct Frontier: Sendable {
   /// - Parameter final: how far it was final before this view.
   init(view: View, final: Stamp = .zero, seam: Seam = Seam()) {
     self.view = view
+    isWriter = view.members.map(view.isWriter)
     self.seam = seam
     self.final = final
     complete = final
@@ -72,11 +75,18 @@ public struct Frontier: Sendable {
     return acked[place]
   }
 
-  /// Smallest promise among members whose covered prefix is held here: nothing at or below it can arrive any more.
+  /// Smallest promise among writers whose covered prefix is held here: nothing at or below it can arrive any more.
   public private(set) var complete: Stamp
 
+  /// Whether a writer has promised this stamp, and what that promise covers is held here.
+  /// - Parameter held: contiguous sequence held here of its log.
+  public func hasPromised(_ stamp: Stamp, _ writer: OriginIndex, held: UInt64) -> Bool {
+    guard let place = place(writer) else { return false }
+    return usable[place] >= stamp || waiting[place].contains { $0.promise >= stamp && $0.head.sequence <= held }
+  }
+
   public mutating func receive(_ beat: Beat, from member: OriginIndex) {
-    guard let place = place(member), beat.promise > newestPromise[place] else { return }
+    guard let place = place(member), isWriter[place], beat.promise > newestPromise[place] else { return }
     newestPromise[place] = beat.promise
     isDirty = true
     if waiting[place].count >= Self.waitingBeatsMax { waiting[place].remove(at: Self.waitingBeatsMax / 2) }
@@ -142,13 +152,13 @@ public struct Frontier: Sendable {
         for one in due where isOwn(one.ack) { count(one.ack, of: one.place) }
       }
     }
-    let heldNow = view.members.reduce(0) { $0 &+ held($1) }
+    let heldNow = view.writers.reduce(0) { $0 &+ held($1) }
     guard isDirty || heldNow != heldBefore else { return min(reached.final, cap) > final }
     isDirty = false
     heldBefore = heldNow
     var lowestFinal = Stamp(UInt64.max)
     var lowestComplete = Stamp(UInt64.max)
-    for (place, member) in view.members.enumerated() {
+    for (place, member) in view.members.enumerated() where isWriter[place] {
       let heldSequence = held(member)
       let ackedSequence = majorityAcked(member)
       var complete = usable[place]

@@ -92,7 +92,7 @@ public struct Gossip: Sendable {
 
   public mutating func grow(origins count: Int) { origins = max(origins, count) }
 
-  /// An origin's log ends at `sequence` for ever.
+  /// An origin's log ends at `sequence`; `.max` lets it grow again.
   public mutating func cut(_ origin: OriginIndex, at sequence: UInt64) {
     repairs.cut(origin, at: sequence)
     for index in peers.indices {
@@ -328,13 +328,14 @@ public struct Gossip: Sendable {
     awaited: Stamp = .zero, clock: ClockReading, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
     let wanted = wantedHeartbeats
+    let isWriter = me.map(view.isWriter) ?? false
     for index in peers.indices where peers[index].isConnected {
       let wishes = wishes(for: index, wanted: wanted, awaited: awaited)
       // The last promise before a node falls silent makes others final: it does not wait for a slow interval, nor does
       // an ack. Nor does a member's clock before its first promise, which the others wait for to make theirs.
       let told = peers[index].toldPromise
       let isNews =
-        me != nil && told == .zero || (beat?.promise ?? .zero) > told && told < needed
+        isWriter && told == .zero || (beat?.promise ?? .zero) > told && told < needed
         || durable.contains { $0.head.sequence > peers[index].told[$0.origin] }
       let interval =
         isNews

@@ -18,12 +18,15 @@ import Primitives
 /// 0x15 vector     version vector of what is held
 /// 0x16 addresses  count varint, address records
 /// 0x17 served     origin varint, last sequence varint: ends the answer to a request
+/// 0x17 version    65,535 varint, 2^62 + rules varint: an older node takes it for `served` of an unknown origin
 /// 0x1d prune      count varint, origins varint: "announce their batches to me, I get them sooner from others"
 /// 0x18–0x1b       failure detection, see `DetectorMessage`
 /// 0x1c word       a heartbeat with speaker, and its signature 64: passed on to those who do not hear the speaker
 /// 0x1e proof      two batches that one author has signed for one place, see `Equivocation`
 /// 0x1f head       origin varint, view varint, sequence varint, hash 32, stamp varint, signature 64, see `SignedHead`
 /// 0x20–0x2b       view change, see `ViewMessage`
+/// 0x2c recall     rules varint, view varint, count varint, (origin varint, sequence varint)…
+/// 0x2d offer      view varint, flags u8 (1 token, 2 probation), [token u64], [probation microseconds varint]
 /// 0x30–0x34       snapshots, see `SnapshotMessage`
 /// ```
 public enum PeerMessage: Hashable, Sendable {
@@ -45,6 +48,10 @@ public enum PeerMessage: Hashable, Sendable {
   case proof(Equivocation)
   /// "This will be the head of my log once the next batch is on disk."
   case head(SignedHead)
+  /// "My program knows these rules; what have I acked?" The first message of a link.
+  case version(Rules)
+  case recall(Recall)
+  case offer(OfferToWrite)
 
   public enum FrameType {
     public static let batch: UInt8 = 0x10
@@ -59,7 +66,13 @@ public enum PeerMessage: Hashable, Sendable {
     public static let prune: UInt8 = 0x1d
     public static let proof: UInt8 = 0x1E
     public static let head: UInt8 = 0x1F
+    public static let recall: UInt8 = 0x2C
+    public static let offer: UInt8 = 0x2D
   }
+
+  /// A version travels as a `served` that no log can cause, because older nodes end a link at an unknown frame type.
+  private static let versionOrigin = OriginIndex(UInt32(UInt16.max))
+  private static let versionSequence: UInt64 = 1 << 62
 
   public var frameType: UInt8 {
     switch self {
@@ -70,7 +83,7 @@ public enum PeerMessage: Hashable, Sendable {
     case .digest: FrameType.digest
     case .vector: FrameType.vector
     case .addresses: FrameType.addresses
-    case .served: FrameType.served
+    case .served, .version: FrameType.served
     case .prune: FrameType.prune
     case .detector(let message): message.frameType
     case .view(let message): message.frameType
@@ -78,6 +91,8 @@ public enum PeerMessage: Hashable, Sendable {
     case .snapshot(let message): message.frameType
     case .proof: FrameType.proof
     case .head: FrameType.head
+    case .recall: FrameType.recall
+    case .offer: FrameType.offer
     }
   }
 
@@ -100,6 +115,9 @@ public enum PeerMessage: Hashable, Sendable {
     case .snapshot(let message): return message.body
     case .proof(let proof): proof.write(to: &writer)
     case .head(let head): head.write(to: &writer)
+    case .version(let rules): writer.writeFields(Self.versionOrigin, Self.versionSequence + UInt64(rules.rawValue))
+    case .recall(let recall): recall.write(to: &writer)
+    case .offer(let offer): offer.write(to: &writer)
     }
     return writer.bytes
   }
@@ -126,12 +144,20 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.digest: .digest(try reader.readField())
     case FrameType.vector: .vector(try reader.readField())
     case FrameType.addresses: .addresses(try reader.readList("address count", max: Limits.originsMax))
-    case FrameType.served: try .served(origin: reader.readField(), through: reader.readField())
+    case FrameType.served: try servedOrVersion(reader.readField(), reader.readField())
     case FrameType.word: .word(try reader.readField())
     case FrameType.prune: .prune(try reader.readList("prune count", max: Limits.originsMax))
     case FrameType.proof: .proof(try reader.readField())
     case FrameType.head: .head(try reader.readField())
+    case FrameType.recall: .recall(try reader.readField())
+    case FrameType.offer: .offer(try reader.readField())
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
+  }
+
+  private static func servedOrVersion(_ origin: OriginIndex, _ through: UInt64) -> PeerMessage {
+    guard origin == versionOrigin, through > versionSequence, let rules = UInt8(exactly: through - versionSequence)
+    else { return .served(origin: origin, through: through) }
+    return .version(Rules(rawValue: rules))
   }
 }

@@ -2,7 +2,7 @@ import EventLog
 import Membership
 import Primitives
 
-/// Which members are not heard here, which peers relay their signed heartbeats ("words"), and the newest of these.
+/// Which writers are not heard here, which peers relay their signed heartbeats ("words"), and the newest of these.
 ///
 /// Each member beats and acks to every other over its own link. Where one such link is silent, others relay:
 ///
@@ -31,6 +31,8 @@ struct Relay: Sendable {
 
   struct Member: Sendable {
     let origin: OriginIndex
+    /// The writers are a majority, so finality needs nobody else's word.
+    let isWriter: Bool
     /// When it was last heard over its own link; nil if it never was.
     var heardMicroseconds: UInt64?
     /// Since when it is watched.
@@ -58,8 +60,9 @@ struct Relay: Sendable {
 
   init(view: View, before: [Member] = []) {
     members = view.members.map { origin in
-      var member = Member(origin: origin)
-      member.heardMicroseconds = before.first { $0.origin == origin }?.heardMicroseconds
+      var member = Member(origin: origin, isWriter: view.isWriter(origin))
+      let known = before.first { $0.origin == origin }
+      (member.heardMicroseconds, member.sinceMicroseconds) = (known?.heardMicroseconds, known?.sinceMicroseconds)
       return member
     }
   }
@@ -92,7 +95,7 @@ struct Relay: Sendable {
       let since = members[place].sinceMicroseconds ?? now
       members[place].sinceMicroseconds = since
       let heard = max(since, members[place].heardMicroseconds ?? 0)
-      guard now >= heard + Self.silenceMicroseconds else { continue }
+      guard members[place].isWriter, now >= heard + Self.silenceMicroseconds else { continue }
       members[place].isUnheard = true
       isAsking = true
       guard now >= members[place].reviewAtMicroseconds || members[place].asked.isEmpty else { continue }
@@ -218,6 +221,11 @@ extension Gossip {
   /// Whether a peer is linked and has sent a heartbeat in the last `span`, under any origin.
   public func isHeard(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].heardMicroseconds > 0 && now < peers[peer.int].heardMicroseconds + span
+  }
+
+  /// Whether a writer's own link is silent, so that its heartbeats have to come through others.
+  public func isRelayed(_ writer: OriginIndex) -> Bool {
+    relay.place(writer).map { relay.members[$0].isUnheard } ?? false
   }
 
   /// Members whose signed heartbeats somebody who is linked asks for.

@@ -38,7 +38,7 @@ struct Repairs: Sendable {
   private struct Want: Sendable {
     /// Highest sequence known to exist.
     var known: UInt64 = 0
-    /// Where the log ends for ever; what is beyond is void.
+    /// Where the log ends; what is beyond is void.
     var cut = UInt64.max
     /// The peer that was asked last and brought nothing in time: its link may be dead one way.
     var avoided: PeerIndex?
@@ -92,7 +92,7 @@ struct Repairs: Sendable {
     open.insert(origin.int, at: open.firstIndex { $0 > origin.int } ?? open.count)
   }
 
-  /// An origin's log ends at `sequence`, whatever anybody says.
+  /// An origin's log ends at `sequence`, whatever anybody says; `.max` lets it grow again.
   mutating func cut(_ origin: OriginIndex, at sequence: UInt64) {
     reserve(origin)
     wants[origin.int].cut = sequence

@@ -38,14 +38,22 @@ public struct Register: Hashable, Sendable {
 
 public struct View: Hashable, Sendable {
   public let number: UInt64
-  /// Ascending.
+  /// Those who vote and ack, ascending.
   public let members: [OriginIndex]
-  public init(number: UInt64, members: [OriginIndex]) {
+  /// The members whose logs are open, and whose promises finality waits for; ascending.
+  public let writers: [OriginIndex]
+  public let rules: Rules
+  /// - Parameter writers: nil for all members.
+  public init(number: UInt64, members: [OriginIndex], writers: [OriginIndex]? = nil, rules: Rules = .newest) {
     self.number = number
     self.members = members.sorted()
+    self.writers = writers?.sorted() ?? self.members
+    self.rules = rules
   }
   public var majority: Int { members.count / 2 + 1 }
   public func contains(_ origin: OriginIndex) -> Bool { members.contains(origin) }
+
+  public func isWriter(_ origin: OriginIndex) -> Bool { writers.contains(origin) }
 }
 
 /// The members of view 0, from which the cluster's id follows.

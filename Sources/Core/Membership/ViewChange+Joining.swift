@@ -46,13 +46,18 @@ extension ViewChange {
   /// - Source: `docs/internals/views.md`, rule 31.
   mutating func renew(token fresh: StoreToken) {
     guard isProposing, let me, let name = register[me]?.name else { return }
-    // On disk before the ballot, and never another one: whatever was once proposed may still be decided.
+    chooseSuccessor(fresh)
     let token = records.successorToken ?? fresh
-    if records.successorToken == nil { persist([.successor(ViewMember(origin: me, token: token))]) }
     // A ballot that is under way may take the wish up at once.
     guard !isWedged || commits.isDurable(commits.last) else { return }
     propose(
       MembershipRequest(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
+  }
+
+  /// On disk before any ballot, and never another one: whatever was once proposed may still be decided.
+  mutating func chooseSuccessor(_ token: StoreToken) {
+    guard let me, entering == nil, records.successorToken == nil else { return }
+    persist([.successor(ViewMember(origin: me, token: token))])
   }
 
   // MARK: Joiners

@@ -6,7 +6,7 @@ extension ViewChange {
   mutating func receive(_ signed: SignedViewMessage) {
     // A decision proves itself.
     if case .decided(let decision) = signed.message {
-      guard decision.number > max(view.number, target?.number ?? 0),
+      guard decision.number > max(view.number, target?.number ?? 0), decision.value.rules <= configuration.rulesMax,
         seam(.decision, decision.isValid(after: value, cluster: configuration.cluster, signatures: signatures))
       else { return }
       return learn(decision)
@@ -37,7 +37,7 @@ extension ViewChange {
   mutating func dispatch(_ message: ViewMessage, from sender: ViewPeer) {
     let elector: OriginIndex? = if case .origin(let origin) = sender, electors.contains(origin) { origin } else { nil }
     // Electors talk to each other of ballots, and to joiners of leases.
-    let fellow = votingRight == nil ? nil : elector
+    let fellow = votingRight != nil && mayVote ? elector : nil
     switch message {
     case .prepare(_, let ballot, let fence):
       if let fellow, rank(of: fellow) == ballot.rank { prepare(ballot, fence: fence, from: fellow) }

@@ -114,9 +114,10 @@ extension ViewChange {
     var wish = proposer.wish
     // A member that promises is alive; only this node may ask for its own removal all the same.
     wish.removals.removeAll { alive.contains($0) && $0 != me }
-    let canExpel = heard.count { !wish.expulsions.contains($0) } >= view.majority
-    if canExpel || wish.expulsions.isEmpty,
-      let value = successor(wish, current)
+    // The base must not rest on a node that is expelled or dropped: it may never hand over what only it holds.
+    let isWithout = heard.count { !wish.expulsions.contains($0) && !wish.drops.contains($0) } >= view.majority
+    if isWithout, let whole = value.completed(wish, with: offers.filter { alive.contains($0.member) }),
+      let value = successor(whole, current)
     {
       let there = value.members.count { alive.contains($0.origin) || $0.origin.int >= self.value.origins.count }
       if there >= value.view.majority { return value }

@@ -23,6 +23,10 @@ public enum ViewInput: Sendable {
   /// Propose a view in which a new origin of this node has the place of the member that it is. The token is taken
   /// unless that member has asked before.
   case renew(token: StoreToken)
+  /// Make a token durable for the origin that is to replace this member, unless there is one: see `successorToken`.
+  case chooseSuccessor(token: StoreToken)
+  /// A node that knows only the first rules was heard.
+  case heardFirstRules
   /// This node's disk has lost what it had: stop acting as a member; the store has a new token.
   case diskLost(token: StoreToken)
   /// At least every 10 ms.
@@ -74,6 +78,8 @@ public struct ViewChange: Sendable {
     public var seed: UInt64
     /// This store has never promised anything: no vote of it for a joiner can be out.
     public var isFirstStart = false
+    /// Values with later rules are ignored, as an older program cannot read them.
+    public var rulesMax = Rules.newest
     package var seam = Seam()
     public init(cluster: Hash256, seed: UInt64) {
       self.cluster = cluster
@@ -105,7 +111,11 @@ public struct ViewChange: Sendable {
   ///
   /// Without a majority no ballot is begun: it would decide nothing, and wedge those few that it reaches.
   public var electorsHeard = Int.max
-  /// Members that are proven to have signed two batches for one place. Nothing beyond the fork of such a log can become
+  /// False while it is not known that this member's disk has all that it ever acked: it neither votes nor proposes.
+  public var mayVote = true
+  /// Offers made in this view. A proposal takes as many as it needs to keep a majority of writers.
+  public var offers: [WriterOffer] = []
+  /// Writers that are proven to have signed two batches for one place. Nothing beyond the fork of such a log can become
   /// final, and no ballot of its author is promised.
   public var forked: [OriginIndex] = []
 
@@ -153,6 +163,8 @@ public struct ViewChange: Sendable {
     case .heardView(let peer, let number, let isBeat): heardView(peer, number, isBeat: isBeat)
     case .join(let name, let token): join(name: name, token: token)
     case .renew(let token): renew(token: token)
+    case .chooseSuccessor(let token): chooseSuccessor(token)
+    case .heardFirstRules: fallBackToFirstRules()
     case .diskLost(let token):
       stopActingAsMember()
       entering?.identity = nil
@@ -201,6 +213,9 @@ public struct ViewChange: Sendable {
   /// Whether there are members of whom no beat has come yet.
   public var watchesNewcomers: Bool { !newcomers.isEmpty }
 
+  /// The token of the origin that is to replace this member, once it is on disk.
+  public var successorToken: StoreToken? { commits.isDurable(commits.last) ? records.successorToken : nil }
+
   /// Under which token to ask for membership: the store's own, unless it was admitted under that before.
   public func joinToken(orElse fresh: StoreToken) -> StoreToken {
     if let joiner { return joiner.token }
@@ -221,7 +236,7 @@ public struct ViewChange: Sendable {
 
   /// Whether a proposed value is a valid successor of the present view.
   func canBeNext(_ next: ViewValue) -> Bool {
-    next.number == view.number + 1 && seam(.successor, next.canFollow(value))
+    next.number == view.number + 1 && next.rules <= configuration.rulesMax && seam(.successor, next.canFollow(value))
   }
 
   /// The member of a view that this node is, or is about to become.
@@ -237,7 +252,7 @@ public struct ViewChange: Sendable {
   public var hearsMajority: Bool { seam(.majority, electorsHeard >= view.majority) }
 
   /// Whether this node may propose: as a member of its view.
-  var isProposing: Bool { me != nil && entering == nil }
+  var isProposing: Bool { me != nil && entering == nil && mayVote }
 
   func rank(of member: OriginIndex) -> UInt32? {
     view.members.firstIndex(of: member).map { UInt32($0) }
@@ -266,6 +281,7 @@ public struct ViewChange: Sendable {
     wedge.leaveView()
     acceptor = Acceptor()
     proposer = Proposer()
+    offers.removeAll()
     commits.forgetOwnMessages()
   }
 

@@ -90,18 +90,17 @@ public struct Decision: Hashable, Sendable {
     guard number > known.number + 1 || electors == known.members.map(\.origin) else { return false }
     let bytes = Self.voteBytes(
       cluster: cluster, view: number - 1, ballot: ballot, electors: electors, valueHash: value.hash)
-    let before = value.origins.prefix { UInt64($0.origin.incarnation) < number }
     return certificate.isValid(
-      bytes, electors: electors, tieBreaker: ViewValue.tieBreaker(of: electors, among: before),
-      register: value.register, signatures: signatures)
+      bytes, electors: electors, tieBreaker: tieBreaker(after: known), register: value.register, signatures: signatures)
   }
 }
 
 extension Decision: ByteRecord {
   /// View 0, which follows from the member list.
-  public init(genesis: Genesis) {
+  public init(genesis: Genesis, rules: Rules = .newest) {
     self.init(
-      value: ViewValue(genesis: genesis), electors: [], ballot: .none, certificate: Certificate(votes: []))
+      value: ViewValue(genesis: genesis, rules: rules), electors: [], ballot: .none, certificate: Certificate(votes: [])
+    )
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
@@ -131,7 +130,7 @@ public enum ViewRecord: Hashable, Sendable {
   case store(StoreToken)
   /// The member that this node is, as long as its store has this token.
   case identity(ViewMember)
-  /// The origin that this node has asked to be replaced as, and the token of the member that is to take its place.
+  /// The origin that this node has asked or offered to be replaced as, and the token of the member that is to take its place.
   case successor(ViewMember)
   case view(Decision)
   case promise(PromiseRecord)

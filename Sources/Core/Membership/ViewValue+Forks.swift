@@ -17,7 +17,7 @@ extension ViewChange {
       return nil
     }
     let heard = proposal.promises.map(\.member)
-    for origin in forked where value.contains(origin) {
+    for origin in forked where value.isWriter(origin) {
       switch value.branch(of: origin, proposal.promises.map(\.facts), of: heard) {
       case .ends: continue
       case .undecided: return (origin, false)

@@ -5,6 +5,8 @@ import Primitives
 public enum ViewLimits {
   /// Origins that one cluster may ever admit: a value names all of them and has to fit in a frame.
   public static let admissionsMax = 4_096
+  /// The same under the first rules.
+  public static let firstAdmissionsMax = 4_096
   /// Checkpoints that a promise reports, newest first.
   public static let checkpointsMax = 16
   public static let forksMax = 16
@@ -170,32 +172,6 @@ public struct ViewFacts: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The changes requested for the next view.
-public struct MembershipRequest: Hashable, Sendable {
-  /// Silent members. One that is heard after all stays.
-  public var removals: [OriginIndex]
-  /// Members that have to go although they can be heard.
-  public var expulsions: [OriginIndex]
-  public var admissions: [Admission]
-  public init(
-    removals: [OriginIndex] = [], expulsions: [OriginIndex] = [], admissions: [Admission] = []
-  ) {
-    self.removals = removals
-    self.expulsions = expulsions
-    self.admissions = admissions
-  }
-  public var isEmpty: Bool { removals.isEmpty && expulsions.isEmpty && admissions.isEmpty }
-
-  mutating func merge(_ other: MembershipRequest) {
-    for origin in other.removals where !removals.contains(origin) { removals.append(origin) }
-    for origin in other.expulsions where !expulsions.contains(origin) { expulsions.append(origin) }
-    for admission in other.admissions {
-      admissions.removeAll { $0.publicKey == admission.publicKey }
-      admissions.append(admission)
-    }
-  }
-}
-
 /// The value that a view change decides: a view, and the state that it starts from.
 ///
 /// It names everything that was ever decided and still counts (all origins, all cuts), so that views may be skipped.
@@ -204,29 +180,35 @@ public struct MembershipRequest: Hashable, Sendable {
 /// number varint, member count varint, (origin varint, token u64)…, origin count varint,
 /// (public key 32, incarnation varint, [lease round varint if that is not 0], name prefixed, base sequence varint,
 /// [base hash 32 if the sequence is not 0])…,
-/// floor varint, has-checkpoint u8, [number varint, hash 32]
+/// floor varint, flags u8 (1 checkpoint, 2 later rules), [number varint, hash 32],
+/// [rules varint, writer count varint, origin varint…]
 /// ```
 /// Source: `docs/internals/views.md`.
 public struct ViewValue: Hashable, Sendable, ByteCodable {
   public let number: UInt64
   /// Ascending, at least one.
   public let members: [ViewMember]
+  /// The members whose logs are open, ascending. They are a majority of the members, and under the first rules all.
+  public let writers: [OriginIndex]
+  public let rules: Rules
   /// Every origin that was ever admitted, by place.
   public let origins: [RegisteredOrigin]
   /// For each origin, the head that every member must hold before it acks or beats in this view. The log of a
-  /// non-member ends there for ever.
+  /// non-member ends there for ever, that of a member that is no writer for the time being.
   public let base: [Head]
-  /// Stamps of origins that this view admits are above it.
+  /// Stamps of the origins that this view makes writers are above it.
   public let floor: Stamp
   public let checkpoint: CheckpointReport?
 
   package init(
     number: UInt64, members: [ViewMember], origins: [RegisteredOrigin], base: [Head], floor: Stamp,
-    checkpoint: CheckpointReport?
+    checkpoint: CheckpointReport?, writers: [OriginIndex]? = nil, rules: Rules = .first
   ) {
     precondition(!members.isEmpty && base.count == origins.count, "a view has members, and a base of every origin")
     self.number = number
     self.members = members
+    self.writers = writers ?? members.map(\.origin)
+    self.rules = rules
     self.origins = origins
     self.base = base
     self.floor = floor
@@ -234,23 +216,34 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
   }
 
   /// View 0.
-  public init(genesis: Genesis) {
+  public init(genesis: Genesis, rules: Rules = .newest) {
     self.init(
       number: 0,
       members: genesis.members.enumerated().map { ViewMember(origin: OriginIndex(UInt32($0)), token: $1.token) },
       origins: genesis.register.origins,
       base: Array(repeating: Head(sequence: 0, hash: .zero), count: genesis.members.count), floor: .zero,
-      checkpoint: nil)
+      checkpoint: nil, rules: rules)
   }
 
-  public var view: View { View(number: number, members: members.map(\.origin)) }
+  public var view: View { View(number: number, members: members.map(\.origin), writers: writers, rules: rules) }
   public var register: Register { Register(origins: origins) }
 
   public func contains(_ origin: OriginIndex) -> Bool { members.contains { $0.origin == origin } }
 
-  /// Where an origin's log ends; nil for a member, and for one that this view does not know.
+  public func isWriter(_ origin: OriginIndex) -> Bool { writers.contains(origin) }
+
+  /// Whether an origin's log has ended for ever.
+  public func isSealed(_ origin: OriginIndex) -> Bool { origin.int < base.count && !contains(origin) }
+
+  /// How many origins the cluster may have under these rules.
+  public var originsMax: Int { rules == .first ? ViewLimits.firstAdmissionsMax : ViewLimits.admissionsMax }
+
+  /// How many members view 0 had.
+  public var founders: Int { origins.prefix { $0.origin.incarnation == 0 }.count }
+
+  /// Where an origin's log ends in this view; nil for a writer, and for one that this view does not know.
   public func cut(of origin: OriginIndex) -> UInt64? {
-    origin.int < base.count && !contains(origin) ? base[origin.int].sequence : nil
+    origin.int < base.count && !isWriter(origin) ? base[origin.int].sequence : nil
   }
 
   /// Leases of the join mutex under which somebody was admitted: as many as there were joins, if nobody ever joined
@@ -278,7 +271,8 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
 
   /// Whether this may follow `earlier`, at once or later: it keeps all that was decided.
   func canFollow(_ earlier: ViewValue) -> Bool {
-    guard number > earlier.number, floor >= earlier.floor,
+    // Nobody has decided the rules of view 0.
+    guard number > earlier.number, floor >= earlier.floor, rules >= earlier.rules || earlier.number == 0,
       origins.count >= earlier.origins.count,
       origins[..<earlier.origins.count].elementsEqual(earlier.origins),
       (checkpoint?.number ?? 0) >= (earlier.checkpoint?.number ?? 0)
@@ -286,78 +280,12 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
     for place in earlier.origins.indices {
       let origin = OriginIndex(UInt32(place))
       if base[place].sequence < earlier.base[place].sequence { return false }
-      guard !earlier.contains(origin) else { continue }
-      if contains(origin) || base[place] != earlier.base[place] { return false }
+      if earlier.isSealed(origin), contains(origin) { return false }
+      // A closed log grows only after a view has opened it.
+      let isFixed = earlier.isSealed(origin) || !earlier.isWriter(origin) && number == earlier.number + 1
+      if isFixed, base[place] != earlier.base[place] { return false }
     }
     return origins[earlier.origins.count...].allSatisfy { UInt64($0.origin.incarnation) > earlier.number }
-  }
-
-  // MARK: Making
-
-  /// The value that a proposer chooses when nothing was accepted.
-  /// - Parameter promises: of more than half of this view's members.
-  /// - Parameter forked: members that are proven to have signed two batches for one place.
-  /// - Returns: nil if the wish cannot be fulfilled: nobody would be left, there is no room, or it is not known which
-  ///   one of two logs may be final.
-  /// - Source: `docs/internals/views.md`, rule 10.
-  func successor(
-    _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = []
-  ) -> ViewValue? {
-    precondition(promises.count >= view.majority, "a majority has promised")
-    var base = base
-    for (index, facts) in promises.enumerated() {
-      // If a majority without the author has promised, one of them has acked every final entry of its log. Entries that
-      // only the author holds may be ones that nobody else accepts.
-      let author = promises.count > view.majority && index < promisers.count ? promisers[index] : nil
-      for (place, head) in facts.acks.enumerated() where place < base.count && place != author?.int {
-        // A sealed log's base never changes again.
-        guard contains(OriginIndex(UInt32(place))), head.sequence > base[place].sequence else { continue }
-        base[place] = head
-      }
-    }
-    for origin in forked where contains(origin) {
-      guard case .ends(let head) = branch(of: origin, promises, of: promisers) else { return nil }
-      base[origin.int] = head
-    }
-    let lowest = promises.reduce(Stamp(UInt64.max)) { min($0, $1.ceiling) }
-    let floor = max(floor, lowest)
-
-    var origins = origins
-    var members = members
-    let admissions = wish.admissions.filter { admission in
-      admission.token != .none && admission.name.utf8.count <= Limits.nameBytesMax
-        && member(publicKey: admission.publicKey, token: admission.token) == nil
-    }
-    .sorted { $0.publicKey.nodeID < $1.publicKey.nodeID }
-    // Never two origins of one node.
-    members.removeAll { member in
-      wish.removals.contains(member.origin) || wish.expulsions.contains(member.origin)
-        || admissions.contains { $0.publicKey == self.origins[member.origin.int].publicKey }
-    }
-    for admission in admissions {
-      members.append(ViewMember(origin: OriginIndex(UInt32(origins.count)), token: admission.token))
-      let origin = Origin(node: admission.publicKey.nodeID, incarnation: UInt32(number + 1))
-      origins.append(
-        RegisteredOrigin(
-          origin: origin, publicKey: admission.publicKey, name: admission.name, leaseRound: admission.leaseRound))
-      base.append(Head(sequence: 0, hash: .zero))
-    }
-    guard !members.isEmpty, members.count <= Limits.membersMax, origins.count <= ViewLimits.admissionsMax,
-      number < ViewLimits.numberMax
-    else { return nil }
-    return ViewValue(
-      number: number + 1, members: members, origins: origins, base: base, floor: floor,
-      checkpoint: agreedCheckpoint(promises))
-  }
-
-  /// The newest checkpoint that more than half of the members report alike, and none older than this view's.
-  private func agreedCheckpoint(_ promises: [ViewFacts]) -> CheckpointReport? {
-    var newest = checkpoint
-    for report in promises.flatMap(\.checkpoints) where report.number > (newest?.number ?? 0) {
-      let count = promises.count { $0.checkpoints.contains(report) }
-      if count >= view.majority { newest = report }
-    }
-    return newest
   }
 
   // MARK: Bytes
@@ -377,7 +305,10 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
       if origin.origin.incarnation > 0 { writer.writeVarint(origin.leaseRound) }
       writer.writeFields(origin.name, ViewHead(head))
     }
-    writer.writeFields(floor, checkpoint)
+    writer.writeFields(floor)
+    writer.write(UInt8(checkpoint == nil ? 0 : 1) | (rules == .first ? 0 : 2))
+    checkpoint?.write(to: &writer)
+    if rules > .first { writer.writeFields(rules, writers) }
   }
 
   public init(from reader: inout ByteReader) throws(CodecError) {
@@ -400,7 +331,19 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
       base.append(try ViewHead(from: &reader).head)
     }
     floor = Stamp(try reader.readVarint("floor"))
-    checkpoint = try reader.readField()
+    let flags = try reader.readFlags("view flags", known: 3)
+    checkpoint = flags & 1 == 0 ? nil : try CheckpointReport(from: &reader)
+    let voters = members.map(\.origin)
+    if flags & 2 == 0 {
+      (rules, writers) = (.first, voters)
+    } else {
+      rules = try reader.readField()
+      guard rules <= .newest else { throw .unknown(field: "rules", value: UInt64(rules.rawValue)) }
+      writers = try reader.readList("view writers", max: Limits.membersMax)
+      guard rules > .first, writers == voters.filter(writers.contains), writers.count > voters.count / 2 else {
+        throw .invalid(field: "view writers")
+      }
+    }
     guard let last = members.last, last.origin.int < origins.count else { throw .invalid(field: "view members") }
     let nodes = members.map { origins[$0.origin.int].origin.node }.sorted()
     for (left, right) in zip(nodes, nodes.dropFirst()) where left == right { throw .invalid(field: "view members") }

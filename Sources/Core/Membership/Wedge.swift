@@ -68,8 +68,12 @@ struct NewcomerWatch: Sendable {
     let lastChance = now + ViewLimits.firstBeatMicroseconds / 2
     deadlines = deadlines.filter { members.contains($0.member) }.map { ($0.member, max($0.atMicroseconds, lastChance)) }
     for member in members where member.int >= before.origins.count && member != me {
-      // A node that was admitted before and never wrote a word may be far away rather than dead.
       let key = value.origins[member.int].publicKey
+      // A member that has only changed its origin stays one, however long it is silent.
+      if value.rules > .first, before.members.contains(where: { before.origins[$0.origin.int].publicKey == key }) {
+        continue
+      }
+      // A node that was admitted before and never wrote a word may be far away rather than dead.
       let failures = value.origins.indices.count {
         $0 < member.int && value.origins[$0].publicKey == key && value.base[$0].sequence == 0
       }

@@ -115,10 +115,10 @@ struct Publisher: Sendable {
 /// Publishing attestations and fills.
 extension Replica {
   /// Whether this node publishes the fills whose takers are of `origin`: its own; and those of an origin that is no
-  /// member any more, if it is the first of the members.
+  /// writer, if it is the first of the writers.
   func isPublisher(of origin: OriginIndex) -> Bool {
-    if view.contains(origin) { return origin == me }
-    return view.members.first == me
+    if view.isWriter(origin) { return origin == me }
+    return view.writers.first == me
   }
 
   var tentativeRoom: Int {
@@ -140,15 +140,16 @@ extension Replica {
 
   private func isTurnToPublish() -> Bool {
     guard !isPrompt else { return true }
-    guard let me, let place = view.members.firstIndex(of: me) else { return false }
-    return Publisher.isTurn(of: place, among: view.members.count, wallMilliseconds: now.wallMilliseconds)
+    guard let me, let place = view.writers.firstIndex(of: me) else { return false }
+    return Publisher.isTurn(of: place, among: view.writers.count, wallMilliseconds: now.wallMilliseconds)
   }
 
   /// Puts what is due into the open batch; what does not fit waits for the next turn. It never takes more than one
   /// batch, one of its own if that is full, and one that nobody else needs only now and then.
   mutating func publish() {
     let count = unpublished
-    guard count > 0, isReady else { return }
+    // The next view may close this log, and an entry past its base would cost an origin.
+    guard count > 0, isReady, !views.isWedged, !views.isBehind else { return }
     let isDue =
       count >= Publisher.restEntriesMax
       || now.monotonicMicroseconds >= audit.publisher.restsUntilMicroseconds && isTurnToPublish()

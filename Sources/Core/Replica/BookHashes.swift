@@ -78,7 +78,7 @@ extension Replica {
   mutating func compareWithPeer() {
     guard let peer = gossip.roundPeer(nowMicroseconds: now.monotonicMicroseconds, isUrgent: awaitsBase) else { return }
     send(.digest(digest(isAnswer: false)), to: peer)
-    orderedLog.rest(view.members)
+    orderedLog.rest(view.writers)
     if addresses.areDueAgain() { tellAddresses(addresses.book.all, to: peer) }
   }
 

@@ -133,7 +133,8 @@ extension Effect {
     switch self {
     case .send(_, _, let commit), .accepted(_, _, _, _, let commit), .report(_, _, let commit): commit
     case .append, .void, .persist, .keepCheckpoints, .commit, .serve, .keepSnapshot, .servePiece, .install, .dial,
-      .disconnect, .refused, .notice, .readLog, .repairLog, .beginLog, .dropSnapshots, .halt, .left:
+      .disconnect, .refused, .notice, .readLog, .repairLog, .beginLog, .dropSnapshots, .halt, .left,
+      .handedOver:
       nil
     }
   }

@@ -33,6 +33,11 @@ public enum Input: Sendable {
   case tick
   /// This snapshot is on disk whole, and can be served; so are no others than these, oldest first.
   case snapshotsKept([SnapshotInfo])
+  /// The process is to end: take no more orders, let those that were taken become final, and have this writer dropped.
+  /// `Effect.handedOver` follows within a second.
+  case handOver
+  /// All origins that have left or were expelled. Members among them are removed from the view.
+  case departed([OriginIndex])
   /// The process is about to shut down cleanly; one more turn follows.
   case stop
   /// Stop to be a member: take no more orders, let what was taken become final, then ask for a view without this node.
@@ -118,7 +123,7 @@ public enum Effect: Sendable {
   /// Make everything appended and persisted so far durable, then give `Input.committed`. A failure ends the process.
   case commit(CommitNumber)
   case send(to: PeerIndex, PeerMessage, after: CommitNumber)
-  /// Part of the next commit, after its batches: the log of an origin ends here for ever. Rows beyond the end are set
+  /// Part of the next commit, after its batches: the log of an origin ends here. Rows beyond the end are set
   /// aside.
   case void(OriginIndex, after: UInt64)
   /// Send whole batches of this range from storage, at most `Limits.deltaBytesPerRoundMax`, then `PeerMessage.served`.
@@ -155,6 +160,8 @@ public enum Effect: Sendable {
   case dropSnapshots(after: UInt64)
   /// This node is no member any more, as `Input.leave` asked.
   case left
+  /// `Input.handOver` has done what it can: `Input.stop` may follow.
+  case handedOver
 }
 
 /// An event for the operator's log.
@@ -178,6 +185,16 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
   /// Beats and acks of this view have stopped: its successor is being decided.
   case wedged(view: UInt64)
   case entered(View, me: OriginIndex?)
+  /// This node proposes a view in which these members do not write.
+  case dropping([OriginIndex], DropReason)
+  /// This node is no writer any more; it stays a member.
+  case dropped(OriginIndex)
+  /// This node proposes a view without a member that has been silent for too long.
+  case removing(OriginIndex)
+  /// A peer's program does not know the rules of this view.
+  case olderProgram(PeerIndex)
+  /// This node needs a new origin, and the cluster has used all.
+  case noOriginsLeft
   /// This node is not a member any more; it joins again unless it was to leave.
   case sealed(OriginIndex)
   /// The last run did not shut down cleanly, and may have lost a batch that it had sent.
@@ -243,12 +260,20 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .wedged(let view): "view \(view) is being changed"
     case .entered(let view, let me):
       "view \(view.number): members \(view.members.map(names.short).joined(separator: " "))"
+        + (view.writers == view.members ? "" : ", writers \(view.writers.map(names.short).joined(separator: " "))")
         + (me.map { ", this node is \(names.short($0))" } ?? ", this node follows")
+    case .dropping(let writers, let reason):
+      "proposing to drop \(writers.map(names.member).joined(separator: ", ")) from the writers: \(reason)"
+    case .dropped: "this node was dropped from the writers; it writes again once it has kept up for a while"
+    case .removing(let member): "\(names.member(member)) has been silent for too long; proposing a view without it"
+    case .olderProgram(let peer):
+      "\(names.peer(peer)) runs an older program that cannot follow this cluster: upgrade it"
+    case .noOriginsLeft: "this node cannot write: it needs a new origin, and the cluster has used all its origins"
     case .sealed(let origin): "this node, as \(names.origin(origin)), is not a member any more"
     case .termOver(let origin):
       "this node did not shut down cleanly as \(names.origin(origin)); it continues as a new origin"
     case .voided(let origin, let after, let entries):
-      "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: it was sealed there"
+      "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: a view ends its log there"
     case .resubmitted(let origin, let again, let told):
       "the void tail of \(names.origin(origin)) is done: sent again \(again), rejected or expired \(told)"
     case .voidTailLost(let origin, let entries):

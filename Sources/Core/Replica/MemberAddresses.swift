@@ -64,7 +64,8 @@ extension Replica {
   // MARK: Links
 
   mutating func linkUp(_ peer: PeerIndex, key: PublicKey, address: String, _ ends: LinkEnds) {
-    peers.linkUp(peer, key: key, ends, register)
+    peers.linkUp(peer, key: key, ends, register, nowMicroseconds: now.monotonicMicroseconds)
+    tellVersion(to: peer)
     let origin = peers.origin(of: peer)
     gossip.linkUp(peer, isMember: origin.map { view.contains($0) } ?? false)
     if let origin {
@@ -72,6 +73,7 @@ extension Replica {
         addresses.dialer.succeeded(known.address, nowMicroseconds: now.monotonicMicroseconds)
       }
       detect(.linkUp(origin))
+      writers.linkUp(origin, nowMicroseconds: now.monotonicMicroseconds)
     }
     if !address.isEmpty {
       addresses.dialer.succeeded(address, nowMicroseconds: now.monotonicMicroseconds)
@@ -93,6 +95,7 @@ extension Replica {
 
   mutating func linkDown(_ peer: PeerIndex) {
     let origin = peers.origin(of: peer)
+    if let origin { writerLinkClosed(origin, upSinceMicroseconds: peers.linkedMicroseconds(of: peer)) }
     gossip.linkDown(peer)
     peers.linkDown(peer)
     snapshots.forget(peer)

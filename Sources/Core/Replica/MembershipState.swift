@@ -28,7 +28,12 @@ struct MembershipState: Sendable {
   var isApplyingBase = false
   /// Members that failure detection has given up, and since when.
   var silent: [(member: OriginIndex, sinceMicroseconds: UInt64)] = []
+  /// Origins that have left or were expelled, as the host says.
+  var departed: Set<OriginIndex> = []
   var nextProposalMicroseconds: UInt64 = 0
+  /// Since when all who matter have known the newest rules, in this view.
+  var upgradedSinceMicroseconds: UInt64?
+  var hasNoticedNoOrigins = false
   private(set) var isLeaving = false
   var leaveDeadlineMicroseconds: UInt64?
   /// Some node has said in which view it is.
@@ -114,8 +119,11 @@ extension Replica {
     views.electorsHeard =
       gossip.membersHeard(inLast: Self.hearingMicroseconds, nowMicroseconds: micros) + guestVotersHeard(micros)
     tickForks()
+    for peer in gossip.connectedPeers { tellVersion(to: peer) }
+    checkAcks()
     change(.tick)
-    if me == nil {
+    defer { finishHandOver(micros) }
+    guard let me else {
       // A node that was removed before it could leave may have orders that nobody else has. It joins again, sends them,
       // and then leaves.
       if membership.isLeaving, membership.former == nil, own.voidTails.isDone {
@@ -123,10 +131,24 @@ extension Replica {
       } else if mayJoin {
         askToJoin()
       }
-    } else {
-      proposeRemovals(micros)
-      renewTerm()
+      return
     }
+    if membership.isLeaving, view.members.count == 1 { effects.append(.left) }
+    membership.silent.removeAll { !view.contains($0.member) }
+    if view.rules == .first {
+      proposeUnderFirstRules(me, micros)
+    } else {
+      proposeWriters(me, micros)
+      offerToWrite(me, micros)
+    }
+    renewTerm()
+  }
+
+  /// Whether a node with a vote is this one, or linked and heard lately.
+  func isHeard(_ elector: OriginIndex, _ clocks: LogicalTime) -> Bool {
+    guard let registered = register[elector], registered.publicKey != signatures.publicKey else { return true }
+    guard let peer = peers.peer(with: registered.publicKey) else { return false }
+    return gossip.isHeard(peer, inLast: Self.hearingMicroseconds, nowMicroseconds: clocks.monotonicMicroseconds)
   }
 
   /// Nodes heard that have a vote on the next view without being members: the tie-breaker, or one that lost its disk.
@@ -164,32 +186,7 @@ extension Replica {
     }
   }
 
-  /// Asks for a view without those who were given up or whose stamps nobody believes, and without oneself if one
-  /// leaves.
-  private mutating func proposeRemovals(_ micros: UInt64) {
-    membership.silent.removeAll { !view.contains($0.member) }
-    guard let me, !views.isWedged, !views.isBehind, micros >= membership.nextProposalMicroseconds,
-      let rank = view.members.firstIndex(of: me)
-    else { return }
-    var removals: [OriginIndex] = []
-    // Nothing can be decided without a majority, so stay in this view until there is one again.
-    if view.members.count - membership.silent.count >= view.majority {
-      let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
-      if membership.silent.contains(where: { micros >= $0.sinceMicroseconds + stagger }) {
-        removals = membership.silent.map(\.member)
-      }
-    }
-    if membership.isLeaving, view.members.count > 1, isReadyToLeave(me, micros) { removals.append(me) }
-    if membership.isLeaving, view.members.count == 1 { effects.append(.left) }
-    let disbelieved = unbelieved(rank: rank)
-    let expulsions = disbelieved + forkedMembers
-    guard !removals.isEmpty || !expulsions.isEmpty else { return }
-    membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
-    for origin in disbelieved { notify(.unbelieved(origin)) }
-    change(.propose(MembershipRequest(removals: removals, expulsions: expulsions)))
-  }
-
-  private mutating func isReadyToLeave(_ me: OriginIndex, _ micros: UInt64) -> Bool {
+  mutating func isReadyToLeave(_ me: OriginIndex, _ micros: UInt64) -> Bool {
     let deadline = membership.leaveDeadlineMicroseconds ?? micros + Self.leavePatienceMicroseconds
     membership.leaveDeadlineMicroseconds = deadline
     return orderedLog[me].final == orderedLog[me].held.sequence && own.open.isEmpty && own.voidTails.isDone
@@ -203,7 +200,8 @@ extension Replica {
     guard configuration.wantsMembership, !views.isBehind, !snapshots.isNeeded,
       gossip.connectedMembers > 0, membership.hasHeard
     else { return }
-    guard missingEntries <= Self.joinMissingMax else { return }
+    guard missingEntries <= Self.joinMissingMax, standby.stoppingSinceMicroseconds == nil else { return }
+    guard hasOriginsLeft else { return noticeNoOrigins() }
     // A store that was admitted once never is again: what it held then may be in nobody's memory but its own.
     let token = views.joinToken(orElse: StoreToken(generator.next() | 1))
     change(.join(name: membership.name, token: token))
@@ -260,12 +258,7 @@ extension Replica {
   public func awaitedNodes(_ clocks: LogicalTime) -> AwaitedNodes? {
     guard orderedLog.hasRecovered else { return nil }
     guard !views.hearsMajority else { return isConfirmed ? nil : unconfirmedNodes }
-    let micros = clocks.monotonicMicroseconds
-    let missing = views.electors.filter { elector in
-      guard let registered = register[elector], registered.publicKey != signatures.publicKey else { return false }
-      guard let peer = peers.peer(with: registered.publicKey) else { return true }
-      return !gossip.isHeard(peer, inLast: Self.hearingMicroseconds, nowMicroseconds: micros)
-    }
+    let missing = views.electors.filter { !isHeard($0, clocks) }
     guard !missing.isEmpty else { return nil }
     return AwaitedNodes(nodes: missing.map { describe($0) }, needed: max(1, view.majority - views.electorsHeard))
   }
@@ -273,7 +266,8 @@ extension Replica {
   private var unconfirmedNodes: AwaitedNodes? {
     let missing = view.members.filter { $0 != me && !own.confirmation.confirmedBy.contains($0) }
     guard me != nil, !missing.isEmpty else { return nil }
-    let needed = view.members.count - view.majority + 1 - own.confirmation.count(in: view)
+    let enough = view.rules == .first ? view.members.count - view.majority + 1 : view.majority - 1
+    let needed = enough - own.confirmation.count(in: view)
     return AwaitedNodes(nodes: missing.map { describe($0) }, needed: max(1, needed))
   }
 

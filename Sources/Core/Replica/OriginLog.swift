@@ -34,8 +34,10 @@ struct OriginLog: Sendable {
   private var isFrozen = false
   /// That was told.
   var isForkNoticed = false
-  /// Where it ends for ever, as a view says; nil while it may grow.
+  /// Where it ends, as a view says; nil while it may grow.
   var end: UInt64?
+  /// Its author is no member, so that end is for ever.
+  var isSealed = false
   /// Up to here it is believed whatever its stamps: it is in a view's base.
   private var believed: UInt64 = 0
   /// The head that was on disk at the start.
@@ -112,7 +114,7 @@ struct OriginLog: Sendable {
     heldStamp = stamp
   }
 
-  /// The log ends here for ever: what is beyond is void, on disk or not.
+  /// The log ends here: what is beyond is void, on disk or not.
   /// - Precondition: nothing beyond is applied.
   /// - Returns: the void entries, in order.
   mutating func cut(to head: Head) -> [Batch] {

@@ -11,7 +11,9 @@ struct OwnLog: Sendable {
   /// Sealed in this turn.
   var sealed: [Batch] = []
   /// The newest promise that was sent.
-  var lastBeat: Beat?
+  var lastBeat: Beat? { didSet { hasBeaten = hasBeaten || lastBeat != nil } }
+  /// Whether one was sent in this run.
+  private(set) var hasBeaten = false
   /// Entries that were cut off this node's earlier logs and are resubmitted.
   var voidTails: Resubmitter
   var confirmation = DiskConfirmation()
@@ -102,9 +104,13 @@ struct DiskConfirmation: Sendable {
   /// An entry is final once this node and the rest of a majority have acked it. Any such rest must include a member
   /// that has answered, so the silent members must be too few to form a majority with this node. A node that has lost
   /// all of its disk has lost its store's token as well, and is no member.
-  func isComplete(in view: View) -> Bool {
+  ///
+  /// Silent members stay, though, and any majority has to continue. So the other writers are enough: they are a majority
+  /// with this node, and a silent one among them is dropped.
+  func isComplete(in view: View, me: OriginIndex?) -> Bool {
     guard claim == nil else { return false }
     return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority
+      || view.rules > .first && view.writers.allSatisfy { $0 == me || confirmedBy.contains($0) }
   }
 
   func count(in view: View) -> Int { view.members.count { confirmedBy.contains($0) } }

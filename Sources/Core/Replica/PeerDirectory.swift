@@ -14,6 +14,13 @@ struct PeerDirectory: Sendable {
   private struct Peer: Sendable {
     var key: PublicKey
     var ends: LinkEnds
+    var linkedMicroseconds: UInt64
+    /// The newest rules that its program knows; nil while it has said nothing.
+    var rules: Rules?
+    /// When it was last told this node's version; whether it has answered; whether it was reported that it cannot.
+    var versionMicroseconds: UInt64?
+    var hasAnswered = false
+    var isReported = false
     /// The newest origin of that node.
     var origin: OriginIndex?
     /// As whom it said that it speaks; nil as long as it said so of nobody, or of somebody it is not.
@@ -29,9 +36,11 @@ struct PeerDirectory: Sendable {
 
   private func peer(_ index: PeerIndex) -> Peer? { index.int < peers.count ? peers[index.int] : nil }
 
-  mutating func linkUp(_ index: PeerIndex, key: PublicKey, _ ends: LinkEnds, _ register: Register) {
+  mutating func linkUp(
+    _ index: PeerIndex, key: PublicKey, _ ends: LinkEnds, _ register: Register, nowMicroseconds now: UInt64
+  ) {
     while peers.count <= index.int { peers.append(nil) }
-    peers[index.int] = Peer(key: key, ends: ends, origin: register.index(of: key))
+    peers[index.int] = Peer(key: key, ends: ends, linkedMicroseconds: now, origin: register.index(of: key))
   }
 
   mutating func linkDown(_ index: PeerIndex) {
@@ -66,6 +75,34 @@ struct PeerDirectory: Sendable {
     let speaker = origin.flatMap { register[$0]?.publicKey == peer.key ? $0 : nil }
     peers[index.int]?.speaker = speaker
     return speaker
+  }
+
+  func linkedMicroseconds(of index: PeerIndex) -> UInt64 { peer(index)?.linkedMicroseconds ?? 0 }
+
+  func rules(of index: PeerIndex) -> Rules? { peer(index)?.rules }
+
+  /// - Parameter isAnswer: it has had this node's version.
+  mutating func hear(_ index: PeerIndex, knows rules: Rules, isAnswer: Bool) {
+    guard isLinked(index) else { return }
+    peers[index.int]?.rules = rules
+    if isAnswer { peers[index.int]?.hasAnswered = true }
+  }
+
+  /// Whether it is to be told this node's version now; then it counts as told.
+  mutating func isVersionDue(_ index: PeerIndex, nowMicroseconds now: UInt64, pause: UInt64) -> Bool {
+    guard let peer = peer(index), !peer.hasAnswered else { return false }
+    if let last = peer.versionMicroseconds, now < last + pause { return false }
+    peers[index.int]?.versionMicroseconds = now
+    return true
+  }
+
+  /// True once for a link of before that time whose peer knows only the first rules.
+  mutating func takeOlderProgram(_ index: PeerIndex, linkedBefore time: UInt64) -> Bool {
+    guard let peer = peer(index), peer.rules == .first, !peer.isReported, peer.linkedMicroseconds < time else {
+      return false
+    }
+    peers[index.int]?.isReported = true
+    return true
   }
 
   /// Whether something may be said to it of views again; then it counts as said.

@@ -24,7 +24,7 @@ extension Replica {
     case .vector(let vector):
       gossip.receiveVector(vector, from: peer)
       guard let me else { return }
-      if vector[me] <= orderedLog[me].held.sequence, let origin = peers.origin(of: peer) {
+      if withoutVoid(vector[me], of: me) <= orderedLog[me].held.sequence, let origin = peers.origin(of: peer) {
         own.confirmation.confirm(origin)
       }
       checkOwnLog(vector[me], from: peer)
@@ -41,12 +41,17 @@ extension Replica {
     case .word(let word): receive(word, from: peer)
     case .snapshot(let message): receive(message, from: peer)
     case .proof(let proof): learn(proof, from: peer)
+    case .version(let rules): receive(version: rules, from: peer)
+    case .recall(let recall): receive(recall, from: peer)
+    case .offer(let offer): receive(offer, from: peer)
     }
   }
 
   private mutating func receive(_ heartbeat: Heartbeat, from peer: PeerIndex) {
     let speaker = peers.hear(peer, speaksAs: heartbeat.speaker, register)
-    noteView(heartbeat.view, of: peer, isBeat: heartbeat.beat != nil && speaker != nil)
+    assumeFirstRules(of: peer)
+    // A member that is no writer has nothing to promise.
+    noteView(heartbeat.view, of: peer, isBeat: speaker.map { heartbeat.beat != nil || !view.isWriter($0) } ?? false)
     var genuine = heartbeat
     // An ack of another log is no ack of this one. In another view a log may have ended elsewhere.
     if heartbeat.view == view.number {
@@ -55,6 +60,7 @@ extension Replica {
     if let speaker, view.contains(speaker), let reading = heartbeat.clock { clock.median.hear(speaker, reading, now) }
     gossip.receive(
       genuine, from: peer, origin: speaker, nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence)
+    if writers.lag.round != nil { timeMembers() }
   }
 
   /// An ack tells a hash: if it is not beyond what is held here, it must be that of a batch end.
@@ -94,12 +100,17 @@ extension Replica {
   /// must not be written again. Anybody can say so; the batch with this node's own signature proves it, and is asked
   /// for.
   private mutating func checkOwnLog(_ sequence: UInt64, from peer: PeerIndex) {
-    guard let me, sequence > orderedLog[me].held.sequence else { return }
+    guard let me, withoutVoid(sequence, of: me) > orderedLog[me].held.sequence else { return }
     // Whether it can prove that or not, it has not confirmed this disk; nor does a claim that expires.
     if !isConfirmed, let origin = peers.origin(of: peer) { own.confirmation.withdraw(origin, holds: sequence) }
     if own.confirmation.take(sequence, from: peer, nowMicroseconds: now.monotonicMicroseconds) {
       gossip.learn(me, exists: sequence, offered: true)
     }
+  }
+
+  /// How much of this member's log counts, of that much. Nodes that are behind may still hold its void tail.
+  private func withoutVoid(_ sequence: UInt64, of me: OriginIndex) -> UInt64 {
+    own.term.isOver ? min(sequence, orderedLog[me].end ?? .max) : sequence
   }
 
   /// Another node, for people.
@@ -113,7 +124,7 @@ extension Replica {
   /// origin.
   /// - Returns: whether it was proven.
   mutating func receiveOwn(_ sealed: SealedBatch, _ header: BatchHeader, from peer: PeerIndex) -> Bool {
-    guard let me else { return false }
+    guard let me, withoutVoid(header.lastSequence, of: me) == header.lastSequence else { return false }
     let held = orderedLog[me].held
     guard header.firstSequence == held.sequence + 1, isSigned(sealed, origin: me, previous: held.hash) else {
       return false

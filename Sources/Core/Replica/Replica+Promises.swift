@@ -10,7 +10,7 @@ extension Replica {
   mutating func heartbeat(force: Bool) {
     // Promises from another view no longer count: a new member needs a fresh one to make entries final.
     let isIdle =
-      orderedLog.tentative == 0 && !force && (me == nil || own.lastBeat != nil) && !awaitsExpiry()
+      orderedLog.tentative == 0 && !force && (!isWriter || own.lastBeat != nil) && !awaitsExpiry()
       && !awaitsCheckpoint() && !awaitsPromise()
     // An idle node repeats its last promise: a link may have lost it.
     if !isIdle, let beat = promise() { own.lastBeat = beat }
@@ -24,7 +24,7 @@ extension Replica {
   mutating func sendHeartbeats(force: Bool, needed: Stamp = .zero, isIdle: Bool) {
     let isSilent = me == nil || hasPromisedToChange || !membership.holdsBase
     let beat = isSilent ? nil : own.lastBeat
-    let durable = isSilent ? [] : view.members.map { (origin: $0, head: orderedLog[$0].acked) }
+    let durable = isSilent ? [] : view.writers.map { (origin: $0, head: orderedLog[$0].acked) }
     var actions: [GossipAction] = []
     gossip.heartbeats(
       beat: beat, durable: durable, force: force, needed: needed, isIdle: isIdle, awaited: awaitedEverywhere,
@@ -72,7 +72,7 @@ extension Replica {
 
   /// A commit of the log takes along a ceiling that would soon need a commit of its own, for which orders would wait.
   mutating func takeCeilingAlong() {
-    guard me != nil, clock.isPastCeiling, !hasPromisedToChange, commits.hasBatches else { return }
+    guard isWriter, clock.isPastCeiling, !hasPromisedToChange, commits.hasBatches else { return }
     let wanted = Stamp(milliseconds: max(now.wallMilliseconds, clock.last.milliseconds))
     raiseCeiling(for: wanted, atLeastAheadMilliseconds: Commits.ceilingAheadMilliseconds * 3 / 4)
   }
@@ -103,7 +103,7 @@ extension Replica {
   /// Whether somebody waits for a promise of this node that its clock allows. Promises then continue as if something
   /// were tentative.
   func awaitsPromise() -> Bool {
-    guard me != nil, let awaited, awaited > own.lastBeat?.promise ?? .zero else { return false }
+    guard isWriter, let awaited, awaited > own.lastBeat?.promise ?? .zero else { return false }
     return clock.reaches(awaited)
   }
 

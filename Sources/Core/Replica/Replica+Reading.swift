@@ -10,7 +10,8 @@ extension Replica {
     let vector = orderedLog.heldVector
     let checkpoint = audit.checkpoints.list.newest
     return ReplicaStatus(
-      view: view.number, members: view.members, me: me, isWedged: views.isWedged, viewChanges: membership.viewChanges,
+      view: view.number, members: view.members, writers: view.writers, rules: view.rules,
+      writersDropped: writers.dropped, me: me, isWedged: views.isWedged, viewChanges: membership.viewChanges,
       isReady: isReady, vector: vector, entries: vector.entries, applied: orderedLog.appliedVector.entries,
       tentative: orderedLog.tentative, missing: missingEntries,
       quarantined: orderedLog.live.contains { orderedLog.logs[$0].hasQuarantined },
@@ -163,7 +164,7 @@ extension Replica {
 
   /// After which sequence a sealed origin's log ends: what it wrote beyond is void. Nil of one that is not sealed.
   public func end(ofSealed origin: OriginIndex) -> UInt64? {
-    orderedLog.isKnown(origin) ? orderedLog[origin].end : nil
+    orderedLog.isKnown(origin) && orderedLog[origin].isSealed ? orderedLog[origin].end : nil
   }
 
   /// Applies the tentative events of an order to its final `report`.
@@ -200,20 +201,21 @@ extension Replica {
 
   /// Whether orders are taken: the log is read, the clock has passed what was promised before the restart (else each
   /// restart would push stamps further ahead), others have said how far they hold this node's log and what time it is,
-  /// it is a member that means to stay one, its book has what was there before it joined, and what it took as another
+  /// it is a writer that means to stay one, its book has what was there before it joined, and what it took as another
   /// one before has been sent again.
   var isReady: Bool {
     seam(.serving, health.state.serves) && mayWrite && clock.median.isSet
-      && !membership.isLeaving && !membership.isApplyingBase && own.voidTails.isDone
+      && !membership.isLeaving && standby.stoppingSinceMicroseconds == nil && !membership.isApplyingBase
+      && own.voidTails.isDone
   }
 
-  /// Whether this node is a member whose clock and disk cannot contradict what it wrote before a restart.
+  /// Whether this node is a writer whose clock and disk cannot contradict what it wrote before a restart.
   var mayWrite: Bool {
-    me != nil && !own.term.isOver && clock.isPastCeiling && isConfirmed && membership.holdsBase
+    isWriter && !own.term.isOver && clock.isPastCeiling && isConfirmed && membership.holdsBase
   }
 
   /// Whether enough others have said that they hold no more of this node's log than its disk.
-  var isConfirmed: Bool { orderedLog.hasRecovered && own.confirmation.isComplete(in: view) }
+  var isConfirmed: Bool { orderedLog.hasRecovered && own.confirmation.isComplete(in: view, me: me) }
 
   /// The next stamp for which somebody waits to read what is final; nil if nobody does. Set by who keeps the reads.
   public var awaitedStamp: Stamp? {

@@ -50,7 +50,7 @@ extension Replica {
   /// For each origin, the sequence up to which entries may be dropped once a snapshot covers them; nil if all are
   /// needed.
   ///
-  /// Keeps every entry that some member of the newest view has not acked. A node that cannot fetch an entry needs a
+  /// Keeps every entry that a writer, or another member that is heard, has not acked. A node that cannot fetch an entry needs a
   /// snapshot attested by a majority. While another node has lost its disk there may be no such majority, and without
   /// those two no view can change. A node that is joining or was just admitted may need any entry, so nothing is
   /// dropped then.
@@ -59,11 +59,14 @@ extension Replica {
     var limits = orderedLog.logs.map { _ in UInt64.max }
     guard let me else { return limits }
     guard !views.isWedged, !views.isBehind, membership.holdsBase, joinMutex(now).holder == nil else { return nil }
-    for member in view.members where member != me {
-      // Nobody promises anything before it holds what the view rests on, and that is all there is of sealed logs.
-      guard gossip.frontier.promise(of: member) > .zero else { return nil }
+    // A member that is away would hold the whole log here for ever. Its own word counts for the snapshot that it needs.
+    for member in view.members where member != me && (view.isWriter(member) || isHeard(member, now)) {
+      // Nobody promises or acks before it holds what the view rests on, and that is all there is of closed logs.
       let acked = gossip.frontier.acked(by: member)
-      for origin in view.members {
+      guard gossip.frontier.promise(of: member) > .zero || !view.isWriter(member) && acked.entries > 0 else {
+        return nil
+      }
+      for origin in view.writers {
         let held = orderedLog[origin].held.sequence
         let far = held - min(held, Self.awaitedEntriesMax)
         limits[origin.int] = min(limits[origin.int], max(acked[origin], far))
@@ -93,9 +96,9 @@ extension Replica {
     }
   }
 
-  /// Whether a snapshot is cheaper than fetching the entries. Only for a non-member, which has acknowledged nothing.
+  /// Whether a snapshot is cheaper than fetching the entries. Only for a node that finality does not wait for.
   private var isFarBehind: Bool {
-    me == nil && gossip.connectedMembers > 0 && missingEntries > configuration.snapshotBehindEntries
+    !isWriter && gossip.connectedMembers > 0 && missingEntries > configuration.snapshotBehindEntries
   }
 
   private mutating func beginFetch(_ micros: UInt64) {
@@ -118,7 +121,9 @@ extension Replica {
   private var attestedOffer: (SnapshotInfo, [PeerIndex])? {
     let value = views.newestKnown.value
     let others = value.members.count { register[$0.origin]?.publicKey != signatures.publicKey }
-    let majority = others / 2 + 1
+    // A member counts itself, or a majority in which it is could not continue.
+    let isVoter = value.rules > .first && views.recordsAsMember() != nil
+    let majority = isVoter ? max(1, value.view.majority - 1) : others / 2 + 1
     var best: (SnapshotInfo, [PeerIndex])?
     // Whose own disk cannot give a book takes any.
     let newest = snapshots.isWanted ? 0 : audit.checkpoints.list.newest?.number ?? 0
@@ -239,6 +244,7 @@ extension Replica {
     sealOpenBatch()
     storeSealed()
     var ends: [(origin: OriginIndex, sequence: UInt64)] = []
+    if let me, let cut = newest.value.cut(of: me), orderedLog[me].held.sequence > cut { spendOrigin(me) }
     for place in newest.value.origins.indices {
       let origin = OriginIndex(UInt32(place))
       guard let cut = newest.value.cut(of: origin) else { continue }

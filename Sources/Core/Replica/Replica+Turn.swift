@@ -63,6 +63,7 @@ extension Replica {
     passOnBatches()
     checkBases()
     advance()
+    timeMembers()
     peers.endTurn()
     takeCeilingAlong()
     commitIfDue()
@@ -130,8 +131,8 @@ extension Replica {
     let (final, complete) = (gossip.frontier.final, gossip.frontier.complete)
     guard serveCaptures(), closeCheckpoints(through: final) else { return }
     apply(through: max(complete, final))
-    // A node that is on its way to be a member takes no orders yet, and has a whole history to apply: once is enough.
-    let isCatchingUp = me == nil && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
+    // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
+    let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
     if !isCatchingUp, orderedLog.mayApplyTentative(complete: complete, nowMicroseconds: now.monotonicMicroseconds) {
       apply(through: Stamp(UInt64.max))
     }
@@ -139,7 +140,7 @@ extension Replica {
   }
 
   /// Whether a turn ended before all was done that it could do.
-  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || me != nil && !own.voidTails.isDone }
+  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || isWriter && !own.voidTails.isDone }
 
   // MARK: Commits
 
@@ -173,6 +174,7 @@ extension Replica {
     heartbeat(force: !heads.isEmpty && isUrgent)
     checkBases()
     advance()
+    timeMembers()
     commitIfDue()
   }
 

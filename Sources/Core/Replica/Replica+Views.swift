@@ -38,7 +38,10 @@ extension Replica {
       inputs.append(.facts(facts))
     case .unwedged: break
     case .needsEntries(let value, let hash): fetchBase(of: value, hash, &inputs)
-    case .decided(let decision): grow(decision.value.register)
+    case .decided(let decision):
+      grow(decision.value.register)
+      reopenLogs(for: decision.value)
+      stopWriting(ifClosedBy: decision.value)
     case .entering(let decision, _): cut(decision.value)
     case .entered(let view, let me): enter(view, me: me)
     case .sealed(let origin, _): wasSealed(origin, isRenewed: views.recordsAsMember() != nil)
@@ -100,9 +103,23 @@ extension Replica {
   mutating func noteCut(_ origin: OriginIndex, _ value: ViewValue) {
     guard origin.int < value.base.count else { return }
     orderedLog[origin].believe(through: value.base[origin.int].sequence)
-    guard let cut = value.cut(of: origin) else { return }
+    orderedLog[origin].isSealed = value.isSealed(origin)
+    end(origin, at: value.cut(of: origin))
+  }
+
+  /// A log that is closed here may have grown in a view since, and the base of a later one has to be fetched.
+  private mutating func reopenLogs(for value: ViewValue) {
+    // The last view that was cut to may not be entered yet, so its members are not asked.
+    for place in orderedLog.logs.indices where orderedLog.logs[place].end != nil && !orderedLog.logs[place].isSealed {
+      end(OriginIndex(UInt32(place)), at: value.cut(of: OriginIndex(UInt32(place))))
+    }
+  }
+
+  /// - Parameter cut: nil if the log may grow.
+  private mutating func end(_ origin: OriginIndex, at cut: UInt64?) {
+    guard orderedLog[origin].end != cut else { return }
     orderedLog[origin].end = cut
-    gossip.cut(origin, at: cut)
+    gossip.cut(origin, at: cut ?? .max)
   }
 
   // MARK: Base
@@ -199,17 +216,17 @@ extension Replica {
 
   // MARK: Entering
 
-  /// A view is about to be entered: in the same commit, what sealed origins wrote past their base is cut off.
+  /// A view is about to be entered: in the same commit, what lies past the base of a non-writer is cut off.
   private mutating func cut(_ value: ViewValue) {
     // Settle this turn's batches first: they may be part of what is cut.
     var actions: [GossipAction] = []
     acceptGrowth(&actions)
     emit(actions)
-    // Likewise what this node took as the member that it no longer is; nobody needs it from here on.
-    if membership.former != nil { storeSealed() }
+    // Likewise what this node took as the writer that it no longer is; nobody needs it from here on.
+    if membership.former != nil || standby.isClosing { storeSealed() }
     for place in value.base.indices {
       let origin = OriginIndex(UInt32(place))
-      if end(ofSealed: origin) == nil, value.cut(of: origin) != nil { arrivals.noteEnd(of: origin, view: value.number) }
+      if end(ofSealed: origin) == nil, value.isSealed(origin) { arrivals.noteEnd(of: origin, view: value.number) }
       noteCut(origin, value)
       guard value.cut(of: origin) != nil, orderedLog.logs[place].held.sequence > value.base[place].sequence else {
         continue
@@ -217,6 +234,8 @@ extension Replica {
       void(origin, after: value.base[place])
     }
     membership.former = nil
+    // It has signed nothing past its base, and a crash cannot change that while its log is closed.
+    if standby.isClosing { pauseTerm() }
     // Release the quarantined entries that are part of the base.
     reveal()
   }
@@ -239,6 +258,7 @@ extension Replica {
     let before = orderedLog.logs[place].held.sequence
     let batches = orderedLog.logs[place].cut(to: Head(sequence: head.sequence, hash: end))
     effects.append(.void(origin, after: head.sequence))
+    if origin == me { spendOrigin(origin) }
     commits.isDue = true
     commits.close()
     notify(.voided(origin, after: head.sequence, entries: before - head.sequence))
@@ -247,9 +267,12 @@ extension Replica {
   }
 
   private mutating func enter(_ entered: View, me: OriginIndex?) {
-    let before = self.me
+    let (before, last) = (self.me, view)
     view = entered
     self.me = me
+    standby.isClosing = false
+    writers.enter(entered, after: last)
+    membership.upgradedSinceMicroseconds = nil
     membership.holdsBase = true
     membership.viewChanges += 1
     membership.bases.removeAll { $0.value.number <= entered.number }
@@ -262,9 +285,13 @@ extension Replica {
     if own.term.isOver, views.value.origins.last?.origin.incarnation == UInt32(entered.number) {
       membership.nextProposalMicroseconds = 0
     }
+    // The pause is for ballots that change nothing.
+    if entered.rules > .first, entered.writers != last.writers || entered.members != last.members {
+      membership.nextProposalMicroseconds = 0
+    }
     if let me, me != before {
       own.confirmation.joined()
-      membership.isApplyingBase = true
+      ackCheck = AckCheck(isDone: true)
       membership.joined(round: register[me]?.leaseRound ?? 0)
       commits.durableCeiling = views.value.floor
       clock.forgetCeiling()
@@ -275,7 +302,9 @@ extension Replica {
     } else {
       membership.detector?.setMembers(entered)
     }
+    if let me, entered.isWriter(me), !last.isWriter(me) || me != before { startWriting() }
     if me == nil { membership.detector = nil }
+    checkAcks()
     acknowledgeAll()
     acceptStrangers()
     // The view is durable, so everything may be told at once.
@@ -309,6 +338,7 @@ extension Replica {
   /// From here on this node says nothing as a member, until it is one again.
   mutating func stopActingAsMember() {
     me = nil
+    standby.isClosing = false
     own.lastBeat = nil
     membership.detector = nil
     own.confirmation.forget()

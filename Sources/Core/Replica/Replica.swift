@@ -48,6 +48,9 @@ public struct Replica: ~Copyable {
   /// Decides on views; `membership` is what the log, the disk and the others have to do with that.
   var views: ViewChange
   var membership: MembershipState
+  var writers: WriterWatch
+  var standby: Standby
+  var ackCheck = AckCheck()
   var equivocations: Equivocations
   var health: HealthRecord
 
@@ -74,6 +77,7 @@ public struct Replica: ~Copyable {
     var changing = ViewChange.Configuration(cluster: configuration.cluster, seed: generator.next())
     changing.seam = seam
     changing.isFirstStart = configuration.clockCeiling == .zero
+    changing.rulesMax = configuration.rulesMax
     views = ViewChange(configuration: changing, signatures: signatures, records: configuration.records)
     me = views.me
     view = views.view
@@ -89,6 +93,8 @@ public struct Replica: ~Copyable {
     snapshots = Snapshots(kept: configuration.snapshots)
     addresses = MemberAddresses(configuration)
     membership = MembershipState(name: configuration.name)
+    writers = WriterWatch(views.view, me: views.me)
+    standby = Standby(configuration.writers)
     equivocations = Equivocations(proofs: configuration.equivocations)
     health = HealthRecord(findings: configuration.findings)
     orderedLog.engine.seam = seam
@@ -96,6 +102,7 @@ public struct Replica: ~Copyable {
     grow(views.register)
     for place in register.origins.indices { noteCut(OriginIndex(UInt32(place)), views.value) }
     if let me { becomeMember(me) }
+    checkAcks()
     if let state = consume state { restore(state) }
   }
 
@@ -134,7 +141,9 @@ public struct Replica: ~Copyable {
       tick()
       isTurnDue = hasMoreToDo
     case .snapshotsKept(let infos): snapshots.kept = infos
+    case .handOver: standby.stoppingSinceMicroseconds = standby.stoppingSinceMicroseconds ?? now.monotonicMicroseconds
     case .stop: closeTerm()
+    case .departed(let origins): membership.departed = Set(origins)
     case .leave: membership.leave()
     case .stay: membership.stay()
     case .logRead(let piece): receive(piece)

@@ -16,6 +16,9 @@ public struct ReplicaConfiguration: Sendable {
   public var wantsMembership = true
   public var gossip = GossipConfiguration()
   public var detector = DetectorConfiguration()
+  public var writers = WriterConfiguration()
+  /// With `.first` the replica behaves as the programs do that know no others: for tests of upgrades.
+  public var rulesMax = Rules.newest
   /// Where this node listens, as others should dial it.
   public var listenAddress: String
   /// Addresses to try at the start; one that works is enough.
@@ -30,7 +33,7 @@ public struct ReplicaConfiguration: Sendable {
   public var retainedBatchesMax = OriginLog.retainedBatchesDefault
   /// Durable promise limit of the last run, if there was one.
   public var clockCeiling = Stamp.zero
-  /// The origin whose batches may have left ahead of the disk when the last run ended.
+  /// The origin that may have signed batches which its log lacks: they left ahead of the disk, or are void.
   public var ahead: OriginIndex?
   /// Final frontier of the last run: recovered entries up to it are final at once.
   public var finalStamp = Stamp.zero
@@ -74,7 +77,7 @@ public enum RecordKey {
   /// `FindingLog.bytes`.
   public static let findings = "findings"
   public static let equivocations = "equivocations"
-  /// Four bytes, little-endian: batches of this origin may leave before their sync. Empty after a clean shutdown.
+  /// Four bytes, little-endian: `ReplicaConfiguration.ahead`. Empty if there is none.
   public static let ahead = "ahead"
 }
 

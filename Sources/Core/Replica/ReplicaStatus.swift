@@ -1,4 +1,5 @@
 import EventLog
+import Membership
 import Primitives
 
 /// Figures for people and tools. Those of its parts may be asked for by name: `status.rollbacks`.
@@ -6,6 +7,10 @@ import Primitives
 public struct ReplicaStatus: Hashable, Sendable {
   public var view: UInt64
   public var members: [OriginIndex]
+  public var writers: [OriginIndex]
+  public var rules: Rules
+  /// Writers that the views entered in this run have dropped, also at their own request.
+  public var writersDropped: UInt64
   /// Nil for a node that is no member.
   public var me: OriginIndex?
   /// Between two views: nothing becomes final meanwhile.

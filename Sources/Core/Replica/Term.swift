@@ -19,7 +19,7 @@ enum Term: Hashable, Sendable {
   case announced(CommitNumber)
   /// No batch leaves ahead any more in this run: the node is about to stop, or origins are getting scarce.
   case closed
-  /// The last run may have lost a batch that has left.
+  /// This origin never writes again: the last run may have lost a batch that has left, or a view has voided one.
   /// - `isWhole`: it has, and the batch is back.
   /// - `sinceMicroseconds`: when others had said how much they hold.
   case over(isWhole: Bool = false, sinceMicroseconds: UInt64? = nil)
@@ -45,8 +45,8 @@ extension Replica {
   /// In a larger view the way to the others counts for more than a disk, and a crash of all would take many renewals.
   private var gainsAhead: Bool { view.members.count > 1 && gossip.isPrompt }
 
-  /// A term that is over takes an origin, and a member without one would stop all finality. Half are left for joins.
-  var hasOriginsToSpare: Bool { register.count < ViewLimits.admissionsMax / 2 }
+  /// A term that is over takes an origin, and a member without one cannot write. Half are left for joins.
+  var hasOriginsToSpare: Bool { register.count < views.value.originsMax / 2 }
 
   /// Clients' entries have come. Only a node that takes some has a term to lose.
   mutating func announceTerm() {
@@ -70,6 +70,21 @@ extension Replica {
     if !own.term.isOver { own.term = .closed }
   }
 
+  /// This member's log is closed with nothing ahead of its base, so the term outlasts a crash until it writes again.
+  mutating func pauseTerm() {
+    guard case .announced = own.term else { return }
+    persist(RecordKey.ahead, Term.record(nil))
+    own.term = .plain
+  }
+
+  /// Ends the term for good, with the next commit. Void batches may still be on their way, or at nodes that skip views:
+  /// if this log were opened again, they would count.
+  mutating func spendOrigin(_ me: OriginIndex) {
+    persist(RecordKey.ahead, Term.record(me))
+    own.term = .over(isWhole: true)
+    audit.fills.forgetOwn()
+  }
+
   // MARK: After a crash
 
   /// A batch that continues this node's log, with its signature, has come from a peer.
@@ -85,9 +100,10 @@ extension Replica {
   /// Also while it is wedged: where ballots compete, whichever wins should renew somebody.
   mutating func renewTerm() {
     let micros = now.monotonicMicroseconds
-    guard case .over(let isWhole, let confirmed) = own.term, let me, isConfirmed, !membership.isLeaving,
-      let rank = view.members.firstIndex(of: me)
+    guard case .over(let isWhole, let confirmed) = own.term, let me, isWriter, isConfirmed, !membership.isLeaving,
+      standby.stoppingSinceMicroseconds == nil, let rank = view.members.firstIndex(of: me)
     else { return }
+    guard hasOriginsLeft else { return noticeNoOrigins() }
     own.confirmation.settle()
     let since = confirmed ?? micros
     own.term = .over(isWhole: isWhole, sinceMicroseconds: since)

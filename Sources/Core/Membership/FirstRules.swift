@@ -1,0 +1,72 @@
+import Primitives
+
+// The remainder of the first rules, which hold until every voter of a cluster has a newer program.
+//
+// Under them a silent member is removed, so three nodes often form a view of two. One node that was a member before
+// then has a vote besides the members: the tie-breaker. Source: `docs/internals/views.md`, rule 27.
+
+extension ViewValue {
+  /// The node with the casting vote: of those that have no member, the one that was admitted last. Nil where the number
+  /// of members is odd, or every node is a member.
+  /// - Parameter origins: those that had been admitted when these were the members.
+  static func tieBreaker(of members: [OriginIndex], among origins: ArraySlice<RegisteredOrigin>) -> OriginIndex? {
+    guard members.count.isMultiple(of: 2) else { return nil }
+    let nodes = members.map { origins[$0.int].publicKey }
+    return origins.lastIndex { !nodes.contains($0.publicKey) }.map { OriginIndex(UInt32($0)) }
+  }
+
+  public var tieBreaker: OriginIndex? {
+    rules == .first ? Self.tieBreaker(of: members.map(\.origin), among: origins[...]) : nil
+  }
+}
+
+extension Decision {
+  /// Who may have voted for this besides the electors, as far as a node in the view `known` can tell.
+  func tieBreaker(after known: ViewValue) -> OriginIndex? {
+    guard known.rules == .first || known.number == 0 else { return nil }
+    return ViewValue.tieBreaker(of: electors, among: value.origins.prefix { UInt64($0.origin.incarnation) < number })
+  }
+}
+
+extension ViewChange {
+  /// Whether this node is that origin's, with the disk that knows what it has promised.
+  func isTieBreaker(_ origin: OriginIndex) -> Bool {
+    register[origin]?.publicKey == signatures.publicKey
+      && [records.store, records.store.unadmitted].contains {
+        records.identity == ViewMember(origin: origin, token: $0)
+      }
+  }
+
+  /// Those votes of which a certificate is made, once there are enough; else nil.
+  ///
+  /// Members' votes do without the tie-breaker's: nodes of the first versions count no others.
+  /// - Parameters:
+  ///   - needed: how many.
+  ///   - start: when they were asked for.
+  func certified(_ votes: [Certificate.Vote], needed: Int, since start: UInt64) -> Certificate? {
+    let ofMembers = votes.filter { view.contains($0.member) }
+    if ofMembers.count >= needed { return Certificate(votes: ofMembers) }
+    let isLate = now >= start + ViewLimits.tieBreakerMicroseconds
+    return isLate && votes.count >= needed ? Certificate(votes: votes) : nil
+  }
+
+  /// A node that knows only the first rules has been heard. Nobody has decided the rules of view 0, and it is the same
+  /// view under all of them: so that node can still take part.
+  mutating func fallBackToFirstRules() {
+    guard view.number == 0, view.rules > .first, !isBehind else { return }
+    let first = ViewValue(
+      number: 0, members: value.members, origins: value.origins, base: value.base, floor: value.floor, checkpoint: nil)
+    records.view = Decision(value: first, electors: [], ballot: .none, certificate: Certificate(votes: []))
+    view = first.view
+    persist([.view(records.view)])
+  }
+}
+
+extension ViewFacts {
+  /// A tie-breaker beats in no view, so nothing was made final on the strength of its ceiling.
+  var withoutCeiling: ViewFacts {
+    var facts = self
+    facts.ceiling = Self.forgotten.ceiling
+    return facts
+  }
+}

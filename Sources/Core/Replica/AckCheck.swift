@@ -1,0 +1,58 @@
+import Gossip
+import Membership
+import Primitives
+
+/// Compares the disk, after a start, with what the other members recall that this one has acked.
+///
+/// A promise reports the acks on disk, and a base that lacks one may void final entries. A disk that was set back shows
+/// in a writer's own log, but the log of a member that does not write stands still.
+/// - Source: `docs/internals/views.md`, rule 15.
+struct AckCheck: Sendable {
+  /// Anybody can claim anything: one that cannot be fetched holds the vote up for this long only.
+  static let patienceMicroseconds: UInt64 = 2_000_000
+
+  /// The first answer of each member's node.
+  var recalls: [(node: PublicKey, recall: Recall, atMicroseconds: UInt64)] = []
+  var isDone = false
+}
+
+extension Replica {
+  mutating func receive(_ recall: Recall, from peer: PeerIndex) {
+    guard configuration.rulesMax > .first else { return }
+    peers.hear(peer, knows: recall.rules, isAnswer: true)
+    guard !ackCheck.isDone, peers.origin(of: peer) != nil, let node = peers.key(of: peer),
+      !ackCheck.recalls.contains(where: { $0.node == node })
+    else { return }
+    ackCheck.recalls.append((node, recall, now.monotonicMicroseconds))
+    checkAcks()
+  }
+
+  /// How much the node at the other end has acked in this view.
+  func recall(of peer: PeerIndex) -> Recall {
+    let acked = peers.origin(of: peer).map(gossip.frontier.acked(by:))
+    let acks = view.writers.map { Recall.Acked(origin: $0, sequence: acked?[$0] ?? 0) }
+    return Recall(rules: configuration.rulesMax, view: view.number, acks: acks.filter { $0.sequence > 0 })
+  }
+
+  /// Lets this member vote once a majority has answered, and its disk has what they recall. Repairs fetch the rest.
+  mutating func checkAcks() {
+    defer { views.mayVote = ackCheck.isDone || me == nil || view.rules == .first }
+    guard !ackCheck.isDone, me != nil else { return }
+    let nodes = view.members.map { register.origins[$0.int].publicKey }
+    let answers = ackCheck.recalls.filter { nodes.contains($0.node) }
+    let open = answers.filter { !covers($0.recall) }
+    guard answers.count - open.count + 1 >= view.majority,
+      open.allSatisfy({ now.monotonicMicroseconds >= $0.atMicroseconds + AckCheck.patienceMicroseconds })
+    else { return }
+    ackCheck = AckCheck(isDone: true)
+  }
+
+  private func covers(_ recall: Recall) -> Bool {
+    // The base of a later view has all that was final before it.
+    guard recall.view == view.number else { return recall.view < view.number }
+    return recall.acks.allSatisfy { ack in
+      orderedLog.isKnown(ack.origin)
+        && (orderedLog[ack.origin].durable >= ack.sequence || equivocations[ack.origin] != nil)
+    }
+  }
+}

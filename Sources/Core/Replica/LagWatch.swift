@@ -1,0 +1,76 @@
+import Primitives
+
+/// Times how long the members take to answer this writer's own batches, one batch at a time.
+///
+/// Only an own batch makes a whole round trip to every member, so all are measured alike however far away they are. A
+/// member is late only by comparison with a majority that has answered: when all are slow, nobody is.
+/// - Source: `docs/internals/views.md`.
+struct LagWatch: Sendable {
+  /// A member is late after so many times as long as a majority needs.
+  static let factor: UInt64 = 10
+  /// A longer time between two looks means that this node itself stood still. It does not count against others.
+  static let lookMicrosecondsMax: UInt64 = 30_000
+  /// What has happened here may happen to others: they get so many times the longest recent stall, which counts half
+  /// as much after each `stallHalfLifeMicroseconds`.
+  static let stallFactor: UInt64 = 4
+  static let stallHalfLifeMicroseconds: UInt64 = 1_000_000
+  /// And time for each entry that was waiting before the batch.
+  static let backlogMicrosecondsPerEntry: UInt64 = 20
+
+  /// The batch that is being timed.
+  struct Round: Sendable {
+    let sequence: UInt64
+    let stamp: Stamp
+    let backlog: UInt64
+    /// Members that have not answered.
+    var awaited: [OriginIndex]
+    var elapsedMicroseconds: UInt64 = 0
+    /// When a majority had answered.
+    var majorityMicroseconds: UInt64?
+  }
+
+  private(set) var round: Round?
+  /// How long a majority needs, smoothed.
+  private var usualMicroseconds: UInt64 = 0
+  private var stall: (microseconds: UInt64, at: UInt64) = (0, 0)
+  private var lookedMicroseconds: UInt64?
+
+  /// - Parameter backlog: entries that are not final.
+  mutating func begin(sequence: UInt64, stamp: Stamp, backlog: UInt64, members: [OriginIndex]) {
+    round = Round(sequence: sequence, stamp: stamp, backlog: backlog, awaited: members)
+  }
+
+  mutating func end() { round = nil }
+
+  /// Lets time pass; at least with every tick.
+  mutating func advance(nowMicroseconds now: UInt64) {
+    let gap = now - (lookedMicroseconds ?? now)
+    lookedMicroseconds = now
+    if gap <= Self.lookMicrosecondsMax {
+      round?.elapsedMicroseconds += gap
+    } else if gap > recentStall {
+      stall = (gap, now)
+    }
+  }
+
+  /// - Parameter spare: how many members a majority can do without.
+  mutating func note(awaited: [OriginIndex], spare: Int) {
+    round?.awaited = awaited
+    guard let round, round.majorityMicroseconds == nil, awaited.count <= spare else { return }
+    self.round?.majorityMicroseconds = round.elapsedMicroseconds
+    usualMicroseconds = (7 * usualMicroseconds + round.elapsedMicroseconds) / 8
+  }
+
+  /// After how long in the present round a member is late; nil until a majority has answered.
+  func patience(atLeast least: UInt64) -> UInt64? {
+    guard let round, let majority = round.majorityMicroseconds else { return nil }
+    let measured = Self.factor * max(majority, usualMicroseconds) + round.backlog * Self.backlogMicrosecondsPerEntry
+    return max(least, measured, Self.stallFactor * recentStall)
+  }
+
+  private var recentStall: UInt64 {
+    // A node that was paused for an hour has learnt nothing about the others.
+    min(stall.microseconds, Self.stallHalfLifeMicroseconds)
+      >> (((lookedMicroseconds ?? stall.at) - stall.at) / Self.stallHalfLifeMicroseconds)
+  }
+}

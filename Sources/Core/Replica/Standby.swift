@@ -1,0 +1,123 @@
+import Gossip
+import Membership
+import Primitives
+
+/// A member's own way out of the writers and back in.
+struct Standby: Sendable {
+  /// An offer is repeated this often.
+  static let offerMicroseconds: UInt64 = 100_000
+  /// A writer that is dropped within this, or within its probation, was dropped again soon.
+  static let soonMicroseconds: UInt64 = 30_000_000
+  /// A node that stops waits this long for its entries to become final, and twice as long in all.
+  static let handOverMicroseconds: UInt64 = 500_000
+
+  /// A view that closes this member's log is decided, and not entered yet.
+  var isClosing = false
+  /// How long it has to keep up before it writes again.
+  private(set) var probationMicroseconds: UInt64
+  private let firstProbationMicroseconds: UInt64
+  /// When it last returned after it was dropped in this run.
+  private var returnedMicroseconds: UInt64?
+  private var wasDropped = false
+  /// The offer that was sent last, and when.
+  var offered: (offer: OfferToWrite, atMicroseconds: UInt64)?
+  /// Since when the node is stopping.
+  var stoppingSinceMicroseconds: UInt64?
+  var hasHandedOver = false
+
+  init(_ configuration: WriterConfiguration) {
+    firstProbationMicroseconds = min(configuration.probationMicroseconds, OfferToWrite.probationMicrosecondsMax)
+    probationMicroseconds = firstProbationMicroseconds / 10
+  }
+
+  mutating func dropped(nowMicroseconds now: UInt64) {
+    let isSoon = returnedMicroseconds.map { now < $0 + max(Self.soonMicroseconds, probationMicroseconds) } ?? false
+    probationMicroseconds =
+      isSoon ? min(2 * probationMicroseconds, OfferToWrite.probationMicrosecondsMax) : firstProbationMicroseconds
+    wasDropped = true
+  }
+
+  mutating func returned(nowMicroseconds now: UInt64) { if wasDropped { returnedMicroseconds = now } }
+}
+
+/// Being dropped, offering to write again, and handing over before a stop.
+/// - Source: `docs/internals/views.md`.
+extension Replica {
+  /// Whether this node is a member whose log is open.
+  public var isWriter: Bool { me.map { view.isWriter($0) } == true && !standby.isClosing }
+
+  /// Whether the cluster can admit another origin.
+  public var hasOriginsLeft: Bool { register.count < views.value.originsMax }
+
+  // MARK: Being dropped
+
+  /// A later view is decided. If it closes this member's log, nothing more is written: it would be void.
+  mutating func stopWriting(ifClosedBy value: ViewValue) {
+    guard isWriter, let me, value.contains(me), !value.isWriter(me) else { return }
+    sealOpenBatch()
+    standby.isClosing = true
+    // A node that learns after a start that it was dropped while it was down has shown no sickness.
+    if own.hasBeaten { standby.dropped(nowMicroseconds: now.monotonicMicroseconds) }
+    if standby.stoppingSinceMicroseconds == nil { notify(.dropped(me)) }
+  }
+
+  /// This member has become a writer, under its old origin or a new one.
+  mutating func startWriting() {
+    standby.returned(nowMicroseconds: now.monotonicMicroseconds)
+    membership.isApplyingBase = true
+    clock.merge(seam(.floor, views.value.floor))
+  }
+
+  // MARK: Offering
+
+  /// Tells the writers how this member can become one of them.
+  mutating func offerToWrite(_ me: OriginIndex, _ micros: UInt64) {
+    guard !view.isWriter(me), views.mayVote, !views.isBehind, membership.holdsBase, clock.median.isSet,
+      standby.stoppingSinceMicroseconds == nil, !membership.isLeaving
+    else { return }
+    // Its own promises would make it stamp where nobody believes it. A new origin is bound by the floor only.
+    if !own.term.isOver, clock.isTooFarAhead(clock.last), clock.last > views.value.floor { spendOrigin(me) }
+    var token: StoreToken?
+    if own.term.isOver {
+      guard hasOriginsLeft else { return noticeNoOrigins() }
+      if views.successorToken == nil { change(.chooseSuccessor(token: StoreToken(generator.next() | 1))) }
+      token = views.successorToken
+      guard token != nil else { return }
+    }
+    let isFit =
+      health.state.serves && !snapshots.isNeeded && (token != nil || clock.isPastCeiling)
+      && missingEntries + orderedLog.unapplied <= Self.joinMissingMax
+    let offer = OfferToWrite(
+      view: view.number, token: token, probationMicroseconds: isFit ? standby.probationMicroseconds : nil)
+    if let last = standby.offered, last.offer == offer, micros < last.atMicroseconds + Standby.offerMicroseconds {
+      return
+    }
+    standby.offered = (offer, micros)
+    for writer in view.writers { if let peer = peer(of: writer) { send(.offer(offer), to: peer) } }
+  }
+
+  /// Says once that this node cannot write, because it would need a new origin.
+  mutating func noticeNoOrigins() {
+    if !exchange(&membership.hasNoticedNoOrigins, with: true) { notify(.noOriginsLeft) }
+  }
+
+  // MARK: Handing over
+
+  /// Whether this writer is stopping, and has waited for what it took to become final.
+  var isReadyToHandOver: Bool {
+    guard let since = standby.stoppingSinceMicroseconds, isWriter, let me else { return false }
+    return orderedLog[me].final == orderedLog[me].held.sequence && own.open.isEmpty
+      || now.monotonicMicroseconds >= since + Standby.handOverMicroseconds
+  }
+
+  /// Lets a stopping node end once it is no writer any more, or cannot be dropped.
+  mutating func finishHandOver(_ micros: UInt64) {
+    guard let since = standby.stoppingSinceMicroseconds, !standby.hasHandedOver else { return }
+    if let me, view.isWriter(me), views.hearsMajority, micros < since + 2 * Standby.handOverMicroseconds {
+      guard isReadyToHandOver, !views.isWedged, !views.isBehind else { return }
+      if view.rules >= .writers, views.mayVote, isFeasible(MembershipRequest(drops: [me])) { return }
+    }
+    standby.hasHandedOver = true
+    effects.append(.handedOver)
+  }
+}

@@ -1,0 +1,274 @@
+import Gossip
+import Membership
+import Primitives
+
+/// When writers are dropped, and members removed. Safety rests on none of these.
+public struct WriterConfiguration: Hashable, Sendable {
+  /// The least time for which a writer has held finality up when it is dropped.
+  public var dropAfterMicroseconds: UInt64 = 50_000
+  /// A member that is silent for this long is removed.
+  public var removeAfterMicroseconds: UInt64 = 3_600_000_000
+  /// Unless fewer would remain; nil for the number of founders, and at least three.
+  public var membersMin: Int?
+  /// How long a dropped member keeps up before it writes again. A tenth of it after a start.
+  public var probationMicroseconds: UInt64 = 1_000_000
+
+  public init() {}
+}
+
+/// Why a writer is proposed for dropping.
+public enum DropReason: Hashable, Sendable, CustomStringConvertible {
+  /// It has not answered a batch for so long, although a majority has.
+  case late(microseconds: UInt64)
+  case linkClosed
+  case silent
+  case unbelieved
+  case stopping
+
+  public var description: String {
+    switch self {
+    case .late(let microseconds): "finality has waited for it for \(microseconds / 1_000) ms"
+    case .linkClosed: "its connection has closed"
+    case .silent: "it is silent"
+    case .unbelieved: "its stamps are too far ahead"
+    case .stopping: "it is stopping"
+    }
+  }
+}
+
+/// A writer's knowledge of the other members: who holds finality up, and who could write instead.
+struct WriterWatch: Sendable {
+  /// Nodes start at different times. From when a majority is heard, the rest have this long.
+  static let startMicroseconds: UInt64 = 3_000_000
+  /// And this long from their link to their first beat.
+  static let firstBeatMicroseconds: UInt64 = 1_000_000
+  /// A link that closes sooner may have given way to one that both sides dialled at the same time.
+  static let settledLinkMicroseconds: UInt64 = 200_000
+  /// An offer that is not repeated for this long has lapsed.
+  static let offerMicroseconds: UInt64 = 3 * Standby.offerMicroseconds
+
+  struct Candidate: Sendable {
+    let member: OriginIndex
+    var offer: OfferToWrite
+    var heardMicroseconds: UInt64
+    /// Since when it has kept up.
+    var sinceMicroseconds: UInt64
+  }
+
+  var lag = LagWatch()
+  /// Writers that have not beaten since this node started, and until when that is excused.
+  var starting: [(writer: OriginIndex, untilMicroseconds: UInt64?)]
+  /// Writers whose links have closed, and when.
+  var closed: [(writer: OriginIndex, atMicroseconds: UInt64)] = []
+  var candidates: [Candidate] = []
+  /// Writers that the views entered in this run have dropped.
+  private(set) var dropped: UInt64 = 0
+
+  init(_ view: View, me: OriginIndex?) { starting = view.writers.filter { $0 != me }.map { ($0, nil) } }
+
+  mutating func enter(_ view: View, after before: View) {
+    dropped += UInt64(before.writers.count { view.contains($0) && !view.isWriter($0) })
+    lag.end()
+    starting.removeAll { !view.isWriter($0.writer) }
+    closed.removeAll { !view.isWriter($0.writer) }
+    candidates.removeAll { !view.contains($0.member) || view.isWriter($0.member) }
+  }
+
+  mutating func linkUp(_ member: OriginIndex, nowMicroseconds now: UInt64) {
+    closed.removeAll { $0.writer == member }
+    guard let place = starting.firstIndex(where: { $0.writer == member }) else { return }
+    starting[place].untilMicroseconds = now + Self.firstBeatMicroseconds
+  }
+
+  mutating func hear(_ offer: OfferToWrite, of member: OriginIndex, nowMicroseconds now: UInt64) {
+    let known = candidates.first { $0.member == member && now < $0.heardMicroseconds + Self.offerMicroseconds }
+    let since = known?.offer.probationMicroseconds == nil ? nil : known?.sinceMicroseconds
+    candidates.removeAll { $0.member == member }
+    candidates.append(Candidate(member: member, offer: offer, heardMicroseconds: now, sinceMicroseconds: since ?? now))
+  }
+
+  /// The offers that hold now.
+  /// - Parameter isProven: only of members that have kept up for long enough.
+  func offers(in view: View, isProven: Bool = false, nowMicroseconds now: UInt64) -> [WriterOffer] {
+    candidates.filter { candidate in
+      guard candidate.offer.view == view.number, now < candidate.heardMicroseconds + Self.offerMicroseconds else {
+        return false
+      }
+      return !isProven || candidate.offer.probationMicroseconds.map { now >= candidate.sinceMicroseconds + $0 } ?? false
+    }
+    .map { WriterOffer(member: $0.member, token: $0.offer.token) }
+  }
+}
+
+/// Proposes who writes, and which members go.
+/// - Source: `docs/internals/views.md`.
+extension Replica {
+  /// Writers that see the same link close propose one after the other.
+  private static let dropStaggerMicroseconds: UInt64 = 10_000
+
+  // MARK: Timing
+
+  /// Notes who has answered the batch that is being timed, and times the next one.
+  mutating func timeMembers() {
+    guard let me, view.rules >= .writers else { return }
+    writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds)
+    guard isWriter, !views.isWedged else { return writers.lag.end() }
+    if let round = writers.lag.round {
+      let awaited = round.awaited.filter { !hasAnswered($0, round, of: me) }
+      writers.lag.note(awaited: awaited, spare: view.members.count - view.majority)
+      guard isRoundOver() else { return }
+      writers.lag.end()
+    }
+    guard orderedLog[me].final < orderedLog[me].held.sequence else { return }
+    let (sequence, stamp) = (orderedLog[me].held.sequence, orderedLog[me].heldStamp)
+    // A batch that all have answered already would make them seem to take no time.
+    guard view.writers.contains(where: { !hasPromised(stamp, $0) }) else { return }
+    writers.lag.begin(sequence: sequence, stamp: stamp, backlog: orderedLog.tentative, members: view.members)
+  }
+
+  private func hasPromised(_ stamp: Stamp, _ writer: OriginIndex) -> Bool {
+    gossip.frontier.hasPromised(stamp, writer, held: orderedLog[writer].visible)
+  }
+
+  private func hasAnswered(_ member: OriginIndex, _ round: LagWatch.Round, of me: OriginIndex) -> Bool {
+    guard gossip.frontier.acked(by: member)[me] >= round.sequence else { return false }
+    // A writer that is busy with its own batches promises only between them.
+    return member == me || !view.isWriter(member) || hasPromised(round.stamp, member)
+  }
+
+  /// A round lasts until the writers have promised, and the candidates have answered or are late. A candidate has half
+  /// the time of a writer, so that it is not dropped again at once.
+  private mutating func isRoundOver() -> Bool {
+    guard let round = writers.lag.round, let patience else { return false }
+    var isOver = !round.awaited.contains { view.isWriter($0) && !hasPromised(round.stamp, $0) }
+    for place in writers.candidates.indices where round.awaited.contains(writers.candidates[place].member) {
+      if round.elapsedMicroseconds >= patience / 2 {
+        writers.candidates[place].sinceMicroseconds = now.monotonicMicroseconds
+      } else {
+        isOver = false
+      }
+    }
+    return isOver
+  }
+
+  private var patience: UInt64? { writers.lag.patience(atLeast: configuration.writers.dropAfterMicroseconds) }
+
+  /// The members that finality has been waiting for, for longer than a writer may make it wait.
+  public func holdingUp(_ clocks: LogicalTime) -> [OriginIndex] {
+    guard let oldest = orderedLog.oldestTentative,
+      time(clocks).wallMilliseconds > oldest.milliseconds + configuration.writers.dropAfterMicroseconds / 1_000
+    else { return [] }
+    // Between two views nobody promises: the wait is for those who have a vote and are not heard.
+    guard !views.isWedged else { return view.members.filter { !isHeard($0, clocks) } }
+    let late = view.writers.filter { !hasPromised(oldest, $0) }
+    guard late.isEmpty else { return late }
+    let unacked = view.writers.filter { gossip.frontier.majorityAcked($0) < orderedLog[$0].visible }
+    return view.members.filter { member in
+      unacked.contains { gossip.frontier.acked(by: member)[$0] < orderedLog[$0].visible }
+    }
+  }
+
+  // MARK: Links and offers
+
+  mutating func writerLinkClosed(_ origin: OriginIndex, upSinceMicroseconds since: UInt64) {
+    writers.candidates.removeAll { $0.member == origin }
+    let micros = now.monotonicMicroseconds
+    guard view.isWriter(origin), micros >= since + WriterWatch.settledLinkMicroseconds else { return }
+    writers.closed.removeAll { $0.writer == origin }
+    writers.closed.append((origin, micros))
+  }
+
+  mutating func receive(_ offer: OfferToWrite, from peer: PeerIndex) {
+    guard offer.view == view.number, let member = peers.origin(of: peer), view.contains(member),
+      !view.isWriter(member), equivocations[member] == nil, offer.token == nil || hasOriginsLeft
+    else { return }
+    writers.hear(offer, of: member, nowMicroseconds: now.monotonicMicroseconds)
+  }
+
+  // MARK: Proposing
+
+  /// Asks for the next view, if it should differ from this one.
+  mutating func proposeWriters(_ me: OriginIndex, _ micros: UInt64) {
+    timeMembers()
+    views.offers = writers.offers(in: view, nowMicroseconds: micros)
+    guard views.hearsMajority, views.mayVote, !views.isWedged, !views.isBehind else { return }
+    let laggards = isWriter ? laggards(me, micros) : []
+    guard micros >= membership.nextProposalMicroseconds else { return }
+    var request = MembershipRequest(drops: laggards.map(\.writer))
+    guard isFeasible(request) else { return }
+    let rank = view.writers.filter { !request.drops.contains($0) }.firstIndex(of: me) ?? view.writers.count
+    let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
+    let silent = longSilentMember(micros - min(micros, stagger))
+    let gone = view.members.filter { $0 != me && (membership.departed.contains($0) || equivocations[$0] != nil) }
+    add(MembershipRequest(removals: silent.map { [$0] } ?? [], expulsions: gone), to: &request)
+    if membership.isLeaving, view.members.count > 1, isReadyToLeave(me, micros) {
+      add(MembershipRequest(removals: [me]), to: &request)
+    } else if isReadyToHandOver {
+      add(MembershipRequest(drops: [me]), to: &request)
+    }
+    if isWriter {
+      for offer in writers.offers(in: view, isProven: true, nowMicroseconds: micros - min(micros, stagger)) {
+        request.take(offer, in: views.value)
+      }
+    }
+    guard !request.isEmpty else { return }
+    for laggard in laggards { notify(.dropping([laggard.writer], laggard.reason)) }
+    if request.drops.contains(me) { notify(.dropping([me], .stopping)) }
+    if let silent, request.removals.contains(silent) { notify(.removing(silent)) }
+    membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
+    change(.propose(request))
+  }
+
+  private func add(_ more: MembershipRequest, to request: inout MembershipRequest) {
+    var larger = request
+    larger.merge(more)
+    if isFeasible(larger) { request = larger }
+  }
+
+  /// Whether a ballot has a prospect: those who stay are heard, and a majority of them can write. One without would
+  /// only pause finality.
+  func isFeasible(_ request: MembershipRequest) -> Bool {
+    guard !request.isEmpty else { return true }
+    let heard = view.members.filter { isHeard($0, now) }
+    let others = heard.count { !request.expulsions.contains($0) && !request.drops.contains($0) }
+    let staying = view.members.filter { !request.leavers.contains($0) }
+    return others >= view.majority && staying.count(where: heard.contains) > staying.count / 2
+      && views.value.completed(request, with: views.offers) != nil
+  }
+
+  /// The other writers that hold finality up, or would if anything were written.
+  private mutating func laggards(_ me: OriginIndex, _ micros: UInt64) -> [(writer: OriginIndex, reason: DropReason)] {
+    let frontier = gossip.frontier
+    writers.starting.removeAll { frontier.promise(of: $0.writer) > .zero }
+    for place in writers.starting.indices where writers.starting[place].untilMicroseconds == nil {
+      writers.starting[place].untilMicroseconds = micros + WriterWatch.startMicroseconds
+    }
+    let rank =
+      view.writers.filter { writer in !writers.closed.contains { $0.writer == writer } }.firstIndex(of: me) ?? 0
+    let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }
+    let disbelieved = unbelieved(rank: rank)
+    return view.writers.compactMap { writer in
+      guard writer != me else { return nil }
+      if isFirst, writers.closed.contains(where: { $0.writer == writer }) { return (writer, .linkClosed) }
+      if let until = writers.starting.first(where: { $0.writer == writer })?.untilMicroseconds {
+        guard micros >= until else { return nil }
+        if peer(of: writer) == nil { return (writer, .silent) }
+      }
+      if membership.silent.contains(where: { $0.member == writer }) { return (writer, .silent) }
+      if disbelieved.contains(writer) { return (writer, .unbelieved) }
+      guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer),
+        round.elapsedMicroseconds >= (gossip.isRelayed(writer) ? 2 : 1) * patience
+      else { return nil }
+      return (writer, .late(microseconds: round.elapsedMicroseconds))
+    }
+  }
+
+  /// A member that has been silent for too long at this time, if enough would remain.
+  private func longSilentMember(_ micros: UInt64) -> OriginIndex? {
+    let patience = configuration.writers.removeAfterMicroseconds
+    guard let silent = membership.silent.first(where: { micros - min(micros, $0.sinceMicroseconds) >= patience }),
+      view.members.count > configuration.writers.membersMin ?? max(3, views.value.founders)
+    else { return nil }
+    return silent.member
+  }
+}
