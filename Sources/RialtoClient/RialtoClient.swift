@@ -64,6 +64,10 @@ public final class RialtoClient: Sendable {
 
   /// Whether the connection stands, as far as is known.
   public var isConnected: Bool { link.channel.isActive }
+
+  /// The name of a client that moves to another node by itself. A node that is not ready refuses its orders at once,
+  /// whereas it holds those of other clients for a moment.
+  package static let reroutingName = "rerouting gateway"
 }
 
 /// A count that outlives its client.

@@ -203,7 +203,7 @@ extension Replica {
   /// restart would push stamps further ahead), others have said how far they hold this node's log and what time it is,
   /// it is a writer that means to stay one, its book has what was there before it joined, and what it took as another
   /// one before has been sent again.
-  var isReady: Bool {
+  public var isReady: Bool {
     seam(.serving, health.state.serves) && mayWrite && clock.median.isSet
       && !membership.isLeaving && standby.stoppingSinceMicroseconds == nil && !membership.isApplyingBase
       && own.voidTails.isDone

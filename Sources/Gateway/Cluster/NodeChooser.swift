@@ -143,7 +143,7 @@ actor NodeChooser {
     onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
   ) async throws(ClientError) -> RialtoClient {
     let client = try await RialtoClient.connect(
-      to: nodes[index], account: account, name: "gateway", clusterID: cluster, group: group,
+      to: nodes[index], account: account, name: RialtoClient.reroutingName, clusterID: cluster, group: group,
       timeoutMilliseconds: Self.timeoutMilliseconds,
       requestTimeoutMilliseconds: group == nil ? Self.timeoutMilliseconds : Self.requestMilliseconds,
       credential: credential, onUpdates: onUpdates)

@@ -178,7 +178,10 @@ struct LogCheck {
     }
     cursor.stamp = batch.lastStamp
     compareDecided(cursor, into: &report)
-    if let cut = file.decision?.value.cut(of: cursor.origin), batch.lastSequence > cut {
+    // The closed log of a member may have grown in a view that this node has yet to enter.
+    if let value = file.decision?.value, value.isSealed(cursor.origin), let cut = value.cut(of: cursor.origin),
+      batch.lastSequence > cut
+    {
       note(.beyondEnd, "the log of this origin was sealed at \(cut)")
     }
     // The author signed the sequences in the bytes, whatever the columns say.

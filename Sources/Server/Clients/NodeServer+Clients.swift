@@ -61,6 +61,15 @@ extension NodeServer {
     for run in runs { orders.add(run, of: submit, from: session) }
   }
 
+  /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
+  func takeRefused(now: NIODeadline) -> [Submission] {
+    let staysMember = configuration.wantsMembership && !leaving.isUnderWay && !leaving.isHandingOver
+    guard staysMember, !phase.isStopping, replica.healthState.serves, !health.isFetchingLog(replica),
+      replica.hearsMajority || orders.isHolding
+    else { return orders.takeUnheld(now: now, mayHold: nil) }
+    return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.name != RialtoClient.reroutingName }
+  }
+
   // MARK: Subscriptions
 
   private func subscribe(_ request: SubscribeRequest, _ call: ClientCall) {

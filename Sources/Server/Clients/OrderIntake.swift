@@ -6,14 +6,23 @@ import RialtoClient
 
 /// The commands of this node's clients, and their latencies.
 final class OrderIntake {
+  /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
+  static let holdMillisecondsMax: Int64 = 3_000
+  static let heldCommandsMax = 16_384
+
   /// They enter the replica at the end of the turn, after the messages of peers.
   private var waiting: [Submission] = []
+  /// They wait until the node takes orders again, and are older than those in `waiting`.
+  private var held: [Submission] = []
+  private var heldCommands = 0
+  /// Set by the first submission that finds the node not ready. After this time, none is held until it has been ready.
+  private var holdDeadline: NIODeadline?
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
 
   /// An account's new orders that wait.
   func count(of account: AccountID) -> Int {
-    waiting.lazy.flatMap(\.commands).count {
+    [held, waiting].joined().lazy.flatMap(\.commands).count {
       if case .order(let order) = $0 { order.account == account } else { false }
     }
   }
@@ -29,7 +38,37 @@ final class OrderIntake {
         wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
   }
 
+  var isHolding: Bool { !held.isEmpty }
+
+  /// Takes every submission, and ends a hold.
   func takeAll() -> [Submission] {
+    holdDeadline = nil
+    return release()
+  }
+
+  /// Holds submissions back from a node that is not ready, so that a short pause delays orders and refuses none.
+  /// - Parameter mayHold: false for a submission that is refused at once; nil if the node does not expect to be ready.
+  /// - Returns: the submissions to refuse.
+  func takeUnheld(now: NIODeadline, mayHold: ((Submission) -> Bool)?) -> [Submission] {
+    guard let mayHold, isHolding || !waiting.isEmpty else { return release() }
+    let deadline = holdDeadline ?? now + .milliseconds(Self.holdMillisecondsMax)
+    holdDeadline = deadline
+    var refused: [Submission] = []
+    for submission in exchange(&waiting, with: []) {
+      guard mayHold(submission) else {
+        refused.append(submission)
+        continue
+      }
+      held.append(submission)
+      heldCommands += submission.commands.count
+    }
+    guard now >= deadline || heldCommands > Self.heldCommandsMax else { return refused }
+    holdDeadline = min(deadline, now)
+    return release() + refused
+  }
+
+  private func release() -> [Submission] {
+    if isHolding { (waiting, held, heldCommands) = (held + waiting, [], 0) }
     defer { waiting.removeAll(keepingCapacity: true) }
     return waiting
   }

@@ -69,6 +69,8 @@ struct DiskLoader {
     settings.otherName = configuration.otherName
     settings.wantsMembership = configuration.wantsMembership
     settings.gossip = configuration.gossip
+    settings.writers = configuration.writers
+    settings.rulesMax = configuration.rulesMax
     settings.snapshotSeconds = configuration.snapshotSeconds
     settings.snapshotBehindEntries = configuration.snapshotBehindEntries
     settings.scrubMicroseconds = configuration.scrubMicroseconds

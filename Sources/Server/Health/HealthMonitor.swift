@@ -101,7 +101,7 @@ final class HealthMonitor {
 
   /// Why an order that arrives now could not become final; nil if it could.
   func obstacle(_ replica: borrowing Replica, _ phase: NodePhase, now: LogicalTime, _ leave: PendingLeave) -> String? {
-    if phase.isStopping { return "this node is stopping" }
+    if phase.isStopping || leave.isHandingOver { return "this node is stopping" }
     if let outage = phase.outage { return outage.text }
     if replica.healthState == .unreconciled {
       return "this node failed verification and could not repair itself; use another node (details: `rialto findings`)"
@@ -126,6 +126,7 @@ final class HealthMonitor {
     if replica.member == nil, !wantsMembership {
       return refusal("this node only follows the others; send orders to a member")
     }
+    if leave.isHandingOver { return refusal("this node is stopping; send orders to another member") }
     if leave.isUnderWay { return refusal("this node is leaving the cluster; send orders to another member") }
     if let awaited = replica.awaitedNodes(now) {
       return refusal("this node takes no orders before it hears from \(awaited); start what is down")
@@ -134,7 +135,14 @@ final class HealthMonitor {
       return refusal("this node is catching up and is not a member yet; try again in a second, or use another node")
     }
     let milliseconds = replica.promisedAhead(now)
-    guard milliseconds > 1_000 else { return RefusalReason.notReady.refusal }
+    guard milliseconds > 1_000 else {
+      if replica.isWriter { return RefusalReason.notReady.refusal }
+      let view = replica.viewValue
+      let writers = view.members.map(\.origin).filter(view.isWriter).map { view.origins[$0.int].name }
+      return refusal(
+        "this node is not a writer now, and writes again once it keeps up with the others; send orders to "
+          + writers.sorted().joined(separator: ", "))
+    }
     return refusal(
       "this node's clock went back: it takes no orders for another \(milliseconds / 1_000) s, until the clock has "
         + "reached its time from before the restart; use another node")

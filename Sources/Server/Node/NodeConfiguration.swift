@@ -3,6 +3,7 @@ import Gossip
 import Logging
 import Membership
 import Primitives
+import Replica
 import RialtoClient
 import Wire
 
@@ -34,6 +35,10 @@ public struct NodeConfiguration: Sendable {
   /// Any one address of the cluster is enough. A name is looked up each time it is dialled.
   public var peers: [Address]
   public var gossip = GossipConfiguration()
+  /// When writers are dropped, and silent members removed.
+  public var writers = WriterConfiguration()
+  /// The newest rules that this node follows. Tests lower it to stand in for an earlier version.
+  package var rulesMax = Rules.newest
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.
   public var snapshotSeconds: UInt64 = 60
   /// Microseconds from one whole pass of the scrubber over the book to the next; 0 for none.

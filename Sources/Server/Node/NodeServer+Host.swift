@@ -79,12 +79,14 @@ extension NodeServer: Host {
   package func noticed(_ notice: Notice) {
     if configuration.diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 { die() }
     health.note(notice)
+    if case .entered = notice { reportDepartures() }
+    if case .olderProgram(let peer) = notice { shutOut(outdated: peer) }
     if case .finding(let finding) = notice {
       return logger.error("\(FindingFormatter(replica, disk).text(of: finding))")
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
     let text = notice.text(NoticeNames(names: replica.viewValue.origins.map(\.name), peers: peers))
-    logger.log(level: notice.level, "\(text)")
+    logger.log(level: leaving.isHandingOver && notice.isDrop ? .notice : notice.level, "\(text)")
   }
 
   package func noticed(_ event: RuntimeEvent) {
@@ -115,13 +117,21 @@ extension NodeServer: Host {
 }
 
 extension Notice {
+  fileprivate var isDrop: Bool {
+    switch self {
+    case .dropping, .dropped: true
+    default: false
+    }
+  }
+
   fileprivate var level: Logger.Level {
     switch self {
     case .bookMismatch, .fork, .attestationDiffers, .checkpointChanged, .checkpointContradicted, .fillDiffers,
-      .badSnapshot, .forkUndecided, .finding:
+      .badSnapshot, .forkUndecided, .finding, .noOriginsLeft:
       .error
     case .badBatch, .badSignature, .badWord, .badAddress, .quarantined, .unbelieved, .unprovenClaim, .gaveUp, .sealed,
-      .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice, .termOver:
+      .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice, .termOver, .dropping,
+      .dropped, .removing, .olderProgram:
       .warning
     case .deepRollback, .entered, .resubmitted, .needsSnapshot, .fetchesSnapshot: .notice
     case .suspected, .heardAgain, .wedged: .info

@@ -45,7 +45,7 @@ extension NodeServer {
   private func activeTurn() {
     let started = NIODeadline.now()
     tables.anticipate(replica)
-    for var submission in orders.takeAll() {
+    for var submission in replica.isReady ? orders.takeAll() : takeRefused(now: started) {
       if sessions[submission.session] == nil { submission.wantsReports = false }
       runtime.input(.submit(submission))
     }

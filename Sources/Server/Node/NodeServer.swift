@@ -172,6 +172,7 @@ public final class NodeServer: @unchecked Sendable {
     tableReader.restoreChangedRows()
     try runtime.begin(without: try runtime.recover(settings))
     health.resetHistory(replica.status)
+    reportDepartures()
   }
 
   // MARK: Reloading
@@ -187,6 +188,7 @@ public final class NodeServer: @unchecked Sendable {
     sessions.dropAll("this node is reloading from disk; reconnect")
     for link in links.removeAll() { link.close(reason: "reloading") }
     runtime.dropEverything()
+    _ = orders.takeAll()
     market.removeAll()
     market.dropTrades()
     followers.removeAll()
@@ -251,7 +253,7 @@ public final class NodeServer: @unchecked Sendable {
     cannotWrite("cannot write the tables", error)
   }
 
-  /// Discards everything unsent and drops all connections. Peers then seal this node's log.
+  /// Discards everything unsent and drops all connections. Peers then drop this node as a writer.
   func becomeReadOnly(_ outage: DiskOutage) {
     phase.setOutage(outage)
     logger.critical("\(outage.text)")
@@ -281,8 +283,22 @@ public final class NodeServer: @unchecked Sendable {
     return reason
   }
 
-  /// Finishes the current turn, tells the clients and closes everything.
-  public func stop() { loop.execute { self.stopNow(nil) } }
+  /// Hands over, tells the clients and closes everything. The node stays a member.
+  ///
+  /// To hand over, the node makes its accepted orders final and has itself dropped as a writer. So the other nodes do
+  /// not wait for it, and it keeps its origin.
+  public func stop() { loop.execute { self.handOver() } }
+
+  private func handOver() {
+    guard !phase.isStopping, leaving.beginHandOver() else { return }
+    guard phase == .running else { return stopNow(nil) }
+    input(.handOver)
+    scheduleTurn()
+    loop.scheduleTask(in: .milliseconds(PendingLeave.handOverMillisecondsMax)) { [self] in stopNow(nil) }
+  }
+
+  /// The stop waits for the end of the turn, which may still have final answers for clients.
+  package func handedOver() { loop.execute { [self] in stopNow(nil) } }
 
   /// Stops without writing or sending anything more, because the node cannot keep a promise.
   func fail(_ reason: String) { stopNow(reason, hasFailed: true) }

@@ -1,5 +1,6 @@
 import Gossip
 import Logging
+import Membership
 import NIOCore
 import OrderBook
 import Primitives
@@ -94,9 +95,23 @@ extension NodeServer: ConnectionOwner {
   private func refusal(of hello: Hello) -> Refusal? {
     switch hello.sender {
     case .client: connections.clientRefusal(members: replica.viewValue.members.count)
+    case .member(let key, let boot, _) where isOutdated(key, boot: boot): PeerLinks.outdatedRefusal
     case .member(let key, let boot, _):
       phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
     }
+  }
+
+  /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the link
+  /// is closed, and the peer learns the reason when it dials again.
+  func shutOut(outdated peer: PeerIndex) {
+    // A peer that has said nothing at all may only be paused.
+    guard replica.rules(of: peer) == .first, let link = links[peer] else { return }
+    links.noteOutdated(link)
+    link.abort(reason: "its program is too old")
+  }
+
+  private func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
+    links.isOutdated(key, boot: boot) && replica.viewValue.rules > .first
   }
 
   public func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {
@@ -105,6 +120,7 @@ extension NodeServer: ConnectionOwner {
     case .member(let key, let boot, _):
       if links.isCut(from: key) { return connection.abort(reason: PeerLinks.cutReason) }
       if let outage = phase.outage { return connection.abort(reason: outage.text) }
+      if isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
       if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
       switch links.add(connection, to: key, boot: boot, own: configuration.key.publicKey) {
       case .refused(let reason): connection.close(reason: reason)
@@ -226,6 +242,7 @@ extension NodeServer: ConnectionOwner {
     links.closeSilent(at: now)
     guard timer.takeSweep(at: now) else { return }
     reviewConnections()
+    replaceAbsentNamesake()
     sessions.dropSilent(at: now)
   }
 }

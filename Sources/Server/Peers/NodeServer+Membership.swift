@@ -14,6 +14,11 @@ extension NodeServer {
   /// Milliseconds since 1970 in the cluster's time, on which most members agree.
   var timeOfDay: UInt64 { replica.time(now()).wallMilliseconds }
 
+  /// The keys of this node and of its linked peers.
+  private var connectedKeys: [PublicKey] {
+    links.all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
+  }
+
   /// - Returns: the bytes of the answer.
   func perform(_ request: MemberRequest) throws(RequestRefusal) -> [UInt8] {
     guard replica.member != nil else {
@@ -22,7 +27,7 @@ extension NodeServer {
     let keys: [PublicKey]
     switch request {
     case .invite(let name, let milliseconds, let ticket): return try invite(name, milliseconds, ticket).bytes
-    case .leave(let name): keys = try roster.departureMarks(named: name)
+    case .leave(let name): keys = try roster.departureMarks(named: name, connected: connectedKeys)
     case .expel(let name):
       guard configuration.isSecure else {
         throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
@@ -37,10 +42,14 @@ extension NodeServer {
   private func invite(
     _ name: String, _ milliseconds: UInt64, _ ticket: PublicKey
   ) throws(RequestRefusal) -> Introduction {
-    let members = roster.members
-    guard !members.contains(where: { $0.node.name == name }) else {
-      throw RequestRefusal(.malformed, "a member has that name: choose another one")
+    if let namesake = roster.members.first(where: { $0.node.name == name }) {
+      // The new node replaces a member that is down.
+      guard !replica.viewValue.isWriter(namesake.origin),
+        let marks = try? roster.departureMarks(named: name, connected: connectedKeys)
+      else { throw RequestRefusal(.malformed, "a member has that name: choose another one") }
+      do { try expel(marks) } catch { throw RequestRefusal(.storage, "\(error)") }
     }
+    let members = roster.members
     endTransitionIfDone()
     // The new node would refuse the members that are still open.
     guard !access.policy.isInTransition else {
@@ -60,16 +69,30 @@ extension NodeServer {
       })
   }
 
-  /// Members stop talking to these nodes, and then drop them like any failed member.
+  /// Members remove these nodes from the view, and stop talking to those that are named by their keys.
   private func expel(_ keys: [PublicKey]) throws(StartError) {
     guard access.expel(keys) else { return }
     reviewConnections()
+    reportDepartures()
     for (_, link) in links.all { access.sendExpelled(over: link) }
     try ExpelledFile.save(access.policy.expelled, in: configuration.dataDirectory)
   }
 
   func expelOrLog(_ keys: [PublicKey]) {
     do { try expel(keys) } catch { logger.error("\(error)") }
+  }
+
+  /// Tells the replica which members to remove. A new view may show further origins of an expelled key.
+  func reportDepartures() {
+    if !access.policy.expelled.isEmpty { input(.departed(roster.departed)) }
+  }
+
+  /// A node that joins under the name of a member that is down takes its place.
+  func replaceAbsentNamesake() {
+    guard let mark = replica.absentNamesake(now()).flatMap(Departure.mark), !access.policy.expelled.contains(mark)
+    else { return }
+    logger.warning("the member with this node's name is down; this node takes its place")
+    expelOrLog([mark])
   }
 
   // MARK: Access
@@ -109,7 +132,7 @@ extension NodeServer {
   private func waitToLeave(as member: OriginIndex?) {
     loop.scheduleTask(in: .milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
       guard !phase.isStopping, leaving.isUnderWay else { return }
-      // The members had already dropped this node. It rejoins, sends what they lack, and then leaves.
+      // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
       let call = leaving.end()
       input(.stay)

@@ -14,8 +14,15 @@ final class PeerLinks {
   /// A process counts as running if it was heard this recently.
   static let twinMilliseconds: Int64 = 600
   static let cutReason = "cut by an injected fault"
+  /// With this code, an earlier version logs the text, and exits with it if it is new to the cluster.
+  static let outdatedRefusal = Refusal(
+    .notAMember,
+    "this cluster runs version \(NodeConfiguration.version) or later, and the program of this node is too old for it: "
+      + "upgrade this node, and start it again on the same directory")
   /// A node that every peer refuses keeps trying for this long.
   private static let refusedMillisecondsMax: Int64 = 3_000
+  /// A process that seems too old is refused for this long, and then looked at again.
+  private static let outdatedSeconds: Int64 = 15
 
   enum Admission {
     case added(PeerIndex, replacing: Connection?)
@@ -33,6 +40,8 @@ final class PeerLinks {
   /// Looked up only.
   private var cuts: [NodeID: CutLink.Direction] = [:]
   private var cutSince = NIODeadline.now()
+  /// The boot number of each peer whose program cannot follow the cluster's rules. Looked up only.
+  private var outdated: [PublicKey: (boot: UInt64, until: NIODeadline)] = [:]
 
   init(outbox: Outbox) { self.outbox = outbox }
 
@@ -84,6 +93,15 @@ final class PeerLinks {
         "another process with this node's key runs, connected from \($0.remoteAddress): stop one of the two, or give "
           + "this one a key of its own")
     }
+  }
+
+  func noteOutdated(_ link: Connection) {
+    if outdated.count >= Limits.peerAddressesMax { outdated.removeAll() }
+    if let key = link.established?.publicKey { outdated[key] = (link.tag, .now() + .seconds(Self.outdatedSeconds)) }
+  }
+
+  func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
+    outdated[key].map { $0.boot == boot && .now() < $0.until } ?? false
   }
 
   /// A live link to another process with the same key. The link of a killed process is closed, and that of a lost host

@@ -3,7 +3,7 @@ import Primitives
 import Replica
 import RialtoClient
 
-/// The record that an origin's node has left for good. The view does not tell a leave from a crash.
+/// The record that an origin's node has left for good. The members then remove it, and no longer report it as missing.
 ///
 /// It has the form of a key that nobody holds, and is stored and passed on in the list of expelled keys. So earlier
 /// versions carry it along. It bars nobody, because a node that joins again has a new origin.
@@ -12,6 +12,11 @@ enum Departure {
 
   static func mark(of origin: OriginIndex) -> PublicKey? {
     PublicKey(bytes: prefix + [UInt8(truncatingIfNeeded: origin.int >> 8), UInt8(truncatingIfNeeded: origin.int)])
+  }
+
+  static func origin(of mark: PublicKey) -> OriginIndex? {
+    guard isMark(mark) else { return nil }
+    return OriginIndex(UInt32(mark.bytes[prefix.count]) << 8 | UInt32(mark.bytes[prefix.count + 1]))
   }
 
   static func isMark(_ key: PublicKey) -> Bool {
@@ -26,10 +31,19 @@ struct Roster {
   let view: ViewValue
   let expelled: [PublicKey]
 
-  /// The members of the view that are not expelled.
+  /// The members of the view that have neither left nor been expelled.
   var members: [Node] {
     view.members.compactMap { member in view.register[member.origin].map { (member.origin, $0) } }
-      .filter { !expelled.contains($0.1.publicKey) }
+      .filter { !expelled.contains($0.1.publicKey) && Departure.mark(of: $0.0).map(expelled.contains) != true }
+  }
+
+  /// The origins that have left or are expelled.
+  var departed: [OriginIndex] {
+    let marked = expelled.compactMap(Departure.origin)
+    guard marked.count < expelled.count else { return marked }
+    let keys = Set(expelled)
+    return marked
+      + view.origins.indices.filter { keys.contains(view.origins[$0].publicKey) }.map { OriginIndex(UInt32($0)) }
   }
 
   /// One for each key that may return, oldest first.
@@ -38,7 +52,7 @@ struct Roster {
     return view.origins.reversed().filter { seen.insert($0.publicKey).inserted }.reversed()
   }
 
-  /// The last origin of each node that the view has dropped, and that has neither left nor been expelled; newest first.
+  /// The last origin of each node that the view has removed, and that has neither left nor been expelled; newest first.
   ///
   /// A node that has joined under the name of an earlier one replaces it.
   var dropped: [Node] {
@@ -61,18 +75,24 @@ struct Roster {
   }
 
   /// The marks that record the departure of a node that is down.
-  func departureMarks(named name: String) throws(RequestRefusal) -> [PublicKey] {
+  /// - Parameter connected: the keys of this node and of its linked peers.
+  func departureMarks(named name: String, connected: [PublicKey]) throws(RequestRefusal) -> [PublicKey] {
     guard view.origins.contains(where: { $0.name == name }) else {
       throw RequestRefusal(.notFound, "no member ever had that name: see `rialto status --cluster`")
     }
-    let marks = dropped.filter { $0.node.name == name }.compactMap { Departure.mark(of: $0.origin) }
-    guard !marks.isEmpty || !view.members.contains(where: { view.origins[$0.origin.int].name == name }) else {
-      throw RequestRefusal(
-        .notReady,
-        "it is a member. If it runs, give its own address and no name. If it is down, a majority must run and drop it "
-          + "first")
+    let named = members.filter { $0.node.name == name }
+    guard !named.contains(where: { connected.contains($0.node.publicKey) }) else {
+      throw RequestRefusal(.notReady, "it is a member and is running: give its own address and no name")
     }
-    return marks
+    // A mark cannot be withdrawn. Without a majority it would take effect at some later time.
+    guard named.isEmpty || isMajority(connected) else {
+      throw RequestRefusal(.notReady, "it is a member, and only a majority can remove it: start the others first")
+    }
+    return (named + dropped.filter { $0.node.name == name }).compactMap { Departure.mark(of: $0.origin) }
+  }
+
+  private func isMajority(_ keys: [PublicKey]) -> Bool {
+    members.count { keys.contains($0.node.publicKey) } > view.members.count / 2
   }
 
   /// The keys of all nodes that were ever admitted under a name, and of connected invitees with their tickets. A former
@@ -92,9 +112,7 @@ struct Roster {
     guard !keys.contains(own) else {
       throw RequestRefusal(.malformed, "a node cannot expel itself: ask another one, or use `rialto leave`")
     }
-    let linked = links.compactMap(\.key) + [own]
-    let remaining = members.count { !keys.contains($0.node.publicKey) && linked.contains($0.node.publicKey) }
-    guard remaining > view.members.count / 2 else {
+    guard isMajority((links.compactMap(\.key) + [own]).filter { !keys.contains($0) }) else {
       throw RequestRefusal(
         .notReady, "the other connected members would have no majority and would stop: add or start one first")
     }

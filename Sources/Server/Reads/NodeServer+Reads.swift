@@ -242,6 +242,7 @@ extension NodeServer {
   var reachablePeers: [PeerQueries.Peer] {
     replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
       guard let node = replica.registered(origin), !links.isCut(from: node.publicKey),
+        replica.viewValue.isWriter(origin) || links.isLinked(to: node.publicKey),
         let address = replica.address(of: origin).flatMap({ Address($0) })
       else { return nil }
       return (node.name, address, node.publicKey)
