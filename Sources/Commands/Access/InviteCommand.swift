@@ -42,6 +42,8 @@ struct InviteCommand: AsyncParsableCommand {
       The invitation is one line. It holds the cluster id, the members' keys and addresses, and a secret that admits \
       one node under this name. Any member can check it. Treat it like a password.
 
+      If a member that is down has this name, it is removed, as by `rialto leave NAME`.
+
       Example:
         rialto invite --name n4 --expires 1h --data n1    # at a member
         rialto node --data n4 --join rialto1:…            # on the new machine
@@ -99,11 +101,7 @@ struct ExpelCommand: AsyncParsableCommand {
   func run() async throws {
     let client = try await member.connect()
     try await client.administer(.expel(name: name))
-    let members = try await poll(seconds: Self.secondsMax, everyMilliseconds: 50) { () -> [String]? in
-      let members = try await client.status().members
-      return members.contains(name) ? nil : members
-    }
-    guard let members else {
+    guard let members = try await client.members(without: name, seconds: Self.secondsMax) else {
       throw ExitCode.notGood(
         "\(name) is expelled, but after \(Self.secondsMax) s the members have not agreed on a view without it",
         advice: "Check that a majority is connected: rialto status --cluster")

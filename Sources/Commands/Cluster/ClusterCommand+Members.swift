@@ -71,7 +71,11 @@ extension ClusterCommand {
       if let obstacle = try await departure.obstacle() {
         throw ExitCode.notGood(obstacle.message, advice: obstacle.advice)
       }
-      try await departure.record()
+      guard try await departure.record() else {
+        throw ExitCode.notGood(
+          "\(name) is still a member: no majority has removed it",
+          advice: "`rialto cluster status\(directory.option)` shows the running nodes.")
+      }
       try directory.remove(name)
       Output.result("\(name) has left; its files stay in \(directory.node(name).path)")
     }
@@ -81,8 +85,8 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "pause", abstract: "Pause a node of a background cluster with SIGSTOP.",
       discussion: """
-        The others notice after about 1.5 s of silence and continue without it. Once resumed, the node finds out and \
-        rejoins as a new member.
+        The others drop it as a writer as soon as it holds an order up, and continue without it. It stays a member. \
+        Once resumed, it catches up and writes again after about a second.
         """)
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption

@@ -12,7 +12,8 @@ extension ClusterCommand {
         Each node also serves a live page, metrics, and HTTP and WebSocket with demo keys, on a second local port.
 
         If a node fails to start, it is reported and the others keep running. Only one command at a time changes a \
-        cluster; the next one waits.
+        cluster; the next one waits. The options for slow and silent nodes are kept, and apply to each node from its \
+        next start.
 
         Examples:
           rialto cluster up --nodes 3
@@ -27,6 +28,7 @@ extension ClusterCommand {
     @Option(help: "In a new cluster, lowest level that nodes log to their files. (default: info)") var logLevel: String?
     @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")
     var isWithoutHTTP = false
+    @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -44,6 +46,7 @@ extension ClusterCommand {
         let names = try settle(directory).filter { directory.node($0).running == nil }
         idle.withLock { $0 = names }
         try directory.set(http: !isWithoutHTTP)
+        try directory.set(writers)
         ScratchPlace.warnIfInMemory(directory.path)
         return try await Self.start(names, directory)
       } cleanUp: { isInterrupted in

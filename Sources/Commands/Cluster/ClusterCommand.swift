@@ -61,6 +61,7 @@ extension ClusterCommand {
     var isWithoutHTTP = false
     @Flag(help: "Wait until the nodes' tables of orders and fills are complete, and compare them.") var tables = false
     @Option(help: "Lowest level that nodes log to their files.") var logLevel = "warning"
+    @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
     @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 

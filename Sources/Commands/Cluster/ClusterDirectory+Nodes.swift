@@ -53,6 +53,7 @@ extension ClusterDirectory {
       "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
     ]
     for peer in peers { arguments += ["--peer", peer] }
+    for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
     arguments += further
     let process = try NodeProcess(arguments: arguments, logPath: files.logPath, attached: attached)
     spawned(process)

@@ -24,6 +24,8 @@ package struct ClusterDirectory {
     package var http: Bool?
     /// By name, where each node has answered HTTP last.
     var httpAddresses: [String: String]?
+    /// Further options that every node is started with, and their values.
+    var nodeOptions: [String: String]?
 
     package init(nodes: Int, fanout: Int, seed: UInt64, logLevel: String) {
       self.nodes = nodes
@@ -133,6 +135,12 @@ package struct ClusterDirectory {
 
   /// Says whether nodes that are started from now on answer HTTP and WebSocket.
   package func set(http: Bool) throws { try change { $0.http = http } }
+
+  /// Sets options for the nodes that are started from now on. Those that were not given keep their values.
+  func set(_ writers: WriterOptions) throws {
+    guard !writers.given.isEmpty else { return }
+    try change { $0.nodeOptions = ($0.nodeOptions ?? [:]).merging(writers.given) { $1 } }
+  }
 
   func set(http address: String, of name: String) throws {
     try change { $0.httpAddresses = ($0.httpAddresses ?? [:]).merging([name: address]) { $1 } }

@@ -34,6 +34,7 @@ struct ClusterRun {
     return try await StopSignals.cancelling {
       try directory.create(.init(nodes: options.nodes, fanout: options.fanout, seed: seed, logLevel: options.logLevel))
       try directory.set(http: !options.isWithoutHTTP)
+      try directory.set(options.writers)
       try await cluster.startAll(options.nodes)
       for name in cluster.names { Output.note("\(name) listens on \(cluster.process(name)?.places ?? "")") }
       if let http = cluster.process(cluster.names[0])?.http { Output.note("watch it live: http://\(http)/") }

@@ -5,13 +5,13 @@ import RialtoClient
 import Server
 import Storage
 
-/// Checks that a stopped node of a background cluster may be forgotten: the others must be in a view without it,
-/// and must hold every order that it accepted.
+/// Checks that a stopped node of a background cluster may be forgotten: its log must have ended at the
+/// others, and they must hold every order that it accepted.
 ///
 /// A node that asks to leave is not always let go: it may be cut off, or there may be no majority. Then what it
 /// accepted last is on its disk and nowhere else.
 struct RemovalCheck {
-  /// How long to wait for a view without the node. If it could not leave, the others seal it in two to three seconds.
+  /// How long to wait for a view without the node. At the latest, the others drop it after three seconds of silence.
   private static let waitSeconds = 5
   private static let answerMilliseconds: Int64 = 1_000
 
@@ -29,7 +29,7 @@ struct RemovalCheck {
     if let held = try await others({ await held(of: origin, by: $0) }) {
       guard let lost = try order(of: origin, after: held, in: file) else { return nil }
       return CommandError(
-        "\(name) was sealed before it had left, and order \(lost) is only on its disk",
+        "\(name) was dropped before it had left, and order \(lost) is only on its disk",
         advice: "Its files stay, and it was not removed. " + again)
     }
     return CommandError(
@@ -38,20 +38,21 @@ struct RemovalCheck {
         + "`rialto cluster status --dir \(directory.path)` shows it. " + again)
   }
 
-  /// Tells the others not to miss it: a node that had died could not tell them.
-  func record() async throws {
-    _ = try await others { node -> Bool? in
-      guard let status = await status(of: node), status.origin != nil, !status.members.contains(name) else {
-        return nil
+  /// Has the others remove the node and stop missing it: a node that had died could not ask for that.
+  /// - Returns: whether they have.
+  func record() async throws -> Bool {
+    try await others { node -> Bool? in
+      guard let status = await status(of: node), status.origin != nil else { return nil }
+      guard status.members.contains(name) || status.dropped?.contains(where: { $0.name == name }) == true else {
+        return true
       }
-      guard status.dropped?.contains(where: { $0.name == name }) == true else { return true }
       return try await LeaveRequest.leave(for: name, at: node.connect()) == nil ? true : nil
-    }
+    } ?? false
   }
 
   /// A node without a file has accepted no orders, unless the file was deleted.
   private func obstacleOfLost() async throws -> CommandError? {
-    let isGone = try await others { await status(of: $0)?.members.contains(name) == false ? true : nil }
+    let isGone = try await others { await status(of: $0).map(isWriter) == false ? true : nil }
     if isGone != nil { return nil }
     return CommandError(
       "\(name) is still a member, but its files are gone",
@@ -80,17 +81,20 @@ struct RemovalCheck {
     return status
   }
 
+  /// In earlier versions every member is a writer.
+  private func isWriter(at status: NodeStatus) -> Bool { (status.writers ?? status.members).contains(name) }
+
   private var again: String {
     "If there is a partition, end it with `rialto cluster heal --dir \(directory.path)`; then start it with "
       + "`rialto cluster restart \(name) --dir \(directory.path)`: it resubmits what the others lack, and can then be "
       + "removed."
   }
 
-  /// How much of the origin's log `node` holds; nil while its view still includes the origin.
+  /// How much of the origin's log `node` holds; nil while that log is open in its view.
   private func held(of origin: OriginIndex, by node: RunningNode) async -> UInt64? {
     // A node that does not know the origin yet is still in an earlier view.
     guard let status = await status(of: node), origin.int < status.vector.count, status.origin != nil,
-      !status.peers.contains(where: { $0.origin == origin.value })
+      !status.peers.contains(where: { $0.origin == origin.value }) || !isWriter(at: status)
     else { return nil }
     return status.vector[origin.int]
   }

@@ -27,7 +27,7 @@ struct NodeAnswers<Row> {
         return "\(node.name) runs, but the others have dropped it; it rejoins once it reaches them"
       }
       let place = node.address.isEmpty ? "" : " (\(node.address))"
-      guard let member, !member.status.members.contains(node.name) else {
+      guard let member, !(member.status.writers ?? member.status.members).contains(node.name) else {
         return "\(node.name)\(place) is down or cut off: start it, or repair the network"
       }
       return "\(node.name)\(place) is down or cut off: start it, or, if it will never return, run `rialto leave "

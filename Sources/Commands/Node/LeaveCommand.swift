@@ -10,8 +10,9 @@ struct LeaveCommand: AsyncParsableCommand {
       membership. The node's orders become final first; then the others continue without it. If you start it again, it \
       joins as a new member.
 
-      A node that is down cannot leave by itself, and `rialto status` lists it as missing. If it will never return, \
-      give its name and the address of any member.
+      A node that is down cannot leave by itself. It stays a member and counts for the majority, and `rialto status` \
+      lists it as missing. If it will never return, give its name and the address of any member. A majority of the \
+      members must be running.
 
       Examples:
         rialto leave --to 127.0.0.1:7003
@@ -49,12 +50,13 @@ struct LeaveCommand: AsyncParsableCommand {
 
 /// Leaving, as a command and a measurement ask for it.
 package enum LeaveRequest {
-  /// Tells a member that a node which is down has left.
-  /// - Returns: why the member does not record it; nil if it has.
+  private static let removalSecondsMax = 10
+
+  /// Tells a member that a node which is down has left, and waits for a view without it.
+  /// - Returns: why it is still a member; nil if it has left.
   static func leave(for name: String, at client: RialtoClient) async throws -> RequestRefusal? {
     do {
       try await client.administer(.leave(name: name))
-      return nil
     } catch {
       guard case .requestRefused(let refusal) = error else { throw error }
       if refusal.code == .notReady { return refusal }
@@ -63,6 +65,10 @@ package enum LeaveRequest {
         "\(client.welcome.nodeName) runs an earlier version, which does not record that a node has left",
         advice: "Ask an upgraded member.")
     }
+    if try await client.members(without: name, seconds: removalSecondsMax) != nil { return nil }
+    return RequestRefusal(
+      .notReady,
+      "its departure is recorded, but the members have not agreed on a view without it after \(removalSecondsMax) s")
   }
 
   /// - Returns: why the node was not let go; nil if it has left.
@@ -75,5 +81,16 @@ package enum LeaveRequest {
     }
     await client.close()
     return nil
+  }
+}
+
+extension RialtoClient {
+  /// Waits for a view in which no member has this name.
+  /// - Returns: its members; nil if it does not come in time.
+  func members(without name: String, seconds: Int) async throws -> [String]? {
+    try await poll(seconds: seconds, everyMilliseconds: 20) { () -> [String]? in
+      let members = try await status().members
+      return members.contains(name) ? nil : members
+    }
   }
 }

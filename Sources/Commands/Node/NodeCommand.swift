@@ -15,9 +15,10 @@ struct NodeCommand: AsyncParsableCommand {
       new member, named by --name. With an invitation from `rialto invite`, a new node needs only --join. A secure \
       cluster admits new nodes by invitation only.
 
-      SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the node at once. It stays a member: the others continue without it \
-      after about half a second, and it resumes its place when it returns. Under `nohup` it ignores SIGHUP. With \
-      systemd's `Type=notify` it reports ready once it listens and has read its log.
+      On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node hands over and exits: its accepted orders become final, and the \
+      others continue without waiting for it. That takes a second at most; a second signal ends it at once. It stays \
+      a member, and resumes its place when it returns. Under `nohup` it ignores SIGHUP. With systemd's `Type=notify` \
+      it reports ready once it listens and has read its log.
 
       A node that listens on all addresses (0.0.0.0 or [::]) advertises to each peer the address at which that peer \
       sees it. If peers must dial another address, for example behind a router or a container's port mapping, give \
@@ -65,6 +66,7 @@ struct NodeCommand: AsyncParsableCommand {
       "Serve the live page, metrics, HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
   var http: String?
   @OptionGroup(title: "HTTP and WebSocket") var gateway: GatewayOptions
+  @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
   @OptionGroup var gossip: GossipOptions
   @Option(name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.")
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
@@ -217,6 +219,7 @@ struct NodeCommand: AsyncParsableCommand {
     }
     configuration.diesAt = dieAt
     configuration.gossip = gossip.configuration
+    configuration.writers = writers.configuration
     if let advertise {
       let address = try Address.listening(advertise, option: "--advertise")
       guard HostReach(host: address.host) != .nowhere else {
