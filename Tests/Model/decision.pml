@@ -20,7 +20,8 @@
  *   - A member that loses its disk without rule 28 says nothing more. No step is needed for that.
  *
  * Configurations: PAIR and FOUR, that many members and a tie-breaker; LOSS, two members without one, each of which may
- * lose its disk.
+ * lose its disk, as in every view of two under rules 2; RISE, a PAIR in which member 0 proposes rules 2, and member 1
+ * runs a program that can neither accept nor read such a value.
  *
  * Mutations:
  *   OF_THREE               PAIR, LOSS: the rule holds for three members, too
@@ -30,6 +31,9 @@
  *   NEUTRAL_BESIDES_TIE    PAIR: a neutral word counts although there is a tie-breaker
  *   SILENCE_IS_LOSS        LOSS: a proposer counts a silent member as one that has lost its disk
  *   BALLOT_OUTLIVES_DISK   LOSS: a proposer that has lost its disk goes on with its ballot
+ *   TIE_BREAKER_STAYS      LOSS: a former member still votes under rules 2
+ *   RULES_OF_PROGRAM       RISE: a proposer that knows rules 2 applies them to a view of rules 1
+ *   NEW_VALUE_LEFT_OUT     RISE: a promise to an older program leaves out an accepted value of rules 2
  */
 #include "definitions.pml"
 
@@ -45,7 +49,14 @@
 
 #ifdef LOSS
 #define REACHED decided == 2 && lost == 1 && acked == 3
+#ifdef TIE_BREAKER_STAYS
+#define VOTERS (N + 1)
+#else
 #define VOTERS N
+#endif
+#elif defined(RISE)
+#define REACHED decided == 3 && accepted[3] == 5 && SIZE(acked) == VOTES
+#define VOTERS (N + 1)
 #else              /* the tie-breaker is voter N */
 #define REACHED decided == 2 && !HAS(accepted[2], 0) && SIZE(acked) == VOTES
 #define VOTERS (N + 1)
@@ -76,8 +87,21 @@ byte decided;                   /* a value; 0: none yet */
 #ifdef TIE_BREAKER_FORGETS
 byte forgotten;                 /* the ballots that the tie-breaker has accepted on its old disk */
 #define REPORTED(k) (accepted[k] & ~(HAS(forgotten, k) << N))
+#elif defined(NEW_VALUE_LEFT_OUT)
+#define REPORTED(k) (READS(PROPOSER(b), value[k]) -> accepted[k] : 0)
 #else
 #define REPORTED(k) accepted[k]
+#endif
+
+#ifdef RISE
+#define READS(j, v) ((j) != 1 || (v) == 0 || PROPOSER(v) == 1)
+#else
+#define READS(j, v) 1
+#endif
+#if defined(RISE) && !defined(NEW_VALUE_LEFT_OUT)
+#define ANSWERS(j, b) (!HAS(accepted[1], j) || READS(PROPOSER(b), value[1]))
+#else
+#define ANSWERS(j, b) 1
 #endif
 
 #define ALIVE(j) (!HAS(lost, j))
@@ -93,6 +117,8 @@ byte forgotten;                 /* the ballots that the tie-breaker has accepted
 #define ENOUGH(spoken, x) (SIZE(WITHOUT(x, spoken)) + ((x) != NOBODY) >= VOTES)
 #ifdef SILENCE_IS_LOSS
 #define NEUTRAL(b, x) ((x) != PROPOSER(b))
+#elif defined(RULES_OF_PROGRAM)
+#define NEUTRAL(b, x) ((x) == NOBODY || (HAS(lost, x) && PROPOSER(b) == 0))
 #else
 #define NEUTRAL(b, x) ((x) == NOBODY || HAS(lost, x))
 #endif
@@ -112,7 +138,7 @@ inline sayAck(j) { d_step {
 
 /* What it reports needs no copy: being wedged, it acks nothing more, and accepts nothing below b. */
 inline promise(j, b) { d_step {
-  ALIVE(j) && promised[j] < b && value[b] == 0 ->
+  ALIVE(j) && promised[j] < b && value[b] == 0 && ANSWERS(j, b) ->
   printf("ACT: %d promises ballot %d\n", j, b);
   promised[j] = b; promises[b] = promises[b] | (1 << j)
 } }
@@ -134,7 +160,7 @@ inline propose(b, x) { d_step {
 } }
 
 inline accept(j, b) { d_step {
-  ALIVE(j) && value[b] != 0 && promised[j] <= b && !HAS(accepted[b], j) ->
+  ALIVE(j) && value[b] != 0 && promised[j] <= b && !HAS(accepted[b], j) && READS(j, value[b]) ->
   printf("ACT: %d accepts ballot %d\n", j, b);
   promised[j] = b; accepted[b] = accepted[b] | (1 << j)
 } }
@@ -173,7 +199,7 @@ inline forget() { d_step {
 #define EACH_COUNT(x) :: propose(1, x) :: propose(2, x) :: decide(1, x) :: decide(2, x)
 #endif
 #define VOTER(j) EACH_BALLOT(promise, j) EACH_BALLOT(accept, j)
-#if defined(LOSS) || defined(NEUTRAL_BESIDES_TIE)
+#if defined(LOSS) || defined(NEUTRAL_BESIDES_TIE) || defined(RULES_OF_PROGRAM)
 #define MEMBER(j) VOTER(j) :: sayAck(j) :: loseDisk(j) EACH_COUNT(j)
 #else
 #define MEMBER(j) VOTER(j) :: sayAck(j)
