@@ -15,7 +15,7 @@ import Wire
     .deletingLastPathComponent().appendingPathComponent("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
-  @Test(arguments: ["46244c0", "0d73651"], [false, true]) func aReleasedDirectoryOpensWhole(
+  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal"], [false, true]) func aReleasedDirectoryOpensWhole(
     release: String, isKilled: Bool
   ) async throws {
     let recorded = "\(Self.releases)/\(release)"
@@ -45,6 +45,17 @@ import Wire
     #expect(try await server.waitUntilStopped() == nil)
     let after = try await rialto("verify", directory)
     #expect(after.code == 0, "\(after)")
+  }
+
+  /// Otherwise the test above would pass with a version that ignores the journal.
+  @Test func theNewestOrdersOfTheKilledNodeAreOnlyInItsJournal() async throws {
+    let (recorded, scratch) = ("\(Self.releases)/0d73651-journal", try TemporaryDirectory())
+    let directory = scratch.path + "/n1"
+    let unpacked = try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)' --exclude journal")
+    try #require(unpacked.code == 0, "\(unpacked)")
+    let filed = try await rialto("verify", directory, "--json").json()["entries"] as? Int
+    let all = try Self.lines("\(recorded)/verify.json")[0]["entries"] as? Int
+    #expect(try #require(filed) + 10 < #require(all))
   }
 
   private func killStarts(_ directory: String) async throws {
