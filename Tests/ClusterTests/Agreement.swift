@@ -14,6 +14,19 @@ func expectMembers(
   }
 }
 
+/// These nodes take orders and are the only writers. The others have stayed members.
+/// - Parameter members: nil for the founders.
+func expectWriters(_ cluster: TestCluster, _ names: [String], of members: [String]? = nil) async throws {
+  for name in names {
+    let client = try await cluster.connect(name)
+    try await eventually("\(name) is in a view with the writers \(names)") {
+      let status = try await client.status()
+      return status.writers?.sorted() == names.sorted() && status.members.sorted() == members ?? cluster.names
+        && status.ready
+    }
+  }
+}
+
 /// Waits until these nodes hold the same, all of it final, and expects one book.
 func agreement(_ cluster: TestCluster, _ names: [String]) async throws -> NodeStatus {
   var clients: [RialtoClient] = []

@@ -31,6 +31,19 @@ import Wire
     }
   }
 
+  @Test func aDeadNodeStaysAMemberUntilItIsRemoved() async throws {
+    try await BackgroundCluster.with(nodes: 3) { cluster in
+      #expect(try await cluster.run("kill", "n3").code == 0)
+      let client = try await cluster.connect("n1")
+      try await eventually("n3 is dropped") { try await client.status().writers?.sorted() == ["n1", "n2"] }
+      #expect(try await client.status().members.count == 3)
+      let removed = try await cluster.run("remove", "n3")
+      #expect(removed.code == 0, "\(removed)")
+      let status = try await client.status()
+      #expect(status.members.sorted() == ["n1", "n2"] && status.missingNodes.isEmpty)
+    }
+  }
+
   @Test func whomNoMajorityLetsGoIsNotRemoved() async throws {
     try await BackgroundCluster.with(nodes: 3) { cluster in
       #expect(try await cluster.run("partition", "n1/n2/n3").code == 0)

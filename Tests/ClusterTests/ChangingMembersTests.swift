@@ -48,9 +48,13 @@ import Testing
     }
   }
 
-  @Test func whoIsSilentIsSealedAndComesBackUnderAnotherName() async throws {
+  @Test func aSilentMemberIsRemovedInTimeAndComesBackAsANewOrigin() async throws {
     try await withCluster(3) { cluster in
-      try await cluster.startAll()
+      for name in cluster.names {
+        try await cluster.start(
+          name, peers: name == "n1" ? [] : ["n1"],
+          configure: { ($0.writers.removeAfterMicroseconds, $0.writers.membersMin) = (2_000_000, 2) })
+      }
       let instrument = try await cluster.defineInstrument()
       let third = try await cluster.connect("n3")
       let dot = try await third.accepted(.limit(instrument, .buy, 7, 1)).dot
@@ -72,7 +76,9 @@ import Testing
   @Test func whoHasTheJoinMutexIsNamed() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
-      try await cluster.stop("n3")
+      try await expectMembers(cluster, cluster.names)
+      try await cluster.connect("n3").leaveCluster()
+      _ = try await cluster.waitUntilStopped("n3")
       try await expectMembers(cluster, ["n1", "n2"])
       let first = try await cluster.connect("n1")
       func launch() throws -> RialtoProcess {
@@ -142,7 +148,7 @@ import Testing
       let voided = try await third.accepted(.order(order))
       let void = voided.dot
       let again = try await third.accepted(.limit(instrument, .buy, 6, 1)).dot
-      try await expectMembers(cluster, ["n1", "n2"])
+      try await expectWriters(cluster, ["n1", "n2"])
       try await cluster.partition([])
       try await expectMembers(cluster, ["n1", "n2", "n3"])
       _ = try await agreement(cluster, cluster.names)

@@ -182,7 +182,7 @@ import Wire
       try await cluster.startAll()
       _ = try await cluster.defineInstrument()
       _ = try await trade(cluster, cluster.names, orders: 60)
-      // All at once, and the third comes back first: if it were sealed, it would have a new name in any case.
+      // All at once, and the third comes back first.
       for server in cluster.running { server.stop() }
       for name in cluster.names { try await cluster.stop(name) }
       // SQLite takes it for a torn tail and drops what follows.

@@ -68,8 +68,6 @@ import Testing
 
       #expect(try await rialto("findings", "--cluster", "--to", address).code == 0)
 
-      // Both at once: with the fourth, the others could seal the third.
-      for name in ["n3", "n4"] { try cluster.server(name).stop() }
       _ = try await cluster.stop("n3")
       _ = try await cluster.stop("n4")
       #expect(try await rialto("findings", "--cluster", "--to", address).code == 1, "two were not reached")

@@ -46,9 +46,7 @@ import Testing
         return
       }
       #expect(refusal.code == .storage && refusal.text.contains("free space"))
-      try await eventually("the others go on without it") {
-        try await others[0].status().members.sorted() == ["n1", "n2"]
-      }
+      try await expectWriters(cluster, ["n1", "n2"])
       let later = try await reader.status()
       #expect(
         later.messagesSent == status.messagesSent && later.view == status.view

@@ -98,19 +98,20 @@ import Wire
   }
 
   @Test func anExpelledMemberDoesNotComeBack() async throws {
-    try await withSecureCluster(4) { cluster in
+    try await withSecureCluster(5) { cluster in
       let given = try await cluster.invite("friend", by: "n4")
       try await cluster.stop("n3")
-      try await cluster.waitForMembers(["n1", "n2", "n4"])
+      try await cluster.waitForWriters(["n1", "n2", "n4", "n5"])
       try await cluster.administrator().administer(.expel(name: "n4"))
-      try await cluster.waitForMembers(["n1", "n2"])
+      try await cluster.waitForWriters(["n1", "n2", "n5"])
+      #expect(try await cluster.administrator().status().members.sorted() == ["n1", "n2", "n3", "n5"])
       #expect(try await cluster.waitUntilStopped("n4")?.contains("was expelled") == true)
       // One remembers it over a restart, one was told, and one was down.
       try await cluster.stop("n1")
       try await cluster.startSecure("n1", peers: [])
       #expect(try await cluster.knock(as: "n4") == Denial.expelled.refusal)
       try await cluster.startSecure("n3", peers: ["n1", "n2"])
-      try await cluster.waitForMembers(["n1", "n2", "n3"], at: "n3")
+      try await cluster.waitForMembers(["n1", "n2", "n3", "n5"], at: "n3")
       for name in ["n1", "n2", "n3"] {
         #expect(try await cluster.knock(as: "n4", at: name) == Denial.expelled.refusal)
         #expect(try await cluster.knock(as: "friend", at: name, with: given) == Denial.falseInvitation.refusal)
@@ -124,8 +125,9 @@ import Wire
 
   @Test(arguments: [true, false]) func formerMembersAreListedAndExpelled(byName: Bool) async throws {
     try await withSecureCluster(3) { cluster in
+      await #expect(throws: ClientError.self, "it is running") { _ = try await cluster.invite("n3") }
       try await cluster.stop("n3")
-      try await cluster.waitForMembers(["n1", "n2"])
+      try await cluster.waitForWriters(["n1", "n2"])
       let invitation = try await cluster.invite("n3")
       try await cluster.start(
         "successor", peers: ["n1"],

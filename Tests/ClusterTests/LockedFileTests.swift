@@ -139,9 +139,7 @@ import Testing
       let locked = try lock(cluster, "n3")
       let server = try cluster.server("n3")
       try await server.loop.submit { server.becomeReadOnly(outage) }.get()
-      try await eventually("the others go on without it") {
-        try await others[0].status().members.sorted() == ["n1", "n2"]
-      }
+      try await expectWriters(cluster, ["n1", "n2"])
       let reader = try await cluster.connect("n3")
       #expect(try await reader.order(.dot(order.dot)).status == .open)
       #expect(try await !reader.status().ready)

@@ -9,7 +9,8 @@ import Testing
     let client = try await cluster.connect(name)
     try await eventually("\(name) misses \(names)") {
       let status = try await client.status()
-      return status.ready && status.dropped?.map(\.name) == names && status.missingNodes.map(\.name) == names
+      return status.ready && status.missingNodes.map(\.name) == names
+        && status.writers?.contains(where: names.contains) == false
     }
   }
 
@@ -55,6 +56,7 @@ import Testing
       try await cluster.stop("n3")
       try await expectMissing(["n3"], at: "n1", cluster)
       #expect(try await rialto("leave", "n3", "--to", to).code == 0)
+      #expect(try await cluster.connect("n1").status().members.sorted() == ["n1", "n2"])
       try await expectMissing([], at: "n2", cluster)
 
       try await cluster.stop("n2")
@@ -68,6 +70,22 @@ import Testing
       try await eventually("n3 is a member") { try await first.status().members.contains("n3") }
       try await cluster.stop("n3")
       try await expectMissing(["n3"], at: "n1", cluster)
+    }
+  }
+
+  /// A departure that waited for a majority would remove the member at some later time.
+  @Test func onlyAMajorityRemovesAMemberThatIsDown() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      try await expectMembers(cluster, cluster.names)
+      for name in ["n3", "n2"] { try await cluster.stop(name) }
+      let client = try await cluster.connect("n1")
+      try await eventually("the links are gone") { try await client.peers().allSatisfy { !$0.connected } }
+      let refused = try await rialto("leave", "n3", "--to", cluster.address("n1").description)
+      #expect(refused.code == 1 && refused.errors.contains("only a majority"), "\(refused)")
+      for name in ["n2", "n3"] { try await cluster.start(name, peers: ["n1"]) }
+      try await expectWriters(cluster, cluster.names)
+      #expect(try await cluster.connect("n3").status().origin == cluster.origin("n3").value)
     }
   }
 }

@@ -40,6 +40,20 @@ import Wire
     }
   }
 
+  @Test func aNewNodeReplacesAMemberOfItsNameThatIsDown() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      try await expectMembers(cluster, cluster.names)
+      try await cluster.stop("n3")
+      try await expectWriters(cluster, ["n1", "n2"])
+      let successor = try join(cluster, from: "host4/n3")
+      let own = try await successor.connect()
+      try await eventually("it takes orders") { try await own.status().ready }
+      let status = try await own.status()
+      #expect(status.name == "n3" && status.members.sorted() == cluster.names && status.missingNodes.isEmpty)
+    }
+  }
+
   @Test func theSecondOfANameIsToldToTakeAnother() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()

@@ -161,19 +161,19 @@ import Testing
   }
 
   /// It says that it lives, and nothing that it says helps: the others go on without it, and it comes back.
-  @Test func whoHearsNobodyIsSealed() async throws {
+  @Test func aWriterThatHearsNobodyIsDropped() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
       let first = try await cluster.connect("n1")
       let third = try await cluster.connect("n3")
       try await third.inject(Self.deafness(to: ["n1", "n2"], cluster))
-      try await eventually("the others go on without it") { try await first.status().members.count == 2 }
+      try await expectWriters(cluster, ["n1", "n2"])
       let acceptance = try await first.accepted(.limit(instrument, .buy, 5, 1))
       let stamp = try await first.finalStamp(level: .atLeast(acceptance.stamp, waitMilliseconds: 30_000))
       #expect(stamp >= acceptance.stamp)
       try await third.inject(.links([]))
-      try await eventually("it is a member again") { try await first.status().members.count == 3 }
+      try await expectWriters(cluster, cluster.names)
     }
   }
 

@@ -62,7 +62,7 @@ extension TestCluster {
   ) throws -> RialtoProcess {
     var arguments = [
       "--data", data ?? directory(name), "--genesis", path + "/genesis.json", "--key", directory(name) + "/key",
-      "--json",
+      "--json", "--drop-after", "1m",
     ]
     for peer in peers { arguments += ["--peer", peer.description] }
     return try RialtoProcess(node: arguments + more, after: shell)

@@ -52,7 +52,16 @@ extension TestCluster {
     let client = try await administrator(node)
     try await eventually("the members are \(names)") {
       let status = try await client.status()
-      return status.members.sorted() == names && status.ready && status.peers.allSatisfy(\.connected)
+      return status.members.sorted() == names && status.writers?.sorted() == names && status.ready
+        && status.peers.allSatisfy(\.connected)
+    }
+  }
+
+  func waitForWriters(_ names: [String]) async throws {
+    let client = try await administrator()
+    try await eventually("the writers are \(names), and no other member is linked") {
+      let status = try await client.status()
+      return status.writers?.sorted() == names && status.peers.allSatisfy { $0.connected == names.contains($0.name) }
     }
   }
 

@@ -19,7 +19,7 @@ import Wire
       try await cluster.stop("n3")
       try FileManager.default.removeItem(atPath: cluster.directory("n3"))
       #expect(try await knockOpen(cluster, as: "n3", at: "n1") == Denial.plainNode.refusal)
-      try await cluster.waitForMembers(["n1", "n2"])
+      try await cluster.waitForWriters(["n1", "n2"])
       // At its old address, where the others dial it.
       try await cluster.start("n3", peers: ["n1"], configure: { $0.listen = address })
       #expect(try await cluster.waitUntilStopped("n3")?.contains("--secure") == true)

@@ -9,7 +9,7 @@ import Testing
 @Suite struct StoppingTests {
   static let pairs = [["n1", "n2"], ["n1", "n3"], ["n2", "n3"]]
 
-  /// The last one to stop has been in a view with one other at most; it is not needed.
+  /// The last one to stop is not needed.
   @Test(arguments: pairs) func anyTwoOfThreeGoOn(back: [String]) async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
@@ -20,7 +20,7 @@ import Testing
       let others = cluster.names.filter { !back.contains($0) }
       let last = try #require(others.first)
       try await cluster.stop(back[0])
-      try await expectMembers(cluster, cluster.names.filter { $0 != back[0] })
+      try await expectWriters(cluster, cluster.names.filter { $0 != back[0] })
       try await cluster.connect(last).accepted(.limit(instrument, .buy, 6, 1))
       _ = try await agreement(cluster, cluster.names.filter { $0 != back[0] })
       try await cluster.stop(back[1])
@@ -28,12 +28,76 @@ import Testing
 
       try await cluster.start(back[0])
       try await cluster.start(back[1], peers: [back[0]])
-      try await expectMembers(cluster, back)
+      try await expectWriters(cluster, back)
       let client = try await cluster.connect(back[0])
       try await client.accepted(.limit(instrument, .sell, 9, 1))
       let end = try await agreement(cluster, back)
       #expect(end.orders == 3 && end.tentative == 0)
       try await client.order(dot, is: .open)
+    }
+  }
+
+  /// Only one of the three is a writer of the last view, and the other two have missed views and orders.
+  @Test func theFirstThreeOfFiveToStopContinueAlone() async throws {
+    try await withCluster(5) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      try await expectWriters(cluster, cluster.names)
+      for (place, name) in cluster.names.enumerated() {
+        if place < 3 {
+          try await cluster.connect("n5").accepted(.limit(instrument, .buy, 7, 1))
+          _ = try await agreement(cluster, Array(cluster.names[place...]))
+        }
+        try await cluster.stop(name)
+      }
+      let back = ["n1", "n2", "n3"]
+      for (place, name) in back.enumerated() { try await cluster.start(name, peers: Array(back[..<place])) }
+      try await expectWriters(cluster, back)
+      try await cluster.connect("n1").accepted(.limit(instrument, .sell, 9, 1))
+      #expect(try await agreement(cluster, back).orders == 4)
+    }
+  }
+
+  @Test func orderlyRestartsUseNoOrigin() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      for name in cluster.names + cluster.names {
+        let others = cluster.names.filter { $0 != name }
+        try await expectWriters(cluster, cluster.names)
+        let order = try await cluster.connect(name).accepted(.limit(instrument, .buy, 7, 1))
+        #expect(order.dot.origin == cluster.origin(name))
+        try await cluster.stop(name)
+        try await expectWriters(cluster, others)
+        try await cluster.connect(others[0]).accepted(.limit(instrument, .buy, 6, 1))
+        try await cluster.start(name, peers: others)
+      }
+      try await expectWriters(cluster, cluster.names)
+      let end = try await agreement(cluster, cluster.names)
+      #expect(end.orders == 12 && end.origins == 3)
+      #expect(!cluster.log.contains("is given up"))
+    }
+  }
+
+  @Test func aStopGivesClientsTheFinalAnswers() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      try await expectWriters(cluster, cluster.names)
+      let (updates, accepted) = (UpdateRecorder(), AcceptedOrders())
+      let client = try await cluster.connect("n3", onUpdates: updates.record)
+      let server = try cluster.server("n3")
+      for id in 1...500 as ClosedRange<UInt64> {
+        client.submit([.limit(instrument, .buy, 7, 1)]) { _, outcome in
+          guard case .accepted(let acceptance) = outcome else { return }
+          accepted.add(id, acceptance)
+          server.stop()
+        }
+      }
+      #expect(try await cluster.waitUntilStopped("n3") == nil)
+      try await eventually("the client is told") { !client.isConnected }
+      #expect(accepted.all.allSatisfy { updates.all(of: $0.acceptance.dot).last?.flags.contains(.final) == true })
+      #expect(try await agreement(cluster, ["n1", "n2"]).orders == UInt64(accepted.count))
     }
   }
 

@@ -7,7 +7,7 @@ import Wire
 
 @testable import Server
 
-/// As whom a process comes back. Of two members neither can seal the other meanwhile.
+/// As whom a process comes back. Of two members neither can drop the other meanwhile.
 @Suite(.endsIfItHangs) struct TermEndTests {
   /// Starts the first member again, and waits until it takes orders.
   private func launch(_ cluster: TestCluster) async throws -> (RialtoProcess, RialtoClient) {

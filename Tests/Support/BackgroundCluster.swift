@@ -36,7 +36,8 @@ public struct BackgroundCluster: Sendable {
     let cluster = BackgroundCluster(folder: try TemporaryDirectory())
     try await attempt {
       if let nodes {
-        let up = try await cluster.run("up", "--nodes", "\(nodes)")
+        // A busy machine must not drop a writer.
+        let up = try await cluster.run("up", "--nodes", "\(nodes)", "--drop-after", "1m")
         try #require(up.code == 0, "\(up)")
         // `up` has waited until they listen, not until they have heard of each other.
         try await eventually("all nodes take orders") { try await cluster.readyCount() == nodes }

@@ -1,0 +1,104 @@
+import Foundation
+import Membership
+import OrderBook
+import Primitives
+import RialtoClient
+import Testing
+import Wire
+
+@testable import Server
+
+/// A member that is no writer, as its clients and its operator see it.
+@Suite(.endsIfItHangs) struct WriterTests {
+  /// Runs three nodes, of which the third has been dropped and is linked again.
+  private func withDroppedThird(
+    probationMicroseconds: UInt64, _ body: (TestCluster, _ instrument: Dot) async throws -> Void
+  ) async throws {
+    try await withCluster(3) { cluster in
+      for name in cluster.names {
+        try await cluster.start(
+          name, peers: name == "n1" ? [] : ["n1"],
+          configure: { $0.writers.probationMicroseconds = probationMicroseconds })
+      }
+      let instrument = try await cluster.defineInstrument()
+      try await expectWriters(cluster, cluster.names)
+      try await cluster.partition([["n1", "n2"], ["n3"]])
+      try await expectWriters(cluster, ["n1", "n2"])
+      try await cluster.partition([])
+      let client = try await cluster.connect("n3")
+      try await eventually("n3 knows that it was dropped") {
+        let status = try await client.status()
+        return status.view > 0 && status.awaited == nil && status.peers.allSatisfy(\.connected)
+      }
+      try await body(cluster, instrument)
+    }
+  }
+
+  @Test func ordersWaitUntilTheirNodeWritesAgain() async throws {
+    try await withDroppedThird(probationMicroseconds: 500_000) { cluster, instrument in
+      let outcome = try await cluster.connect("n3").submit([.limit(instrument, .buy, 7, 1)])[0]
+      guard case .accepted = outcome else { throw TimedOut(description: "the order was not taken: \(outcome)") }
+      #expect(try await agreement(cluster, cluster.names).orders == 1)
+    }
+  }
+
+  @Test func aLongWaitEndsWithTheNamesOfTheWritersAndAGatewayDoesNotWait() async throws {
+    try await withDroppedThird(probationMicroseconds: 600_000_000) { cluster, instrument in
+      let client = try await cluster.connect("n3")
+      let gateway = try await RialtoClient.connect(
+        to: cluster.address("n3"), account: AccountID(1), name: RialtoClient.reroutingName)
+      let server = try cluster.server("n3")
+      func isHolding() async throws -> Bool { try await server.loop.submit { server.orders.isHolding }.get() }
+      async let held = client.submit([.limit(instrument, .buy, 7, 1)])
+      try await eventually("the order is held") { try await isHolding() }
+      let first = try await gateway.submit([.limit(instrument, .buy, 7, 1)])
+      #expect(try await isHolding(), "the gateway has its answer first")
+      for outcome in try await first + held {
+        guard case .refused(let refusal) = outcome else { throw TimedOut(description: "not refused: \(outcome)") }
+        #expect(refusal.code == .notReady && refusal.text.hasSuffix("send orders to n1, n2"), "\(refusal)")
+      }
+    }
+  }
+
+  @Test func aMemberThatIsNoWriterLeaves() async throws {
+    try await withDroppedThird(probationMicroseconds: 600_000_000) { cluster, _ in
+      try await cluster.connect("n3").leaveCluster()
+      #expect(try await cluster.waitUntilStopped("n3") == nil)
+      try await expectMembers(cluster, ["n1", "n2"])
+    }
+  }
+
+  // MARK: Earlier versions
+
+  @Test func theRulesRiseWhenTheLastNodeIsUpgraded() async throws {
+    try await withCluster(3) { cluster in
+      for name in cluster.names {
+        try await cluster.start(name, peers: name == "n1" ? [] : ["n1"], configure: { $0.rulesMax = .first })
+      }
+      let instrument = try await cluster.defineInstrument()
+      for name in cluster.names {
+        let client = try await cluster.connect(name)
+        try await client.accepted(.limit(instrument, .buy, 7, 1))
+        #expect(try await agreement(cluster, cluster.names).rules == 1)
+        try await cluster.stop(name)
+        try await cluster.start(name, peers: cluster.names.filter { $0 != name })
+        try await expectMembers(cluster, cluster.names)
+      }
+      let client = try await cluster.connect("n1")
+      try await eventually("the rules have risen") { try await client.status().rules == 2 }
+      #expect(try await agreement(cluster, cluster.names).orders == 3)
+    }
+  }
+
+  @Test func anEarlierVersionIsToldToUpgrade() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      try await cluster.start("n2", peers: ["n1"])
+      try await expectMembers(cluster, ["n1", "n2"])
+      try await cluster.start("old", peers: ["n1"], configure: { $0.rulesMax = .first })
+      #expect(try await cluster.waitUntilStopped("old")?.contains("upgrade this node") == true)
+      try await cluster.start("old", peers: ["n1"])
+      try await expectMembers(cluster, ["n1", "n2", "old"])
+    }
+  }
+}
