@@ -42,7 +42,7 @@ enum PeerChecks {
         try expect(left <= ViewLimits.leaseMicroseconds, "a vote that is lent for \(left) µs")
       }
     case .proof(let proof): try expect(proof.sequence > 0, "a fork before the first entry")
-    case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head: break
+    case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer: break
     }
     return true
   }
