@@ -86,7 +86,7 @@ extension NodeServer: Host {
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
     let text = notice.text(NoticeNames(names: replica.viewValue.origins.map(\.name), peers: peers))
-    logger.log(level: leaving.isHandingOver && notice.isDrop ? .notice : notice.level, "\(text)")
+    logger.log(level: notice.level, "\(text)")
   }
 
   package func noticed(_ event: RuntimeEvent) {
@@ -117,15 +117,9 @@ extension NodeServer: Host {
 }
 
 extension Notice {
-  fileprivate var isDrop: Bool {
-    switch self {
-    case .dropping, .dropped: true
-    default: false
-    }
-  }
-
   fileprivate var level: Logger.Level {
     switch self {
+    case .dropping(_, .stopping): .notice
     case .bookMismatch, .fork, .attestationDiffers, .checkpointChanged, .checkpointContradicted, .fillDiffers,
       .badSnapshot, .forkUndecided, .finding, .noOriginsLeft:
       .error
