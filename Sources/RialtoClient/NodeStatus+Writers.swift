@@ -21,7 +21,7 @@ extension NodeStatus {
   package var isAboutToWrite: Bool { onlyFollows && self.uptimeSeconds < Self.startSeconds }
 }
 
-/// Who writes in a cluster, under which rules, and how many origins are left, according to its newest view.
+/// The writers, rules and origins of a cluster, according to its newest view.
 package struct WriterSummary: Sendable {
   package let members: [String]
   package let writers: [String]
@@ -32,7 +32,7 @@ package struct WriterSummary: Sendable {
   package let rules: UInt8
   package let origins: (used: Int, max: Int)
   private let upgradeAwaits: [String]
-  /// The nodes that give their own reason for taking no orders.
+  /// The nodes that are missing, or give their own reason for taking no orders.
   private let explained: [String]
 
   /// - Returns: nil if no node answered.
@@ -48,18 +48,31 @@ package struct WriterSummary: Sendable {
     rules = newest.rules ?? 1
     origins = newest.originCounts
     upgradeAwaits = Set(current.flatMap { $0.upgradeAwaits ?? [] }).sorted(byName: \.self)
-    explained = statuses.filter(\.isOutOfService).map(\.name)
+    explained = missing + statuses.filter(\.isOutOfService).map(\.name)
   }
 
   package var hasOriginsLeft: Bool { origins.used < origins.max }
   package var isGood: Bool { notWriting.isEmpty && hasOriginsLeft }
+
+  /// Names the members and the writers.
+  package var line: String {
+    let all = members.count == 1 ? "it writes" : "all write"
+    return "members: \(members.joined(separator: ", ")); "
+      + (writers == members ? all : "writers: \(writers.joined(separator: ", "))")
+  }
+
+  /// What follows when a member is down; nil unless the others have dropped it.
+  package func outlook(ofMissing name: String) -> String? {
+    guard members.contains(name), !writers.contains(name) else { return nil }
+    return "\(name) stays a member, and writes again when it is back"
+  }
 
   /// Problems and their remedies, a sentence each; the worst first.
   package var remarks: [String] {
     let idle = notWriting.filter { !explained.contains($0) }.map {
       "\($0) is no writer: it has just started, or held up finality. It writes again once it has kept up"
     }
-    let slow = holdingUp.map {
+    let slow = holdingUp.filter { !explained.contains($0) }.map {
       "\($0) holds up finality: " + (rules == 1 ? "" : "it is dropped as soon as a majority can write without it; ")
         + "check its disk, load and network"
     }

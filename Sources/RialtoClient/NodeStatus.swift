@@ -165,7 +165,8 @@ extension NodeStatus {
     /// How many origins the cluster has used, and how many it may use.
     public var origins: Int?
     public var originsMax: Int?
-    /// Former members that have neither left nor been expelled; the newest 64. Nil from a node that forgets them.
+    /// Former members that have neither left nor been expelled; the newest 64. Nil from a node that forgets them. A
+    /// member that is down is not among them, except at an observer: read `missingNodes`.
     public var dropped: [MissingNode]?
     /// Between two views: nothing becomes final meanwhile.
     public var isWedged = false

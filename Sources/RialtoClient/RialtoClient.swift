@@ -386,6 +386,17 @@ extension RialtoClient {
     }
   }
 
+  /// As `status`, but `tradesHash` may be empty. For it a node reads all its trades once, which can take seconds.
+  package func briefStatus() async throws(ClientError) -> NodeStatus {
+    do throws(ClientError) {
+      let query = ClientQuery.inspect([TunnelledProtocol.briefStatus.rawValue])
+      return try ClientAnswer.parse(try await ask(query) { if case .status(let json) = $0 { json } else { nil } })
+    } catch .requestRefused {
+      // An earlier version does not know the query.
+      return try await status()
+    }
+  }
+
   /// The faults that the node has found in itself or in others; oldest first.
   public func findings() async throws(ClientError) -> [NodeFinding] {
     try ClientAnswer.parse(try await ask(.findings) { if case .findings(let json) = $0 { json } else { nil } })

@@ -21,6 +21,15 @@ struct NodeHistoryTests {
     #expect(history.viewEnteredAt >= history.events[0].at)
   }
 
+  @Test func viewsSayWhoStoppedAndResumedWriting() {
+    let all = Self.members([0, 1, 2])
+    var history = NodeHistory(view: 3, members: all, writers: Self.members([0, 1]), me: OriginIndex(1))
+    history.note(.entered(View(number: 4, members: all, writers: Self.members([1, 2])), me: OriginIndex(1)))
+    history.note(.entered(View(number: 5, members: Self.members([1, 2])), me: OriginIndex(1)))
+    #expect(history.writerChanges.map { "\($0.origin.value) \($0.writes) \($0.view)" } == ["0 false 4", "2 true 4"])
+    #expect(history.events.map(\.kind) == [.entered, .entered, .removed])
+  }
+
   @Test func whoJoinsKnowsWhen() {
     var history = NodeHistory(view: 0, members: Self.members([0, 1]), me: nil)
     let admission = Notice.entered(View(number: 1, members: Self.members([0, 1, 2])), me: OriginIndex(2))

@@ -26,6 +26,10 @@ final class HealthMonitor {
   private var wedgedSince: NIODeadline?
   private var isClockLogged = false
   private var injectedFlip: String?
+  /// Why this node is no writer, whenever it is none.
+  private var standby = Standby.started
+
+  private enum Standby { case started, dropped, noOriginsLeft }
 
   init(_ configuration: NodeConfiguration) {
     (logger, wantsMembership) = (configuration.logger, configuration.wantsMembership)
@@ -37,12 +41,14 @@ final class HealthMonitor {
   func noteCaughtUp() { isNew = false }
 
   func resetHistory(_ status: ReplicaStatus) {
-    history = NodeHistory(view: status.view, members: status.members, me: status.me)
+    history = NodeHistory(view: status.view, members: status.members, writers: status.writers, me: status.me)
   }
 
   func note(_ notice: Notice) {
     if case .injected(let flip) = notice { injectedFlip = "\(flip)" }
     if case .entered(_, me: .some) = notice { isNew = false }
+    if case .dropped = notice { standby = .dropped }
+    if case .noOriginsLeft = notice { standby = .noOriginsLeft }
     history.note(notice)
   }
 
@@ -136,16 +142,24 @@ final class HealthMonitor {
     }
     let milliseconds = replica.promisedAhead(now)
     guard milliseconds > 1_000 else {
-      if replica.isWriter { return RefusalReason.notReady.refusal }
-      let view = replica.viewValue
-      let writers = view.members.map(\.origin).filter(view.isWriter).map { view.origins[$0.int].name }
-      return refusal(
-        "this node is not a writer now, and writes again once it keeps up with the others; send orders to "
-          + writers.sorted().joined(separator: ", "))
+      return replica.isWriter ? RefusalReason.notReady.refusal : refusal(notWriting(replica))
     }
     return refusal(
       "this node's clock went back: it takes no orders for another \(milliseconds / 1_000) s, until the clock has "
         + "reached its time from before the restart; use another node")
+  }
+
+  /// Why this member is no writer, and what happens next.
+  private func notWriting(_ replica: borrowing Replica) -> String {
+    let (view, me) = (replica.viewValue, replica.member)
+    let writers = view.members.map(\.origin).filter { view.isWriter($0) && $0 != me }.map { view.origins[$0.int].name }
+    let cause =
+      switch standby {
+      case .started: "it has just started, and writes once it has caught up"
+      case .dropped: "it was slow or unreachable, and writes again once it has kept up for a while"
+      case .noOriginsLeft: "it needs a new origin, and the cluster has used them all"
+      }
+    return "this node is not a writer: \(cause); send orders to \(writers.sorted().joined(separator: ", "))"
   }
 }
 

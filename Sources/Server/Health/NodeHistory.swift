@@ -9,14 +9,17 @@ struct NodeHistory {
   /// The newest ones are kept.
   static let eventsMax = 96
   static let pausesMax = 64
+  static let writerChangesMax = 64
   /// A shorter wait does not count as a pause.
   static let pauseMicrosecondsMin: UInt64 = 20_000
 
   private(set) var events: [NodeEvent] = []
   private(set) var pauses: [FinalityPause] = []
+  private(set) var writerChanges: [(origin: OriginIndex, writes: Bool, view: UInt64, at: UInt64)] = []
   private(set) var viewEnteredAt: UInt64
   private var view: UInt64
   private var members: [OriginIndex]
+  private var nonWriters: [OriginIndex]
   private var me: OriginIndex?
 
   // Finality
@@ -25,8 +28,10 @@ struct NodeHistory {
 
   /// - Parameters:
   ///   - view: the one that was entered last, with its members.
+  ///   - writers: nil if all members are.
   ///   - me: the member that this node is.
-  init(view: UInt64, members: [OriginIndex], me: OriginIndex?) {
+  init(view: UInt64, members: [OriginIndex], writers: [OriginIndex]? = nil, me: OriginIndex?) {
+    nonWriters = members.filter { writers?.contains($0) == false }
     self.view = view
     self.members = members
     self.me = me
@@ -58,6 +63,11 @@ struct NodeHistory {
     for member in members where !before.contains(member) { add(.added, member) }
     if let now, now != me { add(.joined, now) }
     me = now
+    let idle = exchange(&nonWriters, with: members.filter { !entered.isWriter($0) })
+    for member in members where idle.contains(member) != nonWriters.contains(member) {
+      if writerChanges.count == Self.writerChangesMax { writerChanges.removeFirst() }
+      writerChanges.append((member, entered.isWriter(member), view, viewEnteredAt))
+    }
   }
 
   private mutating func add(_ kind: NodeEvent.Kind, _ origin: OriginIndex?) {

@@ -14,12 +14,19 @@ extension NodeServer {
   /// - Parameter isOnSameHost: whether the client is on this host, and can dial loopback addresses.
   func status(isOnSameHost: Bool) throws -> NodeStatus {
     tableReader.restoreChangedRows()
-    let inner = replica.status
     // Before the hash: the tables may advance meanwhile, and a lag of 0 must mean that the hash covers everything.
     let auditLag = tables.lag(replica)
     // After the first request, the thread of the tables keeps it up to date.
     let trades = try disk.tables.tradesHash ?? disk.withFile(filing: false) { try $0.tradesHash().hash }
     if !replica.isBusy { tables.hurry() }
+    var status = briefStatus(isOnSameHost: isOnSameHost)
+    (status.tradesHash, status.auditLag, status.queues.audit) = (trades.description, auditLag, auditLag)
+    return status
+  }
+
+  /// The status without the hash of the trades. It reads no table.
+  func briefStatus(isOnSameHost: Bool) -> NodeStatus {
+    let inner = replica.status
     let now = now()
     // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
     let time = replica.time(now).wallMilliseconds
@@ -33,10 +40,10 @@ extension NodeServer {
       fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
       finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),
       bookHash: (replica.healthState.serves ? replica.bookHash() : .zero).description,
-      tradesHash: trades.description, vector: sequences(inner.vector), peers: peers(isOnSameHost: isOnSameHost),
+      tradesHash: "", vector: sequences(inner.vector), peers: peers(isOnSameHost: isOnSameHost),
       uptimeSeconds: UInt64((NIODeadline.now() - started).nanoseconds / 1_000_000_000),
       version: NodeConfiguration.version)
-    status.auditLag = auditLag
+    status.auditLag = tables.lag(replica)
     status.journalBytes = disk.journal.writtenBytes
     status.journalLag = disk.journal.number - disk.tables.filed
     status.tablesLock = tables.others.lockText
@@ -51,10 +58,11 @@ extension NodeServer {
     status.bookMismatches = inner.bookMismatches
     status.duplicateBatches = inner.duplicateBatches
     status.ready = inner.isReady && phase.outage == nil
-    status.members = inner.members.map { replica.registered($0)?.name ?? "\($0)" }
+    status.members = names(inner.members)
+    addWriters(to: &status, inner, now: now)
     status.obstacle = health.obstacle(replica, phase, now: now, leaving)
     status.isObserver = !configuration.wantsMembership && inner.me == nil
-    status.dropped = roster.dropped.prefix(Self.droppedMax).reversed().map { origin, node in
+    status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in
       MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")
     }
     status.clockLeadMilliseconds = replica.clockLeadMilliseconds(now)
@@ -112,6 +120,45 @@ extension NodeServer {
     return status
   }
 
+  private func names(_ origins: [OriginIndex]) -> [String] { origins.map { replica.registered($0)?.name ?? "\($0)" } }
+
+  private func addWriters(to status: inout NodeStatus, _ inner: ReplicaStatus, now: LogicalTime) {
+    status.isWriter = replica.isWriter
+    // A node stops writing as soon as it hears of the decision, before it has entered that view.
+    status.writers = names(inner.writers.filter { $0 != inner.me || replica.isWriter })
+    status.holdingUp = names(replica.holdingUp(now))
+    status.writersDropped = inner.writersDropped
+    status.writerChanges = health.history.writerChanges.map {
+      WriterChange(member: names([$0.origin])[0], writes: $0.writes, view: $0.view, at: $0.at)
+    }
+    status.rules = inner.rules.rawValue
+    if inner.rules < configuration.rulesMax { status.upgradeAwaits = nodesToUpgrade }
+    status.origins = replica.viewValue.origins.count
+    status.originsMax = replica.viewValue.originsMax
+  }
+
+  /// The voters that are away, and the linked nodes that have an older program.
+  private var nodesToUpgrade: [String] {
+    let linked = links.all.compactMap { replica.origin(of: $0.peer) }
+    let tieBreaker = roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
+    let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
+      $0 != replica.member && !linked.contains($0)
+    }
+    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < configuration.rulesMax }
+    return Set(names(away) + older.map { name(of: $0) }).sorted()
+  }
+
+  /// The missing nodes that `peers` does not show as such. A node that is no member need not be linked to every
+  /// member, so it misses only those that do not write either.
+  private var absentNodes: [Roster.Node] {
+    guard replica.member == nil else { return roster.dropped }
+    let linked = links.all.compactMap { replica.origin(of: $0.peer) }
+    let own = configuration.key.publicKey
+    return roster.members.filter { origin, node in
+      !replica.viewValue.isWriter(origin) && !linked.contains(origin) && node.publicKey != own
+    } + roster.dropped
+  }
+
   private var latencies: NodeLatencies {
     var latencies = NodeLatencies()
     latencies.accepted = orders.times.accepted
@@ -131,10 +178,12 @@ extension NodeServer {
     let linked = links.all.map { (origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes) }
     return replica.viewValue.members.map(\.origin).filter { $0 != me }.map { origin in
       let link = linked.first { $0.origin == origin }
-      return PeerStatus(
+      var peer = PeerStatus(
         origin: origin.value, name: replica.registered(origin)?.name ?? "",
         address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "",
         connected: link != nil, queuedBytes: UInt64(link?.bytes ?? 0))
+      peer.publicKey = replica.registered(origin)?.publicKey.description
+      return peer
     }
   }
 }

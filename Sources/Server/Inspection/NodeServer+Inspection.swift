@@ -22,6 +22,8 @@ extension NodeServer {
     }
     switch request {
     case .leave: leave(call)
+    case .briefStatus:
+      call.answerIfFits(ClientAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
     case .fault(let fault): call.answer(try inject(fault))
     case .slowSyncs(let fault): call.answer(try inject(fault))
     case .comparison(let question): answer(question, call)

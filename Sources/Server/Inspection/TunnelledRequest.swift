@@ -5,6 +5,7 @@ import RialtoClient
 /// A decoded `inspect` query.
 enum TunnelledRequest {
   case leave
+  case briefStatus
   case fault(LogFault)
   case slowSyncs(SyncFault)
   case comparison(Question)
@@ -18,6 +19,7 @@ enum TunnelledRequest {
     case .fault where bytes.starts(with: SyncFault.prefix): self = .slowSyncs(try SyncFault(bytes: bytes))
     case .fault: self = .fault(try LogFault(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
+    case .briefStatus: self = .briefStatus
     case .present: self = .present(try PresentQuestion(bytes: bytes))
     case .members: self = .members(try MemberRequest(bytes: bytes))
     case .history: self = .history(try HistoryQuestion(bytes: bytes))
