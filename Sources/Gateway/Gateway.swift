@@ -39,7 +39,8 @@ public actor Gateway {
     loop = group.next()
     executor = LoopExecutor(loop)
     chooser = NodeChooser(configuration, loop: loop)
-    accounts = AccountSessions(loop, nodes: configuration.nodes.count)
+    accounts = AccountSessions(
+      loop, attemptsMax: configuration.isInNode ? NodeChooser.writersMax : configuration.nodes.count)
     keys = KeyRing(configuration.keys)
     trust = GatewayTrust(configuration)
     limits = RateLimits(configuration)

@@ -7,6 +7,10 @@ public struct GatewayConfiguration: Sendable {
   public var listen: Address
   /// Nodes to ask; of several, the next one is taken when one is lost.
   public var nodes: [Address]
+  /// The gateway runs in the process of its only node. While that is no writer, it uses a member that is.
+  package var isInNode = false
+  /// How long an account waits for the node that the gateway leaves. Then it connects as after a loss.
+  package var moveMilliseconds: UInt64 = 1_000
   /// The keys that may sign requests; nil accepts the demo keys.
   public var keys: [AccountKey]?
   /// The credential for connecting to nodes. It must be valid for every account.

@@ -155,7 +155,7 @@ struct NodeCommand: AsyncParsableCommand {
   private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> RunningGateway?
   {
     guard var offer else { return nil }
-    offer.nodes = [server.address]
+    (offer.nodes, offer.isInNode) = ([server.address], true)
     offer.credential = server.credential
     do {
       return try await RunningGateway(offer)

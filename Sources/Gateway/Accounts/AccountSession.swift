@@ -34,8 +34,18 @@ final class AccountSession: @unchecked Sendable {
   private(set) var isClosed = false
   private var opening: [AccountOrder] = []
   private var readyWaiters: [CheckedContinuation<APIError?, Never>] = []
-  private var lossWaiter: CheckedContinuation<ClientError, Never>?
+  private var interruptionWaiter: CheckedContinuation<ClientError?, Never>?
   private var loss = ClientError.closed
+  /// Commands are held back, because the node has refused one or the gateway is moving.
+  private var isPaused = false
+  /// The newest connection whose node the gateway has left.
+  private var left: Int?
+  /// The connection that takes over, while the gateway moves.
+  private var successor: Successor?
+  /// The entries that the current connection repeats from the one before.
+  private var overlap: EntryOverlap?
+  /// The last entry that was received, and whether more of it follows.
+  private var lastEntry = (dot: Dot.none, isTruncated: false)
 
   private(set) var followers: [AccountSink] = []
   /// Streams that also receive the tentative states of orders.
@@ -55,8 +65,17 @@ final class AccountSession: @unchecked Sendable {
   private var unanswered: [ObjectIdentifier: Submission] = [:]
   /// Waits for the next connection.
   private(set) var unsent: [Submission] = []
-  private var entries: UInt64 = 0
-  private var entriesAtTick: UInt64 = 0
+  private(set) var counts = Counts()
+  private var countsAtTick = Counts()
+
+  /// Totals since the session began.
+  struct Counts {
+    var submissions: UInt64 = 0
+    /// Attempts to submit, and those that have an outcome.
+    var sent: UInt64 = 0
+    var answered: UInt64 = 0
+    var entries: UInt64 = 0
+  }
 
   init(_ account: AccountID, _ sessions: AccountSessions) {
     self.account = account
@@ -72,9 +91,10 @@ final class AccountSession: @unchecked Sendable {
     readyWaiters.append(waiter)
   }
 
-  /// Resumes `lossWaiter` when the connection is lost.
-  func whenLost(_ lossWaiter: CheckedContinuation<ClientError, Never>) {
-    if client == nil { lossWaiter.resume(returning: loss) } else { self.lossWaiter = lossWaiter }
+  /// Resumes `waiter` with the error when the connection is lost, or with nil when the session is paused.
+  func whenInterrupted(_ waiter: CheckedContinuation<ClientError?, Never>) {
+    if client == nil { return waiter.resume(returning: loss) }
+    if isPaused { waiter.resume(returning: nil) } else { interruptionWaiter = waiter }
   }
 
   func begin(_ client: RialtoClient) {
@@ -87,7 +107,11 @@ final class AccountSession: @unchecked Sendable {
     opening = []
     (isReady, wasReady) = (true, true)
     resumeReadyWaiters(nil)
-    for submission in exchange(&unsent, with: []) { send(submission) }
+    sendUnsent()
+  }
+
+  private func sendUnsent() {
+    for submission in exchange(&unsent, with: []).sorted(by: { $0.number < $1.number }) { send(submission) }
   }
 
   func resumeReadyWaiters(_ error: APIError?) {
@@ -97,20 +121,25 @@ final class AccountSession: @unchecked Sendable {
 
   /// Queues the commands that were not final, to be sent again. Client order ids keep orders from executing twice.
   func loseConnection(_ error: ClientError) {
-    connection += 1
-    client = nil
-    isReady = false
+    connection = (successor?.connection ?? connection) + 1
+    (client, successor, overlap) = (nil, nil, nil)
+    (isReady, isPaused, lastEntry) = (false, false, (.none, false))
     book = AccountBook()
     opening = []
     finalStamp = .zero
     loseFollowers()
-    let again = tentative.sorted { $0.key < $1.key }.map(\.value).filter(\.isAwaited)
+    requeueAwaited()
     (tentative, firstTentative) = ([:], [:])
-    for submission in again { submission.wasSentBefore = true }
-    unsent = again + unsent
     loss = error
-    lossWaiter?.resume(returning: error)
-    lossWaiter = nil
+    interruptionWaiter.take()?.resume(returning: error)
+  }
+
+  private func requeueAwaited() {
+    for (dot, submission) in tentative where submission.isAwaited {
+      _ = removeTentative(dot)
+      submission.wasSentBefore = true
+      unsent.append(submission)
+    }
   }
 
   func close() {
@@ -128,6 +157,58 @@ final class AccountSession: @unchecked Sendable {
     unsent.removeAll { !$0.isAwaited }
   }
 
+  // MARK: Moving
+
+  /// Holds commands back until `resume`, `completeMove` or the next connection.
+  private func pause() {
+    isPaused = true
+    interruptionWaiter.take()?.resume(returning: nil)
+  }
+
+  func resume() {
+    isPaused = mustMove
+    sendUnsent()
+  }
+
+  /// The gateway has left the node of this connection.
+  func leave(_ connection: Int) {
+    left = max(left ?? connection, connection)
+    if mustMove { pause() }
+  }
+
+  var mustMove: Bool { left == connection }
+
+  /// - Returns: the number of the connection that will take over.
+  func beginMove() -> Int {
+    successor = Successor(connection: connection + 1)
+    noteFormerNode()
+    return connection + 1
+  }
+
+  private func noteFormerNode() { sessions.stampOfFormerNode = max(sessions.stampOfFormerNode ?? .zero, changed) }
+
+  /// The stamp that the old node must reach: then its entries meet the successor's, and its commands are final or void.
+  /// - Returns: nil until the successor has subscribed and the old node has answered all commands.
+  /// - Throws: if the move has failed.
+  func stampToMove(to connection: Int) throws(ClientError) -> Stamp? {
+    guard let successor, successor.connection == connection else { throw loss }
+    guard isReady, let start = successor.start, counts.answered == counts.sent else { return nil }
+    return tentative.values.reduce(max(start, changed)) { max($0, $1.acceptance?.stamp ?? .zero) }
+  }
+
+  /// Continues on the successor, without a gap or a repeat for followers. Void commands that a client waits for are
+  /// sent again. Void orders that were answered stay listed until the old node has resubmitted or rejected them.
+  /// - Precondition: all entries up to `stamp`, from `stampToMove`, have been received.
+  func completeMove(to client: RialtoClient, _ number: Int, through stamp: Stamp) throws(ClientError) {
+    guard let next = successor, next.connection == number, !lastEntry.isTruncated else { throw .closed }
+    (self.client, connection, successor) = (client, number, nil)
+    overlap = EntryOverlap(stamp: max(stamp, changed), last: lastEntry.dot)
+    if !watchers.isEmpty { client.setUpdates(true) }
+    for entry in next.entries { take(entry) }
+    requeueAwaited()
+    resume()
+  }
+
   // MARK: Sending
 
   /// Why no new order can be taken; nil if one can.
@@ -139,23 +220,29 @@ final class AccountSession: @unchecked Sendable {
 
   func send(_ submission: Submission) {
     guard !isClosed else { return submission.refuse(.closing) }
-    guard isReady, let client else { return unsent.append(submission) }
+    if submission.number == 0 {
+      counts.submissions += 1
+      submission.number = counts.submissions
+    }
+    guard isReady, !isPaused, let client else { return unsent.append(submission) }
+    counts.sent += 1
     if submission.hold != (0, 0) { unanswered[ObjectIdentifier(submission)] = submission }
     client.submit([submission.command]) { [self, connection] _, outcome in take(outcome, submission, connection) }
   }
 
   private func take(_ outcome: Outcome, _ submission: Submission, _ connection: Int) {
     let isCurrent = connection == self.connection
+    counts.answered += 1
     unanswered[ObjectIdentifier(submission)] = nil
     switch outcome {
     case .accepted(let acceptance) where isCurrent: take(acceptance, submission)
     case .refused(let refusal):
       submission.refusals += 1
-      guard refusal.mayBeTakenElsewhere, submission.refusals < sessions.nodes else {
+      guard refusal.mayBeTakenElsewhere, submission.refusals < sessions.attemptsMax else {
         return submission.refuse(.refused(refusal))
       }
-      unsent.append(submission)
-      if isCurrent { loseConnection(.requestRefused(refusal)) }
+      if isCurrent { pause() }
+      send(submission)
     case .unknown(.timedOut): submission.end(.failed(.timeout))
     case .accepted, .unknown:
       submission.wasSentBefore = true
@@ -196,8 +283,9 @@ final class AccountSession: @unchecked Sendable {
   // MARK: Updates from the node
 
   func take(_ result: Result<[UInt8], ClientError>, _ connection: Int) {
-    guard connection == self.connection else { return }
     do {
+      if connection == successor?.connection { try successor?.take(try AccountUpdate(bytes: try result.get())) }
+      guard connection == self.connection else { return }
       switch try AccountUpdate(bytes: try result.get()) {
       case .open(let orders, let isTruncated, _, let through):
         opening += orders
@@ -211,12 +299,15 @@ final class AccountSession: @unchecked Sendable {
   }
 
   private func take(_ received: AccountEntry) {
+    if overlap?.contains(received) == true { return }
+    overlap = nil
     var entry = received
     func isOld(_ event: AccountEvent) -> Bool { event.kind == .expired && book.orders[event.order.dot] == nil }
     if entry.events.contains(where: isOld) { entry.events.removeAll(where: isOld) }
-    entries += 1
+    counts.entries += 1
     sessions.isFinalityStopped = false
-    changed = entry.stamp
+    (changed, lastEntry) = (entry.stamp, (entry.entry, entry.isTruncated))
+    if successor != nil { noteFormerNode() }
     for event in entry.events { book.take(event) }
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
@@ -323,11 +414,14 @@ final class AccountSession: @unchecked Sendable {
   // MARK: Time
 
   /// Called every `AccountSessions.tickMilliseconds`.
-  /// - Returns: whether somebody waits, and nothing has become final since the last time.
+  /// - Returns: whether a command has waited for a whole tick, or waits while nothing becomes final.
   func tick(_ now: Int64) -> Bool {
     giveUpUnsent { $0.deadlineMilliseconds <= now }
-    defer { entriesAtTick = entries }
-    return entries == entriesAtTick && tentative.values.contains(where: \.isAwaited)
+    let before = exchange(&countsAtTick, with: counts)
+    return counts.answered < before.sent
+      || tentative.values.contains {
+        $0.isAwaited && ($0.number <= before.submissions || counts.entries == before.entries)
+      }
   }
 
   /// Ends orders whose date has come.

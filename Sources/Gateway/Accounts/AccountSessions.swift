@@ -14,8 +14,10 @@ final class AccountSessions: @unchecked Sendable {
   private static let timerMilliseconds: Int64 = 16
 
   private(set) weak var gateway: Gateway?
-  /// How many nodes may be asked.
-  let nodes: Int
+  /// How often a command or a connection is tried before its client is refused.
+  let attemptsMax: Int
+  /// The newest stamp that accounts saw at a node which the gateway is leaving. The market must not show less.
+  var stampOfFormerNode: Stamp?
   private(set) var all: [AccountID: AccountSession] = [:]
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
@@ -27,9 +29,9 @@ final class AccountSessions: @unchecked Sendable {
   /// The last generated client order id. Its upper half tells gateways apart, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
-  init(_ loop: any EventLoop, nodes: Int) {
+  init(_ loop: any EventLoop, attemptsMax: Int) {
     self.loop = loop
-    self.nodes = nodes
+    self.attemptsMax = attemptsMax
   }
 
   /// Milliseconds of a clock that never goes back.
@@ -95,7 +97,7 @@ final class AccountSessions: @unchecked Sendable {
     }
   }
 
-  /// - Returns: a session in which a request is waiting and nothing becomes final.
+  /// - Returns: a session in which a request has waited for long.
   func tick() -> AccountSession? {
     let now = Self.now()
     var stuck: AccountSession?

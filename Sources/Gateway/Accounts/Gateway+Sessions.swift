@@ -37,17 +37,17 @@ extension Gateway {
     while !session.isClosed {
       var error = ClientError.closed
       do throws(ClientError) {
-        let client = try await connect(session)
-        error = await withCheckedContinuation { session.whenLost($0) }
+        let client = try await connect(session, session.connection)
+        session.begin(client)
+        error = await follow(client, for: session)
         if session.wasReady { attempts = 0 }
-        await client.close()
       } catch let failure {
         error = failure
         session.loseConnection(failure)
       }
       attempts += 1
       if session.isClosed { break }
-      if await chooser.review(), attempts % configuration.nodes.count != 0 { continue }
+      if await chooser.review(), attempts % accounts.attemptsMax != 0 { continue }
       session.resumeReadyWaiters(.unavailable("\(error)"))
       if session.unsent.isEmpty { break }
       try? await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
@@ -55,13 +55,79 @@ extension Gateway {
     accounts.close(session)
   }
 
-  private func connect(_ session: AccountSession) async throws(ClientError) -> RialtoClient {
-    let connection = session.connection
-    let (client, _) = try await chooser.connect(account: session.account) { session.take($0, connection) }
+  private func connect(_ session: AccountSession, _ connection: Int) async throws(ClientError) -> RialtoClient {
+    let (client, _) = try await chooser.connect(account: session.account) {
+      session.take($0, connection)
+    } onLeave: { [loop] in
+      loop.execute { session.leave(connection) }
+    }
     try await client.followRejections()
-    session.begin(client)
-    _ = try await client.follow(.accountOrders) { session.take($0, connection) }
     return client
+  }
+
+  /// Follows the account on this connection, and on those that take over when the gateway moves.
+  /// - Returns: why the last one ended.
+  private func follow(_ first: RialtoClient, for session: AccountSession) async -> ClientError {
+    var client = first
+    let connection = session.connection
+    do throws(ClientError) {
+      _ = try await client.follow(.accountOrders) { session.take($0, connection) }
+      while true {
+        if let error = await withCheckedContinuation({ session.whenInterrupted($0) }) { throw error }
+        if !session.mustMove { await chooser.review() }
+        if session.mustMove { client = try await move(session, from: client) } else { session.resume() }
+      }
+    } catch {
+      session.loseConnection(error)
+      await client.close()
+      return error
+    }
+  }
+
+  /// Subscribes at the chosen node before it leaves the old one, so that the account's streams stay open.
+  private func move(_ session: AccountSession, from old: RialtoClient) async throws(ClientError) -> RialtoClient {
+    guard session.client === old, old.isConnected else { throw .closed }
+    let connection = session.beginMove()
+    let client = try await connect(session, connection)
+    let limit = Task {
+      try? await Task.sleep(for: .milliseconds(configuration.moveMilliseconds))
+      await old.close()
+    }
+    do throws(ClientError) {
+      _ = try await client.follow(.accountOrders) { session.take($0, connection) }
+      let stamp = try await drain(old, of: session, for: connection)
+      _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: configuration.moveMilliseconds))
+      try session.completeMove(to: client, connection, through: stamp)
+    } catch {
+      await client.close()
+      limit.cancel()
+      await limit.value
+      throw error
+    }
+    limit.cancel()
+    await limit.value
+    return client
+  }
+
+  /// Waits until the old node has told everything that the new one will not.
+  /// - Returns: the stamp up to which it has.
+  private func drain(
+    _ old: RialtoClient, of session: AccountSession, for connection: Int
+  ) async throws(ClientError) -> Stamp {
+    while true {
+      guard let stamp = try session.stampToMove(to: connection) else {
+        try? await Task.sleep(for: .milliseconds(1))
+        continue
+      }
+      _ = try await old.finalStamp(level: .atLeast(stamp, waitMilliseconds: configuration.moveMilliseconds))
+      // That answer may overtake entries which wait for room on the connection.
+      var entries: UInt64
+      repeat {
+        entries = session.counts.entries
+        try await old.ping()
+      } while session.counts.entries != entries && session.changed <= stamp
+      return stamp
+    }
   }
 
   func tickAccounts() {
@@ -77,9 +143,10 @@ extension Gateway {
       let client = session.client
     else { return }
     Task {
-      guard let status = try? await client.status() else { return }
+      guard let status = try? await client.briefStatus() else { return }
       accounts.isFinalityStopped = status.isFinalityStopped
       if status.isFinalityStopped { for session in accounts.all.values { session.stopWaiting() } }
+      if status.needsWriter { await chooser.review() }
     }
   }
 

@@ -34,7 +34,9 @@ final class Submission: @unchecked Sendable {
   var acceptance: Acceptance?
   /// A connection was lost before it was final.
   var wasSentBefore = false
-  /// How many nodes refused it because of the state that they were in.
+  /// Its place among its session's commands, from 1; 0 until the session has it.
+  var number: UInt64 = 0
+  /// How often a node refused it because of the state that it was in.
   var refusals = 0
   /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []

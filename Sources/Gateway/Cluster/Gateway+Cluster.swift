@@ -20,7 +20,7 @@ extension Gateway {
       return JSON.object { $0["live"] = true }
     case ("status", 1):
       try expect(.GET)
-      var status = try await nodeStatus().json(at: market.node)
+      var status = try await nodeStatus().json(at: reportedAddress)
       if let fault = certificateFault() { status.add("certificate_fault", fault) }
       return JSON(status)
     case ("cluster", 1):
@@ -47,11 +47,19 @@ extension Gateway {
     }
   }
 
-  /// Queries the node that supplies market data.
+  /// The node that status, metrics and events describe: the gateway's own, or else the one that it uses.
+  var reportedAddress: Address { configuration.isInNode ? configuration.nodes[0] : market.node }
+
+  func reportedNode() async -> RialtoClient? {
+    market.node == reportedAddress && market.client != nil || !configuration.isInNode
+      ? market.client : await chooser.homeClient()
+  }
+
+  /// Queries the reported node.
   func askNode<Value: Sendable>(
     _ question: (RialtoClient) async throws(ClientError) -> Value
   ) async throws(APIError) -> Value {
-    guard let client = market.client else { throw .notReady(market.refusal) }
+    guard let client = await reportedNode() else { throw .notReady(market.refusal) }
     do throws(ClientError) { return try await question(client) } catch { throw .notReady("\(error)") }
   }
 
@@ -59,13 +67,14 @@ extension Gateway {
     try await askNode { (client) throws(ClientError) in try await client.status() }
   }
 
-  func clusterReport() async -> ClusterReport { await survey.look(home: market.client?.welcome.nodeName) }
+  func clusterReport() async -> ClusterReport { await survey.look(home: await reportedNode()?.welcome.nodeName) }
 
   /// - Throws: 503 and why, if an order could not become final through this gateway.
   func readiness() async throws(APIError) -> JSON {
     let obstacle = await chooser.obstacle()
     guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
     if let reason = obstacle ?? certificateFault() { throw .notReady(reason) }
+    if market.isMoving, market.client == nil { try? await synchronizeMarket() }
     guard let client = market.client else { throw .notReady(market.refusal) }
     // Without balances, funds cannot be checked, and every order is refused.
     do throws(ClientError) {

@@ -23,8 +23,11 @@ struct NodeChanges {
   ) -> [(name: String, data: JSONLine)] {
     var changes: [(name: String, data: JSONLine)] = []
     if status.view != view {
-      changes.append(
-        ("view", JSONLine(["view": status.view, "members": status.members, "at_ms": status.viewEnteredAt / 1_000])))
+      let data = JSONLine([
+        "view": status.view, "members": status.members, "at_ms": status.viewEnteredAt / 1_000,
+        "writers": status.writerNames,
+      ])
+      changes.append(("view", data))
     }
     let closed = checkpoint.map { last in checkpoints.filter { $0.number > last } } ?? Array(checkpoints.suffix(1))
     changes += closed.map { ("checkpoint", $0.json) }
@@ -95,9 +98,9 @@ extension Gateway {
     while !events.streams.isEmpty, !Task.isCancelled {
       let next = ContinuousClock.now + .seconds(1)
       events.status = nil
-      if let client = market.client, let reading = await ClusterReport.Reading(of: client) {
+      if let client = await reportedNode(), let reading = await ClusterReport.Reading(of: client) {
         let now = market.milliseconds
-        let status = ServerEvent("status", at: now, JSON(reading.status.json(at: market.node)))
+        let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
         events.status = status
         for stream in events.streams where stream.isWritable { stream.send(status) }
         for (name, data) in changes.take(reading.status, reading.checkpoints, reading.findings) {

@@ -4,46 +4,76 @@ import RialtoClient
 
 /// Chooses the one node that a gateway uses, for the market and for all accounts.
 ///
-/// It keeps a node while orders become final there, and leaves it only for a better one. Then it closes the connections
+/// It keeps a node while orders become final there, and leaves it only for a better one. Then it ends the connections
 /// that it has made, and their owners connect again. It never leaves the cluster of the first node that answered.
+///
+/// A gateway inside a node has a **home**. It leaves that only while it is a member that cannot write, for one of the
+/// writers that it names, and returns as soon as it can. At home nothing is polled: a refused or late command, or a
+/// question about readiness, starts a review.
 actor NodeChooser {
+  /// How many writers a gateway asks in place of its home.
+  static let writersMax = 3
   /// A node that takes longer to connect or to answer counts as down.
   private static let timeoutMilliseconds: Int64 = 2_000
   /// How long a request of the market or of an account may take.
   private static let requestMilliseconds: Int64 = 10_000
   private static let reviewMilliseconds = 500
 
-  private struct WeakClient {
-    weak var client: RialtoClient?
+  private struct Node: Hashable {
+    let address: Address
+    /// The key that it must prove; nil for a node that the configuration names.
+    var key: PublicKey?
   }
 
-  private let nodes: [Address]
+  private struct Lease {
+    weak var client: RialtoClient?
+    let onLeave: (@Sendable () -> Void)?
+  }
+
+  private struct Examination {
+    /// Nil if it does not answer.
+    var status: NodeStatus?
+    var obstacle: String?
+
+    /// Whether entries still become final there, so that its streams can be handed over.
+    var follows: Bool {
+      obstacle == nil || status.map { $0.needsWriter && !$0.isSyncStalled } == true
+    }
+  }
+
+  private let home: Node?
+  /// The configured nodes; with a home, the writers that may stand in for it.
+  private var nodes: [Node]
   private let credential: Credential?
   private let loop: any EventLoop
   private let logger: Logger
-  /// Index of the chosen node.
-  private var chosen = 0
+  private var chosen: Node
   private var cluster: Hash256?
   /// Connections to the chosen node.
-  private var clients: [WeakClient] = []
-  /// Connections on which nodes are asked how they are, by index.
-  private var probes: [Int: RialtoClient] = [:]
+  private var leases: [Lease] = []
+  /// Connections on which nodes are asked how they are.
+  private var probes: [Node: RialtoClient] = [:]
   /// Nodes of another cluster that the log has named already.
-  private var foreignNodes: Set<Int> = []
+  private var foreignNodes: Set<Node> = []
   private var running: Task<Bool, Never>?
   private var watcher: Task<Void, Never>?
   private var isClosed = false
 
   init(_ configuration: GatewayConfiguration, loop: any EventLoop) {
-    (nodes, credential, logger) = (configuration.nodes, configuration.credential, configuration.logger)
+    (credential, logger) = (configuration.credential, configuration.logger)
+    let given = configuration.nodes.map { Node(address: $0) }
+    (home, nodes) = configuration.isInNode ? (given[0], []) : (nil, given)
+    chosen = given[0]
     self.loop = loop
   }
 
+  private var hasChoice: Bool { home != nil || nodes.count > 1 }
+
   func start() {
-    guard nodes.count > 1 else { return }
+    guard hasChoice else { return }
     watcher = Task {
       while !isClosed {
-        await review()
+        if chosen != home { await review() }
         try? await Task.sleep(for: .milliseconds(Self.reviewMilliseconds))
       }
     }
@@ -58,33 +88,44 @@ actor NodeChooser {
   // MARK: The chosen node
 
   /// Connects to the chosen node. The connection is closed when another one is chosen.
+  /// - Parameter onLeave: called instead if the node still follows the cluster; the owner must then close it.
   func connect(
-    account: AccountID, onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
+    account: AccountID, onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil, onLeave: (@Sendable () -> Void)? = nil
   ) async throws(ClientError) -> (client: RialtoClient, address: Address) {
-    if cluster == nil { await review() }
+    if cluster == nil, home == nil { await review() }
     guard !isClosed else { throw .closed }
-    let index = chosen
-    let client = try await connect(index, account, group: loop, onUpdates: onUpdates)
-    guard index == chosen else {
+    let node = chosen
+    let client = try await connect(node, account, group: loop, onUpdates: onUpdates)
+    guard node == chosen else {
       await client.close()
-      return try await connect(account: account, onUpdates: onUpdates)
+      return try await connect(account: account, onUpdates: onUpdates, onLeave: onLeave)
     }
-    clients.removeAll { $0.client?.isConnected != true }
-    clients.append(WeakClient(client: client))
-    return (client, nodes[index])
+    leases.removeAll { $0.client?.isConnected != true }
+    leases.append(Lease(client: client, onLeave: onLeave))
+    return (client, node.address)
   }
 
   /// Why an order could not become final at the chosen node; nil if it could.
-  func obstacle() async -> String? { await examine(chosen).obstacle }
+  func obstacle() async -> String? {
+    let node = chosen
+    guard let obstacle = await examine(node).obstacle else { return nil }
+    if home != nil { await review() }
+    return chosen == node ? obstacle : await examine(chosen).obstacle
+  }
+
+  /// A connection to the gateway's own node, whichever is chosen.
+  func homeClient() async -> RialtoClient? {
+    if let home, !isClosed { try? await probe(home) } else { nil }
+  }
 
   // MARK: Choosing
 
   /// Moves to a better node, if there is one. Calls that overlap share one review.
   /// - Parameter avoidsChosen: the chosen node has failed in a way that its status may not show.
-  /// - Returns: false if there are several nodes and none answers.
+  /// - Returns: false if there is a choice and no node answers.
   @discardableResult
   func review(avoidsChosen: Bool = false) async -> Bool {
-    guard nodes.count > 1 else { return true }
+    guard hasChoice else { return true }
     if let running {
       let answers = await running.value
       if !avoidsChosen { return answers }
@@ -94,63 +135,106 @@ actor NodeChooser {
     return await task.value
   }
 
-  /// Takes the first node at which orders become final, or else the first that answers reads. The chosen one is asked
-  /// first, unless it is to be avoided.
+  /// Takes the first node at which orders become final, or else the first that answers reads. The home is asked first,
+  /// then the chosen node, unless it is to be avoided.
   private func choose(avoidsChosen: Bool) async -> Bool {
     defer { running = nil }
-    var (best, reason): (Int?, String?) = (nil, nil)
-    for step in nodes.indices where !isClosed {
-      let index = (chosen + step + (avoidsChosen ? 1 : 0)) % nodes.count
-      let (serves, obstacle) = await examine(index)
-      if index == chosen { reason = obstacle }
-      if obstacle == nil || serves && best == nil { best = index }
-      if obstacle == nil { break }
+    var examined: [Node: Examination] = [:]
+    if let home {
+      examined[home] = await examine(home)
+      if let status = examined[home]?.status { nodes = writers(inPlaceOf: status) }
+    }
+    let first = nodes.firstIndex(of: chosen).map { $0 + (avoidsChosen ? 1 : 0) } ?? 0
+    var best: Node?
+    for node in [home].compactMap(\.self) + nodes[first...] + nodes[..<first] where !isClosed {
+      let found = if let known = examined[node] { known } else { await examine(node) }
+      examined[node] = found
+      if found.obstacle == nil || found.status?.serves == true && best == nil { best = node }
+      if found.obstacle == nil { break }
     }
     guard let best, !isClosed else { return false }
-    if best != chosen { await move(to: best, reason: reason ?? "the connection failed") }
+    // An old node that was not asked may be well: if not, the hand-over times out.
+    if best != chosen { await move(to: best, from: examined[chosen] ?? Examination()) }
+    for node in probes.keys where node != home && !nodes.contains(node) {
+      await probes.removeValue(forKey: node)?.close()
+    }
     return true
   }
 
-  private func move(to index: Int, reason: String) async {
-    logger.warning("the gateway moves from \(nodes[chosen]) to \(nodes[index]): \(reason)")
-    let old = clients
-    (chosen, clients) = (index, [])
-    for client in old.compactMap(\.client) where !isClosed { await client.close() }
+  /// The chosen one first; none if the home needs none.
+  private func writers(inPlaceOf home: NodeStatus) -> [Node] {
+    guard home.needsWriter else { return [] }
+    // A node that has just started has no links yet.
+    let peers = home.peers.filter { home.writerNames.contains($0.name) && ($0.connected || home.uptimeSeconds == 0) }
+    let all = peers.compactMap { peer -> Node? in
+      guard let address = Address(peer.address), let key = peer.publicKey.flatMap(PublicKey.init(hex:)) else {
+        return nil
+      }
+      return Node(address: address, key: key)
+    }
+    return Array((all.filter { $0 == chosen } + all.filter { $0 != chosen }).prefix(Self.writersMax))
   }
 
-  private func examine(_ index: Int) async -> (serves: Bool, obstacle: String?) {
+  private func move(to node: Node, from old: Examination) async {
+    if node == home {
+      logger.notice("the gateway returns from \(chosen.address) to its own node")
+    } else {
+      let reason = old.obstacle ?? "the connection failed"
+      logger.warning("the gateway moves from \(chosen.address) to \(node.address): \(reason)")
+    }
+    let ended = exchange(&leases, with: [])
+    chosen = node
+    for lease in ended where !isClosed {
+      if old.follows, let onLeave = lease.onLeave { onLeave() } else { await lease.client?.close() }
+    }
+  }
+
+  private func probe(_ node: Node) async throws(ClientError) -> RialtoClient {
+    if let open = probes[node], open.isConnected { return open }
+    let probe = try await connect(node, AccountID(0))
+    probes[node] = isClosed ? nil : probe
+    return probe
+  }
+
+  private func examine(_ node: Node) async -> Examination {
     do throws(ClientError) {
-      let probe = if let open = probes[index], open.isConnected { open } else { try await connect(index, AccountID(0)) }
-      probes[index] = isClosed ? nil : probe
-      let status = try await probe.status()
-      return (status.serves, status.notReadyReason.map { "\(status.name): \($0)" })
+      let status = try await probe(node).briefStatus()
+      return Examination(status: status, obstacle: status.notReadyReason.map { "\(status.name): \($0)" })
     } catch {
-      probes[index] = nil
+      probes[node] = nil
       guard case .refused(let refusal) = error, refusal.code == .cluster else {
         // The other errors speak of orders whose fate is unknown, and a probe sends none.
         let cause = error.isConnectFailure ? ": \(error)" : ""
-        return (false, "the node at \(nodes[index]) does not answer\(cause)")
+        return Examination(obstacle: "the node at \(node.address) does not answer\(cause)")
       }
-      let text = "the node at \(nodes[index]) belongs to another cluster, and is not used; correct --to"
-      if foreignNodes.insert(index).inserted { logger.error("\(text)") }
-      return (false, text)
+      let advice = home == nil ? "; correct --to" : ""
+      let text = "the node at \(node.address) belongs to another cluster, and is not used" + advice
+      if foreignNodes.insert(node).inserted { logger.error("\(text)") }
+      return Examination(obstacle: text)
     }
   }
 
   /// - Parameter group: nil for a probe, which may outlive the gateway's event loop.
   private func connect(
-    _ index: Int, _ account: AccountID, group: (any EventLoop)? = nil,
+    _ node: Node, _ account: AccountID, group: (any EventLoop)? = nil,
     onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
   ) async throws(ClientError) -> RialtoClient {
     let client = try await RialtoClient.connect(
-      to: nodes[index], account: account, name: RialtoClient.reroutingName, clusterID: cluster, group: group,
+      to: node.address, account: account, name: RialtoClient.reroutingName, clusterID: cluster, group: group,
       timeoutMilliseconds: Self.timeoutMilliseconds,
       requestTimeoutMilliseconds: group == nil ? Self.timeoutMilliseconds : Self.requestMilliseconds,
-      credential: credential, onUpdates: onUpdates)
+      credential: node.key.flatMap { credential?.expecting($0) } ?? credential, onUpdates: onUpdates)
     cluster = cluster ?? client.clusterID
     // Another node may have answered first meanwhile.
     guard client.clusterID == cluster else { throw .refused(Refusal(.cluster, "the node belongs to another cluster")) }
     return client
+  }
+}
+
+extension NodeStatus {
+  /// Whether it is a sound member that takes no orders now: it has just started, was dropped, or its disk hangs.
+  var needsWriter: Bool {
+    self.origin != nil && serves && self.health != Self.diskFull && (!self.ready || !writes || isSyncStalled)
   }
 }
 

@@ -6,6 +6,8 @@ extension Gateway {
   /// How long a request waits for a node before it is refused.
   static let nodeTimeoutMilliseconds: Int64 = 2_000
   private static let reconnectMilliseconds: Int64 = 250
+  /// How long a request waits for a new node to reach what accounts saw at the one before.
+  private static let formerNodeMilliseconds: UInt64 = 500
 
   /// Connects to the chosen node in the background, and again whenever the connection ends.
   func startMarket() async {
@@ -47,10 +49,13 @@ extension Gateway {
       } catch {
         if market.refusal != "\(error)" { logger.info("market not connected", metadata: ["reason": "\(error)"]) }
         market.refusal = "\(error)"
+        // Only the chooser closes the connection, when it has found a better node.
+        market.isMoving = error == .closed
       }
       market.client = nil
       market.tape.disconnect()
       await reached?.close()
+      if market.isMoving { continue }
       await chooser.review(avoidsChosen: reached != nil)
       if attempts % configuration.nodes.count == 0 {
         try? await Task.sleep(for: .milliseconds(Self.reconnectMilliseconds))
@@ -223,6 +228,9 @@ extension Gateway {
           if market.wantsInstruments {
             market.wantsInstruments = false
             market.take(try await client.instruments())
+          }
+          if let stamp = accounts.stampOfFormerNode.take() {
+            _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: Self.formerNodeMilliseconds))
           }
           try await client.ping()
           return true

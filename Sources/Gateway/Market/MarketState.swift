@@ -9,6 +9,8 @@ struct MarketState {
   var node: Address
   /// Why there is none.
   var refusal = "No node has answered yet."
+  /// The last connection ended because the gateway chose another node.
+  var isMoving = false
   var clock = NodeClock.machine
   var connectionTask: Task<Void, Never>?
   var timer: RepeatedTask?

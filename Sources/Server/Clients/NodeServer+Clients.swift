@@ -39,6 +39,7 @@ extension NodeServer {
     case .ping(let nonce):
       // A subscriber that gets the pong has seen every earlier change of the book.
       if market.count(of: session) > 0 { publishMarket() }
+      followers.sendWaiting()
       session.send(.pong(nonce: nonce))
     case .ownUpdates(let isOn): session.setReports(isOn)
     }

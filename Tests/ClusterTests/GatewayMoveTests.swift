@@ -1,0 +1,111 @@
+import Logging
+import RialtoClient
+import Testing
+
+@testable import Gateway
+@testable import Server
+
+/// The gateway of a member that is no writer.
+@Suite(.endsIfItHangs) struct GatewayMoveTests {
+  private static let account = 7
+
+  /// Runs three nodes and the gateway of the third, which stays dropped until the others need it.
+  private func withGatewayOfThird(
+    isSecure: Bool = false, _ body: (TestCluster, Gateway, HTTPTrader, _ instrument: Dot) async throws -> Void
+  ) async throws {
+    try await withCluster(3) { cluster in
+      for name in cluster.names {
+        try await cluster.start(
+          name, peers: name == "n1" ? [] : ["n1"],
+          configure: { ($0.isSecure, $0.writers.probationMicroseconds) = (isSecure, 600_000_000) })
+      }
+      try await cluster.waitForMembers(cluster.names, at: "n3")
+      let definition = Command.instrument(Instrument(symbol: TestCluster.symbol))
+      let instrument = try await cluster.administrator("n3").accepted(definition).dot
+      var configuration = GatewayConfiguration(
+        listen: Address(host: "127.0.0.1", port: 0), nodes: [try cluster.address("n3")],
+        logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
+      (configuration.isInNode, configuration.credential) = (true, try cluster.server("n3").credential)
+      configuration.moveMilliseconds = 9_000
+      let (gateway, address) = try await Gateway.start(configuration)
+      do {
+        let http = HTTPTrader(address: address)
+        try await eventually("the gateway shows the book") { try await http.get("depth").status == 200 }
+        try await body(cluster, gateway, http, instrument)
+      } catch {
+        await gateway.stop()
+        throw error
+      }
+      await gateway.stop()
+    }
+  }
+
+  private func cutThird(_ isCut: Bool, _ cluster: TestCluster) async throws {
+    let links = ["n1", "n2"].map { CutLink(node: cluster.key($0).publicKey.nodeID, direction: .both) }
+    try await cluster.administrator("n3").inject(.links(isCut ? links : []))
+    let client = try await cluster.administrator(isCut ? "n1" : "n3")
+    try await eventually("n3 is dropped") {
+      let status = try await client.status()
+      return status.writers?.sorted() == ["n1", "n2"] && (isCut || status.peers.allSatisfy(\.connected))
+    }
+  }
+
+  @Test(arguments: [false, true])
+  func itTradesThroughAWriterAndReturns(isSecure: Bool) async throws {
+    try await withGatewayOfThird(isSecure: isSecure) { cluster, gateway, http, _ in
+      #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
+      try await cutThird(true, cluster)
+      try await cutThird(false, cluster)
+
+      let order = try await http.place("BUY", 1, at: 6, as: Self.account)
+      #expect(order["status"] == "NEW", "\(order)")
+      #expect(try await http.get("openOrders", as: Self.account).rows.count == 2)
+      let target = "symbol=\(TestCluster.symbol)&orderId=\(order["orderId"])"
+      #expect(try await http.ask("DELETE", "order", target, as: Self.account)["status"] == "CANCELED")
+      _ = try await gateway.readiness()
+      #expect(await gateway.usedNode == (try cluster.address("n1")))
+      let own = try await gateway.nodeStatus()
+      #expect(own.name == "n3" && own.isWriter == false, "the status is still that of its own node")
+
+      // Now a majority of writers needs n3.
+      try await cluster.stop("n2")
+      try await eventually("the gateway is back") { await gateway.usedNode == (try cluster.address("n3")) }
+      #expect(try await http.place("BUY", 1, at: 7, as: Self.account)["status"] == "NEW")
+      #expect(try await http.get("openOrders", as: Self.account).rows.count == 2)
+    }
+  }
+
+  @Test func aVoidOrderIsPlacedOnceAndNoEntryIsMissed() async throws {
+    try await withGatewayOfThird { cluster, gateway, http, instrument in
+      #expect(try await http.place("BUY", 1, at: 5, as: Self.account)["status"] == "NEW")
+      try await cutThird(true, cluster)
+      let direct = try await cluster.connect("n1", account: UInt64(Self.account))
+      for price: Int64 in 1...3 {
+        try await direct.accepted(.limit(instrument, .buy, price, 1, account: UInt64(Self.account)))
+      }
+      async let order = http.place("BUY", 1, at: 6, as: Self.account)
+      let third = try await cluster.connect("n3")
+      try await eventually("n3 has taken the order") { try await third.status().tentative > 0 }
+      try await cutThird(false, cluster)
+      #expect(try await order["status"] == "NEW")
+      #expect(try await http.place("BUY", 1, at: 7, as: Self.account)["status"] == "NEW")
+      #expect(try await gateway.entries(of: Self.account) >= 5, "the session has followed the account all along")
+
+      try await cluster.stop("n2")
+      try await eventually("n3 has resubmitted its void tail") { try await third.status().ready }
+      _ = try await [direct, third].rested()
+      #expect(try await direct.status().restingOrders == 6)
+      try await eventually("the gateway lists each order once") {
+        try await http.get("openOrders", as: Self.account).rows.count == 6
+      }
+    }
+  }
+}
+
+extension Gateway {
+  fileprivate var usedNode: Address? { market.client == nil ? nil : market.node }
+
+  fileprivate func entries(of account: Int) async throws -> UInt64 {
+    try await session(AccountID(UInt64(account))).counts.entries
+  }
+}
