@@ -65,6 +65,54 @@ struct ClusterReportTests {
     #expect(!report.agrees && report.nodes[1].bookHash == nil)
   }
 
+  /// Three nodes of which the third is no writer.
+  private func report(_ change: (inout NodeStatus) -> Void = { _ in }, answering: Int = 3) -> ClusterReport {
+    let nodes = ["n1", "n2", "n3"].prefix(answering).map { name in
+      var status = Self.status(name)
+      (status.writers, status.rules, status.dropped) = (["n1", "n2"], 2, [])
+      (status.isWriter, status.ready, status.uptimeSeconds) = (name != "n3", name != "n3", 60)
+      status.peers = [PeerStatus(origin: 2, name: "n3", address: "", connected: answering == 3)]
+      change(&status)
+      return ClusterReport.Node(name: name, state: .up, reading: .init(status: status))
+    }
+    return ClusterReport(nodes, home: nil, isDemo: false)
+  }
+
+  @Test func aMemberThatIsDownOrDoesNotWriteIsNeverGood() {
+    let idle = report()
+    #expect(!idle.isGood && idle.nodes.map(\.isWriter) == [true, true, false] && !idle.nodes[2].isMissing)
+    #expect(idle.writers?.notWriting == ["n3"] && idle.remarks.count == 1)
+    let down = report(answering: 2)
+    #expect(!down.isGood && down.nodes[2].isMissing && down.nodes[2].isMember && down.writers?.notWriting == [])
+    #expect(down.remarks.last == "n3 stays a member, and writes again when it is back")
+    let starting = report { $0.uptimeSeconds = 0 }
+    #expect(!starting.isGood && starting.remarks.isEmpty)
+  }
+
+  @Test func theLastOriginIsAFaultAndOldRulesAreARemark() {
+    func healthy(_ change: (inout NodeStatus) -> Void) -> ClusterReport {
+      report {
+        ($0.writers, $0.isWriter, $0.ready, $0.origins, $0.originsMax) = ($0.members, true, true, 3, 100)
+        change(&$0)
+      }
+    }
+    #expect(healthy { _ in }.isGood && healthy { $0.origins = 74 }.remarks.isEmpty)
+    let (many, all) = (healthy { $0.origins = 75 }, healthy { $0.origins = 100 })
+    #expect(many.isGood && many.remarks.first?.hasPrefix("75 of 100 origins are used") == true)
+    #expect(!all.isGood && all.remarks.first?.hasPrefix("all 100 origins are used") == true)
+    let old = healthy { ($0.rules, $0.upgradeAwaits) = (1, ["n2"]) }
+    #expect(old.isGood && old.remarks == ["the cluster follows the old rules until the new program runs on n2"])
+  }
+
+  @Test func everyMemberOfAnEarlierVersionWrites() {
+    var metrics = MetricsText()
+    metrics.add(Self.status("n1"))
+    let lines = metrics.text.split(separator: "\n")
+    for line in ["rialto_writer 1", "rialto_view_writers 3", "rialto_rules 1", "rialto_origins_max 4096"] {
+      #expect(lines.contains(line[...]), "\(line)")
+    }
+  }
+
   @Test func eachChangeIsToldOnce() {
     var changes = NodeChanges()
     var finding = NodeFinding(number: 1, cause: "book_damage", state: "noticed", noticedAt: 1, changedAt: 1, text: "")

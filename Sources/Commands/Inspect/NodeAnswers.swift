@@ -64,7 +64,9 @@ extension NodeOptions {
       }
       do {
         let (row, status) = try await body(client, address)
-        if isWhole { waiting += status.peers.compactMap { Address($0.address) } }
+        // A member that the others have dropped and lost is reported as missing. Asking it could take a timeout.
+        let peers = status.peers.filter { $0.connected || status.writerNames.contains($0.name) }
+        if isWhole { waiting += peers.compactMap { Address($0.address) } }
         // Two addresses may lead to one node.
         if answers.nodes.contains(where: { $0.status.nodeID == status.nodeID }) { continue }
         answers.rows.append(row)

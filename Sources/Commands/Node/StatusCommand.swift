@@ -11,8 +11,9 @@ struct StatusCommand: AsyncParsableCommand {
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 all nodes answered, none is missing, orders become final at every member, and nodes with the same \
-      entries have the same book; 1 otherwise; 2 error (no node answered, or they belong to two clusters).
+      Exit codes: 0 all nodes answered, none is missing, every member writes and makes orders final, origins are \
+      left, and nodes with the same entries have the same book; 1 otherwise; 2 error (no node answered, or they belong \
+      to two clusters).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -41,6 +42,7 @@ struct StatusCommand: AsyncParsableCommand {
         },
         "unreachable": survey.answers.unreachable, "same_entries": survey.holdSameEntries,
         "agreement": survey.agrees, "missing_nodes": survey.missing.map(\.json), "good": survey.isGood,
+        "members": survey.writers?.members, "writers": survey.writers?.writers, "holding_up": survey.writers?.holdingUp,
       ])
     } else {
       let http = (running ?? []).compactMap { node in node.http.map { "\(node.name) http://\($0)" } }
@@ -93,17 +95,21 @@ private struct Survey {
   let answers: NodeAnswers<Void>
   let found: [(address: Address, status: NodeStatus)]
   let missing: [MissingNode]
+  let writers: WriterSummary?
 
   init(_ answers: NodeAnswers<Void>, ended: [String]) {
     self.answers = answers
     found = answers.nodes.sorted(byName: \.status.name)
+    writers = WriterSummary(found.map(\.status))
     let named = answers.missing
     // Earlier versions forget a node that has died.
     let more = found.contains { $0.status.dropped != nil } ? [] : ended.filter { !named.map(\.name).contains($0) }
     missing = (named + more.map { MissingNode(name: $0, address: "") }).sorted(byName: \.name)
   }
 
-  var isGood: Bool { answers.failures.isEmpty && missing.isEmpty && agrees && unready.isEmpty }
+  var isGood: Bool {
+    answers.failures.isEmpty && missing.isEmpty && agrees && unready.isEmpty && writers?.isGood == true
+  }
 
   /// Nodes at which an order should become final, and could not.
   private var unready: [NodeStatus] { found.map(\.status).filter(\.isOutOfService) }
@@ -111,6 +117,7 @@ private struct Survey {
   /// Whether something is wrong that often passes within a second: nodes start, connect or join.
   var isSettling: Bool {
     unready.contains { !$0.isFinalityStopped && $0.health != NodeStatus.diskFull }
+      || writers?.notWriting.isEmpty == false
       || !missing.isEmpty && found.contains { $0.status.uptimeSeconds < 2 }
   }
 
@@ -133,6 +140,10 @@ private struct Survey {
 
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
+    [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
+  }
+
+  private var faults: [String] {
     found.compactMap { node in
       let cut = node.status.cutFrom.sorted(byName: \.self)
       return cut.isEmpty
@@ -142,12 +153,13 @@ private struct Survey {
         let open = node.status.findingsOpen
         return open == 0 ? nil : "\(node.status.name) has \(open.counted("open finding")): see `rialto findings`"
       }
-      + lateTables + exposure + formerMembers + problems
   }
 
   private var problems: [String] {
     let warnings = found.flatMap { node in node.status.warnings.map { "\(node.status.name): \($0)" } }
-    return warnings + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + answers.missingLines
+    let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
+    let outlooks = missing.compactMap { writers?.outlook(ofMissing: $0.name) }
+    return warnings + (writers?.remarks ?? []) + reasons + answers.missingLines + outlooks
   }
 
   /// A smaller lag of the tables causes no warning: a node answers for these entries from memory.
@@ -200,8 +212,14 @@ private struct Survey {
       return "FINALITY HAS STOPPED at \(stopped.joined(separator: ", ")): "
         + (waiting.isEmpty ? "too few members are reachable" : waiting.joined(separator: "; ") + "; " + remedy)
     }
-    let lacks = [("NOT READY", unready.map(\.name)), ("MISSING", missing.map(\.name))].filter { !$1.isEmpty }
-    return (lacks.map { "\($0): \($1.joined(separator: ", "))" } + [comparison]).joined(separator: "; ")
+    let idle = writers?.notWriting ?? []
+    let lacks = [
+      ("NOT READY", unready.map(\.name).filter { !idle.contains($0) }), ("MISSING", missing.map(\.name)),
+      ("NOT WRITING", idle),
+    ]
+    let lists = lacks.filter { !$1.isEmpty }.map { "\($0): \($1.joined(separator: ", "))" }
+    return ((writers?.hasOriginsLeft == false ? ["NO ORIGINS LEFT"] : []) + lists + [comparison]).joined(
+      separator: "; ")
   }
 
   private var comparison: String {

@@ -21,8 +21,8 @@ struct TopCommand: AsyncParsableCommand {
         rialto top ETH-USD --to 10.0.0.1:7001
         rialto top --once
 
-      Exit codes: 0 you quit; with --once or --json, 0 if all nodes answer, are ready and agree, and 1 if not; 2 no \
-      node answered at the start, or they belong to two clusters.
+      Exit codes: 0 you quit; with --once or --json, 0 if all nodes answer, write and agree, and 1 if not; 2 no node \
+      answered at the start, or they belong to two clusters.
       """)
 
   private static let frameMilliseconds = 500

@@ -5,7 +5,7 @@ import Workloads
 /// One picture of `rialto top`.
 struct TopScreen {
   private static let historyRowsMax = 6
-  private static let remarkRowsMax = 3
+  private static let remarkRowsMax = 5
   /// Below this the trades are left out.
   private static let tradesColumnsMin = 76
 
@@ -18,7 +18,7 @@ struct TopScreen {
 
   /// At most so many, none of them wider.
   func lines(columns: Int, rows: Int) -> [StyledText] {
-    let top = [title(columns)] + [verdict, ""] + members + remarks
+    let top = [title(columns)] + [verdict, ""] + members + remarks(columns)
     let footer = keys.map { [StyledText($0, .dim)] } ?? []
     let free = max(0, rows - top.count - footer.count)
     let history = history(rows: min(Self.historyRowsMax, free / 3))
@@ -33,7 +33,9 @@ struct TopScreen {
   private func title(_ columns: Int) -> StyledText {
     var parts = ["rialto top"]
     if let home = cluster.home, let view = cluster.view {
-      parts += ["view \(view)", home.restingOrders.counted("resting order")]
+      parts.append("view \(view)")
+      if let writers = cluster.writers { parts.append("\(writers.writers.count)/\(writers.members.count) write") }
+      parts.append(home.restingOrders.counted("resting order"))
     }
     if let rates { parts += ["\(rates.orders.short) orders/s", "\(rates.fills.short) fills/s"] }
     let text = " " + parts.joined(separator: "   ")
@@ -56,8 +58,15 @@ struct TopScreen {
       return StyledText(" FINALITY HAS STOPPED at \(names) ", .alarm)
     }
     if let names = names(\.isMissing) { return StyledText(" MISSING: \(names) ", .alarm) }
-    if let names = names({ $0.reading?.status.isOutOfService == true }) {
+    if cluster.writers?.hasOriginsLeft == false { return StyledText(" NO ORIGINS LEFT ", .alarm) }
+    if let names = names({ $0.reading.map { $0.status.isOutOfService && !$0.status.onlyFollows } == true }) {
       return StyledText(" NOT READY: \(names) ", .alarm)
+    }
+    if let names = names({ $0.isMember && !$0.isWriter && $0.reading?.status.isAboutToWrite != true }) {
+      return StyledText("NOT WRITING: \(names)", .yellow)
+    }
+    if let names = names({ $0.reading?.status.onlyFollows == true }) {
+      return StyledText("starting: \(names)", .yellow)
     }
     let place = cluster.checkpoint.map { " at checkpoint \(Self.time($0 &* 1_000)) UTC" } ?? ""
     let count = cluster.nodes.count { $0.verdict == .agrees }
@@ -67,21 +76,34 @@ struct TopScreen {
   }
 
   private var members: [StyledText] {
-    let headings = ["node", "book", "state", "view", "entries", "tentative", "lag ms"].map { StyledText($0, .dim) }
+    let headings = ["node", "book", "role", "state", "view", "entries", "tentative", "lag ms"].map {
+      StyledText($0, .dim)
+    }
     let rows = cluster.nodes.map { node -> [StyledText] in
       let book = node.bookHash.map { StyledText("██", .of(hash: $0)) + " \($0.prefix(8))" } ?? ""
       let figures = node.reading.map { reading in
         let status = reading.status
         return [status.view.grouped, status.entries.grouped, status.tentative.grouped, status.lagMilliseconds.grouped]
       }
-      return [StyledText(node.name, .bold), book, Self.state(node)]
+      let role: StyledText = node.isWriter ? "writer" : node.isMember ? "member" : ""
+      return [StyledText(node.name, .bold), book, role, Self.state(node)]
         + (figures ?? ["", "", "", ""]).map { StyledText($0) }
     }
-    return StyledText.table([headings] + rows, [.left, .left, .left, .right, .right, .right, .right])
+    return StyledText.table([headings] + rows, [.left, .left, .left, .left, .right, .right, .right, .right])
   }
 
-  private var remarks: [StyledText] {
-    cluster.remarks.prefix(Self.remarkRowsMax).map { StyledText($0, .yellow) }
+  /// Wrapped, since the advice comes last.
+  private func remarks(_ columns: Int) -> [StyledText] {
+    var lines: [String] = []
+    for remark in cluster.remarks {
+      var line = ""
+      for word in remark.split(separator: " ") {
+        if !line.isEmpty, line.count + word.count >= columns { lines.append(exchange(&line, with: " ")) }
+        line += (line.isEmpty ? "" : " ") + word
+      }
+      lines.append(line)
+    }
+    return lines.prefix(Self.remarkRowsMax).map { StyledText($0, .yellow) }
   }
 
   /// The worst that can be said of it.
@@ -89,9 +111,12 @@ struct TopScreen {
     guard let status = node.reading?.status else { return StyledText(node.state.rawValue, .red) }
     if node.verdict == .differs { return StyledText("DIFFERS", .alarm) }
     if status.health != "sound" { return StyledText(status.health, status.serves ? .yellow : .alarm) }
-    if !status.cutFrom.isEmpty, status.isFinalityStopped || !node.isMember { return StyledText("cut off", .red) }
+    if !status.cutFrom.isEmpty, status.isFinalityStopped || !node.isWriter { return StyledText("cut off", .red) }
     if status.isFinalityStopped { return StyledText("no finality", .red) }
-    if status.isOutOfService { return StyledText("not ready", .red) }
+    if status.isAboutToWrite { return StyledText("starting", .yellow) }
+    if status.isOutOfService, !status.onlyFollows { return StyledText("not ready", .red) }
+    if status.onlyFollows || node.isMember && !node.isWriter { return StyledText("not writing", .yellow) }
+    if node.holdsUpFinality { return StyledText("holds up", .yellow) }
     if node.verdict == .behind { return StyledText("behind", .yellow) }
     if !node.isMember { return StyledText("not a member", .yellow) }
     return StyledText(node.verdict == .agrees ? "agrees" : "up", .green)
@@ -102,6 +127,9 @@ struct TopScreen {
     let events = cluster.home?.events ?? []
     var all = events.compactMap { event in
       Self.words(event, among: events).map { (at: event.at / 1_000, text: StyledText($0)) }
+    }
+    all += (cluster.home?.writerChanges ?? []).map {
+      ($0.at / 1_000, StyledText("\($0.member) \($0.writes ? "writes again" : "stopped writing"), in view \($0.view)"))
     }
     all += cluster.findings.map { node, finding in
       (finding.changedAt, StyledText("\(node): \(finding.text)", finding.isOpen ? .red : .yellow))

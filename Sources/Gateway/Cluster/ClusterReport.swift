@@ -31,6 +31,8 @@ package struct ClusterReport: Sendable {
     package var reading: Reading?
     /// Whether the newest view has it.
     package internal(set) var isMember = false
+    package internal(set) var isWriter = false
+    package internal(set) var holdsUpFinality = false
     /// Whether the cluster counts on it and lacks it.
     package internal(set) var isMissing = false
     package internal(set) var verdict = Verdict.unknown
@@ -47,6 +49,7 @@ package struct ClusterReport: Sendable {
   package let isDemo: Bool
   /// The newest view that any node is in.
   package let view: UInt64?
+  package let writers: WriterSummary?
   /// The checkpoint at which the nodes are compared: unlike their books, it stands still while orders arrive.
   package let checkpoint: UInt64?
 
@@ -57,6 +60,7 @@ package struct ClusterReport: Sendable {
     self.isDemo = isDemo
     let newest = statuses.max { $0.view < $1.view }
     view = newest?.view
+    writers = WriterSummary(statuses)
     let checkpoints = nodes.compactMap(\.reading?.checkpoints)
     checkpoint = Self.common(checkpoints)
     let missing = MissingNode.among(statuses)
@@ -68,6 +72,8 @@ package struct ClusterReport: Sendable {
     for place in nodes.indices {
       if areEqual, self.nodes[place].reading?.status.serves == true { self.nodes[place].verdict = .agrees }
       self.nodes[place].isMember = newest?.members.contains(self.nodes[place].name) ?? false
+      self.nodes[place].isWriter = writers?.writers.contains(self.nodes[place].name) ?? false
+      self.nodes[place].holdsUpFinality = writers?.holdingUp.contains(self.nodes[place].name) ?? false
       self.nodes[place].isMissing = missing.contains { $0.name == self.nodes[place].name }
       self.nodes[place].judge(at: checkpoint, among: checkpoints.flatMap { $0 })
     }
@@ -85,19 +91,34 @@ package struct ClusterReport: Sendable {
     answers && !nodes.contains { $0.verdict == .differs || $0.reading?.status.serves == false }
   }
 
-  /// Whether all nodes answer and agree, none is missing, and orders become final at every member.
+  /// Whether all nodes answer and agree, none is missing, every member writes and makes orders final, and origins
+  /// are left.
   package var isGood: Bool {
-    agrees && nodes.allSatisfy { !$0.isMissing && $0.reading?.status.isOutOfService == false }
+    agrees && writers?.isGood == true
+      && nodes.allSatisfy { !$0.isMissing && $0.reading?.status.isOutOfService == false }
   }
 
   /// Problems and their remedies, a sentence each; the worst first.
   package var remarks: [String] {
     let statuses = nodes.compactMap(\.reading?.status)
-    let down = nodes.filter { $0.isMissing && $0.reading?.status.isObserver != false }.map {
-      "\($0.name) is down or cut off: start it, or, if it is gone for good, see `rialto leave --help`"
+    let down = nodes.filter { $0.isMissing && $0.reading?.status.isObserver != false }.flatMap { node in
+      ["\(node.name) is down or cut off: start it, or, if it is gone for good, see `rialto leave --help`"]
+        + [writers?.outlook(ofMissing: node.name)].compactMap(\.self)
     }
-    let unready = statuses.filter(\.isOutOfService).map { "\($0.name): \($0.notReadyReason ?? "")" }
-    return down + unready + statuses.flatMap { status in status.warnings.map { "\(status.name): \($0)" } }
+    let unready = statuses.filter { $0.isOutOfService && !$0.isAboutToWrite }
+    let warnings = statuses.flatMap { status in status.warnings.map { "\(status.name): \($0)" } }
+    return down + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + (writers?.remarks ?? []) + warnings
+  }
+
+  /// The newest changes of writers and the other events of the home node, oldest first.
+  private var events: [JSONLine] {
+    let events = (home?.events ?? []).map { (at: $0.at, kind: $0.kind.rawValue, view: $0.view, member: $0.member) }
+    let changes = (home?.writerChanges ?? []).map {
+      (at: $0.at, kind: $0.writes ? "resumed" : "dropped", view: $0.view, member: Optional($0.member))
+    }
+    return (events + changes).sorted { ($0.view, $0.at) < ($1.view, $1.at) }.map {
+      JSONLine(["at_ms": $0.at / 1_000, "kind": $0.kind, "view": $0.view, "member": $0.member])
+    }
   }
 
   package var holdsSameEntries: Bool {
@@ -135,15 +156,15 @@ extension ClusterReport {
     JSONLine([
       "node": home?.name, "view": view, "demo": isDemo, "checkpoint": checkpoint, "agreement": agrees,
       "same_entries": holdsSameEntries, "good": isGood, "remarks": remarks, "members": nodes.map(\.json),
-      "events": (home?.events ?? []).map { event in
-        JSONLine(["at_ms": event.at / 1_000, "kind": event.kind.rawValue, "view": event.view, "member": event.member])
-      },
+      "events": events,
       "findings": findings.map { node, finding in
         JSONLine([
           "node": node, "number": finding.number, "cause": finding.cause, "state": finding.state,
           "noticed_ms": finding.noticedAt, "changed_ms": finding.changedAt, "text": finding.text,
         ])
       },
+      "writers": writers?.writers, "holding_up": writers?.holdingUp, "rules": writers?.rules,
+      "origins": writers?.origins.used, "origins_max": writers?.origins.max,
     ])
   }
 }
@@ -157,7 +178,8 @@ extension ClusterReport.Node {
       "finality_stopped": status?.isFinalityStopped, "finality_lag_ms": status?.lagMilliseconds,
       "entries": status?.entries, "tentative": status?.tentative, "orders": status?.orders, "fills": status?.fills,
       "cut_from": status?.cutFrom.sorted(byName: \.self), "book_hash": bookHash, "missing": isMissing,
-      "not_ready": status?.notReadyReason,
+      "not_ready": status?.notReadyReason, "writer": isWriter, "holding_up": holdsUpFinality,
+      "starting": status?.isAboutToWrite ?? false,
     ])
   }
 }

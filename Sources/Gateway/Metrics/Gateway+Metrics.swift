@@ -5,7 +5,7 @@ import RialtoClient
 extension Gateway {
   /// Answers even if no node does; `rialto_node_up` is 0 then.
   func metrics() async -> HTTPResponse {
-    let status = try? await nodeStatus()
+    let status = try? await reportedNode()?.briefStatus()
     var metrics = MetricsText()
     metrics.gauge("rialto_node_up", "Whether the node behind this address answers.", status != nil)
     if let status { metrics.add(status) }
@@ -69,6 +69,18 @@ extension MetricsText {
     let missing = Set(status.missingNodes.map(\.name)).sorted()
     gauge("rialto_missing_nodes", "Nodes that are down or cut off, and have not left.", missing.count)
     family("rialto_node_missing", "gauge", "1 for each missing node.", missing.map { (["peer": $0], "1") })
+    family(
+      "rialto_member_writing", "gauge", "Whether a member of the view is a writer.",
+      Set(status.members).sorted().map { (["peer": $0], status.writerNames.contains($0) ? "1" : "0") })
+    family(
+      "rialto_member_holding_up", "gauge", "1 for each member that holds up finality.",
+      Set(status.holdingUp ?? []).sorted().map { (["peer": $0], "1") })
+    family(
+      "rialto_upgrade_awaits", "gauge", "1 for each node whose old program keeps the cluster under old rules.",
+      Set(status.upgradeAwaits ?? []).sorted().map { (["peer": $0], "1") })
+    family(
+      "rialto_sync_running_seconds", "gauge", "How long the current sync has lasted.",
+      [([:], Self.seconds((status.syncMilliseconds ?? 0) &* 1_000))])
     let lead = status.clockLeadMilliseconds ?? 0
     family(
       "rialto_clock_lead_seconds", "gauge", "How far the cluster's time is ahead of the node's clock.",

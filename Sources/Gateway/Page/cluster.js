@@ -12,6 +12,8 @@ const eventSentences = {
   entered: ({ view }) => `View ${view} began`,
   added: ({ member, view }) => `${member} joined in view ${view}`,
   removed: ({ member, view }) => `${member} was removed in view ${view}`,
+  dropped: ({ member, view }) => `${member} stopped writing in view ${view}`,
+  resumed: ({ member, view }) => `${member} writes again in view ${view}`,
   joined: () => `${cluster.node} became a member`,
   sealed: () => `${cluster.node} is no longer a member`,
 };
@@ -43,7 +45,10 @@ function conditionOf(member) {
   if (isCutOff(member)) return ["cut off", "bad"];
   if (!member.member) return ["not a member", "warn"];
   if (member.finality_stopped) return ["finality stopped", "warn"];
+  if (member.starting) return ["starting", "warn"];
+  if (!member.writer) return ["not writing", "warn"];
   if (member.not_ready) return ["not ready", "warn"];
+  if (member.holding_up) return ["holds up finality", "warn"];
   return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
 }
 
@@ -56,21 +61,31 @@ function colourOf(hash) {
   return `linear-gradient(90deg, ${first} 66%, ${second} 0)`;
 }
 
+const idleWord = members => members.every(member => member.starting) ? "starting" : "not writing";
+
+function roleOf({ writer, member, state }) {
+  return writer ? "writer" : member ? "member, no writer" : state === "up" ? "" : "not in the view";
+}
+
 function drawMembers() {
   const up = cluster.members.filter(member => member.state === "up");
   const agreeing = up.filter(member => member.verdict === "agrees").length;
   const missing = cluster.members.filter(member => member.missing).map(member => member.name);
-  const unready = up.filter(member => member.member && member.not_ready).map(member => member.name);
+  const unready = up.filter(member => member.writer && member.not_ready && !member.starting).map(({ name }) => name);
+  const idle = cluster.members.filter(member => member.member && !member.writer);
   const [verdict, tone] = !cluster.agreement ? ["books differ", "bad"]
     : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} cut off`, "warn"]
     : missing.length ? [`${missing.join(", ")} missing`, "bad"]
+    : cluster.origins >= cluster.origins_max ? ["no origins left", "bad"]
     : unready.length ? [`${unready.join(", ")} not ready`, "bad"]
+    : idle.length ? [`${idle.map(({ name }) => name).join(", ")} ${idleWord(idle)}`, "warn"]
     : !agreeing && !cluster.checkpoint ? ["no checkpoint to compare yet", ""]
     : agreeing === cluster.members.length ? [agreeing > 1 ? `all ${agreeing} books agree` : "one node", "good"]
     : [`${agreeing} of ${cluster.members.length} books agree`, "warn"];
   show(byId("agreement"), verdict, `badge live ${tone}`);
   const compared = cluster.checkpoint ? ` · compared at checkpoint ${formatTime(cluster.checkpoint * 1000)}` : "";
-  show(byId("cluster-facts"), `view ${cluster.view} · ${up.length} of ${cluster.members.length} up${compared}`);
+  const counts = `${up.length} of ${cluster.members.length} up · ${cluster.writers?.length ?? 0} writing`;
+  show(byId("cluster-facts"), `view ${cluster.view} · ${counts}${compared}`);
   showList(byId("remarks"), cluster.remarks, text => text, text => element("p", "note warn", text));
   set(byId("demo"), "hidden", !cluster.demo);
   set(byId("faults"), "hidden", !cluster.demo);
@@ -98,7 +113,7 @@ function drawMember(row, member) {
 
   show(state.children[0], word, `badge ${tone}`);
   const cut = member.cut_from?.length ? `no link to ${member.cut_from.toSorted().join(", ")}` : "";
-  show(state.children[1], cut || (member.state !== "up" && !member.member ? "not in the view" : ""));
+  show(state.children[1], cut || roleOf(member));
 
   const [swatch, digits, verdict] = hash.children;
   if (hash.title !== (member.book_hash ?? "")) {
@@ -158,18 +173,23 @@ function drawHistory() {
   drawHistory.mark = mark;
 }
 
-/** A member's past as [since, condition], where the condition is "member", "suspected" or "out". */
-function spansOf({ name, member, ready }) {
+/** A member's past as [since, condition], where the condition is "member", "suspected", "idle" (no writer) or "out". */
+function spansOf({ name, member, writer, ready }) {
   const conditions = {
     added: "member", joined: "member", heard_again: "member", suspected: "suspected", removed: "out", sealed: "out",
+    dropped: "idle", resumed: "member",
   };
   const events = cluster.events.filter(event => conditions[event.kind] && (event.member ?? cluster.node) === name);
   // A serving node that is cut off has not yet seen the view that removed it.
   const isMember = member || (name === cluster.node && ready);
   const wasMember = events.length ? !["added", "joined"].includes(events[0].kind) : isMember;
-  const spans = [[0, wasMember ? "member" : "out"]];
+  const firstChange = events.find(({ kind }) => kind === "dropped" || kind === "resumed");
+  const wasIdle = firstChange ? firstChange.kind === "resumed" : member && !writer;
+  const spans = [[0, !wasMember ? "out" : wasIdle ? "idle" : "member"]];
   for (const { at_ms, kind } of events) {
-    if (spans.at(-1)[1] !== "out" || kind === "added" || kind === "joined") spans.push([at_ms, conditions[kind]]);
+    const before = spans.at(-1)[1];
+    if (before === "idle" && (kind === "suspected" || kind === "heard_again")) continue;
+    if (before !== "out" || kind === "added" || kind === "joined") spans.push([at_ms, conditions[kind]]);
   }
   return spans;
 }
@@ -209,7 +229,7 @@ const drawTimeline = chart("timeline", (pen, width, height) => {
     label(pen, letters.join(""), 12, middle, "left", colours.text);
     eachSpan(spansOf(member), (condition, from, length) => {
       if (condition === "member") box(pen, colours.good, from, middle - 3, length, 6);
-      if (condition === "suspected") box(pen, colours.warn, from, middle - 1, length, 2);
+      if (condition === "suspected" || condition === "idle") box(pen, colours.warn, from, middle - 1, length, 2);
     });
     for (const { node, noticed_ms } of cluster.findings) {
       if (node !== member.name || noticed_ms < Math.max(known, now - span)) continue;
