@@ -93,6 +93,22 @@ package enum Defect: Sendable {
   /// Ends a forked log at the longest promised head, like any other log.
   case ignoresForks
 
+  // Members and writers
+  /// Offers to reopen its log although a view has voided entries of it.
+  case reopensSpentLog
+  /// Counts the ceilings of members that do not write for the floor.
+  case floorOfAllMembers
+  /// Drops a writer as soon as a majority has answered without it.
+  case noPatience
+  /// Never drops a writer that holds finality up.
+  case neverDrops
+  /// Never offers to write again.
+  case neverOffers
+  /// Removes a member as soon as it is given up.
+  case removesAtOnce
+  /// Proposes the newest rules whatever the others' programs know.
+  case raisesRulesEarly
+
   // Resubmission
   /// Applies a resubmitted order although a cancel waits for its first dot.
   case resubmitsAfterCancel
@@ -119,6 +135,7 @@ package enum Defect: Sendable {
   package func plant(in settings: inout ReplicaConfiguration) {
     settings.seam = seam
     if self == .continuesTerm { settings.ahead = nil }
+    if self == .removesAtOnce { (settings.writers.removeAfterMicroseconds, settings.writers.membersMin) = (0, 1) }
   }
 
   /// Plants what the seam cannot express, between two steps of a process.
@@ -154,7 +171,7 @@ package enum Defect: Sendable {
   private var hooks: [Seam.Point: Seam.Hook] {
     let (yes, no) = (always(true), always(false))
     switch self {
-    case .continuesTerm, .undoForgetsStop: return [:]
+    case .continuesTerm, .undoForgetsStop, .removesAtOnce: return [:]
     case .acknowledgesBeforeSync:
       return [.commitGate: hook { (_: Bool, effect: Effect) in if case .accepted = effect { false } else { true } }]
     case .sendsBeforeSync:
@@ -204,6 +221,13 @@ package enum Defect: Sendable {
       ]
     case .proposesAlone: return [.majority: yes]
     case .ignoresForks: return [.forks: always([OriginIndex]())]
+
+    case .reopensSpentLog: return [.spent: no]
+    case .floorOfAllMembers: return [.promisers: always([OriginIndex]())]
+    case .noPatience: return [.patience: always(UInt64(0))]
+    case .neverDrops: return [.drop: no]
+    case .neverOffers: return [.offer: no]
+    case .raisesRulesEarly: return [.rise: hook { (_: Bool, known: Rules) in known > .first }]
 
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]
@@ -265,7 +289,7 @@ package enum Defect: Sendable {
     guard let value, let floor = promises.map(\.ceiling).min() else { return value }
     return ViewValue(
       number: value.number, members: value.members, origins: value.origins, base: value.base, floor: floor,
-      checkpoint: value.checkpoint)
+      checkpoint: value.checkpoint, writers: value.writers, rules: value.rules)
   }
 
   private static func withoutAcks(_ promises: [ViewFacts], _: Void) -> [ViewFacts] {

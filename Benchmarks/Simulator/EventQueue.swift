@@ -56,6 +56,9 @@ enum WorldEvent {
   /// One end of a connection learns that it is gone.
   case closed(connection: Int, node: Int)
   case start(node: Int)
+  /// A process is asked to stop, and hands over first.
+  case handOver(node: Int, boot: UInt64)
+  case stop(node: Int, boot: UInt64)
   case burst
   case request(node: Int, submission: Int)
   case answerDue(submission: Int)

@@ -1,3 +1,4 @@
+import Membership
 import OrderBook
 import Primitives
 
@@ -18,7 +19,8 @@ import Primitives
 ///
 /// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or `latency 1 ms to
 /// 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`, `duplicates 5
-/// %`. Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
+/// %`, `remove-after 5 s`, and `rules 1` for nodes that run the program of version 0.2.0.
+/// Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
 /// started. **Steps** follow, each `at` a time that is not before the last one's. Time 0 is when all nodes run, know
 /// each other and take orders. Times are whole or decimal: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
 ///
@@ -53,7 +55,8 @@ import Primitives
 /// reset n1 - n2                        a connection is reset: what was on its way is lost
 /// pause n1 for 2 s                     slow n1 by 20 ms for 2 s
 /// crash n1 for 300 ms                  power loss for 300 ms         killed, and started again after that
-/// stop n1 for 300 ms                   likewise, but it shuts down cleanly
+/// stop n1 for 300 ms                   likewise, but it hands over and shuts down cleanly
+/// upgrade n1 for 300 ms                likewise, and it starts with the newest program
 /// clock n1 ahead 5 s for 2 s           clock n1 back 5 s
 /// slow disk n1 by 50 ms for 2 s        fail sync n1 for 300 ms       the latter ends the process
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start
@@ -78,9 +81,12 @@ import Primitives
 /// expect a told open 5                 what its client heard last; statuses as above
 /// expect n1 is running                 or: down; out: data was lost (words of the reason)
 /// expect n1 is member 3                as which its entries are written: 3-1, 3-2, …
-/// expect n4 follows                    runs, and is no member
+/// expect n4 follows                    runs, and is no writer
 /// expect n1 is wedged                  has promised to change its view, and waits for the next one
-/// expect view 2 of n1 n2               they are its members, and those of them that run have entered it
+/// expect view 2 of n1 n2               they are its writers, and those of them that run have entered it
+/// expect writers n1 n2                 likewise, whatever the view's number
+/// expect members n1 n2 n3              of the newest view
+/// expect rules 2                       likewise
 /// expect a accepted                    or: unanswered; refused: notReady. The immediate answer to its client
 /// ```
 package struct Scenario: Equatable, Sendable {
@@ -181,7 +187,9 @@ package struct Scenario: Equatable, Sendable {
     case order(nodes: [Int], OrderName, OrderExpectation)
     case lacks(nodes: [Int], OrderName)
     case condition(nodes: [Int], Condition)
-    case view(UInt64, members: [Int])
+    case view(UInt64?, writers: [Int])
+    case members([Int])
+    case rules(Rules)
     case void(OrderName)
     case answer(OrderName, Answer)
     case told(OrderName, OrderExpectation)

@@ -1,4 +1,5 @@
 import EventLog
+import Membership
 import OrderBook
 import Primitives
 import Replica
@@ -39,7 +40,13 @@ extension ScenarioRun {
         if let text = contradiction(to: condition, simulation.nodes[index]) { return text }
       }
       return nil
-    case .view(let number, let members): return contradiction(toView: number, of: members)
+    case .view(let number, let writers): return contradiction(toView: number, of: writers)
+    case .members(let members):
+      let found = simulation.views.newest.members.map { simulation.node(of: $0).index }.sorted()
+      return found == members.sorted() ? nil : "the members are \(recorder.names(of: found))"
+    case .rules(let rules):
+      let found = simulation.views.newest.rules
+      return found == rules ? nil : "the newest view has rules \(found.rawValue)"
     case .void(let name):
       guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
       return simulation.views.isVoid(dot) ? nil : "\(recorder.name(dot)) is not void"
@@ -95,13 +102,13 @@ extension ScenarioRun {
     return nil
   }
 
-  private func contradiction(toView number: UInt64, of members: [Int]) -> String? {
-    let running = members.filter { simulation.nodes[$0].process != nil }
+  private func contradiction(toView number: UInt64?, of writers: [Int]) -> String? {
+    let running = writers.filter { simulation.nodes[$0].process != nil }
     guard !running.isEmpty else { return "none of them runs" }
     return first(of: running) { node, process in
       let status = process.replica.status
-      let found = status.members.compactMap { simulation.machine(of: $0) }.sorted()
-      guard status.view != number || found != members.sorted() else { return nil }
+      let found = status.writers.compactMap { simulation.machine(of: $0) }.sorted()
+      guard status.view != number ?? status.view || found != writers.sorted() else { return nil }
       return "\(node.name) is in view \(status.view) of \(recorder.names(of: found))"
     }
   }
@@ -111,7 +118,7 @@ extension ScenarioRun {
       let standing = status.me.map { "\(node.name) is member \($0)" } ?? "\(node.name) follows"
       switch condition {
       case .member(let member): return status.me == member ? nil : standing
-      case .following: return status.me == nil ? nil : standing
+      case .following: return node.process?.replica.isWriter == true ? "\(node.name) is a writer" : nil
       case .wedged: return status.isWedged ? nil : "\(node.name) is not wedged"
       case .running, .down, .out: break
       }

@@ -1,3 +1,4 @@
+import Membership
 import OrderBook
 import Primitives
 
@@ -30,8 +31,8 @@ extension Scenario {
 
   private mutating func readSetting(_ words: inout ScenarioWords) throws(ScenarioError) {
     let expected =
-      "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates), or a "
-      + "step (at …)"
+      "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, "
+      + "remove-after), or a step (at …)"
     let name = try words.word(expected)
     guard steps.isEmpty else { throw words.errorBefore("a step (at …): settings come first") }
     switch name {
@@ -50,6 +51,12 @@ extension Scenario {
     case "transport": settings.transport = try words.choice(["stream": .stream, "datagram": .datagram])
     case "loss": settings.lossPerMille = try words.percent()
     case "duplicates": settings.duplicatePerMille = try words.percent()
+    case "rules": settings.rules = try words.rules()
+    case "remove-after":
+      settings.removeAfterMicroseconds = try words.time()
+      guard ProfileSetting.removeAfter.allowed.contains(settings.removeAfterMicroseconds) else {
+        throw words.errorBefore("a second to a day")
+      }
     default: throw words.errorBefore(expected)
     }
     guard settings.machines <= Self.nodesMax else {
@@ -111,6 +118,14 @@ extension Scenario {
         }
       case .define, .order, .cancelAll: break
       }
+    }
+  }
+}
+
+extension ScenarioWords {
+  fileprivate mutating func rules() throws(ScenarioError) -> Rules {
+    try value("a version of the rules, 1 to \(Rules.newest.rawValue)") { word in
+      UInt8(word).map(Rules.init(rawValue:)).flatMap { (Rules.first...Rules.newest).contains($0) ? $0 : nil }
     }
   }
 }
@@ -252,6 +267,7 @@ extension Scenario.ScenarioFault {
       slowness = try words.time()
     case "crash": self.init(kind: .world(.crash), node: try words.node(of: nodes))
     case "stop": self.init(kind: .world(.stop), node: try words.node(of: nodes))
+    case "upgrade": self.init(kind: .world(.upgrade), node: try words.node(of: nodes))
     case "power":
       try words.expect("loss")
       self.init(kind: .world(.powerLoss))
@@ -313,7 +329,13 @@ extension Scenario.Expectation {
     } else if words.take("view") {
       let number = try words.number("a view's number")
       try words.expect("of")
-      self = .view(number, members: try words.nodes(of: count))
+      self = .view(number, writers: try words.nodes(of: count))
+    } else if words.take("writers") {
+      self = .view(nil, writers: try words.nodes(of: count))
+    } else if words.take("members") {
+      self = .members(try words.nodes(of: count))
+    } else if words.take("rules") {
+      self = .rules(try words.rules())
     } else if let word = words.peek, word == "all" || ScenarioWords.node(word, of: count) != nil {
       let nodes = try words.nodes(of: count)
       let expected = "has, lacks, is or follows"
@@ -325,7 +347,7 @@ extension Scenario.Expectation {
       default: throw words.errorBefore(expected)
       }
     } else {
-      let expected = "agreement, nothing tentative, view, a node, or an order's id or dot"
+      let expected = "agreement, nothing tentative, view, writers, members, rules, a node, or an order's id or dot"
       let name = Scenario.OrderName(try words.word(expected))
       let answers = "accepted, unanswered, void, told, or refused: and a reason"
       switch try words.word(answers) {

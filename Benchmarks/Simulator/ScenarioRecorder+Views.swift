@@ -33,7 +33,13 @@ extension ScenarioRecorder {
       if seen[node.index].gaveUp.remove(member) != nil { write(node, "hears \(name(member)) again") }
     case .wedged(let view): write(node, "is wedged in view \(view)")
     case .entered(let view, let me):
-      write(node, "enters view \(view.number) of \(machines(view.members))")
+      let others = view.members.filter { !view.isWriter($0) }
+      let rest = others.isEmpty ? "" : ", with \(machines(others)) not writing"
+      write(node, "enters view \(view.number) of \(machines(view.writers))\(rest)")
+      if view.rules > seen[node.index].rules ?? world?.profile.rules ?? .newest {
+        write(node, "follows rules \(view.rules.rawValue)")
+        seen[node.index].rules = view.rules
+      }
       if let me, me != seen[node.index].member { write(node, "is member \(me)") }
       seen[node.index].member = me
     case .sealed: write(node, "was sealed")
@@ -55,12 +61,12 @@ extension ScenarioRecorder {
     case .prepare(let view, let ballot, _): (text, attempt) = ("begins to change view \(view)", "\(ballot)")
     case .accept(_, let ballot, let value):
       // Whom it admits has no number that others know before it is decided.
-      let members = value.members.compactMap { member in
+      let members = value.members.filter { value.isWriter($0.origin) }.compactMap { member in
         world?.keys.firstIndex { $0.publicKey == value.origins[member.origin.int].publicKey }
       }
       text = "proposes view \(value.number) of \(names(of: members.sorted()))"
       attempt = "\(ballot)"
-    case .promise, .nack, .accepted, .decided, .ask, .release: return
+    default: return
     }
     guard shownMessages.insert("\(node.name) \(text) \(attempt)").inserted else { return }
     write(node, text)

@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import Membership
 import OrderBook
 import Primitives
 import Replica
@@ -25,6 +26,8 @@ final class ScenarioRecorder {
     var shownDots: Set<Dot> = []
     /// As which member it was last seen.
     var member: OriginIndex?
+    /// The rules that it was last seen to rise to.
+    var rules: Rules?
     /// Members that it gave up.
     var gaveUp: Set<OriginIndex> = []
   }
@@ -148,8 +151,8 @@ extension ScenarioRecorder: Checker {
 
   func started(_ node: SimulatedNode, _ world: Simulation) {
     let vector = node.process?.replica.status.vector ?? VersionVector()
-    let shownDots = seen[node.index].shownDots
-    seen[node.index] = Seen(held: vector, shownDots: shownDots, member: seen[node.index].member)
+    let before = seen[node.index]
+    seen[node.index] = Seen(held: vector, shownDots: before.shownDots, member: before.member, rules: before.rules)
     write([node.name], "started, with \(vector.entries.counted("entry")) on its disk")
   }
 

@@ -19,6 +19,8 @@ package final class SimulatedNode {
   var condition = Condition.down
   var process: SimulatedProcess?
   var timeline = Timeline()
+  /// The newest rules that the program of its next start knows.
+  var rulesMax = Rules.newest
   /// How often it was started.
   var boots: UInt64 = 0
   /// A part of what it held is not what was written, its own or others'.

@@ -27,9 +27,16 @@ final class SimulatedProcess {
   var rollbacksSeen: UInt64 = 0
   /// Asked to leave.
   var isLeaving = false
+  /// Set once it is asked to stop: when the next process is to start.
+  var restartAt: UInt64?
+  let rulesMax: Rules
+  /// How often its machine was dropped before it started.
+  let dropsBefore: Int
 
   init(_ settings: ReplicaConfiguration, on node: SimulatedNode, in world: Simulation) {
     boot = node.boots
+    rulesMax = settings.rulesMax
+    dropsBefore = world.views.drops[node.index]
     self.node = node
     self.world = world
     links = Array(repeating: nil, count: world.nodes.count)
@@ -143,5 +150,6 @@ extension SimulatedProcess: Host {
   }
 
   func halt(_ reason: String) { world.halt(node, reason) }
+  func handedOver() { world.schedule(.stop(node: node.index, boot: boot), after: 0) }
   func left() { world.end(node, "left") }
 }

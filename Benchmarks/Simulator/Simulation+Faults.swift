@@ -25,9 +25,10 @@ extension Simulation {
     case .crash:
       end(node, "killed")
       scheduleStart(node, after: fault.microseconds)
-    case .stop:
-      stop(node)
-      scheduleStart(node, after: fault.microseconds)
+    case .stop: restart(node, after: fault.microseconds)
+    case .upgrade:
+      node.rulesMax = .newest
+      restart(node, after: fault.microseconds)
     case .leave:
       guard let process = node.process else { return }
       process.isLeaving = true

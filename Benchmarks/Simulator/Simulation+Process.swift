@@ -41,6 +41,10 @@ extension Simulation {
   }
 
   private func settings(of node: SimulatedNode) throws -> ReplicaConfiguration {
+    if node.rulesMax < .newest, node.disk.record(ViewRecord.Key.view.rawValue) == nil {
+      let first = ViewRecord.view(Decision(genesis: genesis, rules: node.rulesMax))
+      node.disk.keep([(first.key.rawValue, first.bytes)], removing: [])
+    }
     let records = try ViewRecords.load(from: node.disk, genesis: genesis, publicKey: keys[node.index].publicKey) {
       StoreToken(generator.next() | 1)
     }
@@ -57,9 +61,22 @@ extension Simulation {
     settings.snapshotSeconds = profile.snapshotSeconds
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
+    settings.rulesMax = node.rulesMax
+    settings.writers.probationMicroseconds = profile.probationMicroseconds
+    settings.writers.removeAfterMicroseconds = profile.removeAfterMicroseconds
+    settings.writers.membersMin = profile.membersMin
     try settings.restore(from: node.disk)
     defect?.plant(in: &settings)
     return settings
+  }
+
+  /// Asks the process to hand over and stop. The next one starts after the delay, or as soon as this one has ended.
+  func restart(_ node: SimulatedNode, after delay: UInt64) {
+    guard let process = node.process else { return schedule(.start(node: node.index), after: delay) }
+    defer { process.restartAt = now + delay }
+    guard process.restartAt == nil else { return }
+    let (index, boot) = (node.index, process.boot)
+    schedule(process.rulesMax == .first ? .stop(node: index, boot: boot) : .handOver(node: index, boot: boot), after: 0)
   }
 
   /// Shuts the process down cleanly, with a last commit. If its disk is busy, this acts like a kill.
@@ -82,6 +99,7 @@ extension Simulation {
     node.process = nil
     node.condition = isOut ? .out(why) : .down
     node.parked.removeAll()
+    if let at = process.restartAt { queue.schedule(.start(node: node.index), at: max(isHealing ? 0 : at, now + 1_000)) }
     node.timeline.note(.said("ended: \(why)"), at: now)
     for connection in process.links {
       guard let connection else { continue }

@@ -10,11 +10,16 @@ struct WorldViews {
   private(set) var machines: [Int]
   /// Values by number, as the first node that entered the view had it.
   private(set) var values: [UInt64: ViewValue]
+  /// How often each machine has ceased to be a writer and stayed a member.
+  private(set) var drops: [Int]
+  /// The latest end at which each log was closed, even if it is open again. Looked up only.
+  private var closings: [OriginIndex: UInt64] = [:]
   private let keys: [PublicKey]
 
-  init(genesis: Genesis, keys: [PublicKey]) {
+  init(genesis: Genesis, rules: Rules, keys: [PublicKey]) {
     self.keys = keys
-    newest = ViewValue(genesis: genesis)
+    drops = Array(repeating: 0, count: keys.count)
+    newest = Decision(genesis: genesis, rules: rules).value
     machines = []
     values = [0: newest]
     grow()
@@ -26,6 +31,10 @@ struct WorldViews {
     if let known = values[value.number] { return known == value ? nil : known }
     values[value.number] = value
     if value.number > newest.number {
+      for origin in value.dropped(since: newest) {
+        drops[machines[origin.int]] += 1
+        closings[origin] = value.cut(of: origin)
+      }
       newest = value
       grow()
     }
@@ -41,11 +50,35 @@ struct WorldViews {
     }
   }
 
-  /// Whether an entry counts for nothing: its origin was sealed before it.
+  /// Whether an entry's author has ceased to be a writer since it wrote the entry, if only for a time.
+  func wasClosed(after dot: Dot) -> Bool { !newest.isWriter(dot.origin) || dot.sequence <= closings[dot.origin] ?? 0 }
+
+  /// Whether an entry counts for nothing: its log ends before it. A closed log with such an entry never reopens.
   func isVoid(_ dot: Dot) -> Bool { newest.cut(of: dot.origin).map { dot.sequence > $0 } ?? false }
 }
 
+extension ViewValue {
+  /// The writers of an earlier view that are members of this one, but no writers.
+  func dropped(since earlier: ViewValue) -> [OriginIndex] {
+    members.map(\.origin).filter { earlier.isWriter($0) && !isWriter($0) }
+  }
+
+  /// The writers of this view that were none in an earlier one: they are new, or they resume.
+  func opened(since earlier: ViewValue) -> [OriginIndex] {
+    members.map(\.origin).filter { isWriter($0) && !earlier.isWriter($0) }
+  }
+}
+
 extension Simulation {
+  private static let probationMicrosecondsMax: UInt64 = 600_000_000
+
+  /// How long a node may have to keep up before it writes again: each drop of its process may have doubled that.
+  func longestProbation(of node: SimulatedNode) -> UInt64 {
+    guard let process = node.process else { return 0 }
+    let drops = views.drops[node.index] - process.dropsBefore
+    return min(Self.probationMicrosecondsMax, profile.probationMicroseconds << min(drops, 20))
+  }
+
   /// The machine that writes as an origin; nil for one that no node has entered a view with yet.
   package func machine(of origin: OriginIndex) -> Int? {
     origin.int < views.machines.count ? views.machines[origin.int] : nil
@@ -87,10 +120,12 @@ extension Simulation {
   func noteView(_ node: SimulatedNode) {
     guard let value = node.disk.takeNewView(), value.number != node.viewNumber else { return }
     node.viewNumber = value.number
+    let before = views.newest
     if let other = views.entered(value) {
       fail(
         "views", "\(node.name) has entered view \(value.number) as \(value), another node as \(other)", node: node.index
       )
     }
+    if value.number > before.number { check(node) { $0.decided(value, after: before, self) } }
   }
 }

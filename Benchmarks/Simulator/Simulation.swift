@@ -73,7 +73,7 @@ package final class Simulation {
     // The keys are made here, the names are distinct, and there are few enough: this list is valid.
     guard let genesis = try? Genesis(members: members) else { preconditionFailure("a simulated genesis is invalid") }
     self.genesis = genesis
-    views = WorldViews(genesis: genesis, keys: keys.map(\.publicKey))
+    views = WorldViews(genesis: genesis, rules: profile.rules, keys: keys.map(\.publicKey))
     history = FinalHistory(nodes: count)
     network = SimulatedNetwork(count: count)
     clients = Clients(seed: generator.next(), accounts: profile.clients, nodes: profile.nodes)
@@ -90,6 +90,7 @@ package final class Simulation {
         node.disk.keep([(store.key.rawValue, store.bytes)], removing: [])
       }
       node.isWanted = index < profile.nodes
+      if node.isWanted || !profile.isUpgraded { node.rulesMax = profile.rules }
       nodes.append(node)
     }
     self.generator = generator
@@ -117,7 +118,7 @@ package final class Simulation {
   package func run() {
     advance(until: lastMicrosecond)
     guard violation == nil else { return }
-    let late = profile.returnsInPart ? laggards() : []
+    let late = profile.returnsInPart ? profile.lastToReturn?.map { nodes[$0] } ?? laggards() : []
     heal(without: late)
     awaitAgreement("all was healed" + (late.isEmpty ? "" : ", with a majority back"))
     for node in late where violation == nil {
@@ -134,14 +135,15 @@ package final class Simulation {
   private func awaitAgreement(_ since: String) {
     guard violation == nil else { return }
     let begin = now
-    while violation == nil, now < begin + Self.livenessMicrosecondsMax {
+    let limit = Self.livenessMicrosecondsMax + (nodes.map(longestProbation).max() ?? 0)
+    while violation == nil, now < begin + limit {
       advance(until: now + 50_000)
       if violation == nil, isAgreed {
         agreedAfterMicroseconds = now - begin
         return
       }
     }
-    fail("liveness", "no agreement \(Self.livenessMicrosecondsMax / 1_000_000) s after \(since): \(standing)")
+    fail("liveness", "no agreement \(limit / 1_000_000) s after \(since): \(standing)")
   }
 
   /// Handles everything up to a time, or until something is wrong.
@@ -158,14 +160,16 @@ package final class Simulation {
     violation = Violation(checker: checker, message: message, atMicroseconds: now, node: node)
   }
 
-  /// Whether every running node holds and has applied the same, and all of it is final if all are members of one view.
+  /// Whether every running node holds and has applied the same, all of it is final, and all write in one view.
   private var isAgreed: Bool {
     // A node that is down will come back, and must agree too.
     guard nodes.allSatisfy({ $0.condition != .down || !$0.isWanted }) else { return false }
     let everybody = isEverybodyRunning
+    if profile.isUpgraded, views.newest.rules < .newest { return false }
     var first: VersionVector?
     for node in nodes {
       guard let process = node.process else { continue }
+      guard process.restartAt == nil, process.replica.isWriter || !everybody else { return false }
       let status = process.replica.status
       if everybody, status.view != views.newest.number || status.me == nil || status.isWedged { return false }
       guard status.applied == status.entries, status.missing == 0 || !everybody, !process.runtime.isCommitting else {
@@ -179,8 +183,10 @@ package final class Simulation {
   }
 
   private var standing: String {
-    let members = views.newest.members.map { "\($0.origin)=n\(views.machines[$0.origin.int] + 1)" }
-    return "view \(views.newest.number) of \(members.joined(separator: " ")); "
+    let members = views.newest.members.map {
+      "\($0.origin)=\(node(of: $0).name)\(views.newest.isWriter($0.origin) ? "" : " (no writer)")"
+    }
+    return "view \(views.newest.number), rules \(views.newest.rules.rawValue), of \(members.joined(separator: " ")); "
       + nodes.map { node -> String in
         guard let process = node.process else { return "\(node.name) \(node.condition)" }
         let status = process.replica.status
@@ -212,6 +218,8 @@ package final class Simulation {
       whenFree(event, node, boot) { give(.dialFailed(address, isRefused: isRefused), to: $0, $1) }
     case .closed(let connection, let node): close(network.connections[connection], at: node, "closed by the other side")
     case .start(let node): start(nodes[node])
+    case .handOver(let node, let boot): whenFree(event, node, boot) { give(.handOver, to: $0, $1) }
+    case .stop(let node, let boot): whenFree(event, node, boot) { node, _ in stop(node) }
     case .burst: burst()
     case .request(let node, let submission): receive(submission, at: node)
     case .answerDue(let submission): retry(submission)
@@ -317,6 +325,10 @@ package final class Simulation {
       resume(node)
       node.pauses = 0
       if node.process?.isLeaving == true { end(node, "stopped before it had left") }
+      if profile.isUpgraded, node.rulesMax < .newest {
+        node.rulesMax = .newest
+        restart(node, after: 1_000)
+      }
       let isLate = late.contains { $0 === node }
       if isLate { end(node, "stopped") }
       if node.boots > 0 { node.isWanted = !isLate }

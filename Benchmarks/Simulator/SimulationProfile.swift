@@ -1,3 +1,4 @@
+import Membership
 import Primitives
 
 /// The kinds of fault that a run may have.
@@ -40,8 +41,10 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case wipedDisk = "wiped-disk"
   /// A member leaves as it is asked to, and comes back later.
   case leave
-  /// A node is stopped, and started again later: it stays a member.
+  /// A node hands over and stops, and is started again later: it stays a member.
   case stop
+  /// A node is stopped, and started again with a program that knows the newest rules.
+  case upgrade
   /// A machine that was no member from the start begins to run, and joins.
   case join
   /// A bit of a book in memory flips.
@@ -62,8 +65,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case .partition, .oneWayPartition, .cutLink, .oneWayCut, .pause, .slow, .clockAhead, .clockBack, .clocksBack,
       .slowDisk, .fullDisk, .readError, .leave:
       true
-    case .reset, .crash, .stop, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook, .skippedFill,
-      .damagedRow, .equivocation, .falseAttestation:
+    case .reset, .crash, .stop, .upgrade, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook,
+      .skippedFill, .damagedRow, .equivocation, .falseAttestation:
       false
     }
   }
@@ -178,8 +181,20 @@ package struct SimulationProfile: Hashable, Sendable {
   /// From one whole pass of the scrubber to the next.
   package var scrubMicroseconds: UInt64 = 2_000_000
 
+  // Members and writers
+  /// The rules of view 0, and the newest that the founders' programs know at first.
+  package var rules = Rules.newest
+  /// Every node runs the newest program in the end, and the spare ones do from their first start.
+  package var isUpgraded = false
+  package var probationMicroseconds: UInt64 = 1_000_000
+  package var removeAfterMicroseconds: UInt64 = 3_600_000_000
+  /// Nil for the nodes' default.
+  package var membersMin: Int?
+
   /// After the last fault only a majority comes back, and has to agree without the others.
   package var returnsInPart = false
+  /// The nodes that stay away then; nil draws them.
+  package var lastToReturn: [Int]?
   package var faults: [Fault] = []
   /// Indices of the plan that are left out, for shrinking.
   package var without: Set<Int> = []
@@ -203,6 +218,12 @@ package struct SimulationProfile: Hashable, Sendable {
     case membership
     /// Nodes are stopped one after another, and started in another order; in the end, a majority first.
     case waves
+    /// All nodes stop, and a bare majority starts again. Consecutive seeds enumerate the orders of both.
+    case majority
+    /// Single nodes are slow, flap, or are restarted.
+    case sick
+    /// Nodes begin under the first rules, and get the newest program one by one.
+    case upgrade
     /// Each seed draws its own subset of everything.
     case swarm
     /// Memory fails: books are damaged while nodes come and go.
@@ -226,9 +247,10 @@ package struct SimulationProfile: Hashable, Sendable {
       case .disks: [.slowDisk, .failedSync, .fullDisk, .readError, .flippedBit, .wipedDisk]
       case .crashes: [.crash, .powerLoss, .pause]
       case .membership: [.leave, .crash, .wipedDisk, .pause, .partition]
-      // See `planWaves`.
-      case .waves: []
-      case .swarm: FaultKind.allCases.filter { $0 != .join && $0 != .clocksBack && $0 != .stop && !$0.isDamage }
+      // These have plans of their own.
+      case .waves, .majority, .sick: []
+      case .upgrade: [.crash, .stop, .pause, .partition, .cutLink, .reset, .slowDisk, .leave, .wipedDisk]
+      case .swarm: FaultKind.allCases.filter { ![.join, .clocksBack, .stop, .upgrade].contains($0) && !$0.isDamage }
       case .damage:
         [
           .flippedBook, .flippedBook, .flippedBook, .skippedFill, .damagedRow, .damagedRow, .crash, .pause, .partition,
@@ -247,7 +269,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package static func draw(seed: UInt64, name: Name = .swarm, nodes: Int?, seconds: UInt64) -> SimulationProfile {
     var generator = SeededGenerator(seed: seed &* 0x9E37_79B9_7F4A_7C15 ^ 0x5249_414C_544F)
     var profile = SimulationProfile()
-    profile.nodes = nodes ?? generator.pick(3...7)
+    profile.nodes = nodes ?? (name == .majority ? 5 : generator.pick(name == .upgrade ? 2...5 : 3...7))
     profile.seconds = seconds
     profile.fanout = [1, 2, 3, 3, 4][generator.pick(0...4)]
     let isCalm = name == .calm
@@ -272,13 +294,16 @@ package struct SimulationProfile: Hashable, Sendable {
     if generator.chance(1, of: 6) { profile.tentativeEntriesMax = generator.pick(200...2_000) }
     var kinds = name.kinds
     if name == .swarm { kinds = kinds.filter { _ in generator.chance(2, of: 3) } }
-    if [.membership, .sharedClock, .swarm].contains(name) { profile.spares = [0, 0, 1, 2][generator.pick(0...3)] }
+    if [.membership, .sharedClock, .swarm, .upgrade].contains(name) {
+      profile.spares = [0, 0, 1, 2][generator.pick(0...3)]
+    }
     if name == .waves { profile.planWaves(&generator) } else { profile.planFaults(kinds, &generator) }
     if generator.chance(1, of: 2) {
       profile.snapshotSeconds = [1, 2, 5][generator.pick(0...2)]
       if generator.chance(3, of: 4) { profile.retainedEntries = [0, 20, 300][generator.pick(0...2)] }
       if generator.chance(1, of: 3) { profile.snapshotBehindEntries = 100 }
     }
+    profile.drawWriters(seed: seed, name: name)
     return profile
   }
 
@@ -374,6 +399,8 @@ package struct SimulationProfile: Hashable, Sendable {
           ? "none"
           : "each \(snapshotSeconds) s, "
             + (retainedEntries.map { "\($0.counted("entry")) kept below" } ?? "all entries kept")),
+      "rules \(rules.rawValue)\(isUpgraded ? ", upgraded" : ""); probation \(probationMicroseconds / 1_000) ms, "
+        + "silent members are removed after \(removeAfterMicroseconds / 1_000_000) s",
       "clocks: skew \(skewMilliseconds) ms, drift \(driftPerMillion) ppm; \(plan.count.counted("fault"))",
     ]
   }

@@ -1,3 +1,4 @@
+import Membership
 import Primitives
 
 /// A run as a command line describes it: a seed, the name of a profile, and changes to what the seed draws.
@@ -126,6 +127,9 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
   case burstCommands = "burst-commands"
   case `repeat`
   case chase
+  case rules
+  case probation
+  case removeAfter = "remove-after"
 
   /// The field of the profile, its range, and its unit (empty for a plain count).
   fileprivate var row: (field: WritableKeyPath<SimulationProfile, UInt64>, allowed: ClosedRange<UInt64>, unit: String) {
@@ -147,6 +151,9 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
     case .burstCommands: (\.burstCommands.unsigned, 1...64, "")
     case .repeat: (\.repeatPerMille, 0...1_000, "‰")
     case .chase: (\.chasePerMille, 0...1_000, "‰")
+    case .rules: (\.rules.number, 1...UInt64(Rules.newest.rawValue), "")
+    case .probation: (\.probationMicroseconds, 1_000...10_000_000, "µs")
+    case .removeAfter: (\.removeAfterMicroseconds, 1_000_000...86_400_000_000, "µs")
     }
   }
 
@@ -205,6 +212,13 @@ extension SimulationProfile.Transport {
   fileprivate var number: UInt64 {
     get { self == .stream ? 0 : 1 }
     set { self = Self.allCases[Int(newValue)] }
+  }
+}
+
+extension Rules {
+  fileprivate var number: UInt64 {
+    get { UInt64(rawValue) }
+    set { self = Rules(rawValue: UInt8(newValue)) }
   }
 }
 

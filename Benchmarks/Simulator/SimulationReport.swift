@@ -167,6 +167,8 @@ extension Simulation {
     if node.hasLostData { words.append("has lost data") }
     if let process = node.process {
       let status = process.replica.status
+      let role = status.me.map { "\(process.replica.isWriter ? "writer" : "member") \($0)" } ?? "no member"
+      words.append("\(role) in view \(status.view)\(status.isWedged ? " (wedged)" : "")")
       words.append("holds \(status.vector.sequences), applied \(status.applied), tentative \(status.tentative)")
       let peers = process.links.indices.filter { process.links[$0] != nil }.map { "n\($0 + 1)" }
       words.append("linked to \(peers.isEmpty ? "nobody" : peers.joined(separator: " "))")

@@ -80,6 +80,26 @@ import Testing
       checkers: ["liveness"]),
   ]
 
+  /// Of members and writers.
+  static let writing = [
+    Known(
+      testDescription: "a spent origin that writes again", defect: .reopensSpentLog, profile: .sick,
+      checkers: ["writers"]),
+    Known(
+      testDescription: "a floor from members that do not write", defect: .floorOfAllMembers, profile: .sick,
+      checkers: ["views"]),
+    Known(testDescription: "a drop without a wait", defect: .noPatience, profile: .calm, checkers: ["writers"]),
+    Known(testDescription: "a laggard that stays", defect: .neverDrops, profile: .crashes, checkers: ["majority"]),
+    Known(
+      testDescription: "a member that never offers to write", defect: .neverOffers, profile: .crashes,
+      checkers: ["finality", "majority", "liveness"]),
+    Known(
+      testDescription: "a removal without a wait", defect: .removesAtOnce, profile: .crashes, checkers: ["members"]),
+    Known(
+      testDescription: "new rules before all know them", defect: .raisesRulesEarly, profile: .upgrade,
+      checkers: ["members"]),
+  ]
+
   /// Of what is sent again after a seal.
   static let resubmitting = [
     Known(
@@ -97,7 +117,7 @@ import Testing
   static let recovering = [
     Known(
       testDescription: "a term that outlasts a crash", defect: .continuesTerm, profile: .crashes, first: 46,
-      checkers: ["own-log"]),
+      checkers: ["own-log", "writers"]),
     Known(
       testDescription: "a start that believes the history", defect: .believesHistory, profile: .disks, first: 2,
       checkers: final),
@@ -161,7 +181,7 @@ import Testing
     return whole.violation
   }
 
-  @Test(arguments: all + going + changing + resubmitting + recovering + healing + lying) func isSeen(
+  @Test(arguments: all + going + changing + writing + resubmitting + recovering + healing + lying) func isSeen(
     _ known: Known
   ) throws {
     var seed = known.first - 1

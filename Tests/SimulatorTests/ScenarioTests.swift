@@ -146,9 +146,10 @@ import Testing
     arguments: [
       (
         "node 3",
-        "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates), "
-          + "or a step (at …), found ‘node’"
+        "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
+          + "rules, remove-after), or a step (at …), found ‘node’"
       ),
+      ("rules 3", "line 1: expected a version of the rules, 1 to 2, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms or s, found the end of the line"),

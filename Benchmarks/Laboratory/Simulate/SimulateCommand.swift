@@ -26,7 +26,11 @@ struct SimulateCommand: ParsableCommand {
         membership  leaves, joins, kills, wiped disks, pauses, partitions
         waves    nodes are stopped one after another and started in another
                  order; in the end a majority comes back first
+        sick     single nodes are slow, flap, or are restarted
         swarm    a random subset of the above, except waves and shared-clock
+        majority all stop, and three of five start again; 7,200 seeds in a
+                 row have every order of both
+        upgrade  nodes begin under rules 1, and are upgraded one by one
         damage   bits flip in books, fills are skipped, stored rows are lost
         liars    a member signs two logs
         attestations  a member attests books that it does not have

@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import Membership
 import OrderBook
 import Primitives
 import Replica
@@ -13,6 +14,8 @@ package protocol Checker {
   mutating func sample(_ world: Simulation) -> String?
   /// An entry has become final. Called once, for the first node at which it does.
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String?
+  /// The first node has a view on its disk, and nobody has acted in it yet.
+  mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String?
   mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String?
   /// A node told a client, which follows what becomes of them, that these are accepted.
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation)
@@ -33,6 +36,7 @@ extension Checker {
   package mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func sample(_ world: Simulation) -> String? { nil }
   package mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
+  package mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? { nil }
   package mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {}
   package mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
@@ -58,8 +62,9 @@ package enum Checkers {
       ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(),
       ConservationChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
       CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
-      ViewsChecker(nodes: nodes), ResubmissionChecker(nodes: nodes), LimitsChecker(), StructureChecker(),
-      FinalityChecker(), DamageChecker(),
+      ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes),
+      ResubmissionChecker(nodes: nodes), LimitsChecker(), StructureChecker(),
+      FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(),
     ]
   }
 }

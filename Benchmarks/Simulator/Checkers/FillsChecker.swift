@@ -4,7 +4,7 @@ import Primitives
 import Replica
 
 /// Every final fill is published by its taker's home, once and in the order of execution, and nothing else is. Others
-/// publish for a sealed home, and may repeat fills that it has published itself.
+/// publish for a home that is no writer, so the fills of its entries until then may be repeated.
 struct FillsChecker: Checker {
   let name = "fills"
   /// Each home's fills in the order of execution, and how many of them were published.
@@ -49,12 +49,10 @@ struct FillsChecker: Checker {
     } else if world.machine(of: item.dot.origin).map({ world.nodes[$0].wasDamaged }) == true {
       // The home derived wrong fills, and publishes the right ones after them.
       early[home].append(fill)
-    } else if world.views.newest.contains(fill.taker.origin)
-      || !derived[home].prefix(published[home]).contains(fill)
-    {
+    } else if !world.views.wasClosed(after: fill.taker) || !derived[home].prefix(published[home]).contains(fill) {
       return "\(item.dot) is \(fill), the next fill is \(expected.map { "\($0)" } ?? "none")"
     }
-    if world.views.newest.contains(fill.taker.origin), home != item.dot.origin.int {
+    if !world.views.wasClosed(after: fill.taker), home != item.dot.origin.int {
       return "\(item.dot) is a fill of another home: \(fill)"
     }
     return nil

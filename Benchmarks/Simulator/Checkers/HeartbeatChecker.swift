@@ -46,9 +46,7 @@ struct HeartbeatChecker: Checker {
       // Others' words are old news when they are passed on; one of them may be who this node was.
       guard word.heartbeat.speaker == node.process?.replica.member else { return nil }
       heartbeat = word.heartbeat
-    case .batch, .announce, .request, .digest, .vector, .addresses, .served, .prune, .detector, .view,
-      .snapshot, .proof, .head:
-      return nil
+    default: return nil
     }
     for ack in heartbeat.acks where ack.head.sequence > node.disk.end(of: ack.origin) {
       return "\(node.name) acks \(ack.head.sequence) entries of \(ack.origin) and has "

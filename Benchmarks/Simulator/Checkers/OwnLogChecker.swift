@@ -27,13 +27,9 @@ struct OwnLogChecker: Checker {
     case .badBatch, .badSignature, .badWord, .badAddress, .fork:
       // There is no malice here, and nobody writes under a name whose log its disk has lost.
       "\(node.name) noticed: \(notice)"
-    case .unprovenClaim, .quarantined, .unbelieved, .bookMismatch, .deepRollback, .suspected, .heardAgain, .gaveUp,
-      .wedged, .entered, .sealed, .voided, .attestationDiffers, .checkpointChanged, .checkpointContradicted,
-      .fillDiffers, .forkUndecided, .fillMissing, .resubmitted, .needsSnapshot, .fetchesSnapshot, .badSnapshot,
-      .finding, .injected, .leftOut, .sentTwice, .termOver:
-      nil
     case .voidTailLost, .diskLost:
       node.hasLostData ? nil : "\(node.name), whose disk is intact, noticed: \(notice)"
+    default: nil
     }
   }
 

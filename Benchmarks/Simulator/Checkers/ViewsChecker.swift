@@ -4,7 +4,8 @@ import Primitives
 import Replica
 
 /// One value a view, on every node; nobody goes back; floors never sink; nothing that is final is ever void, and no
-/// stamp of who joins is below what may have been final before, nor does it take orders before its book has that.
+/// stamp of a new or resuming writer is below what may have been final before, nor does it take orders before its book
+/// has that.
 struct ViewsChecker: Checker {
   let name = "views"
   /// Each node's present view, as its disk and its process have it.
@@ -46,9 +47,12 @@ struct ViewsChecker: Checker {
         return "view \(value.number) ends the log of \(place) at \(cut), \(sequence) entries of it are final"
       }
     }
+    if value.rules > process.rulesMax { return "\(node.name) has entered view \(value.number), whose rules it lacks" }
     let earlier = finalsBefore[value.number] ?? finals.reduce(0, +)
     finalsBefore[value.number] = earlier
-    if let me = process.replica.member, value.origins[me.int].origin.incarnation == value.number {
+    let before = value.number > 0 ? world.views.values[value.number - 1] : nil
+    let opened = before.map(value.opened) ?? []
+    if let me = process.replica.member, opened.contains(me) {
       let status = process.replica.status
       if status.isReady, status.applied < earlier {
         return "\(node.name) takes orders with \(status.applied) of \(earlier) final entries in its book"
@@ -56,12 +60,12 @@ struct ViewsChecker: Checker {
     }
     let isFirst = value.number > newest
     newest = max(newest, value.number)
-    guard isFirst, let before = world.views.values[value.number - 1] else { return nil }
+    guard isFirst, let before else { return nil }
     if value.floor < before.floor {
       return "view \(value.number) has the floor \(value.floor), that of the view before is \(before.floor)"
     }
-    if value.origins.count > before.origins.count, value.floor < final {
-      return "view \(value.number) admits a member at floor \(value.floor), \(final) is final"
+    if value.origins.count > before.origins.count || !opened.isEmpty, value.floor < final {
+      return "view \(value.number) admits a writer at floor \(value.floor), \(final) is final"
     }
     return nil
   }

@@ -130,7 +130,7 @@ extension ViewChange {
   private func successor(_ wish: MembershipRequest, _ current: Proposer.Proposal) -> ViewValue? {
     let promises = seam(.promises, current.promises.map(\.facts))
     let next = value.successor(
-      wish, promises: promises, of: current.promises.map(\.member), forked: seam(.forks, forked))
+      wish, promises: promises, of: seam(.promisers, current.promises.map(\.member)), forked: seam(.forks, forked))
     return seam(.proposal, next, with: promises)
   }
 

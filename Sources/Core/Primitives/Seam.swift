@@ -14,6 +14,8 @@
     // View changes
     case identity, admission, joinMutex, majority, wedge, takeover, round, promises, forks, proposal, adopted
     case successor, base, quorum, decision, sendAfter
+    // Writers
+    case promisers, spent, patience, drop, offer, rise
     // Commits and recovery
     case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
     // Health

@@ -53,7 +53,7 @@ extension Replica {
   mutating func proposeUnderFirstRules(_ me: OriginIndex, _ micros: UInt64) {
     guard !views.isWedged, !views.isBehind, let rank = view.members.firstIndex(of: me) else { return }
     let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
-    let mayRise = mayRaiseRules(micros, after: stagger)
+    let mayRise = mayRaiseRules(micros, after: stagger) || seam(.rise, false, with: configuration.rulesMax)
     guard micros >= membership.nextProposalMicroseconds else { return }
     var request = MembershipRequest()
     // Nothing can be decided without a majority, so stay in this view until there is one again.

@@ -73,7 +73,7 @@ extension Replica {
   /// Tells the writers how this member can become one of them.
   mutating func offerToWrite(_ me: OriginIndex, _ micros: UInt64) {
     guard !view.isWriter(me), views.mayVote, !views.isBehind, membership.holdsBase, clock.median.isSet,
-      standby.stoppingSinceMicroseconds == nil, !membership.isLeaving
+      standby.stoppingSinceMicroseconds == nil, !membership.isLeaving, seam(.offer, true)
     else { return }
     // Its own promises would make it stamp where nobody believes it. A new origin is bound by the floor only.
     if !own.term.isOver, clock.isTooFarAhead(clock.last), clock.last > views.value.floor { spendOrigin(me) }

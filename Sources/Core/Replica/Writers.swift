@@ -151,7 +151,9 @@ extension Replica {
     return isOver
   }
 
-  private var patience: UInt64? { writers.lag.patience(atLeast: configuration.writers.dropAfterMicroseconds) }
+  private var patience: UInt64? {
+    writers.lag.patience(atLeast: configuration.writers.dropAfterMicroseconds).map { seam(.patience, $0) }
+  }
 
   /// The members that finality has been waiting for, for longer than a writer may make it wait.
   public func holdingUp(_ clocks: LogicalTime) -> [OriginIndex] {
@@ -192,7 +194,7 @@ extension Replica {
     timeMembers()
     views.offers = writers.offers(in: view, nowMicroseconds: micros)
     guard views.hearsMajority, views.mayVote, !views.isWedged, !views.isBehind else { return }
-    let laggards = isWriter ? laggards(me, micros) : []
+    let laggards = seam(.drop, isWriter) ? laggards(me, micros) : []
     guard micros >= membership.nextProposalMicroseconds else { return }
     var request = MembershipRequest(drops: laggards.map(\.writer))
     guard isFeasible(request) else { return }

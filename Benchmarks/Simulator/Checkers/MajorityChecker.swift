@@ -1,0 +1,53 @@
+import Membership
+import Primitives
+import Replica
+
+/// Any majority finalises: while more than half of the members run well and are linked to each other, no entry waits
+/// for long at any of them. The other members may do anything, and views may change.
+struct MajorityChecker: Checker {
+  let name = "majority"
+  /// How long the majority must have been together: it waits 3 s for a member that it has never heard.
+  private static let togetherMicroseconds: UInt64 = 5_000_000
+
+  /// Since when two machines have run well with a link between them; the diagonal is for one alone.
+  private var since: [[UInt64]]
+  private var clocksOffset: Int64 = 0
+
+  init(nodes: Int) { since = Array(repeating: Array(repeating: 0, count: nodes), count: nodes) }
+
+  mutating func sample(_ world: Simulation) -> String? {
+    // A fresh stamp looks old when time jumps.
+    let applies =
+      world.views.newest.rules > .first && world.isLossless && clocksOffset == world.clocksOffsetMilliseconds
+    clocksOffset = world.clocksOffsetMilliseconds
+    var isWell = Array(repeating: false, count: since.count)
+    for member in world.views.newest.members where applies {
+      let node = world.node(of: member)
+      isWell[node.index] = node.runsWell && world.hasRightClock(node) && node.process?.replica.member != nil
+    }
+    for one in since.indices {
+      for other in since.indices
+      where !(isWell[one] && isWell[other] && (one == other || world.areLinked(one, other))) {
+        since[one][other] = world.now
+      }
+    }
+    for node in world.nodes where areTogether(node.index, node.index, world) {
+      guard let text = world.overdueEntry(at: node) else { continue }
+      var group = [node.index]
+      for other in since.indices where other != node.index && group.allSatisfy({ areTogether($0, other, world) }) {
+        group.append(other)
+      }
+      guard group.count >= world.views.newest.view.majority else { continue }
+      return "\(group.sorted().map { world.nodes[$0].name }.joined(separator: " ")) are a healthy majority, but \(text)"
+    }
+    return nil
+  }
+
+  private func areTogether(_ one: Int, _ other: Int, _ world: Simulation) -> Bool {
+    world.now >= max(since[one][other], since[other][one]) + Self.togetherMicroseconds
+  }
+
+  mutating func started(_ node: SimulatedNode, _ world: Simulation) {
+    for other in since.indices { since[node.index][other] = world.now }
+  }
+}
