@@ -1,7 +1,7 @@
 import Membership
 import Primitives
 
-/// The answer to a version: the sender's own, and how much the receiver has acked in the sender's view.
+/// The answer to a version: the sender's own, and how much the receiver may have acked in the sender's view.
 ///
 /// A member that has just started compares that with its disk before it votes.
 public struct Recall: Hashable, Sendable, ByteRecord {

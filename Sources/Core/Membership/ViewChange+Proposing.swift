@@ -119,6 +119,9 @@ extension ViewChange {
     if isWithout, let whole = value.completed(wish, with: offers.filter { alive.contains($0.member) }),
       let value = successor(whole, current)
     {
+      // The floor may rest on one writer, and never sinks. Another one's ceiling may be lower.
+      let isFloorWild = value.floor > max(self.value.floor, believedCeiling)
+      if isFloorWild, now < until, !view.writers.allSatisfy(alive.contains) { return nil }
       let there = value.members.count { alive.contains($0.origin) || $0.origin.int >= self.value.origins.count }
       if there >= value.view.majority { return value }
     }

@@ -113,6 +113,8 @@ public struct ViewChange: Sendable {
   public var electorsHeard = Int.max
   /// False while it is not known that this member's disk has all that it ever acked: it neither votes nor proposes.
   public var mayVote = true
+  /// A ceiling above this comes from a clock that has run away.
+  public var believedCeiling = Stamp(.max)
   /// Offers made in this view. A proposal takes as many as it needs to keep a majority of writers.
   public var offers: [WriterOffer] = []
   /// Writers that are proven to have signed two batches for one place. Nothing beyond the fork of such a log can become

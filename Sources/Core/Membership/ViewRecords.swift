@@ -130,7 +130,8 @@ public enum ViewRecord: Hashable, Sendable {
   case store(StoreToken)
   /// The member that this node is, as long as its store has this token.
   case identity(ViewMember)
-  /// The origin that this node has asked or offered to be replaced as, and the token of the member that is to take its place.
+  /// The origin that this node has asked or offered to be replaced as, and the token of the member that is to take its
+  /// place.
   case successor(ViewMember)
   case view(Decision)
   case promise(PromiseRecord)

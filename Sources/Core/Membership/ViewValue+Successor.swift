@@ -8,7 +8,8 @@ extension ViewValue {
   /// - Parameter promises: of more than half of this view's members.
   /// - Parameter promisers: who made each of them; without it they count as writers.
   /// - Parameter forked: writers that are proven to have signed two batches for one place.
-  /// - Returns: nil if the wish cannot be fulfilled: nobody would be left, the writers would be no majority, there is no
+  /// - Returns: nil if the wish cannot be fulfilled: nobody would be left, the writers would be no majority, there is
+  ///   no
   ///   room, or it is not known which one of two logs may be final.
   func successor(
     _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = []

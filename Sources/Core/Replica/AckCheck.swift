@@ -2,16 +2,17 @@ import Gossip
 import Membership
 import Primitives
 
-/// Compares the disk, after a start, with what the other members recall that this one has acked.
+/// Compares the disk, after a start, with what this member may have acked, as far as the others know.
 ///
 /// A promise reports the acks on disk, and a base that lacks one may void final entries. A disk that was set back shows
 /// in a writer's own log, but the log of a member that does not write stands still.
 /// - Source: `docs/internals/views.md`, rule 15.
 struct AckCheck: Sendable {
-  /// Anybody can claim anything: one that cannot be fetched holds the vote up for this long only.
+  /// Anybody can claim anything: an answer that cannot be covered, or does not come, holds the vote up for this long
+  /// only.
   static let patienceMicroseconds: UInt64 = 2_000_000
 
-  /// The first answer of each member's node.
+  /// The answer of each member's node.
   var recalls: [(node: PublicKey, recall: Recall, atMicroseconds: UInt64)] = []
   var isDone = false
 }
@@ -20,17 +21,19 @@ extension Replica {
   mutating func receive(_ recall: Recall, from peer: PeerIndex) {
     guard configuration.rulesMax > .first else { return }
     peers.hear(peer, knows: recall.rules, isAnswer: true)
-    guard !ackCheck.isDone, peers.origin(of: peer) != nil, let node = peers.key(of: peer),
-      !ackCheck.recalls.contains(where: { $0.node == node })
-    else { return }
+    guard !ackCheck.isDone, peers.origin(of: peer) != nil, let node = peers.key(of: peer) else { return }
+    ackCheck.recalls.removeAll { $0.node == node }
     ackCheck.recalls.append((node, recall, now.monotonicMicroseconds))
     checkAcks()
   }
 
-  /// How much the node at the other end has acked in this view.
+  /// How much the node at the other end may have acked in this view. Its acks may be forgotten here, or on their way,
+  /// so all that this node has acked counts, too.
   func recall(of peer: PeerIndex) -> Recall {
     let acked = peers.origin(of: peer).map(gossip.frontier.acked(by:))
-    let acks = view.writers.map { Recall.Acked(origin: $0, sequence: acked?[$0] ?? 0) }
+    let acks = view.writers.map {
+      Recall.Acked(origin: $0, sequence: max(acked?[$0] ?? 0, orderedLog[$0].acked.sequence))
+    }
     return Recall(rules: configuration.rulesMax, view: view.number, acks: acks.filter { $0.sequence > 0 })
   }
 
@@ -41,8 +44,12 @@ extension Replica {
     let nodes = view.members.map { register.origins[$0.int].publicKey }
     let answers = ackCheck.recalls.filter { nodes.contains($0.node) }
     let open = answers.filter { !covers($0.recall) }
+    let unanswered = gossip.connectedPeers.filter { peer in
+      peers.key(of: peer).map { node in nodes.contains(node) && !answers.contains { $0.node == node } } ?? false
+    }
+    let waits = open.map(\.atMicroseconds) + unanswered.map(peers.linkedMicroseconds(of:))
     guard answers.count - open.count + 1 >= view.majority,
-      open.allSatisfy({ now.monotonicMicroseconds >= $0.atMicroseconds + AckCheck.patienceMicroseconds })
+      waits.allSatisfy({ now.monotonicMicroseconds >= $0 + AckCheck.patienceMicroseconds })
     else { return }
     ackCheck = AckCheck(isDone: true)
   }

@@ -105,8 +105,8 @@ struct DiskConfirmation: Sendable {
   /// that has answered, so the silent members must be too few to form a majority with this node. A node that has lost
   /// all of its disk has lost its store's token as well, and is no member.
   ///
-  /// Silent members stay, though, and any majority has to continue. So the other writers are enough: they are a majority
-  /// with this node, and a silent one among them is dropped.
+  /// Silent members stay, though, and any majority has to continue. So the other writers are enough: they are a
+  /// majority with this node, and a silent one among them is dropped.
   func isComplete(in view: View, me: OriginIndex?) -> Bool {
     guard claim == nil else { return false }
     return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority

@@ -50,10 +50,10 @@ extension Replica {
   /// For each origin, the sequence up to which entries may be dropped once a snapshot covers them; nil if all are
   /// needed.
   ///
-  /// Keeps every entry that a writer, or another member that is heard, has not acked. A node that cannot fetch an entry needs a
-  /// snapshot attested by a majority. While another node has lost its disk there may be no such majority, and without
-  /// those two no view can change. A node that is joining or was just admitted may need any entry, so nothing is
-  /// dropped then.
+  /// Keeps every entry that a writer, or another member that is heard, has not acked. A node that cannot fetch an entry
+  /// needs a snapshot attested by a majority. While another node has lost its disk there may be no such majority, and
+  /// without those two no view can change. A node that is joining or was just admitted may need any entry, so nothing
+  /// is dropped then.
   /// - Complexity: O(members²).
   public func unneededEntries(_ now: LogicalTime) -> [UInt64]? {
     var limits = orderedLog.logs.map { _ in UInt64.max }

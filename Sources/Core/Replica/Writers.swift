@@ -25,6 +25,8 @@ public enum DropReason: Hashable, Sendable, CustomStringConvertible {
   case unbelieved
   case stopping
 
+  var isAbsence: Bool { self == .linkClosed || self == .silent }
+
   public var description: String {
     switch self {
     case .late(let microseconds): "finality has waited for it for \(microseconds / 1_000) ms"
@@ -192,12 +194,19 @@ extension Replica {
   /// Asks for the next view, if it should differ from this one.
   mutating func proposeWriters(_ me: OriginIndex, _ micros: UInt64) {
     timeMembers()
+    views.believedCeiling = Stamp(
+      milliseconds: min(
+        now.wallMilliseconds + Limits.stampAheadMillisecondsMax + Commits.ceilingAheadMilliseconds,
+        ClockReading.wallMillisecondsMax))
     views.offers = writers.offers(in: view, nowMicroseconds: micros)
     guard views.hearsMajority, views.mayVote, !views.isWedged, !views.isBehind else { return }
     let laggards = seam(.drop, isWriter) ? laggards(me, micros) : []
     guard micros >= membership.nextProposalMicroseconds else { return }
-    var request = MembershipRequest(drops: laggards.map(\.writer))
-    guard isFeasible(request) else { return }
+    var request = MembershipRequest()
+    // If not all can go, those that are gone come first: the late ones may be waiting for them.
+    for laggard in laggards.filter({ $0.reason.isAbsence }) + laggards.filter({ !$0.reason.isAbsence }) {
+      add(MembershipRequest(drops: [laggard.writer]), to: &request)
+    }
     let rank = view.writers.filter { !request.drops.contains($0) }.firstIndex(of: me) ?? view.writers.count
     let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds
     let silent = longSilentMember(micros - min(micros, stagger))
@@ -214,7 +223,9 @@ extension Replica {
       }
     }
     guard !request.isEmpty else { return }
-    for laggard in laggards { notify(.dropping([laggard.writer], laggard.reason)) }
+    for laggard in laggards where request.drops.contains(laggard.writer) {
+      notify(.dropping([laggard.writer], laggard.reason))
+    }
     if request.drops.contains(me) { notify(.dropping([me], .stopping)) }
     if let silent, request.removals.contains(silent) { notify(.removing(silent)) }
     membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
