@@ -83,6 +83,7 @@ def check_texts(metrics):
     """promtool finds nothing, and rules, dashboard and manual name the metrics that there are."""
     assert run("promtool", "check", "metrics", input=metrics, stderr=subprocess.STDOUT) == ""
     run("promtool", "check", "rules", str(RULES))
+    run("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("alerts.yml")))
     names = set(re.findall(r"^# TYPE (\w+)", metrics, re.MULTILINE))
     rules, manual = RULES.read_text(), (DOCS / "monitoring.md").read_text()
     assert {name.removesuffix("_bucket") for name in re.findall(r"rialto_\w+", rules)} <= names
@@ -128,6 +129,8 @@ def check_alerts(prometheus, nodes):
         "the others miss it, and not the node that has left",
         lambda: [series["metric"]["peer"] for series in prometheus.query(missing)] == ["n3"],
     )
+    assert prometheus.value("max(rialto_view_members)") == 3 and prometheus.value("max(rialto_view_writers)") == 2
+    assert not prometheus.query('ALERTS{alertname="RialtoMemberNotWriting"}'), "a missing member has its own alert"
     run(RIALTO, "cluster", "kill", "n2")
     eventually("no majority fires its alert", lambda: prometheus.firing("RialtoFinalityStopped") == {nodes[0]["http"]})
     run(RIALTO, "cluster", "up")
@@ -136,6 +139,7 @@ def check_alerts(prometheus, nodes):
         lambda: not prometheus.firing("RialtoNodeDown") and not prometheus.firing("RialtoFinalityStopped"),
     )
     eventually("no node is missed", lambda: not prometheus.query(missing))
+    eventually("all write again", lambda: prometheus.value("sum(rialto_writer)") == 3)
 
 
 def main():

@@ -165,7 +165,9 @@ def kill(screen):
     other.expect_healthy()
     screen.demo("Kill n2")
     expect(screen.state("n2")).to_have_text("down")
-    expect(screen("#events")).to_contain_text("n2 was removed")
+    expect(screen("#events")).to_contain_text("n2 stopped writing")
+    expect(screen.member("n2")).to_contain_text("member, no writer")
+    expect(screen("#cluster-facts")).to_contain_text("2 of 3 up · 2 writing")
     expect(screen("#agreement")).to_have_text("n2 missing")
     expect(screen("#remarks")).to_contain_text("n2 is down or cut off")
     expect(other("#banner")).to_contain_text("n2 is gone")
@@ -174,6 +176,7 @@ def kill(screen):
     screen.demo("Heal all")
     screen.expect_healthy()
     expect(other("#banner")).to_be_empty()
+    expect(screen("#events")).to_contain_text("n2 writes again")
     expect_final(other.place("Buy", "1", "70", "back"), "open")
     other.expect_no_errors(allowed=DISCONNECTED + "|status of 503")
 

@@ -22,6 +22,16 @@ groups:
             Start it, or repair its network. If it is gone for good, run `rialto leave NAME --to HOST:PORT` with the
             address of a member.
 
+      - alert: RialtoMemberNotWriting
+        expr: min by (job, peer) (rialto_member_writing) == 0 unless on (job, peer) rialto_node_missing
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "The member {{ $labels.peer }} runs, but is no writer"
+          action: >-
+            It held up finality, or is still catching up; `rialto status --cluster` says which. Check its disk, load and
+            network. It writes again by itself once it keeps up.
+
       - alert: RialtoFinalityStopped
         expr: rialto_finality_stopped == 1
         for: 10s
@@ -39,11 +49,11 @@ groups:
         annotations:
           summary: "An entry at {{ $labels.instance }} has been tentative for {{ $value | humanizeDuration }}"
           action: >-
-            Finality waits for the slowest member. Look for one with slow syncs, a full processor, or a log message
-            about a program that holds its file's write lock.
+            All nodes are overloaded, or a slow writer cannot be dropped because too few others can write.
+            `rialto_member_holding_up` names it. Check its disk and its processor.
 
       - alert: RialtoNodeTakesNoOrders
-        expr: rialto_ready == 0 and rialto_member == 1 and rialto_finality_stopped == 0
+        expr: rialto_ready == 0 and rialto_member == 1 and rialto_finality_stopped == 0 unless rialto_writer == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -80,10 +90,36 @@ groups:
         expr: increase(rialto_view_changes_total[10m]) > 6
         labels: {severity: warning}
         annotations:
-          summary: "The members have changed {{ $value | humanize }} times in ten minutes"
+          summary: "The view has changed {{ $value | humanize }} times in ten minutes"
           action: >-
-            A member is given up and joins again, over and over; the time line of the live page shows which. Check its
-            network and its load. A rolling restart fires this, too.
+            A writer is dropped and returns, over and over; the time line of the live page shows which. Check its disk,
+            network and load. A rolling restart can fire this, too.
+
+      - alert: RialtoOriginsRunningOut
+        expr: max by (job) (rialto_origins / rialto_origins_max) >= 0.75 < 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has used {{ $value | humanizePercentage }} of its origins"
+          action: >-
+            Joins and crashes use origins; find the node that keeps crashing. If `rialto_rules` is 1, upgrade all nodes,
+            which raises the limit.
+
+      - alert: RialtoOriginsUsedUp
+        expr: max by (job) (rialto_origins / rialto_origins_max) >= 1
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster has used all its origins
+          action: >-
+            No node can join, and one that crashes may never write again. If `rialto_rules` is 1, upgrade all nodes.
+            Else stop nodes only with SIGTERM, and move to a new cluster.
+
+      - alert: RialtoUpgradeUnfinished
+        expr: max by (job, peer) (rialto_upgrade_awaits) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster follows the old rules until {{ $labels.peer }} runs the new program"
+          action: Upgrade and start it. Until then, a silent node stops finality for seconds.
 
       - alert: RialtoCertificateExpiresSoon
         expr: (rialto_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
@@ -105,7 +141,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One commit in a hundred takes over {{ $value | humanizeDuration }} at {{ $labels.instance }}"
-          action: This delays finality on all nodes. Give the node a disk that nothing else writes to.
+          action: The others drop a writer that is this slow. Give the node a disk that nothing else writes to.
+
+      - alert: RialtoDiskStalled
+        expr: rialto_sync_running_seconds > 5
+        labels: {severity: critical}
+        annotations:
+          summary: "A sync at {{ $labels.instance }} has lasted {{ $value | humanizeDuration }}"
+          action: The node acks nothing until it ends. Check the disk and the kernel's log.
 
       - alert: RialtoClockAhead
         expr: rialto_entries_quarantined == 1

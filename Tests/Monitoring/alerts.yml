@@ -1,0 +1,44 @@
+# For `promtool test rules`: the alerts whose causes take a real cluster too long.
+rule_files: [../../docs/monitoring/alerts.yml]
+evaluation_interval: 10s
+tests:
+  - name: a member that does not write fires, but not one that restarts or is missing
+    interval: 10s
+    input_series:
+      - {series: 'rialto_member_writing{job="rialto", instance="a", peer="slow"}', values: 1 0x9}
+      - {series: 'rialto_member_writing{job="rialto", instance="a", peer="restarted"}', values: 1 1 1 1 0 0 1x3}
+      - {series: 'rialto_member_writing{job="rialto", instance="a", peer="down"}', values: 0x10}
+      - {series: 'rialto_node_missing{job="rialto", instance="a", peer="down"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
+        eval_time: 50s
+        exp_samples:
+          - {labels: '{alertname="RialtoMemberNotWriting", peer="slow"}', value: 1}
+          - {labels: '{alertname="RialtoNodeMissing", peer="down"}', value: 1}
+
+  - name: origins warn at three quarters, and are critical at the limit
+    interval: 10s
+    input_series:
+      - {series: 'rialto_origins{job="rialto", instance="a"}', values: 74 75 100}
+      - {series: 'rialto_origins_max{job="rialto", instance="a"}', values: 100x2}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0s, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10s
+        exp_samples: [{labels: '{alertname="RialtoOriginsRunningOut"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20s
+        exp_samples: [{labels: '{alertname="RialtoOriginsUsedUp"}', value: 1}]
+
+  - name: an upgrade may take an hour, and a sync five seconds
+    interval: 1m
+    input_series:
+      - {series: 'rialto_upgrade_awaits{job="rialto", instance="a", peer="old"}', values: 1x70}
+      - {series: 'rialto_sync_running_seconds{job="rialto", instance="a"}', values: 4x59 6x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 59m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 61m
+        exp_samples:
+          - {labels: '{alertname="RialtoUpgradeUnfinished"}', value: 1}
+          - {labels: '{alertname="RialtoDiskStalled"}', value: 1}
