@@ -117,7 +117,19 @@ extension NodeServer {
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true
     status.tellsAccounts = true
+    blameDisk(&status)
     return status
+  }
+
+  /// Names a sync that lasts as the obstacle, and a slow one as the likely reason why this node is no writer.
+  private func blameDisk(_ status: inout NodeStatus) {
+    let last = disk.commits.lastMicroseconds
+    if status.isSyncStalled, phase == .running {
+      let seconds = ((status.syncMilliseconds ?? 0) / 1_000).grouped
+      status.obstacle = "this node has waited \(seconds) s for a sync, and acks nothing until it ends; check its disk"
+    } else if status.onlyFollows, last >= configuration.writers.dropAfterMicroseconds {
+      status.obstacle? += " (its last sync took \((last / 1_000).grouped) ms)"
+    }
   }
 
   private func names(_ origins: [OriginIndex]) -> [String] { origins.map { replica.registered($0)?.name ?? "\($0)" } }
