@@ -43,7 +43,7 @@ extension SimulatedDisk {
     _ snapshot: Snapshot, _ contents: consuming SnapshotContents, ends: [(origin: OriginIndex, sequence: UInt64)],
     records: [(key: String, value: [UInt8])]
   ) -> Bool {
-    forgetUnsynced()
+    precondition(pending == nil, "a snapshot is installed between commits")
     seal(ends)
     for (place, base) in snapshot.bases.enumerated() {
       let origin = OriginIndex(UInt32(place))

@@ -11,16 +11,18 @@ final class SimulatedProcess {
   let runtime: Runtime<SimulatedProcess>
   unowned let node: SimulatedNode
   unowned let world: Simulation
-  /// The process does nothing else before this: a commit or slow work is under way.
+  /// The process does nothing else before this: it waits for a commit that has just begun.
   var busyUntil: UInt64 = 0
+  /// How long the last commit took, or the present one takes.
+  var syncMicroseconds: UInt64 = 0
+  /// Orders that wait for the end of a commit.
+  var heldOrders: [Submission] = []
   var isTurnScheduled = false
   private(set) var hasEnded = false
   /// By peer.
   var links: [SimulatedConnection?]
   var lastHeard: [UInt64]
-  /// The final position for the history on disk. One commit in `historyRarity` writes it; none does if that is nil.
-  private(set) var finalEntries: UInt64 = 0
-  private(set) var finalKey = OrderKey.zero
+  /// One commit in so many writes the history; none does if that is nil.
   private let historyRarity: UInt64?
   /// The frame of the batch that was sent last: it goes to several peers.
   private var lastBatch: (signature: Signature, bytes: [UInt8])?
@@ -62,16 +64,18 @@ final class SimulatedProcess {
 
   /// The history catches up while the node is idle.
   func catchUpHistory() {
-    if finalEntries > node.disk.history.entries { node.disk.history = (finalKey, finalEntries) }
+    let final = runtime.storedFinal
+    if final.entries > node.disk.history.entries { node.disk.history = (final.key, final.entries) }
   }
 
   /// Writes the history with the next commit, if it is time: it is behind the log without a bound.
   func writeHistory() {
-    guard let historyRarity, finalEntries > node.disk.history.entries, world.generator.chance(1, of: historyRarity)
+    let final = runtime.storedFinal
+    guard let historyRarity, final.entries > node.disk.history.entries, world.generator.chance(1, of: historyRarity)
     else {
       return
     }
-    node.disk.pendingHistory = (finalKey, finalEntries)
+    node.disk.pendingHistory = (final.key, final.entries)
   }
 }
 
@@ -122,15 +126,13 @@ extension SimulatedProcess: Host {
   func becameFinal() {
     guard replica.finalRunCount > 0 else { return }
     let run = replica.takeFinalRun()
-    finalEntries += UInt64(run.items.count)
     if let key = run.lastKey {
-      finalKey = key
       node.timeline.note(.finalised(through: key.stamp, count: run.items.count), at: world.now)
     }
     world.finalised(run, node)
   }
 
-  func willReadLog() { finalEntries = replica.restoredEntries }
+  func willReadLog() {}
 
   func noticed(_ notice: Notice) {
     if case .injected(let flip) = notice { node.damage?.text = "\(flip)" }

@@ -79,8 +79,11 @@ extension Simulation {
     schedule(process.rulesMax == .first ? .stop(node: index, boot: boot) : .handOver(node: index, boot: boot), after: 0)
   }
 
-  /// Shuts the process down cleanly, with a last commit. If its disk is busy, this acts like a kill.
+  /// Shuts the process down cleanly, with a last commit. If a slow disk is busy, this acts like a kill.
   func stop(_ node: SimulatedNode) {
+    while let process = node.process, process.runtime.isCommitting, node.pauses == 0, node.disk.slowness == 0 {
+      synced(node.index, process.boot)
+    }
     guard let process = node.process, !process.runtime.isCommitting else { return end(node, "stopped") }
     process.runtime.input(.stop)
     process.runtime.endTurn()
@@ -128,6 +131,9 @@ extension Simulation {
 
   /// One input; the turn that it starts, if it does, ends a moment later.
   func give(_ input: Input, to node: SimulatedNode, _ process: SimulatedProcess) {
+    if case .submit(let submission) = input, process.runtime.isCommitting, process.replica.isReady {
+      return process.heldOrders.append(submission)
+    }
     if process.runtime.input(input) { endTurnSoon(node, process) }
   }
 
@@ -144,7 +150,7 @@ extension Simulation {
 
   func tick(_ node: SimulatedNode, _ process: SimulatedProcess) {
     closeSilent(node, process)
-    if isHealing, !process.runtime.isCommitting { process.catchUpHistory() }
+    if isHealing { process.catchUpHistory() }
     process.runtime.keepSnapshots()
     if !node.disk.isUnreadable {
       process.runtime.scrubLog(bytesMax: Self.scrubBytes, passMicroseconds: profile.scrubMicroseconds)
@@ -169,7 +175,12 @@ extension Simulation {
     process.writeHistory()
     let duration = profile.syncMin + generator.below(profile.syncMax - profile.syncMin + 1) + node.disk.slowness
     node.timeline.note(.sync(microseconds: duration), at: now)
-    process.busyUntil = now + duration
+    // A server waits briefly for a commit, unless the last one was slow. Every third process never waits, so that short
+    // commits overlap with other work, too.
+    let patience = DiskProgress.patienceMicroseconds
+    let waits = process.syncMicroseconds <= patience && (recorder != nil || (process.boot + UInt64(node.index)) % 3 > 0)
+    process.busyUntil = now + (waits ? min(duration, patience) : 0)
+    process.syncMicroseconds = duration
     schedule(.synced(node: node.index, boot: process.boot), after: duration)
     return .underWay
   }
@@ -187,6 +198,8 @@ extension Simulation {
     noteView(node)
     node.timeline.note(.synced, at: now)
     process.runtime.commitEnded()
+    for submission in exchange(&process.heldOrders, with: []) { process.runtime.input(.submit(submission)) }
+    process.runtime.endTurn()
   }
 
   // MARK: Messages and notices

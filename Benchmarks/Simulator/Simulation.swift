@@ -239,9 +239,8 @@ package final class Simulation {
     guard let process = node.process, process.boot == boot else { return }
     if node.pauses > 0 {
       node.parked.append(event)
-    } else if process.busyUntil > now || process.runtime.isCommitting {
-      // A pause may have kept the end of a sync for longer than the sync took.
-      queue.schedule(event, at: max(process.busyUntil, now + 1))
+    } else if process.busyUntil > now {
+      queue.schedule(event, at: process.busyUntil)
     } else {
       body(node, process)
       defect?.afterStep(of: process)

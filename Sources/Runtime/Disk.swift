@@ -16,8 +16,11 @@ package struct DiskWrite: Sendable {
 
 /// How far a write got.
 package enum DiskProgress: Sendable {
+  /// How long a node waits for a write before it continues without it.
+  package static let patienceMicroseconds: UInt64 = 5_000
+
   case durable
-  /// Under way. `Runtime.commitEnded` follows, and until then the node does nothing else.
+  /// Under way. The host calls `Runtime.commitEnded` when it is durable, and no other write begins before that.
   case underWay
   /// The host knows, and does not run on.
   case failed

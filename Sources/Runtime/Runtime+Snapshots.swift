@@ -11,7 +11,6 @@ extension Runtime {
 
   /// Writes more of the pending snapshot, and drops entries that no restart needs.
   package func keepSnapshots() {
-    guard !isCommitting else { return }
     writeSnapshot()
     let now = host.now()
     guard let retainedEntries, now.monotonicMicroseconds >= lastCompactionMicroseconds + Self.compactionMicroseconds

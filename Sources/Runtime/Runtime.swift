@@ -7,7 +7,8 @@ import Replica
 ///
 /// The server runs it over a file, sockets and the system's clock; the simulator over virtual ones. So what is
 /// simulated is what ships. A host gives inputs as they come, and ends the turn when there are no more for the moment;
-/// effects are then carried out in order, each after the commit that it waits for.
+/// effects are then carried out in order, each after the commit that it waits for. Turns continue while the disk
+/// syncs.
 ///
 /// Not thread-safe: a host uses it from one thread, or one event loop.
 package final class Runtime<Machine: Host> {
@@ -24,11 +25,9 @@ package final class Runtime<Machine: Host> {
   var effects: [Effect] = []
   private var next = 0
   private var gate = CommitGate()
-  /// The contents of the next commit.
-  private var write = DiskWrite()
-  /// A commit that takes its time: nothing else is done meanwhile.
-  private var underWay: CommitNumber?
-  package var isCommitting: Bool { underWay != nil }
+  private var queue = DiskQueue()
+  /// The replica is finished, and its snapshot waits for the disk.
+  private var isInstalling = false
 
   // The log, besides new entries
   var snapshotUnderWay: (snapshot: Snapshot, pieces: Int)?
@@ -58,6 +57,12 @@ package final class Runtime<Machine: Host> {
   /// - Returns: whether the turn should end soon; else the next tick will do.
   @discardableResult
   package func input(_ input: Input) -> Bool {
+    switch input {
+    // Peers send the batches again. Without `served`, the replica waits a while before it asks them to.
+    case .message(_, .batch), .message(_, .served): if queue.isFull { return false }
+    case .linkDown(let peer): gate.dropMessages(to: peer)
+    default: break
+    }
     replica.step(input, now: host.now(), &effects)
     return replica.isTurnDue || next < effects.count
   }
@@ -68,32 +73,60 @@ package final class Runtime<Machine: Host> {
     carryOut()
   }
 
-  /// Carries out effects in order. Effects that follow from a commit join the end of the queue, so this runs until the
-  /// queue is empty or the disk is busy.
+  /// Carries out effects in order, and gives the disk its work. Effects that follow from a commit join the end of the
+  /// queue, so this runs until nothing is left or the disk is busy.
   private func carryOut() {
-    while next < effects.count, !isCommitting, host.isRunning {
-      let effect = effects[next]
-      next += 1
-      if replica.seam(.commitGate, true, with: effect), !gate.admit(effect) { continue }
-      switch effect {
-      case .append(let batch): write.batches.append(batch)
-      case .void(let origin, let sequence): write.ends.append((origin, sequence))
-      case .persist(let key, let value): write.records.append((key, value))
-      case .keepCheckpoints(let list): write.checkpoints = list
-      case .commit(let number): commit(number)
-      default: perform(effect)
+    repeat {
+      while next < effects.count, host.isRunning {
+        next += 1
+        route(effects[next - 1])
       }
-    }
-    if next == effects.count || !host.isRunning {
       effects.removeAll(keepingCapacity: true)
       next = 0
-    }
+      if replica.finalKey != queue.finalKey, !isInstalling, host.isRunning {
+        queue.note(FinalPosition(key: replica.finalKey, entries: replica.finalEntries))
+      }
+    } while host.isRunning && startDiskJob()
     if replica.finalRunCount > 0 { host.becameFinal() }
+  }
+
+  private func route(_ effect: Effect) {
+    if isInstalling {
+      if case .refused = effect { perform(effect) }
+      return
+    }
+    if replica.seam(.commitGate, true, with: effect), !gate.admit(effect) { return }
+    switch effect {
+    case .append(let batch): queue.append(batch)
+    case .void(let origin, let sequence): queue.write.ends.append((origin, sequence))
+    case .persist(let key, let value): queue.write.records.append((key, value))
+    case .keepCheckpoints(let list): queue.write.checkpoints = list
+    case .commit(let number): queue.commit(number)
+    case .install:
+      isInstalling = true
+      queue.add(effect)
+    case .keepSnapshot, .dropSnapshots, .readLog, .repairLog, .beginLog: queue.add(effect)
+    default: perform(effect)
+    }
+  }
+
+  /// - Returns: false if there is none, or the disk is busy.
+  private func startDiskJob() -> Bool {
+    switch queue.next() {
+    case nil: return false
+    case .effect(let effect): perform(effect)
+    case .commit(_, let write):
+      // Messages that do not depend on this commit need not wait for its sync.
+      host.flush()
+      guard host.isRunning, host.disk.write(write) == .durable else { return false }
+      commitEnded()
+    }
+    return true
   }
 
   private func perform(_ effect: Effect) {
     switch effect {
-    case .append, .void, .persist, .keepCheckpoints, .commit: preconditionFailure("carryOut writes these")
+    case .append, .void, .persist, .keepCheckpoints, .commit: preconditionFailure("these go to the disk")
     case .send(let peer, let message, _): host.send(message, to: peer)
     case .serve(let peer, let range): serve(range, to: peer)
     case .dial(let address): host.dial(address)
@@ -126,26 +159,21 @@ package final class Runtime<Machine: Host> {
   /// Effects that wait for a commit.
   package var uncommitted: Int { gate.count }
 
-  private func commit(_ number: CommitNumber) {
-    // Messages that do not depend on this commit need not wait for its sync.
-    host.flush()
-    let whole = write
-    write = DiskWrite()
-    switch host.disk.write(whole) {
-    case .durable: finishCommit(number)
-    case .underWay: underWay = number
-    case .failed: break
-    }
-  }
+  /// Whether the disk is writing a commit.
+  ///
+  /// A host SHOULD keep clients' orders back meanwhile, and give them after `commitEnded`. A node promises only while
+  /// its own log is durable, so a steady flow of orders would otherwise stop all finality.
+  package var isCommitting: Bool { queue.underWay != nil }
 
-  /// The write that was under way is durable.
+  /// Whether the replica has cut a log that is still whole on disk.
+  package var isCutting: Bool { queue.hasCut }
+
+  /// The stored log has every final entry up to here. Later ones are final because other nodes have them on disk.
+  package var storedFinal: FinalPosition { queue.storedFinal }
+
+  /// The write that was under way is durable. The host ends the turn next.
   package func commitEnded() {
-    guard let number = underWay.take() else { preconditionFailure("a commit is under way") }
-    finishCommit(number)
-    endTurn()
-  }
-
-  private func finishCommit(_ number: CommitNumber) {
+    let number = queue.finish()
     for effect in gate.open(through: number) where host.isRunning { perform(effect) }
     replica.step(.committed(number), now: host.now(), &effects)
   }
@@ -155,8 +183,8 @@ package final class Runtime<Machine: Host> {
     effects.removeAll()
     next = 0
     gate = CommitGate()
-    write = DiskWrite()
-    underWay = nil
+    queue = DiskQueue()
+    isInstalling = false
     snapshotUnderWay = nil
     reader = nil
   }

@@ -121,6 +121,7 @@ struct NodeCommand: AsyncParsableCommand {
         await open?.gateway.setKeys(keys)
       },
     ]
+    let logger = configuration.logger
     let stop = { @Sendable in
       manager?.stopping()
       _ = Task {
@@ -128,6 +129,7 @@ struct NodeCommand: AsyncParsableCommand {
         // The answers that are under way come from the node.
         await open?.gateway.stop()
         server.stop()
+        Self.exitIfStalled(logger)
       }
     }
     let signals = StopSignals { _ in stop() }
@@ -148,6 +150,14 @@ struct NodeCommand: AsyncParsableCommand {
     if let failure {
       manager?.failed(failure)
       throw CommandError(failure)
+    }
+  }
+
+  /// Ends the process if a stop takes over two seconds. That loses nothing: whatever was acknowledged is on disk.
+  private static func exitIfStalled(_ logger: Logger) {
+    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(2)) {
+      logger.warning("the disk is too slow for a clean stop; the next start reads the journal")
+      _exit(0)
     }
   }
 

@@ -11,8 +11,9 @@ struct Commits: Sendable {
 
   private struct UnderWay: Sendable {
     let number: CommitNumber
-    let heads: [(origin: OriginIndex, sequence: UInt64)]
+    var heads: [(origin: OriginIndex, sequence: UInt64)]
     let ceiling: Stamp?
+    let isClosing: Bool
   }
 
   private(set) var next: CommitNumber = 1
@@ -28,7 +29,8 @@ struct Commits: Sendable {
 
   init(durableCeiling: Stamp) { self.durableCeiling = durableCeiling }
 
-  var underWayCount: Int { underWay.count }
+  /// Without those that did not wait for a place.
+  var underWayCount: Int { underWay.count { !$0.isClosing } }
   var hasBatches: Bool { !heads.isEmpty }
   /// The commit that makes durable whatever was asked for so far.
   var last: CommitNumber { isDue ? next : next - 1 }
@@ -46,8 +48,17 @@ struct Commits: Sendable {
     isDue = true
   }
 
+  /// A log was cut. Batches that replace the lost ones do not become durable with the commits of those.
+  mutating func cut(_ origin: OriginIndex, after end: UInt64) {
+    func cutting(_ heads: [(origin: OriginIndex, sequence: UInt64)]) -> [(origin: OriginIndex, sequence: UInt64)] {
+      heads.map { ($0.origin, $0.origin == origin ? min($0.sequence, end) : $0.sequence) }
+    }
+    heads = cutting(heads)
+    for index in underWay.indices { underWay[index].heads = cutting(underWay[index].heads) }
+  }
+
   mutating func start() -> CommitNumber {
-    underWay.append(UnderWay(number: next, heads: heads, ceiling: pendingCeiling))
+    underWay.append(UnderWay(number: next, heads: heads, ceiling: pendingCeiling, isClosing: isClosing))
     heads.removeAll(keepingCapacity: true)
     pendingCeiling = nil
     isDue = false
@@ -92,6 +103,8 @@ public struct CommitGate: Sendable {
   /// The newest commit that is durable.
   public private(set) var committed: CommitNumber = 0
   private var waiting: [Effect] = []
+  /// Beyond this many effects, messages that would have to wait are lost. Peers repair that as after a broken link.
+  static let waitingMax = 65_536
 
   public init() {}
 
@@ -102,8 +115,14 @@ public struct CommitGate: Sendable {
   /// - Returns: false if it is kept until its commit is durable.
   public mutating func admit(_ effect: Effect) -> Bool {
     guard mustWait(effect) else { return true }
+    if waiting.count >= Self.waitingMax, case .send = effect { return false }
     waiting.append(effect)
     return false
+  }
+
+  /// Drops the messages for a link that is down, since another node may get its index.
+  public mutating func dropMessages(to peer: PeerIndex) {
+    waiting.removeAll { if case .send(peer, _, _) = $0 { true } else { false } }
   }
 
   /// Takes note that a commit, and with it every one before it, is durable.

@@ -258,6 +258,7 @@ extension Replica {
     let before = orderedLog.logs[place].held.sequence
     let batches = orderedLog.logs[place].cut(to: Head(sequence: head.sequence, hash: end))
     effects.append(.void(origin, after: head.sequence))
+    commits.cut(origin, after: head.sequence)
     if origin == me, seam(.spent, true) { spendOrigin(origin) }
     commits.isDue = true
     commits.close()

@@ -62,6 +62,18 @@ extension NodeServer {
     for run in runs { orders.add(run, of: submit, from: session) }
   }
 
+  /// The submissions that a ready node takes now: none while a commit is under way. If that lasts, it refuses them.
+  func takeOrders() -> [Submission] {
+    guard runtime.isCommitting, !phase.isStopping else { return orders.takeAll() }
+    let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
+    guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }
+    let refusal = RequestRefusal(.notReady, "this node's disk is stalled; retry on another node")
+    for submission in orders.takeAll() {
+      sessions[submission.session]?.refuse(submission.firstRequest, count: submission.commands.count, refusal)
+    }
+    return []
+  }
+
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
   func takeRefused(now: NIODeadline) -> [Submission] {
     let staysMember = configuration.wantsMembership && !leaving.isUnderWay && !leaving.isHandingOver

@@ -12,6 +12,7 @@ final class OrderIntake {
 
   /// They enter the replica at the end of the turn, after the messages of peers.
   private var waiting: [Submission] = []
+  private(set) var waitingCommands = 0
   /// They wait until the node takes orders again, and are older than those in `waiting`.
   private var held: [Submission] = []
   private var heldCommands = 0
@@ -31,6 +32,7 @@ final class OrderIntake {
   func add(_ run: Range<Int>, of submit: SubmitRequest, from session: ClientSession) {
     let first = submit.firstRequest + UInt64(run.lowerBound)
     session.noteArrival(of: first..<first + UInt64(run.count))
+    waitingCommands += run.count
     waiting.append(
       Submission(
         session: session.id, firstRequest: first, after: submit.after,
@@ -54,6 +56,7 @@ final class OrderIntake {
     let deadline = holdDeadline ?? now + .milliseconds(Self.holdMillisecondsMax)
     holdDeadline = deadline
     var refused: [Submission] = []
+    waitingCommands = 0
     for submission in exchange(&waiting, with: []) {
       guard mayHold(submission) else {
         refused.append(submission)
@@ -69,6 +72,7 @@ final class OrderIntake {
 
   private func release() -> [Submission] {
     if isHolding { (waiting, held, heldCommands) = (held + waiting, [], 0) }
+    waitingCommands = 0
     defer { waiting.removeAll(keepingCapacity: true) }
     return waiting
   }

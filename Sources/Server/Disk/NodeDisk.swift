@@ -1,5 +1,4 @@
 import EventLog
-import Glibc
 import Gossip
 import Inspect
 import Journal
@@ -15,7 +14,7 @@ import Storage
 /// A node's journal and its SQLite file, as its runtime uses them. It reports failed writes to the node, which
 /// decides what follows.
 ///
-/// Commits go into the journal, on the node's loop. The file is written by a thread of its own and read here, so a
+/// Commits go into the journal on the sync thread. The file is written by another thread and read here, so a
 /// program that holds its write lock delays only the tables.
 package final class NodeDisk {
   /// Batches that are dropped from the log at once.
@@ -23,6 +22,11 @@ package final class NodeDisk {
   /// If the tables lack more of the journal, the node is read-only until they have caught up.
   private static let journalBytesMax = 4 << 30
   private static let unfiledBatchesMax = 2_000_000
+  /// Optional writes on the loop are left out while a commit lasts longer.
+  private static let stalledMilliseconds: UInt64 = 100
+  /// How long a node waits for a small file, and for its files to close, unless a commit is under way.
+  private static let smallFileMilliseconds = 250
+  private static let closeMilliseconds = 10_000
 
   private(set) var journal: OpenJournal
   private var thread: TableThread
@@ -34,9 +38,10 @@ package final class NodeDisk {
   private var isReading = false
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
-  private(set) var commits = CommitTimes()
-  /// An injected fault: each sync of the journal takes this much longer.
-  var syncDelayMilliseconds: UInt64 = 0
+  let syncer = JournalSyncer()
+  /// A present that waits until the journal has its entries.
+  private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
+  private var isCutting: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   private var present: () -> PresentState = { PresentState() }
   private var logger: Logger { configuration.logger }
@@ -44,7 +49,12 @@ package final class NodeDisk {
   init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
     self.configuration = configuration
     self.loop = loop
-    (journal, reader, thread) = try Self.begin(store, configuration)
+    do throws(StoreError) {
+      (journal, reader, thread) = try Self.begin(store, configuration)
+    } catch {
+      syncer.thread.end()
+      throw error
+    }
     report = thread.takeReport()
     poll()
   }
@@ -58,22 +68,66 @@ package final class NodeDisk {
 
   /// - Parameters:
   ///   - present: the node's present, which is saved with each snapshot.
-  ///   - onFailure: called for every failed write, except those of the thread.
-  func connect(present: @escaping () -> PresentState, onFailure: @escaping (String, any Error) -> Void) {
-    (self.present, self.onFailure) = (present, onFailure)
+  ///   - isCutting: whether the replica has cut a log that is still whole in the journal.
+  ///   - onFailure: called for every failed write, except those of the tables' thread.
+  func connect(
+    present: @escaping () -> PresentState, isCutting: @escaping () -> Bool,
+    onFailure: @escaping (String, any Error) -> Void
+  ) {
+    (self.present, self.isCutting, self.onFailure) = (present, isCutting, onFailure)
   }
 
   /// Replaces a damaged file.
   func replace(by make: () throws -> Store) throws {
-    close()
+    _ = finishCommit(waiting: nil)
+    closeStores(waiting: nil)
     (journal, reader, thread) = try Self.begin(try make(), configuration)
     poll()
   }
 
+  /// Gives up on a commit that is stalled: nothing in it was acknowledged.
   func close() {
+    _ = finishCommit(waiting: Int(Self.stalledMilliseconds))
+    closeStores(waiting: syncer.isBusy ? 0 : Self.closeMilliseconds)
+    syncer.thread.end()
+  }
+
+  /// On the sync thread, so that the directory stays locked until the last write to the journal has ended.
+  private func closeStores(waiting milliseconds: Int?) {
     endReading()
     reader.close()
-    if !thread.end() { logger.notice("the newest commits stay in the journal until the next start") }
+    heldSave = nil
+    let closing = syncer.thread.start { [thread, isIdle = !syncer.isBusy] in thread.end(hasAllCommits: isIdle) }
+    if syncer.thread.wait(for: closing, milliseconds: milliseconds) == true { return }
+    logger.notice("the newest commits stay in the journal until the next start")
+  }
+
+  /// Writes a small file of the data directory. On a slow disk this returns first, and a failure is only logged.
+  func writeSmallFile(_ body: @escaping @Sendable () throws(StartError) -> Void) throws(StartError) {
+    let job = syncer.thread.start { () -> Result<Void, StartError> in
+      do throws(StartError) { return .success(try body()) } catch { return .failure(error) }
+    }
+    let result = syncer.thread.wait(for: job, milliseconds: syncer.isBusy ? 0 : Self.smallFileMilliseconds) {
+      [logger] result in
+      if case .failure(let error) = result { logger.error("\(error)") }
+    }
+    try result?.get()
+  }
+
+  // MARK: Commits
+
+  var commits: CommitTimes { syncer.times }
+
+  /// Takes the result of the commit that is under way, if there is one.
+  /// - Parameter milliseconds: how long to wait; nil for as long as it takes.
+  func finishCommit(waiting milliseconds: Int?) -> DiskProgress {
+    do throws(StoreError) {
+      if let write = try syncer.finish(waiting: milliseconds) { thread.add(journal.finish(write)) }
+    } catch {
+      onFailure("cannot write the log", error)
+      return .failed
+    }
+    return syncer.isBusy ? .underWay : .durable
   }
 
   // MARK: The tables
@@ -82,6 +136,8 @@ package final class NodeDisk {
   var tables: StoreProgress { report.tables }
   /// Whether they have every commit.
   var isFiled: Bool { tables.filed == journal.number }
+  /// Whether they know every void entry.
+  var hasFiledCuts: Bool { !isCutting() && tables.filed >= journal.lastCut }
   var isJournalFull: Bool { journal.byteCount > Self.journalBytesMax || journal.batchCount > Self.unfiledBatchesMax }
   /// The first page damage that any reader or writer has met.
   var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
@@ -91,7 +147,14 @@ package final class NodeDisk {
     guard !isReading else { return }
     report = thread.takeReport()
     replayFailure = report.replayFailure ?? replayFailure
-    journal.advance(to: report.tables)
+    journal.advance(to: report.tables) { syncer.thread.start($0) }
+  }
+
+  /// The hash of all trades in the tables. The first request reads them here; the thread takes over at its next step.
+  func tradesHash() throws(StoreError) -> Hash256 {
+    if let hash = tables.tradesHash { return hash }
+    thread.keepTradesHash()
+    return try store.tradesHash().hash
   }
 
   func takeReplayFailure() -> String? { replayFailure.take() }
@@ -124,17 +187,20 @@ package final class NodeDisk {
   /// The file, for writing on the loop. This blocks the node, so use it only for rare work.
   /// - Parameter filing: files every commit first, and waits a few seconds for another program's lock if necessary.
   func withFile<Value>(filing: Bool = true, _ body: (Store) throws -> Value) throws -> Value {
+    if filing { _ = finishCommit(waiting: nil) }
     endReading()
     defer {
       endReading()
+      reader.forgetTradesHash()
       poll()
     }
     return try thread.borrow(filing: filing, body)
   }
 
   /// Writes at once or not at all.
-  /// - Returns: nil if another program holds the lock, or the write has failed.
+  /// - Returns: nil if another program holds the lock, the disk is stalled, or the write has failed.
   func ifUnlocked<Value>(_ failure: String, _ body: (Store) throws(StoreError) -> Value) -> Value? {
+    guard syncer.busyMilliseconds < Self.stalledMilliseconds else { return nil }
     do {
       return try withFile(filing: false) { store in
         try store.withoutWaiting { () throws(StoreError) in try body(store) }
@@ -147,11 +213,18 @@ package final class NodeDisk {
 
   /// Whether the tables have every commit, and no other program holds the write lock.
   func isUnlocked() -> Bool {
-    isFiled && report.lock == nil
+    finishCommit(waiting: 0) == .durable && isFiled && report.lock == nil
       && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.checkUnlocked() } != nil
   }
 
+  /// Drops the saved present, if that is possible at once.
+  func forgetPresent() {
+    heldSave = nil
+    _ = ifUnlocked("cannot drop the saved present") { (store) throws(StoreError) in try store.forgetPresent() }
+  }
+
   func forgetAudit() {
+    heldSave = nil
     try? withFile(filing: false) { _ in thread.forgetAudit() }
   }
 
@@ -242,23 +315,16 @@ extension NodeDisk: Disk {
   // MARK: While the node runs
 
   package func write(_ write: DiskWrite) -> DiskProgress {
-    let started = NIODeadline.now()
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
-    if syncDelayMilliseconds > 0 { usleep(UInt32(syncDelayMilliseconds * 1_000)) }
     do throws(StoreError) {
-      thread.add(try journal.append(commit))
+      syncer.begin(try journal.begin(commit))
     } catch {
       onFailure("cannot write the log", error)
       return .failed
     }
-    commits.add(microseconds: UInt64((NIODeadline.now() - started).nanoseconds / 1000))
-    // Queries about void orders are answered from the tables.
-    if !write.ends.isEmpty {
-      _ = ifUnlocked("cannot write the log") { (_) throws(StoreError) in try thread.file(parts: 1) }
-    }
-    return .durable
+    return finishCommit(waiting: syncer.patienceMilliseconds)
   }
 
   package func base(of origin: OriginIndex) -> LogBase? { store.base(of: origin) }
@@ -317,7 +383,9 @@ extension NodeDisk: Disk {
   package func finish(_ snapshot: Snapshot) -> Bool {
     poll()
     if snapshots.contains(snapshot.info) { return true }
-    _ = thread.offer { [present = present()] (store) throws(StoreError) in
+    guard heldSave == nil, !report.hasChore else { return false }
+    let present = present()
+    hold(present) { (store) throws(StoreError) in
       guard !store.snapshots.contains(snapshot.info) else { return }
       // A restart begins with both, and needs a present that is not older than the snapshot.
       try store.savePresent(present.bytes)
@@ -326,13 +394,29 @@ extension NodeDisk: Disk {
     return false
   }
 
-  /// - Returns: false if the thread has other work; then the caller tries again.
+  /// - Returns: false if another present waits; then the caller tries again.
   func save(_ present: PresentState) -> Bool {
-    thread.offer { (store) throws(StoreError) in try store.savePresent(present.bytes) }
+    guard heldSave == nil else { return false }
+    hold(present) { (store) throws(StoreError) in try store.savePresent(present.bytes) }
+    return true
+  }
+
+  private func hold(_ present: PresentState, _ chore: @escaping TableThread.Chore) {
+    heldSave = (present.entries, chore)
+  }
+
+  /// Passes a present on to the thread once it is not ahead of the journal.
+  func releaseSave(storedEntries: UInt64) {
+    guard let (entries, chore) = heldSave, entries <= storedEntries, thread.offer(chore) else { return }
+    heldSave = nil
+    report.hasChore = true
   }
 
   package func dropSnapshots(after number: UInt64) -> Bool {
-    attempt { store -> Void in for info in store.snapshots where info.number > number { try store.drop(info) } } != nil
+    heldSave = nil
+    return attempt { store -> Void in
+      for info in store.snapshots where info.number > number { try store.drop(info) }
+    } != nil
   }
 
   package func install(

@@ -5,7 +5,7 @@ import Storage
 /// log to anybody.
 ///
 /// It is empty, except while a running cluster becomes secure node by node.
-package struct SecureFile {
+package struct SecureFile: Sendable {
   private static let transition = "other members may still run without --secure\n"
 
   private let directory: String

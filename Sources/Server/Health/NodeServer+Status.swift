@@ -16,8 +16,7 @@ extension NodeServer {
     tableReader.restoreChangedRows()
     // Before the hash: the tables may advance meanwhile, and a lag of 0 must mean that the hash covers everything.
     let auditLag = tables.lag(replica)
-    // After the first request, the thread of the tables keeps it up to date.
-    let trades = try disk.tables.tradesHash ?? disk.withFile(filing: false) { try $0.tradesHash().hash }
+    let trades = try disk.tradesHash()
     if !replica.isBusy { tables.hurry() }
     var status = briefStatus(isOnSameHost: isOnSameHost)
     (status.tradesHash, status.auditLag, status.queues.audit) = (trades.description, auditLag, auditLag)
@@ -75,6 +74,7 @@ extension NodeServer {
     status.quarantined = inner.quarantined
     status.undone = inner.undone
     status.fsyncP50Microseconds = disk.commits.microseconds(perMille: 500)
+    status.syncMilliseconds = disk.syncer.busyMilliseconds
     status.fsyncP99Microseconds = disk.commits.microseconds(perMille: 990)
     let mutex = replica.joinMutex(now)
     status.joinMutex = JoinMutexStatus(

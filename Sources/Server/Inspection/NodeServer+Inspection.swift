@@ -40,7 +40,12 @@ extension NodeServer {
     case .answer(let answer): call.send(answer)
     case .wait: break
     case .sendOverview: sendOverview(call)
-    case .lookUpVoid(let dot): call.send(.past(voidEntry(dot, call.session.account)))
+    case .lookUpVoid(let dot):
+      waitForTables(call) { [disk] _ in
+        disk.hasFiledCuts
+      } then: { [self] _ in
+        call.send(.past(voidEntry(dot, call.session.account)))
+      }
     case .readFile: readFile(question, call, durableChecks: 0)
     case .readFileOnceDurable: readFile(question, call, durableChecks: Self.durableChecksMax)
     }
@@ -173,7 +178,7 @@ extension NodeServer {
 
   private func inject(_ fault: SyncFault) throws(RequestRefusal) -> ClientAnswer {
     try checkDemo(needsSoundBook: false)
-    disk.syncDelayMilliseconds = fault.milliseconds
+    disk.syncer.delayMilliseconds = fault.milliseconds
     logger.notice("syncs are delayed", metadata: ["ms": "\(fault.milliseconds)"])
     return .done
   }

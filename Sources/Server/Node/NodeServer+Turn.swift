@@ -44,8 +44,10 @@ extension NodeServer {
 
   private func activeTurn() {
     let started = NIODeadline.now()
+    if runtime.isCommitting, disk.finishCommit(waiting: 0) == .durable { runtime.commitEnded() }
+    guard isRunning else { return }
     tables.anticipate(replica)
-    for var submission in replica.isReady ? orders.takeAll() : takeRefused(now: started) {
+    for var submission in replica.isReady ? takeOrders() : takeRefused(now: started) {
       if sessions[submission.session] == nil { submission.wantsReports = false }
       runtime.input(.submit(submission))
     }
@@ -82,7 +84,7 @@ extension NodeServer {
 
   private func tick() {
     guard phase.isServing else { return }
-    // Before the turn, which may sync for long: the loop has just read all sockets.
+    // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
     guard phase.outage == nil else {
       tendTables()

@@ -18,6 +18,9 @@ import Wire
 /// A write to a socket can close it, and the server hears of that during the write. So code that borrows the replica
 /// must not write to a socket: it returns its answer instead.
 public final class NodeServer: @unchecked Sendable {
+  /// How long a node that stops waits for its last commits.
+  private static let lastCommitMilliseconds: Int64 = 700
+
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.
   public let address: Address
@@ -80,7 +83,10 @@ public final class NodeServer: @unchecked Sendable {
     followers = FinalSubscriptions(present: present)
     peerQueries = PeerQueries(configuration, group: group)
     runtime.host = self
-    disk.connect(present: { [present] in present.state }, onFailure: { [unowned self] in cannotWrite($0, $1) })
+    disk.connect(
+      present: { [present] in present.state }, isCutting: { [runtime] in runtime.isCutting },
+      onFailure: { [unowned self] in cannotWrite($0, $1) })
+    disk.syncer.onLateEnd = { [weak self, loop] in loop.execute { [weak self] in self?.turn() } }
   }
 
   public var name: String { configuration.name }
@@ -308,12 +314,21 @@ public final class NodeServer: @unchecked Sendable {
     if let reason { logger.critical("stopping: \(reason)") }
     guard phase.beginStop(hasFailed: hasFailed) else { return }
     // The tables may stay behind: the next start derives the missing rows from the log.
-    if reason == nil {
-      runtime.input(.stop)
-      turn()
-    }
     timer.cancelTick()
     addresses.listeners.close()
+    guard reason == nil else { return sayGoodbye(reason) }
+    runtime.input(.stop)
+    finishCommits(until: .now() + .milliseconds(Self.lastCommitMilliseconds))
+  }
+
+  /// Runs the last turns. A commit that is not durable by the deadline is never acknowledged.
+  private func finishCommits(until deadline: NIODeadline) {
+    turn()
+    guard isRunning, runtime.isCommitting, .now() < deadline else { return sayGoodbye(nil) }
+    loop.scheduleTask(in: .milliseconds(1)) { [self] in finishCommits(until: deadline) }
+  }
+
+  private func sayGoodbye(_ reason: String?) {
     for session in sessions.all { session.send(.goodbye(reason == nil ? "the node is stopping" : "the node failed")) }
     for connection in connections.all { connection.close(reason: "stopping") }
     // The sockets need a moment to send the goodbyes.

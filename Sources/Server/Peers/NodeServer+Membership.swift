@@ -75,7 +75,8 @@ extension NodeServer {
     reviewConnections()
     reportDepartures()
     for (_, link) in links.all { access.sendExpelled(over: link) }
-    try ExpelledFile.save(access.policy.expelled, in: configuration.dataDirectory)
+    let (expelled, directory) = (access.policy.expelled, configuration.dataDirectory)
+    try disk.writeSmallFile { () throws(StartError) in try ExpelledFile.save(expelled, in: directory) }
   }
 
   func expelOrLog(_ keys: [PublicKey]) {
@@ -116,7 +117,7 @@ extension NodeServer {
     guard access.policy.isInTransition else { return }
     let principals = links.all.map { $0.link.authenticator?.principal }
     let others = roster.members.map(\.node.publicKey).filter { $0 != configuration.key.publicKey }
-    if others.allSatisfy({ principals.contains(.node($0)) }) { access.endTransition() }
+    if others.allSatisfy({ principals.contains(.node($0)) }) { access.endTransition(on: disk) }
   }
 
   // MARK: Leaving

@@ -207,8 +207,8 @@ extension NodeServer {
       }
       // The tables of a read-only node do not advance.
       guard let retry, phase.outage == nil, tables.lag(replica) <= Self.awaitedEntriesMax else { return refuse() }
-      waitForTables(read.call) { [cut = disk.journal.lastCut] in
-        $0.counts.entries >= entries && $0.counts.fills >= fills && $0.filed >= cut
+      waitForTables(read.call) { [disk] in
+        $0.counts.entries >= entries && $0.counts.fills >= fills && disk.hasFiledCuts
       } then: { isReached in
         if isReached { retry() } else { refuse() }
       }

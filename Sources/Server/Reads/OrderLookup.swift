@@ -117,7 +117,7 @@ struct OrderLookup {
     }
     let forgotten = present.state.entriesForgotten(of: account)
     // Only the tables know void entries.
-    guard disk.store.counts().entries >= forgotten, disk.tables.filed >= disk.journal.lastCut else {
+    guard disk.store.counts().entries >= forgotten, disk.hasFiledCuts else {
       throw HistoryGap.behind(entries: forgotten)
     }
     guard try beginning() == nil else { throw HistoryGap.beforeSnapshot }

@@ -46,6 +46,14 @@ struct AuditBacklog: Sendable {
     return true
   }
 
+  /// The part that ends at or before a key.
+  func prefix(through key: OrderKey) -> AuditBacklog {
+    var part = self
+    while let last = part.runs.last, last.lastKey ?? .zero > key { part.items -= part.runs.removeLast().items.count }
+    if let gap, gap > key { (part.gap, part.isKeeping) = (key, false) }
+    return part
+  }
+
   /// Entries that are kept.
   func count(after position: OrderKey) -> Int {
     var count = items

@@ -25,7 +25,7 @@ extension NodeServer {
   /// The book has failed verification: drops everything that was derived from it.
   func distrustBook() {
     market.dropTrades()
-    _ = disk.ifUnlocked("cannot drop the saved present") { (store) throws(StoreError) in try store.forgetPresent() }
+    disk.forgetPresent()
     present.markUnsaved()
     dropSubscribers()
   }
@@ -92,7 +92,9 @@ extension NodeServer {
     guard phase.isServing else { return }
     if tables.serveWaiters(at: now) { scheduleTurn() }
     if tables.takeCheck(at: now) { tableReader.restoreChangedRows() }
-    tables.wakeIfDue(replica, isReadOnly: phase.outage != nil, at: now) { [weak self, loop] in
+    disk.releaseSave(storedEntries: runtime.storedFinal.entries)
+    tables.wakeIfDue(replica, stored: runtime.storedFinal.key, isReadOnly: phase.outage != nil, at: now) {
+      [weak self, loop] in
       loop.execute { [weak self] in self?.tendTablesBetweenTicks() }
     }
   }

@@ -112,9 +112,12 @@ final class TableKeeper {
     return true
   }
 
-  /// - Parameter onProgress: called on the thread after each step, if reads are waiting.
+  /// - Parameters:
+  ///   - stored: the journal has every final entry through this key. The tables MUST NOT get ahead of it.
+  ///   - onProgress: called on the thread after each step, if reads are waiting.
   func wakeIfDue(
-    _ replica: borrowing Replica, isReadOnly: Bool, at now: NIODeadline, onProgress: @escaping @Sendable () -> Void
+    _ replica: borrowing Replica, stored: OrderKey, isReadOnly: Bool, at now: NIODeadline,
+    onProgress: @escaping @Sendable () -> Void
   ) {
     fallBehind(ifOver: backlogMax)
     let report = disk.report
@@ -129,7 +132,7 @@ final class TableKeeper {
       return
     }
     let isPressing =
-      report.hasChore || isUrgent && !disk.isFiled
+      report.hasChore || isUrgent && !disk.isFiled || report.tables.filed < disk.journal.lastCut
       || time > .zero && lacking >= (isUrgent ? 1 : AuditWriter.runItems)
     guard
       now - lastWaking >= .milliseconds(Self.lingerMilliseconds)
@@ -142,7 +145,7 @@ final class TableKeeper {
       backlog.skip(through: replica.finalKey, keeps: keeps)
     }
     let starts = isBehind ? (0..<replica.originCount).map { replica.chainStart(of: OriginIndex(UInt32($0))) } : []
-    let audit = TableThread.Audit(backlog: backlog, chainStarts: starts, time: time)
+    let audit = TableThread.Audit(backlog: backlog.prefix(through: stored), chainStarts: starts, time: time)
     disk.wake(audit, onProgress: waiters.isEmpty ? nil : onProgress)
   }
 

@@ -55,6 +55,7 @@ final class TableThread: @unchecked Sendable {
   private var isWorking = false
   private var loans = 0
   private var isEnding = false
+  private var keepsTradesHash = false
 
   init(_ store: Store) {
     self.store = store
@@ -76,6 +77,9 @@ final class TableThread: @unchecked Sendable {
 
   /// It is durable in the journal.
   func add(_ commit: JournalPlace) { condition.withLock { commits.append(commit) } }
+
+  /// From its next step on, the thread's reports have the hash of all trades.
+  func keepTradesHash() { condition.withLock { keepsTradesHash = true } }
 
   /// Has something written after the commits so far, at the next waking.
   /// - Returns: false if another one waits.
@@ -125,8 +129,9 @@ final class TableThread: @unchecked Sendable {
   }
 
   /// Ends the thread and closes the store. If all commits can be filed at once, the journal ends as well.
+  /// - Parameter hasAllCommits: false if the journal may hold a commit that was not added.
   /// - Returns: whether the journal has ended.
-  func end() -> Bool {
+  func end(hasAllCommits: Bool) -> Bool {
     let hasEnded = try? borrow(filing: false) { store in
       condition.withLock {
         isEnding = true
@@ -134,7 +139,7 @@ final class TableThread: @unchecked Sendable {
       }
       defer { store.close() }
       return try store.withoutWaiting { () throws(StoreError) -> Bool in
-        guard try file(parts: Self.partsAtTheEnd) else { return false }
+        guard hasAllCommits, try file(parts: Self.partsAtTheEnd) else { return false }
         try store.endJournal()
         return true
       }
@@ -176,10 +181,11 @@ final class TableThread: @unchecked Sendable {
         condition.wait()
         continue
       }
-      let (task, call) = (audit, calls)
+      let (task, call, hashesTrades) = (audit, calls, keepsTradesHash)
       isWorking = true
       condition.unlock()
       let step = step(task)
+      if hashesTrades { _ = try? store.tradesHash() }
       let progress = store.progress()
       condition.lock()
       isWorking = false

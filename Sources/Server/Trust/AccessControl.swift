@@ -44,10 +44,14 @@ final class AccessControl {
     }
   }
 
-  func endTransition() {
+  func endTransition(on disk: NodeDisk) {
     policy.endTransition()
     logger.notice("all members are secure; nodes without --secure are refused from now on")
-    do { try secureFile.endTransition() } catch { logger.error("\(error)") }
+    do {
+      try disk.writeSmallFile { [secureFile] () throws(StartError) in try secureFile.endTransition() }
+    } catch {
+      logger.error("\(error)")
+    }
   }
 
   // MARK: Connections

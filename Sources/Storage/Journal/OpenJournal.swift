@@ -34,7 +34,7 @@ package final class OpenJournal {
   package private(set) var writtenBytes: UInt64 = 0
   /// The newest commit that has ended a log; 0 if none has.
   package private(set) var lastCut: UInt64 = 0
-  /// Set by a failed write, after which the state of the disk is unknown.
+  /// Set while a write is under way. After a failed one the state of the disk is unknown, so it stays set.
   private var isStopped = false
 
   init(id: UInt64, files: JournalFiles, tables: StoreProgress) {
@@ -43,8 +43,8 @@ package final class OpenJournal {
     self.files = files
   }
 
-  /// The number of the newest commit.
-  package var number: UInt64 { writer.number }
+  /// The number of the newest durable commit.
+  package private(set) var number: UInt64 = 0
   /// The approximate size of the segments in use.
   package var byteCount: Int { writer.segmentsInUse * JournalFiles.segmentBytes }
   /// Batches that the tables lack.
@@ -64,13 +64,26 @@ package final class OpenJournal {
   /// Makes a commit durable, with one write and one sync. That sync is what an acknowledgement stands for.
   /// - Throws: `gap` before anything is written; `full` and `io` stop all writing.
   package func append(_ commit: JournalCommit) throws(StoreError) -> JournalPlace {
+    let write = try begin(commit)
+    try write.run()
+    return finish(write)
+  }
+
+  /// The first step of `append`. Another thread may run the write; `finish` follows if it succeeds.
+  package func begin(_ commit: JournalCommit) throws(StoreError) -> JournalWrite {
     guard !isStopped else { throw .stopped }
     try commit.checkFollows(end(of:))
     let (place, bytes) = writer.frame(commit)
     isStopped = true
-    try files.write(bytes, to: place.segment, at: place.offset)
+    return JournalWrite(commit: commit, place: place, bytes: bytes, files: files)
+  }
+
+  /// The write is durable, and its batches are part of the log from here on.
+  package func finish(_ write: JournalWrite) -> JournalPlace {
+    let (commit, place) = (write.commit, write.place)
     isStopped = false
-    writtenBytes += UInt64(bytes.count)
+    number = place.number
+    writtenBytes += UInt64(write.bytes.count)
     for row in commit.rows {
       // No row of the tables is negative.
       let mark = LogPlace(row: ~row.origin, firstSequence: row.firstSequence, firstStamp: row.firstStamp)
@@ -85,7 +98,8 @@ package final class OpenJournal {
   }
 
   /// Records the progress of the tables. Every later read of them sees at least this much.
-  package func advance(to progress: StoreProgress) {
+  /// - Parameter run: runs the removal of free segments, before any later write.
+  package func advance(to progress: StoreProgress, run: (@escaping @Sendable () -> Void) -> Void = { $0() }) {
     if progress.filed > tables.filed {
       for origin in Array(tails.keys) {
         let filed = tails[origin]?.batches.prefix { $0.commit.number <= progress.filed }.count ?? 0
@@ -93,7 +107,10 @@ package final class OpenJournal {
         tails[origin]?.cuts.removeAll { $0.commit <= progress.filed }
       }
     }
-    if progress.synced > tables.synced { files.drop(writer.release(through: progress.synced)) }
+    if progress.synced > tables.synced {
+      let free = writer.release(through: progress.synced)
+      run { [files] in files.drop(free) }
+    }
     tables = progress
   }
 
@@ -107,6 +124,17 @@ package final class OpenJournal {
     }
     return cached?.commit.rows.first { $0.originIndex == origin && $0.firstSequence == first }
   }
+}
+
+/// One commit on its way into the journal.
+package struct JournalWrite: Sendable {
+  fileprivate let commit: JournalCommit
+  fileprivate let place: JournalPlace
+  fileprivate let bytes: [UInt8]
+  fileprivate let files: JournalFiles
+
+  /// Writes and syncs.
+  package func run() throws(StoreError) { try files.write(bytes, to: place.segment, at: place.offset) }
 }
 
 /// The log of a running node: the filed batches, followed by those that only the journal has.

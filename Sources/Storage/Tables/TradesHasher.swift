@@ -40,6 +40,9 @@ extension Store {
     return (state.valueSoFar(), tape.number)
   }
 
+  /// Makes the next `tradesHash` read all fills again, after another connection has rewritten them.
+  package func forgetTradesHash() { tape = TradesHasher() }
+
   private func startTape() -> SHA256 {
     let state = SHA256()
     state.begin()

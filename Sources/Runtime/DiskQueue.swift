@@ -1,0 +1,105 @@
+import EventLog
+import Primitives
+import Replica
+
+/// The work that waits for the disk, in order: commits, and effects that need every earlier commit on disk.
+///
+/// Adjacent commits are merged, so a slow disk catches up with one sync.
+struct DiskQueue {
+  /// Beyond this many bytes of batches that are not durable, a node takes in no more of them.
+  static let bytesMax = 64 << 20
+
+  enum Job {
+    case commit(CommitNumber, DiskWrite)
+    case effect(Effect)
+  }
+
+  /// What becomes true when a commit is durable.
+  private struct Milestone {
+    let commit: CommitNumber
+    var bytes = 0
+    var final: FinalPosition?
+  }
+
+  /// The contents of the next commit.
+  var write = DiskWrite()
+  /// The commit that the disk is writing.
+  private(set) var underWay: CommitNumber?
+  private var jobs: [Job] = []
+  /// One for each commit that is not durable, ascending; the last may be for the next commit.
+  private var milestones: [Milestone] = []
+  private var newest: CommitNumber = 0
+  /// The newest commit that ends a log, until it is durable.
+  private var cut: CommitNumber?
+  /// The stored log has every final entry up to here.
+  private(set) var storedFinal = FinalPosition()
+  /// The newest one that was noted.
+  private(set) var finalKey = OrderKey.zero
+
+  var isEmpty: Bool { underWay == nil && jobs.isEmpty }
+  var isFull: Bool { milestones.reduce(0) { $0 + $1.bytes } > Self.bytesMax }
+  var hasCut: Bool { cut != nil || !write.ends.isEmpty }
+
+  /// Makes `write` a commit.
+  mutating func commit(_ number: CommitNumber) {
+    newest = number
+    if !write.ends.isEmpty { cut = number }
+    reachMilestone(number)
+    var whole = exchange(&write, with: DiskWrite())
+    // A commit seals logs after it has written its batches, so no later batch may join one that does.
+    if case .commit(_, let earlier)? = jobs.last, earlier.ends.isEmpty {
+      whole.batches = earlier.batches + whole.batches
+      whole.records = earlier.records + whole.records
+      whole.checkpoints = whole.checkpoints ?? earlier.checkpoints
+      jobs.removeLast()
+    }
+    jobs.append(.commit(number, whole))
+  }
+
+  mutating func add(_ effect: Effect) {
+    // A newer snapshot replaces one that is not written yet.
+    if case .keepSnapshot = effect { jobs.removeAll { if case .effect(.keepSnapshot) = $0 { true } else { false } } }
+    jobs.append(.effect(effect))
+  }
+
+  mutating func append(_ batch: Batch) {
+    write.batches.append(batch)
+    reachMilestone(newest + 1)
+    milestones[milestones.count - 1].bytes += batch.bytes.count
+  }
+
+  /// These entries are final, and each is in `write` or in an earlier commit.
+  mutating func note(_ final: FinalPosition) {
+    finalKey = final.key
+    if milestones.isEmpty { storedFinal = final } else { milestones[milestones.count - 1].final = final }
+  }
+
+  private mutating func reachMilestone(_ commit: CommitNumber) {
+    if milestones.last?.commit != commit { milestones.append(Milestone(commit: commit)) }
+  }
+
+  /// The oldest job, unless the disk is busy. A commit is under way from here on.
+  mutating func next() -> Job? {
+    guard underWay == nil, !jobs.isEmpty else { return nil }
+    let job = jobs.removeFirst()
+    if case .commit(let number, _) = job { underWay = number }
+    return job
+  }
+
+  /// The commit that was under way is durable.
+  mutating func finish() -> CommitNumber {
+    guard let number = underWay.take() else { preconditionFailure("a commit is under way") }
+    while let first = milestones.first, first.commit <= number {
+      storedFinal = first.final ?? storedFinal
+      milestones.removeFirst()
+    }
+    if let cut, cut <= number { self.cut = nil }
+    return number
+  }
+}
+
+/// The end of the final entries at some moment.
+package struct FinalPosition: Equatable, Sendable {
+  package var key = OrderKey.zero
+  package var entries: UInt64 = 0
+}
