@@ -32,6 +32,14 @@ extension ViewWorld {
     }
     let nodes = decision.value.members.map { decision.value.origins[$0.origin.int].origin.node }.sorted()
     for (left, right) in zip(nodes, nodes.dropFirst()) where left == right { violate("a node is a member twice") }
+    if decision.value.writers.count < decision.value.view.majority { violate("the writers are no majority") }
+    for writer in decision.value.writers where before.contains(writer) && !before.isWriter(writer) {
+      resumptions += 1
+      if decision.value.base[writer.int] != before.base[writer.int] { violate("the closed log \(writer) has grown") }
+      if self.nodes.contains(where: { $0.spent == writer }) {
+        violate("origin \(writer) writes after its void entries")
+      }
+    }
     if decision.value.origins.count > before.origins.count { joins += 1 }
     decisions.append(decision)
     checkFloor(number)
@@ -40,7 +48,7 @@ extension ViewWorld {
   /// What could be final in a view is at or below the next one's floor.
   private func checkFloor(_ number: Int) {
     guard number > 0, number < decisions.count, number - 1 < beats.count else { return }
-    let promises = decisions[number - 1].value.members.map { beats[number - 1][$0.origin.int] }
+    let promises = decisions[number - 1].value.writers.map { beats[number - 1][$0.int] }
     if let lowest = promises.min(), lowest > decisions[number].value.floor.value {
       violate("view \(number) has floor \(decisions[number].value.floor) below final \(lowest)")
     }
@@ -52,7 +60,7 @@ extension ViewWorld {
     for number in max(1, decisions.count - 2)..<decisions.count where number - 1 < acks.count {
       checkFloor(number)
       let before = decisions[number - 1].value
-      for place in before.origins.indices {
+      for place in before.origins.indices where before.rules == .first || before.isWriter(OriginIndex(UInt32(place))) {
         let held = before.members.map { acks[number - 1][$0.origin.int][place] }.sorted(by: >)
         let majority = held[before.members.count / 2]
         if majority > decisions[number].value.base[place].sequence {

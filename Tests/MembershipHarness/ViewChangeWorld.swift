@@ -34,6 +34,7 @@ struct WorldSettings {
   var seed: UInt64
   var members = 3
   var spares = 2
+  var rules = Rules.newest
   var defect: Defect?
   var hasFaults = true
   var lossPercent: UInt64 = 15
@@ -77,6 +78,7 @@ struct WorldSettings {
     lossPercent = generator.below(30)
     syncMicroseconds = [2_000, 20_000, 300_000][generator.pick(0...2)]
     losesDisk = members >= 4 && generator.chance(1, of: 2)
+    if generator.chance(1, of: 3) { rules = .first }
   }
 }
 
@@ -88,6 +90,8 @@ final class WorldNode {
   var disk: ViewRecords
   var log: [UInt64] = []
   var ceiling: UInt64 = 0
+  /// Its origin, if a view has voided entries of it.
+  var spent: OriginIndex?
   // Process
   var machine: ViewChange
   var boot = 0
@@ -141,6 +145,7 @@ final class ViewWorld {
   var entered: [UInt64]
   var leases: [String: Int] = [:]
   var joins = 0
+  var resumptions = 0
   var longestWedge: UInt64 = 0
 
   init(_ settings: WorldSettings) {
@@ -152,7 +157,7 @@ final class ViewWorld {
     }
     guard let genesis = try? Genesis(members: members) else { preconditionFailure("a member list") }
     cluster = genesis.clusterID
-    self.genesis = Decision(genesis: genesis)
+    self.genesis = Decision(genesis: genesis, rules: settings.rules)
     decisions = [self.genesis]
     let count = settings.members + settings.spares
     entered = Array(repeating: 0, count: count)
@@ -220,7 +225,7 @@ final class ViewWorld {
     return nodes.filter(\.isUp).allSatisfy {
       let isMember = $0.machine.me != nil
       return $0.machine.view.number == newest && !$0.machine.isWedged && !$0.machine.isBehind && $0.mayAck == isMember
-        && isMember
+        && isMember && $0.machine.me.map($0.machine.view.isWriter) == true
     }
   }
 
@@ -243,7 +248,9 @@ final class ViewWorld {
   /// What a replica does between view changes.
   private func work(_ node: WorldNode) {
     // Writing, also while wedged.
-    if !isCalm, let me = node.machine.me, generator.chance(1, of: 4) {
+    if !isCalm, let me = node.machine.me, node.machine.view.isWriter(me), node.machine.entering == nil,
+      generator.chance(1, of: 4)
+    {
       node.grow(me.int)
       node.log[me.int] += 1
     }
@@ -260,7 +267,7 @@ final class ViewWorld {
     if settings.defect == .wedgeTimesOut, node.wedgedSince != nil, !node.machine.isWedged { node.mayAck = true }
     if node.mayAck, let me = node.machine.me, generator.chance(1, of: 3) {
       let number = Int(node.machine.view.number)
-      let promise = now + generator.below(100_000)
+      let promise = node.machine.view.isWriter(me) ? now + generator.below(100_000) : 0
       node.ceiling = max(node.ceiling, promise + generator.below(2) * 50_000)
       if number < beats.count { beats[number][me.int] = max(beats[number][me.int], promise) } else { noteView(number) }
       if number < acks.count {
@@ -272,10 +279,27 @@ final class ViewWorld {
         transmit(.beat(to: other.index, from: .origin(me), view: node.machine.view.number), from: node.index)
       }
     }
+    passOffer(of: node)
     if node.machine.me == nil, node.wantsToJoin || isCalm, now >= node.joinAt {
       let token = node.machine.joinToken(orElse: StoreToken(generator.next() | 1))
       give(node, .join(name: "n\(node.index)", token: token))
     }
+  }
+
+  /// A member that is no writer tells another one how it could write.
+  private func passOffer(of node: WorldNode) {
+    guard let me = node.machine.me, !node.machine.view.isWriter(me), !node.machine.isBehind else { return }
+    if node.spent == me { give(node, .chooseSuccessor(token: StoreToken(generator.next() | 1))) }
+    let offer = WriterOffer(member: me, token: node.machine.successorToken)
+    let other = nodes[Int(generator.below(UInt64(nodes.count)))]
+    guard node.spent != me || offer.token != nil, other.isUp, isLinked(node.index, other.index),
+      other.machine.view.number == node.machine.view.number
+    else { return }
+    if !other.machine.offers.contains(offer) { other.machine.offers.append(offer) }
+    guard generator.chance(1, of: 30) else { return }
+    var wish = MembershipRequest()
+    wish.take(offer, in: other.machine.value)
+    give(other, .propose(wish))
   }
 
   private func noteView(_ number: Int) {
@@ -289,7 +313,7 @@ final class ViewWorld {
     for origin in other.log.indices {
       node.grow(origin)
       var limit = other.log[origin]
-      if let cut = node.machine.value.cut(of: OriginIndex(UInt32(origin))) { limit = min(limit, cut) }
+      if let cut = node.machine.newestKnown.value.cut(of: OriginIndex(UInt32(origin))) { limit = min(limit, cut) }
       node.log[origin] = max(node.log[origin], limit)
     }
   }
@@ -312,7 +336,9 @@ final class ViewWorld {
     let node = nodes[Int(generator.below(UInt64(nodes.count)))]
     guard node.isUp, node.machine.me != nil else { return }
     var wish = MembershipRequest()
-    if newest.members.count > 3, !settings.losesDisk {
+    if newest.rules > .first, generator.chance(1, of: 2) {
+      wish.drops = [newest.writers[Int(generator.below(UInt64(newest.writers.count)))]]
+    } else if newest.members.count > 3, !settings.losesDisk {
       wish.removals = [newest.members[Int(generator.below(UInt64(newest.members.count)))].origin]
     } else {
       // Changes nothing; a duel all the same.
@@ -367,7 +393,10 @@ final class ViewWorld {
     }
     guard let decision = commit.entering else { return }
     for origin in node.log.indices {
-      if let cut = decision.value.cut(of: OriginIndex(UInt32(origin))) { node.log[origin] = min(node.log[origin], cut) }
+      let index = OriginIndex(UInt32(origin))
+      guard let cut = decision.value.cut(of: index), node.log[origin] > cut else { continue }
+      if index == node.disk.identity?.origin { node.spent = index }
+      node.log[origin] = cut
     }
   }
 

@@ -15,6 +15,7 @@ import enum Simulator.Defect
   @Test func nothingIsViolatedUnderFaults() {
     var joins = 0
     var views = 0
+    var resumptions = 0
     for seed in 1...Self.seeds {
       let settings = seed % 4 == 0 ? WorldSettings(harsh: seed, defect: nil) : WorldSettings(seed: seed)
       let world = ViewWorld(settings)
@@ -22,10 +23,11 @@ import enum Simulator.Defect
       #expect(violations.isEmpty, "\(violations)")
       if !violations.isEmpty { return }
       joins += world.joins
+      resumptions += world.resumptions
       views += world.decisions.count - 1
     }
     print("\(Self.seeds) seeds: \(views) views, \(joins) with joins")
-    #expect(views > Int(Self.seeds) && joins > Int(Self.seeds) / 2)
+    #expect(views > Int(Self.seeds) && joins > Int(Self.seeds) / 2 && resumptions > Int(Self.seeds) / 20)
   }
 
   @Test func oneThatIsNotNeededIsNotWaitedFor() {

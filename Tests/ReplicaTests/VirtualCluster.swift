@@ -24,6 +24,7 @@ final class VirtualCluster {
     var reports: [OrderReport] = []
     var notices: [Notice] = []
     var halted: String?
+    var hasHandedOver = false
     var final = AppliedRun()
     var clockSkewMilliseconds: Int64 = 0
     var batchesReceived = 0
@@ -94,6 +95,7 @@ final class VirtualCluster {
     func flush() {}
     func mustRecover() {}
     func left() {}
+    func handedOver() { hasHandedOver = true }
   }
 
   struct Delivery {

@@ -273,7 +273,7 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .termOver(let origin):
       "this node did not shut down cleanly as \(names.origin(origin)); it continues as a new origin"
     case .voided(let origin, let after, let entries):
-      "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: a view ends its log there"
+      "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: its log ends there"
     case .resubmitted(let origin, let again, let told):
       "the void tail of \(names.origin(origin)) is done: sent again \(again), rejected or expired \(told)"
     case .voidTailLost(let origin, let entries):
