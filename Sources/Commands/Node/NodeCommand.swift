@@ -124,12 +124,13 @@ struct NodeCommand: AsyncParsableCommand {
     let logger = configuration.logger
     let stop = { @Sendable in
       manager?.stopping()
+      Self.exitSoon(logger) { server.isDiskStalled }
       _ = Task {
         await watches.end()
         // The answers that are under way come from the node.
         await open?.gateway.stop()
         server.stop()
-        Self.exitIfStalled(logger)
+        Self.exitSoon(logger) { true }
       }
     }
     let signals = StopSignals { _ in stop() }
@@ -153,9 +154,10 @@ struct NodeCommand: AsyncParsableCommand {
     }
   }
 
-  /// Ends the process if a stop takes over two seconds. That loses nothing: whatever was acknowledged is on disk.
-  private static func exitIfStalled(_ logger: Logger) {
+  /// Ends the process in two seconds, if the stop still hangs then. Everything that was acknowledged is on disk.
+  private static func exitSoon(_ logger: Logger, if hangs: @escaping @Sendable () -> Bool) {
     DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(2)) {
+      guard hangs() else { return }
       logger.warning("the disk is too slow for a clean stop; the next start reads the journal")
       _exit(0)
     }

@@ -22,8 +22,6 @@ package final class NodeDisk {
   /// If the tables lack more of the journal, the node is read-only until they have caught up.
   private static let journalBytesMax = 4 << 30
   private static let unfiledBatchesMax = 2_000_000
-  /// Optional writes on the loop are left out while a commit lasts longer.
-  private static let stalledMilliseconds: UInt64 = 100
   /// How long a node waits for a small file, and for its files to close, unless a commit is under way.
   private static let smallFileMilliseconds = 250
   private static let closeMilliseconds = 10_000
@@ -87,7 +85,7 @@ package final class NodeDisk {
 
   /// Gives up on a commit that is stalled: nothing in it was acknowledged.
   func close() {
-    _ = finishCommit(waiting: Int(Self.stalledMilliseconds))
+    _ = finishCommit(waiting: Int(SyncThread.stalledMilliseconds))
     closeStores(waiting: syncer.isBusy ? 0 : Self.closeMilliseconds)
     syncer.thread.end()
   }
@@ -200,7 +198,7 @@ package final class NodeDisk {
   /// Writes at once or not at all.
   /// - Returns: nil if another program holds the lock, the disk is stalled, or the write has failed.
   func ifUnlocked<Value>(_ failure: String, _ body: (Store) throws(StoreError) -> Value) -> Value? {
-    guard syncer.busyMilliseconds < Self.stalledMilliseconds else { return nil }
+    guard !syncer.thread.isStalled else { return nil }
     do {
       return try withFile(filing: false) { store in
         try store.withoutWaiting { () throws(StoreError) in try body(store) }

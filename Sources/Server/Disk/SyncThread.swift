@@ -1,4 +1,5 @@
 import Foundation
+import NIOCore
 
 /// The thread that does a node's writes which end in a sync, one at a time and in order.
 ///
@@ -12,6 +13,8 @@ final class SyncThread: @unchecked Sendable {
     fileprivate var whenLate: (@Sendable (Value) -> Void)?
   }
 
+  static let stalledMilliseconds: Int64 = 100
+
   /// Not `NSCondition`: its timeouts follow the wall clock, which may jump.
   private let lock = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
   private let hasWork = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
@@ -19,6 +22,7 @@ final class SyncThread: @unchecked Sendable {
   // Under the lock.
   private var queue: [() -> Void] = []
   private var isEnding = false
+  private var workingSince: NIODeadline?
 
   init() {
     var attributes = pthread_condattr_t()
@@ -36,6 +40,11 @@ final class SyncThread: @unchecked Sendable {
     lock.deallocate()
     hasWork.deallocate()
     hasResult.deallocate()
+  }
+
+  /// Whether the present job has lasted far longer than a healthy disk needs. Any thread may ask.
+  var isStalled: Bool {
+    locked { workingSince.map { .now() - $0 >= .milliseconds(Self.stalledMilliseconds) } ?? false }
   }
 
   /// Runs `body` after all earlier work.
@@ -93,7 +102,9 @@ final class SyncThread: @unchecked Sendable {
 
   private func takeWork() -> (() -> Void)? {
     locked {
+      workingSince = nil
       while queue.isEmpty, !isEnding { pthread_cond_wait(hasWork, lock) }
+      workingSince = .now()
       return queue.isEmpty ? nil : queue.removeFirst()
     }
   }

@@ -95,6 +95,8 @@ public final class NodeServer: @unchecked Sendable {
   public var listening: String { addresses.listening }
   /// A warning about what other hosts can do; nil if they cannot reach this node or must authenticate.
   package var exposure: String? { addresses.exposure }
+  /// Whether a write has been waiting for the disk for long. Any thread may ask.
+  package var isDiskStalled: Bool { disk.syncer.thread.isStalled }
   /// The credential for this node's own requests; nil if the cluster needs none.
   package var credential: Credential? { configuration.credential() }
 
