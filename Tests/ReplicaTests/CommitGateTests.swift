@@ -2,8 +2,9 @@ import EventLog
 import Gossip
 import OrderBook
 import Primitives
-import Replica
 import Testing
+
+@testable import Replica
 
 struct CommitGateTests {
   /// `#expect` cannot change a value.
@@ -12,6 +13,7 @@ struct CommitGateTests {
     var committed: CommitNumber { gate.committed }
     func admit(_ effect: Effect) -> Bool { gate.admit(effect) }
     func open(through commit: CommitNumber) -> [Effect] { gate.open(through: commit) }
+    func dropMessages(to peer: PeerIndex) { gate.dropMessages(to: peer) }
     /// As the runtime does after a failed commit.
     func reset() { gate = CommitGate() }
   }
@@ -73,6 +75,42 @@ struct CommitGateTests {
     // A commit makes those before it durable, too.
     #expect(numbers(gate.open(through: 3)) == [1, 3, 5, 6, 7])
     #expect(gate.open(through: 4).isEmpty)
+  }
+
+  private func message(to peer: PeerIndex) -> Effect {
+    .send(to: peer, .served(origin: OriginIndex(0), through: 1), after: 1)
+  }
+
+  @Test func messagesForALinkThatIsDownAreDropped() {
+    let gate = Gate()
+    for effect in [message(to: PeerIndex(1)), message(to: PeerIndex(2)), report(5, after: 1)] { _ = gate.admit(effect) }
+    gate.dropMessages(to: PeerIndex(1))
+    let left = gate.open(through: 1)
+    #expect(numbers(left) == [0, 5])
+    if case .send(let peer, _, _)? = left.first { #expect(peer == PeerIndex(2)) }
+  }
+
+  @Test func aFullGateLosesMessagesButNoAnswers() {
+    let gate = Gate()
+    for _ in 0..<CommitGate.waitingMax + 10 { _ = gate.admit(message(to: PeerIndex(1))) }
+    _ = gate.admit(report(5, after: 1))
+    let left = numbers(gate.open(through: 1))
+    #expect(left.count == CommitGate.waitingMax + 1 && left.last == 5)
+  }
+
+  @Test func aCommitMakesNothingDurableThatWasCutMeanwhile() {
+    var commits = Commits(durableCeiling: .zero)
+    let origin = OriginIndex(1)
+    var builder = BatchBuilder(origin: origin, firstSequence: 10)
+    builder.append(.instrument(Instrument(symbol: Symbol("A-B")!)), stamp: Stamp(milliseconds: 1))
+    commits.take(
+      Batch(
+        origin: origin, firstSequence: 10, entries: builder.entries, bytes: [], hash: .zero, view: 0,
+        signature: Signature(bytes: Array(repeating: 0, count: 64))!))
+    let number = commits.start()
+    commits.cut(origin, after: 4)
+    let durable = commits.finish(through: number)
+    #expect(durable.map(\.sequence) == [4])
   }
 
   @Test func whatWaitsForAFailedCommitNeverHappens() {

@@ -1,0 +1,95 @@
+import Foundation
+import OrderBook
+import Primitives
+import RialtoClient
+import Testing
+
+@testable import Server
+@testable import Storage
+
+/// A node's journal syncs slowly, or not at all.
+@Suite(.endsIfItHangs) struct SlowDiskTests {
+  /// Keeps every commit of a node from ending while `body` runs.
+  private func withStalledDisk(_ server: NodeServer, _ body: () async throws -> Void) async throws {
+    let release = DispatchSemaphore(value: 0)
+    server.disk.syncer.thread.start { release.wait() }
+    defer { release.signal() }
+    try await body()
+  }
+
+  @Test func aStalledNodeAnswersReadsButAcceptsNothing() async throws {
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let (client, reader) = (try await cluster.connect("n1"), try await cluster.connect("n1"))
+      let first = try await client.accepted(.limit(instrument, .buy, 5, 1))
+      try await client.waitUntilFinal(first, timeoutMilliseconds: UInt64(Patience.milliseconds))
+      var second: Task<Acceptance, any Error>?
+      try await withStalledDisk(server) {
+        second = Task { try await client.accepted(.limit(instrument, .buy, 6, 1)) }
+        try await eventually("the status shows the commit") { try await reader.status().syncMilliseconds ?? 0 >= 200 }
+        #expect(try await reader.order(.dot(first.dot)).status == .open)
+        #expect(try await server.loop.submit { server.orders.accepted }.get() == 2)
+      }
+      let order = try #require(try await second?.value)
+      try await client.waitUntilFinal(order, timeoutMilliseconds: UInt64(Patience.milliseconds))
+    }
+  }
+
+  @Test func theOthersContinueAndItsTablesStayBehindItsJournal() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let server = try await cluster.start("n4", peers: ["n1"], follows: true)
+      let instrument = try await cluster.defineInstrument()
+      let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n4"))
+      try await withStalledDisk(server) {
+        let order = try await client.accepted(.limit(instrument, .buy, 5, 1))
+        try await eventually("the order is final without this disk") { try await slow.status().orders == 1 }
+        #expect(try await slow.order(.dot(order.dot), level: .final).status == .open)
+        // Each status asks for the tables.
+        try await eventually("the tables have had their chance") { try await slow.status().syncMilliseconds ?? 0 > 600 }
+        #expect(try await server.loop.submit { server.disk.tables.counts.orders }.get() == 0)
+      }
+      #expect(try await [client, slow].expectAgreement().orders == 1)
+    }
+  }
+
+  @Test func aStalledNodeStopsAndKeepsWhatItAccepted() async throws {
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let (client, reader) = (try await cluster.connect("n1"), try await cluster.connect("n1"))
+      let order = try await client.accepted(.limit(instrument, .buy, 5, 1))
+      try await withStalledDisk(server) {
+        let unanswered = Task { try await client.submit([.limit(instrument, .buy, 6, 1)]) }
+        defer { unanswered.cancel() }
+        try await eventually("a commit is under way") { try await reader.status().syncMilliseconds ?? 0 > 0 }
+        #expect(try await cluster.stop("n1") == nil)
+        #expect(Store.isInUse(directory: cluster.directory("n1")), "the write may still reach the journal")
+      }
+      try await eventually("the directory is free") { !Store.isInUse(directory: cluster.directory("n1")) }
+      try await cluster.start("n1")
+      #expect(try await cluster.connect("n1").order(.dot(order.dot)).status == .open)
+    }
+  }
+
+  /// A node promises only while its own log is durable.
+  @Test func aSteadyFlowBecomesFinalOnASlowDisk() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      try await client.slowSyncs(milliseconds: 30)
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask {
+          while !Task.isCancelled {
+            Task { try await client.submit([.limit(instrument, .buy, 5, 1)]) }
+            try? await Task.sleep(for: .milliseconds(5))
+          }
+        }
+        defer { group.cancelAll() }
+        try await eventually("orders become final meanwhile") { try await client.status().orders >= 50 }
+      }
+    }
+  }
+}
