@@ -44,6 +44,7 @@ public struct SubmitRequest: Equatable, Sendable {
       guard let command = try reader.readCommand(head: head, &context) else { throw .invalid(field: "command kind") }
       // Only a node that sends again what it took once names a dot besides the order's own.
       if case .order(let order) = command, !order.firstDot.isNone { throw .invalid(field: "first dot") }
+      if case .cancelAll(let all) = command, all.firstStamp != .zero { throw .invalid(field: "cancel-all flags") }
       commands.append(command)
     }
   }

@@ -107,6 +107,11 @@ extension Runtime {
     let value = settings.records.view.value
     let starts = value.origins.map { HashChain.start(cluster: cluster, origin: $0.origin, sha) }
     func chainStart(_ origin: OriginIndex) -> Hash256 { origin.int < starts.count ? starts[origin.int] : .zero }
+    for tail in settings.records.resubmission.tails {
+      let batches = try host.disk.voidBatches(
+        of: tail.origin, from: tail.first, through: tail.last, chainStart: chainStart(tail.origin))
+      for batch in batches { input(.recoverVoid(batch)) }
+    }
     let isSole =
       value.members.count == 1 && value.origins[value.members[0].origin.int].publicKey == signatures.publicKey
     let report = try host.disk.recover(
@@ -121,11 +126,6 @@ extension Runtime {
       body(batch)
       input(.recover(batch))
       if replica.finalRunCount > Self.finalEntriesHeldMax { host.becameFinal() }
-    }
-    for tail in settings.records.resubmission.tails {
-      let batches = try host.disk.voidBatches(
-        of: tail.origin, from: tail.first, through: tail.last, chainStart: chainStart(tail.origin))
-      for batch in batches { input(.recoverVoid(batch)) }
     }
     return report
   }

@@ -9,6 +9,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   /// Most lots of an ordinary order.
   var lots: UInt64 = 12
   var withIDs = true
+  /// Orders that come again tell their age, and cancel-alls their first stamp.
+  var withAges = false
 
   // Commands; what is left of 100 are instruments and entries that the book ignores.
   var orders: UInt64 = 64
@@ -68,6 +70,9 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   /// Orders that come again from void logs, once or twice, before and after what names them.
   static let resubmissions = FlowProfile(
     name: "resubmissions", orders: 60, cancels: 22, amends: 14, stops: 4, stopLimits: 6, resubmitted: 450)
+  /// Void orders of every kind and age, among cancel-alls.
+  static let voids = FlowProfile(
+    name: "voids", withAges: true, orders: 60, cancels: 22, amends: 8, cancelAlls: 6, resubmitted: 450)
   /// A few prices with long queues.
   static let deep = FlowProfile(
     name: "deep", prices: 2, lots: 5, orders: 76, cancels: 8, amends: 10, cancelAlls: 0, markets: 1, stops: 8,
@@ -79,5 +84,5 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   /// Prices far from each other.
   static let far = FlowProfile(name: "far", prices: 1 << 40, stops: 12, stopLimits: 12, extreme: 60)
 
-  static let all = [mixed, plain, stops, icebergs, selfTrades, expiries, hostile, far, resubmissions]
+  static let all = [mixed, plain, stops, icebergs, selfTrades, expiries, hostile, far, resubmissions, voids]
 }

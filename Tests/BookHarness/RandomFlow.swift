@@ -70,16 +70,32 @@ struct RandomFlow {
       share -= weight
       return false
     }
-    if takes(profile.orders) { return .order(order(dot)) }
+    if takes(profile.orders) {
+      var order = order(dot)
+      if profile.withAges, !order.firstDot.isNone { order.voidAge = age() }
+      return .order(order)
+    }
     if takes(profile.cancels) { return .cancel(cancel()) }
     if takes(profile.amends) { return .amend(amend()) }
     if takes(profile.cancelAlls) {
-      return .cancelAll(CancelAll(account: account(), instrument: generator.chance(1, of: 2) ? .none : instrument()))
+      var all = CancelAll(account: account(), instrument: generator.chance(1, of: 2) ? .none : instrument())
+      if profile.withAges { all.firstStamp = Stamp(stamp.value - min(stamp.value, age())) }
+      return .cancelAll(all)
     }
     return nil
   }
 
   // MARK: Values
+
+  /// None, seconds, about as long as names last, or unknown.
+  private mutating func age() -> UInt64 {
+    switch generator.below(10) {
+    case 0, 1: 0
+    case 2: Stamp(milliseconds: UInt64(generator.pick(599_490...599_510))).value
+    case 3: Order.voidAgeMax
+    default: 1 + generator.below(Stamp(milliseconds: 5_000).value)
+    }
+  }
 
   private mutating func account() -> AccountID { AccountID(1 + generator.below(profile.accounts)) }
 

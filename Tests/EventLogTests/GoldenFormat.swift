@@ -16,6 +16,7 @@ enum GoldenFormat {
     case .command(.amend(let amend)): text(amend)
     case .command(.cancelAll(let all)):
       "cancel-all account=\(all.account) instrument=\(all.instrument.isNone ? "all" : all.instrument.description)"
+        + (all.firstStamp == .zero ? "" : " first=\(all.firstStamp)")
     case .fill(let fill):
       "fill maker=\(fill.maker) taker=\(fill.taker) price=\(fill.priceTicks) quantity=\(fill.quantityLots)"
     case .checkpoint(let checkpoint):
@@ -36,6 +37,7 @@ enum GoldenFormat {
       out += " id=\(text(order.clientOrderID)) time=\(order.clientTimeMilliseconds)"
     }
     if !order.firstDot.isNone { out += " first=\(order.firstDot)" }
+    if order.voidAge != 0 { out += " age=\(order.voidAge)" }
     return out
   }
 

@@ -163,7 +163,7 @@ def read_order(reader, state, flags):
     shape = state.shape
     kind, time, prevention = shape & 3, shape >> 2 & 3, shape >> 4 & 7
     id_kind = shape >> 8 & 3
-    if prevention > 4 or id_kind > 2 or shape >> 12:
+    if prevention > 4 or id_kind > 2 or shape >> 11 not in (0, 1, 3):
         raise Refused("invalid", "shape")
     if not flags & 2:
         state.instrument = another(reader.dot("instrument"), state.instrument, "instrument")
@@ -189,6 +189,8 @@ def read_order(reader, state, flags):
         if not 1 <= first[1] < 1 << 44:
             raise Refused("invalid", "first dot")
         out += f" first={dot_text(first)}"
+    if shape >> 12 & 1:
+        out += f" age={reader.varint('void age', 1, (1 << 40) - 1)}"
     return out
 
 
@@ -227,11 +229,16 @@ def read_amend(reader, state, flags):
 
 def read_cancel_all(reader, state, flags):
     account = read_account(reader, state, flags & 4)
+    out = f"cancel-all account={account} instrument="
     if flags & 2:
-        return f"cancel-all account={account} instrument=all"
-    instrument = reader.dot("instrument")
-    another(instrument[1], 0, "instrument")
-    return f"cancel-all account={account} instrument={dot_text(instrument)}"
+        out += "all"
+    else:
+        instrument = reader.dot("instrument")
+        another(instrument[1], 0, "instrument")
+        out += dot_text(instrument)
+    if flags & 1:
+        out += f" first={stamp_text(reader.varint('first stamp', 1))}"
+    return out
 
 
 def read_fill(reader, state, flags):
@@ -248,7 +255,7 @@ def read_checkpoint(reader, state, flags):
 
 # Kind: reader, and the flags that it has.
 PAYLOADS = {
-    1: (read_instrument, 0), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 6),
+    1: (read_instrument, 0), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0),
 }
 

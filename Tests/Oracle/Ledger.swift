@@ -80,7 +80,7 @@ package struct Ledger: Sendable {
       let lots = OrderLots(placed: Int128(order.quantityLots))
       accounts.append(Account(dot: dot, order: order, priceTicks: order.priceTicks, lots: lots))
     }
-    try checkExpiries(events)
+    try checkExpiries(events, entry)
     for (step, event) in events.enumerated() { try follow(event, entry, Place(entry: entries, step: step)) }
     for index in openIndices { try Self.checkAtRest(accounts[index], stamp) }
   }
@@ -212,11 +212,12 @@ package struct Ledger: Sendable {
   }
 
   /// Expiries come before anything else, by date and dot.
-  private func checkExpiries(_ events: [OrderEvent]) throws(Mistake) {
+  private func checkExpiries(_ events: [OrderEvent], _ entry: Entry) throws(Mistake) {
     var last: (expiry: Stamp, dot: Dot)?
     var isOver = false
     for event in events {
-      guard case .expired(let dot, _) = event else {
+      // A void order that comes again after its date expires once it is accepted.
+      guard case .expired(let dot, _) = event, dot != entry.dot || self[dot]?.order.voidAge == 0 else {
         isOver = true
         continue
       }

@@ -89,8 +89,12 @@ extension Oracle {
     remove(place)
   }
 
-  mutating func apply(_ all: CancelAll, _ dot: Dot) {
+  mutating func apply(_ all: CancelAll, _ dot: Dot, _ stamp: Stamp) {
     if !all.instrument.isNone && book(all.instrument) == nil { return reject(dot, .unknownInstrument) }
+    if all.firstStamp != .zero {
+      remember(all, dot)
+      if all.firstStamp != stamp { return reject(dot, .sealed) }
+    }
     for order in orders(of: all.account) where all.instrument.isNone || order.instrument == all.instrument {
       if let place = place(of: order.dot) { remove(place) }
       events.append(.cancelled(order: order.dot, reason: .cancelAll, openLots: order.openLots))

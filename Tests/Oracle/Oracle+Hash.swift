@@ -167,6 +167,11 @@ extension Oracle {
         Self.blocks(records, tag: 6, dot: \.dot) { record, node in
           node.put(record.dot)
           node.writer.writeFixed(record.content.account.value)
+          if let all = record.cancelAll {
+            node.writer.writeFixed(all.firstStamp.value)
+            node.writer.write(UInt8(4))
+            return node.put(all.instrument)
+          }
           node.writer.writeFixed(Self.fingerprint(record.content))
           node.put(record.name)
         })

@@ -6,15 +6,16 @@ extension Oracle {
   mutating func place(_ order: Order, _ dot: Dot, _ key: OrderKey, isEntombed: Bool) {
     guard let book = book(order.instrument) else { return reject(dot, .unknownInstrument) }
     if let reason = Self.flaw(order) { return reject(dot, reason) }
+    if endsVoid(order, dot, key.stamp) { return }
     if let (reason, first) = takeNames(order, dot, key.stamp) {
       reject(dot, reason, first)
       if reason == .repeated { cancelRepeated(order, first, isEntombed: isEntombed) }
       return
     }
-    let isCancelled = liftStones(of: order)
-    if isEntombed || isCancelled {
+    let isCancelled = liftStones(of: order) || isEntombed
+    if isCancelled || precedesCancelAll(order, key.stamp) {
       events.append(.accepted(order: dot))
-      events.append(.cancelled(order: dot, reason: .tombstone, openLots: order.quantityLots))
+      events.append(.cancelled(order: dot, reason: isCancelled ? .tombstone : .cancelAll, openLots: order.quantityLots))
       return
     }
     var open = RestingOrder(

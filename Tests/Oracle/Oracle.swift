@@ -34,6 +34,8 @@ package struct Oracle: Sendable {
     /// Without the client's time and the first dot.
     package var content: Order
     package var second: UInt64
+    /// Set if this is no order's name but a cancel-all; `content` then has only its account.
+    var cancelAll: CancelAll?
   }
   /// A cancel that came before its order.
   package struct Stone: Sendable {
@@ -80,7 +82,7 @@ package struct Oracle: Sendable {
     case .order(let order): place(order, dot, key, isEntombed: entombers.contains(order.account))
     case .cancel(let cancel): apply(cancel, dot)
     case .amend(let amend): apply(amend, dot, key)
-    case .cancelAll(let all): apply(all, dot)
+    case .cancelAll(let all): apply(all, dot, stamp)
     }
     enterTriggered()
     bookLots(of: command, dot)
@@ -111,16 +113,16 @@ package struct Oracle: Sendable {
     return isRecent(index) || isOpen(taken[index].dot) ? taken[index] : nil
   }
 
-  private func isRecent(_ index: Int) -> Bool {
+  func isRecent(_ index: Int) -> Bool {
     taken[index].second + 600 >= second && taken.count - index <= idsMax
   }
 
   /// - Returns: why the order cannot have its names, and which order has one of them.
   mutating func takeNames(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> (reason: RejectReason, first: Dot)? {
-    var content = order
-    content.clientTimeMilliseconds = 0
-    content.firstDot = .none
-    let names = Self.names(order)
+    let content = Self.content(order)
+    // The first dot of an order with an age counts before its id, which another order may have taken since.
+    let isKnown = order.voidAge != 0 && isKnown(order)
+    let names = isKnown ? [.dot(order.firstDot)] : Self.names(order)
     if let first = names.compactMap({ taken(order.account, $0) }).first {
       if names.contains(.client(order.clientOrderID)), let same = taken(order.account, order.clientOrderID),
         same.content != content
@@ -146,6 +148,14 @@ package struct Oracle: Sendable {
     return nil
   }
 
+  static func content(_ order: Order) -> Order {
+    var content = order
+    content.clientTimeMilliseconds = 0
+    content.firstDot = .none
+    content.voidAge = 0
+    return content
+  }
+
   /// The names that an order brings, its own dot apart.
   static func names(_ order: Order) -> [OrderReference] {
     (order.clientOrderID.isNone ? [] : [.client(order.clientOrderID)])
@@ -153,7 +163,7 @@ package struct Oracle: Sendable {
   }
 
   /// The order `dot` has this name from now on; an open one at most sixteen.
-  private mutating func take(_ name: OrderReference, _ dot: Dot, _ content: Order) {
+  mutating func take(_ name: OrderReference, _ dot: Dot, _ content: Order) {
     if names(of: dot).count >= 16 && isOpen(dot) { return }
     lastTaken[Name(account: content.account, name: name)] = taken.count
     taken.append(Taken(dot: dot, name: name, content: content, second: second))

@@ -34,7 +34,7 @@ extension ExplainCommand {
           return "rejected (sealed): only limit orders that may rest are sent again"
         }
         if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
-        return "not sent again yet: its node does that as soon as it is a member again"
+        return "not sent again yet: its node does that as soon as it reaches a writer"
       case .cancel: return "sent again under another number, as all cancels are"
       case .instrument, .amend, .cancelAll: return "rejected (sealed): only orders and cancels are sent again"
       }

@@ -27,6 +27,7 @@ import Primitives
 /// 0x20–0x2b       view change, see `ViewMessage`
 /// 0x2c recall     rules varint, view varint, count varint, (origin varint, sequence varint)…
 /// 0x2d offer      view varint, flags u8 (1 token, 2 probation), [token u64], [probation microseconds varint]
+/// 0x2e voids      void commands for a writer to log, see `VoidCommands`
 /// 0x30–0x34       snapshots, see `SnapshotMessage`
 /// ```
 public enum PeerMessage: Hashable, Sendable {
@@ -52,6 +53,8 @@ public enum PeerMessage: Hashable, Sendable {
   case version(Rules)
   case recall(Recall)
   case offer(OfferToWrite)
+  /// "These commands of mine became void, and I am no writer: log them."
+  case voids(VoidCommands)
 
   public enum FrameType {
     public static let batch: UInt8 = 0x10
@@ -68,6 +71,7 @@ public enum PeerMessage: Hashable, Sendable {
     public static let head: UInt8 = 0x1F
     public static let recall: UInt8 = 0x2C
     public static let offer: UInt8 = 0x2D
+    public static let voids: UInt8 = 0x2E
   }
 
   /// A version travels as a `served` that no log can cause, because older nodes end a link at an unknown frame type.
@@ -93,6 +97,7 @@ public enum PeerMessage: Hashable, Sendable {
     case .head: FrameType.head
     case .recall: FrameType.recall
     case .offer: FrameType.offer
+    case .voids: FrameType.voids
     }
   }
 
@@ -118,6 +123,7 @@ public enum PeerMessage: Hashable, Sendable {
     case .version(let rules): writer.writeFields(Self.versionOrigin, Self.versionSequence + UInt64(rules.rawValue))
     case .recall(let recall): recall.write(to: &writer)
     case .offer(let offer): offer.write(to: &writer)
+    case .voids(let voids): voids.write(to: &writer)
     }
     return writer.bytes
   }
@@ -151,6 +157,7 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.head: .head(try reader.readField())
     case FrameType.recall: .recall(try reader.readField())
     case FrameType.offer: .offer(try reader.readField())
+    case FrameType.voids: .voids(try reader.readField())
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
   }

@@ -21,6 +21,7 @@ enum HashTag {
   static let hasName: UInt32 = 2048
   static let hasOtherNames: UInt32 = 4096
   static let dotName: UInt8 = 3
+  static let cancelAllName: UInt8 = 4
 
   /// Does the order or record that `dot` names end its block?
   @inline(__always) static func endsBlock(_ dot: Dot) -> Bool { dot.mix & 15 == 0 }

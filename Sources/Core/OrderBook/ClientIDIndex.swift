@@ -1,6 +1,8 @@
 import Primitives
 
 /// One name of an accepted order, and what is needed to answer a repeat: its client order id, or a dot (`namesDot`).
+///
+/// A cancel-all leaves a record too (`ClientOrderID(cancelAllIn:)`), with its stamp in place of a fingerprint.
 struct ClientIDRecord {
   var id = ClientOrderID.none
   var sequence: UInt64 = 0

@@ -45,6 +45,9 @@ public struct Order: Hashable, Sendable {
   public var timeInForce: TimeInForce
   public var selfTradePrevention: SelfTradePrevention
   public var postOnly: Bool
+  /// `voidAge` lies in three parts, in what would be padding.
+  @usableFromInline var ageHigh: UInt8 = 0
+  @usableFromInline var ageMiddle: UInt16 = 0
   /// Limit price; 0 for `market` and `stop`.
   public var priceTicks: Int64
   public var quantityLots: Int64
@@ -55,6 +58,7 @@ public struct Order: Hashable, Sendable {
   /// With `goodTillDate`, the stamp at which the order leaves; else zero.
   public var expiry: Stamp
   public var clientOrderID: ClientOrderID
+  @usableFromInline var ageLow: UInt16 = 0
   /// When the client made the order, milliseconds since 1970; given with a client order id, else 0.
   public var clientTimeMilliseconds: UInt64
   /// `firstDot` in one word, so that an order takes no more than two cache lines: 20 bits of origin, 44 of sequence.
@@ -107,6 +111,32 @@ public struct Order: Hashable, Sendable {
   }
 
   @usableFromInline static var firstSequenceMax: UInt64 { 1 << 44 - 1 }
+
+  /// For an order with a first dot: its entry's stamp minus the stamp of that first entry. With it the book decides
+  /// whether the order may still take effect. Zero in other orders, and where the order's node has decided that.
+  ///
+  /// Setting it keeps at most `voidAgeMax`, which stands for any greater or unknown age.
+  package var voidAge: UInt64 {
+    get { UInt64(ageHigh) << 32 | UInt64(ageMiddle) << 16 | UInt64(ageLow) }
+    set {
+      let age = min(newValue, Self.voidAgeMax)
+      ageHigh = UInt8(age >> 32)
+      ageMiddle = UInt16(truncatingIfNeeded: age >> 16)
+      ageLow = UInt16(truncatingIfNeeded: age)
+    }
+  }
+
+  /// Over four hours.
+  package static var voidAgeMax: UInt64 { 1 << 40 - 1 }
+
+  /// When the order was first taken, if its entry has this stamp.
+  package func firstStamp(at stamp: Stamp) -> Stamp { Stamp(stamp.value - min(stamp.value, voidAge)) }
+
+  /// Whether it can still take effect after its entry became void: a limit order that may rest. Any other order was
+  /// meant for the moment in which it was sent.
+  public var isResubmittable: Bool {
+    type == .limit && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate)
+  }
 }
 
 public struct Cancel: Hashable, Sendable {
@@ -163,6 +193,12 @@ public struct Amend: Hashable, Sendable {
 public struct CancelAll: Hashable, Sendable {
   public var account: AccountID
   public var instrument: Dot
+  /// When a node first took it. If set, it also cancels the void orders that were taken before, when they come again.
+  ///
+  /// If this is not its entry's stamp, the first entry is void. Then it cancels only those void orders, and is rejected
+  /// as `sealed`: the book cannot tell which open orders were placed since.
+  package var firstStamp = Stamp.zero
+
   public init(account: AccountID, instrument: Dot = .none) {
     self.account = account
     self.instrument = instrument

@@ -31,14 +31,14 @@ public struct CommandContext: Sendable {
 }
 
 extension Order {
-  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot: what two orders
-  /// of one client usually share.
+  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age: what two
+  /// orders of one client usually share.
   @usableFromInline var shape: UInt16 {
     let low =
       UInt16(type.rawValue) | UInt16(timeInForce.rawValue) << 2 | UInt16(selfTradePrevention.rawValue) << 4
       | (postOnly ? 1 << 7 : 0)
     return low | UInt16(clientOrderID.kind.rawValue) << 8 | (displayLots != 0 ? 1 << 10 : 0)
-      | (firstWord != 0 ? 1 << 11 : 0)
+      | (firstWord == 0 ? 0 : voidAge == 0 ? 1 << 11 : 3 << 11)
   }
 }
 
@@ -53,6 +53,7 @@ extension Command {
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
       if order.clientOrderID.isNone { order.clientTimeMilliseconds = 0 }
+      if order.firstWord == 0 { order.voidAge = 0 }
       return .order(order)
     case .cancel(var cancel):
       cancel.target = cancel.target.canonical
@@ -132,10 +133,12 @@ extension ByteWriter {
       if let quantity = amend.quantityLots { writeSigned(quantity) }
     case .cancelAll(let all):
       let sameAccount = all.account == context.account
-      write(PayloadKind.cancelAll.rawValue << 4 | (all.instrument.isNone ? 2 : 0) | (sameAccount ? 4 : 0))
+      let flags: UInt8 = (all.firstStamp != .zero ? 1 : 0) | (all.instrument.isNone ? 2 : 0) | (sameAccount ? 4 : 0)
+      write(PayloadKind.cancelAll.rawValue << 4 | flags)
       if !sameAccount { writeVarint(all.account.value) }
       context.account = all.account
       if !all.instrument.isNone { write(all.instrument) }
+      if all.firstStamp != .zero { writeVarint(all.firstStamp.value) }
     }
   }
 
@@ -178,6 +181,7 @@ extension ByteWriter {
       write(order.firstDot.origin)
       writeSigned(Int64(bitPattern: order.firstDot.sequence &- context.target.sequence))
       context.target = order.firstDot
+      if order.voidAge != 0 { writeVarint(order.voidAge) }
     }
   }
 
@@ -232,17 +236,24 @@ extension ByteReader {
       let (target, stamp) = try readTarget(head, &context)
       return .cancel(Cancel(account: context.account, target: target, targetStamp: stamp))
     case .amend: return .amend(try readAmend(head, &context))
-    case .cancelAll:
-      guard head & 0b1001 == 0 else { throw .invalid(field: "cancel-all flags") }
-      try readAccount(same: head & 4 != 0, &context)
-      var instrument = Dot.none
-      if head & 2 == 0 {
-        instrument = try readDot("instrument")
-        guard !instrument.isNone else { throw .invalid(field: "instrument") }
-      }
-      return .cancelAll(CancelAll(account: context.account, instrument: instrument))
+    case .cancelAll: return .cancelAll(try readCancelAll(head, &context))
     case .fill, .checkpoint: return nil
     }
+  }
+
+  private mutating func readCancelAll(_ head: UInt8, _ context: inout CommandContext) throws(CodecError) -> CancelAll {
+    guard head & 8 == 0 else { throw .invalid(field: "cancel-all flags") }
+    try readAccount(same: head & 4 != 0, &context)
+    var all = CancelAll(account: context.account)
+    if head & 2 == 0 {
+      all.instrument = try readDot("instrument")
+      guard !all.instrument.isNone else { throw .invalid(field: "instrument") }
+    }
+    if head & 1 != 0 {
+      all.firstStamp = Stamp(try readVarint("first stamp"))
+      guard all.firstStamp != .zero else { throw .invalid(field: "first stamp") }
+    }
+    return all
   }
 
   private mutating func readAccount(same: Bool, _ context: inout CommandContext) throws(CodecError) {
@@ -296,7 +307,7 @@ extension ByteReader {
   ) throws(CodecError) {
     if head & 8 != 0 { return }
     let shape: UInt16 = try readFixed("order shape")
-    guard shape != context.shape, shape >> 12 == 0 else { throw .invalid(field: "order shape") }
+    guard shape != context.shape, shape >> 12 == 0 || shape >> 11 == 3 else { throw .invalid(field: "order shape") }
     context.shape = shape
   }
 
@@ -339,6 +350,11 @@ extension ByteReader {
       order.clientTimeMilliseconds = context.clientTimeMilliseconds
     }
     if shape & (1 << 11) != 0 { order.firstDot = try readFirstDot(&context) }
+    if shape & (1 << 12) != 0 {
+      let age = try readVarint("void age")
+      guard (1...Order.voidAgeMax).contains(age) else { throw .invalid(field: "void age") }
+      order.voidAge = age
+    }
     return order
   }
 

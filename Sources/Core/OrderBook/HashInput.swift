@@ -27,8 +27,8 @@ struct HashInput: ~Copyable {
   /// Kind, length and bytes of a client order id: 1 byte if it is none, 9 if an integer, else 2 and its text; or a dot
   /// that is a name, 13.
   mutating func put(_ id: ClientOrderID) {
-    if id.namesDot {
-      put(HashTag.dotName)
+    if id.holdsDot {
+      put(id.namesDot ? HashTag.dotName : HashTag.cancelAllName)
       return put(id.namedDot)
     }
     put(id.kind.rawValue)

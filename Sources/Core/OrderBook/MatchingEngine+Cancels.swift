@@ -73,6 +73,10 @@ extension MatchingEngine {
       only = books.find(all.instrument)
       if only == nil { return tape.refuse(dot, .unknownInstrument) }
     }
+    if all.firstStamp != .zero {
+      remember(all, dot)
+      guard all.firstStamp == lastKey.stamp else { return tape.refuse(dot, .sealed) }
+    }
     for (_, slot) in slots(of: all.account.value, in: only) { cancel(slot, .cancelAll, &tape) }
   }
 

@@ -53,7 +53,7 @@ extension MatchingEngine {
     return order.clientTimeMilliseconds < oldest ? .stale : nil
   }
 
-  private mutating func addName(
+  mutating func addName(
     _ name: ClientOrderID, _ dot: Dot, _ account: UInt64, _ fingerprint: UInt64, of head: UInt32
   ) -> UInt32 {
     let record = ids.add(name, dot, account: account, fingerprint: fingerprint, second: second, head: head)
@@ -77,7 +77,7 @@ extension MatchingEngine {
 
   /// Rejects an order whose first dot is known already.
   /// - Returns: false if it is not.
-  private mutating func isKnown(
+  mutating func isKnown(
     _ order: Order, _ dot: Dot, _ isEntombed: Bool, _ tape: inout EventTape
   ) -> Bool {
     if let first = remembered(order.account.value, order.firstDot) {
@@ -192,7 +192,15 @@ extension ClientOrderID {
     length = .max
   }
 
+  /// The name under which an account's cancel-alls in an instrument, or in all, are remembered.
+  init(cancelAllIn instrument: Dot) {
+    self.init(naming: instrument.isNone ? .none : instrument)
+    length = .max - 1
+  }
+
   @inline(__always) var namesDot: Bool { length == .max }
-  /// - Precondition: `namesDot`.
+  /// It is a dot as a name, or the name of cancel-alls.
+  @inline(__always) var holdsDot: Bool { length >= .max - 1 }
+  /// - Precondition: `holdsDot`.
   var namedDot: Dot { Dot(origin: OriginIndex(tail), sequence: word0) }
 }

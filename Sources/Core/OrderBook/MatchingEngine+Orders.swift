@@ -57,6 +57,8 @@ extension MatchingEngine {
   ) {
     guard let book = books.find(order.instrument) else { return tape.refuse(dot, .unknownInstrument) }
     if let reason = order.flaw(bounds) { return tape.refuse(dot, reason) }
+    let wasVoid = order.firstWord != 0 && order.voidAge != 0
+    if wasVoid, endsVoid(order, dot, stamp, isEntombed, &tape) { return }
     var record = noSlot
     if !order.clientOrderID.isNone || order.firstWord != 0 {
       record = takeNames(order, dot, stamp, isEntombed, &tape)
@@ -64,9 +66,10 @@ extension MatchingEngine {
     } else if order.isOver(at: stamp) {
       return tape.refuse(dot, .invalidExpiry)
     }
-    if tombstones.count != 0 && liftTombstones(of: order) || isEntombed {
+    let isCancelled = tombstones.count != 0 && liftTombstones(of: order) || isEntombed
+    if isCancelled || wasVoid && precedesCancelAll(order, stamp) {
       tape.append(.accepted(order: dot))
-      tape.append(.cancelled(order: dot, reason: .tombstone, openLots: order.quantityLots))
+      tape.append(.cancelled(order: dot, reason: isCancelled ? .tombstone : .cancelAll, openLots: order.quantityLots))
       return
     }
     var incoming = Incoming(

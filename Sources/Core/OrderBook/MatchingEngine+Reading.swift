@@ -223,7 +223,9 @@ extension MatchingEngine {
     let ordinal = ids.total - age
     if ordinal >= ids.first {
       let record = ids.record(at: ordinal)
-      guard ids[record].dot == dot, ids[record].account == account, ids[record].fingerprint == fingerprint else {
+      guard ids[record].dot == dot, ids[record].account == account, ids[record].fingerprint == fingerprint,
+        ids[record].id.namesDot || !ids[record].id.holdsDot
+      else {
         throw .invalid(field: "age of a name")
       }
       return record
@@ -234,7 +236,7 @@ extension MatchingEngine {
       throw .invalid(field: "second of a name")
     }
     let name = try reader.readName()
-    guard !name.isNone else { throw .invalid(field: "name") }
+    guard !name.isNone, name.namesDot || !name.holdsDot else { throw .invalid(field: "name") }
     let record = ids.addForgotten(
       name, dot, account: account, fingerprint: fingerprint, second: at, ordinal: ordinal)
     guard record != noSlot else { throw .invalid(field: "name") }
@@ -260,6 +262,7 @@ extension ByteReader {
   /// A client order id with its kind, or a dot.
   fileprivate mutating func readName() throws(CodecError) -> ClientOrderID {
     let kind = try readByte("name kind")
+    if kind == HashTag.cancelAllName { return ClientOrderID(cancelAllIn: try readDot("instrument")) }
     guard kind == HashTag.dotName else { return try readClientOrderID(kind) }
     // It need not be of anybody's log.
     let origin = OriginIndex(UInt32(try readVarint("origin", max: EngineFormat.namedOriginMax)))

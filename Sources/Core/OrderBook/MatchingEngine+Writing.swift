@@ -153,8 +153,8 @@ extension MatchingEngine {
 extension ByteWriter {
   /// A client order id with its kind, or a dot.
   fileprivate mutating func write(name: ClientOrderID) {
-    if name.namesDot {
-      write(HashTag.dotName)
+    if name.holdsDot {
+      write(name.namesDot ? HashTag.dotName : HashTag.cancelAllName)
       return write(name.namedDot)
     }
     write(name.kind.rawValue)

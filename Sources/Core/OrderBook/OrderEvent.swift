@@ -24,7 +24,7 @@ public enum RejectReason: UInt8, Hashable, Sendable, CaseIterable {
   /// The symbol was defined before, by another entry.
   case instrumentExists = 15
   case tooManyInstruments = 16
-  /// Its node was sealed away before the entry became final.
+  /// The entry became void, because the others continued without its node, and cannot take effect any more.
   case sealed = 17
   /// Kept for wires: no build that knows all order types says it.
   case unsupported = 18

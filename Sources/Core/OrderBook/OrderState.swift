@@ -8,7 +8,7 @@ package struct OrderState: Hashable, Sendable {
   package var dot: Dot
   /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
   package var stamp: Stamp
-  /// The entry's order, with price and quantity as last amended or reduced. The client's time is not kept.
+  /// The entry's order, with price and quantity as last amended or reduced, without client time and age.
   package var order: Order
   package var status = OrderStatus.pending
   /// Why it was cancelled, with status `cancelled`.
@@ -36,6 +36,7 @@ package struct OrderState: Hashable, Sendable {
   package init(_ order: Order, _ dot: Dot, _ stamp: Stamp) {
     (self.dot, self.stamp, self.order) = (dot, stamp, order)
     self.order.clientTimeMilliseconds = 0
+    self.order.voidAge = 0
     openLots = order.quantityLots
     (changedBy, changedStamp) = (dot, stamp)
   }

@@ -24,7 +24,7 @@ public enum Limits {
   /// Names of one order: its client order id, a dot that it had before, dots of repeats. Further ones lead nowhere.
   public static let namesPerOrderMax = 16
 
-  /// Entries of a void tail that are looked at in one turn.
+  /// Entries of a void tail that are sent again in one turn, or in one frame.
   public static let resubmittedPerTurnMax = 2_048
   /// Void tails that wait to be sent again: a node that is sealed again and again before it is done has several.
   public static let voidTailsMax = 1_024

@@ -18,6 +18,8 @@
     case promisers, spent, patience, drop, offer, rise
     // Commits and recovery
     case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
+    // Void orders
+    case forgottenCancel, laterCancelAll
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

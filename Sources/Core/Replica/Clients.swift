@@ -80,7 +80,12 @@ extension Replica {
         clients.orders.follow(
           Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, isOrder: command.isOrder)
       }
-      own.open.append(command, stamp: stamp)
+      if case .cancelAll(var all) = command, view.rules >= .writers {
+        all.firstStamp = stamp
+        own.open.append(.cancelAll(all), stamp: stamp)
+      } else {
+        own.open.append(command, stamp: stamp)
+      }
       stamps.append(stamp)
     }
     own.openCount += count

@@ -275,7 +275,7 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .voided(let origin, let after, let entries):
       "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: its log ends there"
     case .resubmitted(let origin, let again, let told):
-      "the void tail of \(names.origin(origin)) is done: sent again \(again), rejected or expired \(told)"
+      "the void tail of \(names.origin(origin)) is done: sent again \(again), rejected \(told)"
     case .voidTailLost(let origin, let entries):
       "cannot resubmit \(entries.counted("void entry")) of \(names.origin(origin)): missing from disk"
     case .diskLost(let peer, let held, let theirs):

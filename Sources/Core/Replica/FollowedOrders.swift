@@ -70,20 +70,45 @@ struct FollowedOrders: Sendable {
   /// Sessions that are gone; what they asked is dropped when it next changes.
   private var closed: Set<SessionID> = []
 
+  /// Void orders that will come again, by name. Never iterated.
+  private var awaitingCopy: Set<Dot> = []
+
   var count: Int { tracked.count }
+  var awaitsCopies: Bool { !awaitingCopy.isEmpty }
 
   mutating func follow(_ dot: Dot, session: SessionID, isOrder: Bool) {
     tracked[dot] = Tracked(session: session, isOrder: isOrder, name: dot)
   }
 
-  /// A void entry was resubmitted. Its client still hears of it under the dot that it knows.
+  /// A void entry comes again under another dot. Its client still hears of it under the dot that it knows.
   /// - Precondition: nothing of the void one is applied.
   mutating func rename(_ dot: Dot, to other: Dot) {
     guard let entry = tracked.removeValue(forKey: dot), !closed.contains(entry.session) else { return }
     tracked[other] = Tracked(session: entry.session, isOrder: entry.isOrder, name: entry.name, told: entry.told)
   }
 
-  /// A void entry that is not written again: that is the last its client hears of it.
+  /// An order's entry became void, and was rolled back.
+  mutating func awaitCopy(of order: Dot) {
+    if tracked[order]?.name == order { awaitingCopy.insert(order) }
+  }
+
+  /// Follows a void order in its first copy. If that is rolled back, the order waits for a copy again.
+  mutating func follow(copy: Dot, of order: Dot) {
+    if awaitingCopy.remove(order) != nil { rename(order, to: copy) }
+  }
+
+  /// A void cancel ends like the final entry `copy`, which has these events.
+  mutating func finishCancel(_ dot: Dot, as copy: Dot, _ events: [OrderEvent]) {
+    guard tracked[dot] != nil else { return }
+    var end = Happening.done
+    for case .rejected(copy, let reason, let order) in events {
+      end = .event(.rejected(entry: dot, reason: reason, order: order))
+    }
+    edit(dot) { ($0.now, $0.finalCount) = ([end], 1) }
+    retiring.append(dot)
+  }
+
+  /// A void entry that cannot take effect any more: that is the last its client hears of it.
   mutating func reject(_ dot: Dot, _ reason: RejectReason) {
     guard tracked[dot] != nil else { return }
     edit(dot) {
@@ -128,6 +153,10 @@ struct FollowedOrders: Sendable {
       let (first, second) = event.subjects
       edit(second) { $0.now.removeLast() }
       edit(first) { $0.now.removeLast() }
+    }
+    if let entry = tracked[dot], entry.isOrder, entry.name != dot {
+      rename(dot, to: entry.name)
+      awaitCopy(of: entry.name)
     }
   }
 
@@ -209,8 +238,12 @@ struct FollowedOrders: Sendable {
     }
     changed = waiting
     for dot in retiring { tracked[dot] = nil }
+    if awaitsCopies { awaitingCopy.subtract(retiring) }
     retiring.removeAll(keepingCapacity: true)
-    if tracked.isEmpty { closed.removeAll() }
+    if tracked.isEmpty {
+      closed.removeAll()
+      awaitingCopy.removeAll()
+    }
     return reports
   }
 

@@ -10,6 +10,7 @@ extension Replica {
       return
     }
     for index in first..<orderedLog.tail.count {
+      if clients.orders.awaitsCopies { followCopy(orderedLog.tail[index].dot) }
       clients.orders.applied(orderedLog.tail[index].dot, events: orderedLog.events(ofTail: index))
     }
   }
@@ -19,6 +20,12 @@ extension Replica {
     var count = 0
     while let final = orderedLog.takeFinal(at: count, through: stamp) {
       orderedLog.keepFinal(final, at: count)
+      if !own.voidTails.isDone {
+        for (offset, place) in final.places.enumerated() {
+          let index = count + offset
+          noteFinalCopy(final.batch.entries[place], orderedLog.tail[index].dot, Array(orderedLog.events(ofTail: index)))
+        }
+      }
       final.batch.entries.withPacked { entries, _ in
         for place in final.places {
           let events = orderedLog.events(ofTail: count)

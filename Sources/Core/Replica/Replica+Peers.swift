@@ -44,6 +44,7 @@ extension Replica {
     case .version(let rules): receive(version: rules, from: peer)
     case .recall(let recall): receive(recall, from: peer)
     case .offer(let offer): receive(offer, from: peer)
+    case .voids(let voids): receive(voids, from: peer)
     }
   }
 

@@ -93,8 +93,9 @@ extension Replica {
   private var awaited: Stamp? {
     let final = viewStamp
     let others = gossip.awaitedByOthers(beyond: final)
-    guard awaitedStamp != nil || !clients.captures.isEmpty else { return others }
-    return ([awaitedStamp, others].compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()
+    guard awaitedStamp != nil || own.voidTails.awaited != nil || !clients.captures.isEmpty else { return others }
+    let stamps: [Stamp?] = [awaitedStamp, own.voidTails.awaited, others]
+    return (stamps.compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()
   }
 
   /// The awaited stamp that heartbeats carry; zero for none. While something is tentative, everybody promises anyway.

@@ -1,139 +1,143 @@
 import EventLog
+import Gossip
 import Membership
 import OrderBook
 import Primitives
 
-/// The void tails of this node's sealed logs, on their way to be sent again.
+/// The void tails of this node's logs, until all their commands are in a log again.
 ///
-/// It walks them entry by entry in the order of `ResubmissionRecord`; what becomes of an entry is the caller's. A tail
-/// is in memory from its seal, or from a restart, until it is done.
+/// The newest tail comes first, because it holds what an older one had sent. A tail is in memory from its cut, or from
+/// a restart, until it is done.
 struct Resubmitter: Sendable {
-  private struct Tail: Sendable {
-    var record: ResubmissionRecord.Tail
-    /// Ascending; damage on disk may have left gaps.
-    var batches: [Batch] = []
-    /// The batch that holds `record.next`, or the first after it.
-    var place = 0
+  /// A writer has this long to make commands final; twice as long with each further attempt, 16 times at most.
+  static let patienceMicroseconds: UInt64 = 250_000
+
+  /// Commands of the first tail that a writer was asked to log.
+  private struct Request: Sendable {
+    var places: [Int]
+    var view: UInt64
+    var attempt: Int
+    var untilMicroseconds: UInt64
   }
 
-  private var tails: [Tail] = []
-  /// The tail that is being walked through: entries that were sent again, and those whose clients were told.
-  private(set) var again: UInt64 = 0
-  private(set) var told: UInt64 = 0
+  private var tails: [VoidTail]
+  private var request: Request?
+  /// A stamp that has to be final here before the first tail is sent.
+  var awaited: Stamp?
 
-  init(_ record: ResubmissionRecord) { tails = record.tails.map { Tail(record: $0) } }
+  init(_ record: ResubmissionRecord) { tails = record.tails.map { VoidTail($0) } }
 
   /// Whether nothing is left to be sent again.
   var isDone: Bool { tails.isEmpty }
-
   var record: ResubmissionRecord { ResubmissionRecord(tails: tails.map(\.record)) }
-
-  /// The origin whose tail is being walked through.
+  /// The origin of the first tail, and the stamp of its first entry.
   var origin: OriginIndex? { tails.first?.record.origin }
+  var firstStamp: Stamp { tails.first?.firstStamp ?? .zero }
+  /// Entries that a restart has not found on disk any more, and that were not sent again.
+  var missing: UInt64 { tails.reduce(0) { $0 + $1.missing } }
 
-  // MARK: State
+  // MARK: Tails
 
-  /// The own log was sealed before these.
+  /// Takes the batches that were cut off this node's log.
   /// - Returns: the oldest tail, if there are too many: it is given up.
-  mutating func sealed(_ batches: [Batch]) -> ResubmissionRecord.Tail? {
-    let hasCommands = batches.contains { $0.entries.contains { if case .command = $0.payload { true } else { false } } }
-    guard hasCommands, let first = batches.first, let last = batches.last else { return nil }
-    tails.insert(
-      Tail(
-        record: ResubmissionRecord.Tail(
-          origin: first.origin, first: first.firstSequence, last: last.lastSequence, next: first.firstSequence),
-        batches: batches), at: 0)
-    (again, told) = (0, 0)
+  mutating func voided(_ batches: [Batch], isOwn: (OriginIndex) -> Bool) -> ResubmissionRecord.Tail? {
+    guard let first = batches.first, let last = batches.last else { return nil }
+    var tail = VoidTail(
+      .init(origin: first.origin, first: first.firstSequence, last: last.lastSequence, next: first.firstSequence))
+    for batch in batches { tail.add(batch, isOwn: isOwn) }
+    guard tail.again + tail.told > 0 else { return nil }
+    tails.insert(tail, at: 0)
+    request = nil
     return tails.count > Limits.voidTailsMax ? tails.removeLast().record : nil
   }
 
-  /// A batch of a tail, as it was found on disk; ascending by origin.
-  mutating func recover(_ batch: Batch) {
-    guard let index = tails.firstIndex(where: { $0.record.origin == batch.origin }),
-      batch.firstSequence > tails[index].batches.last?.lastSequence ?? tails[index].record.first - 1,
-      batch.lastSequence <= tails[index].record.last
-    else { return }
-    if batch.lastSequence < tails[index].record.next { tails[index].place += 1 }
-    tails[index].batches.append(batch)
+  /// Takes a batch of a tail as it was found on disk; ascending by origin.
+  mutating func recover(_ batch: Batch, isOwn: (OriginIndex) -> Bool) {
+    guard let index = tails.firstIndex(where: { $0.record.origin == batch.origin }) else { return }
+    tails[index].add(batch, isOwn: isOwn)
   }
 
-  /// Entries that a restart has not found on disk any more, and that were not sent again.
-  var missing: UInt64 {
-    tails.reduce(0) { sum, tail in
-      let left = tail.batches.dropFirst(tail.place).reduce(0) {
-        $0 + $1.lastSequence + 1 - max($1.firstSequence, tail.record.next)
-      }
-      return sum + (tail.record.last + 1 - tail.record.next - left)
+  /// Removes the first tail if it is done.
+  mutating func takeDoneTail() -> VoidTail? {
+    guard tails.first?.isDone == true else { return nil }
+    (request, awaited) = (nil, nil)
+    return tails.removeFirst()
+  }
+
+  /// - Returns: whether `record` has changed.
+  mutating func updateRecord() -> Bool { !tails.isEmpty && tails[0].updateRecord() }
+
+  // MARK: Sending
+
+  /// The next commands, for this node's own log. They count as done: if that log is cut, they are in its tail.
+  mutating func takeNext(atMost count: Int) -> [VoidTail.Item] {
+    guard !tails.isEmpty else { return [] }
+    let places = tails[0].pending(atMost: count)
+    for place in places { tails[0].finish(place) }
+    return places.map { tails[0].items[$0] }
+  }
+
+  /// The next commands, for another node's log. They count as done once a copy is final, and none follow before.
+  /// - Returns: nil while a request is under way, or if nothing is left. `attempt` counts requests in vain.
+  mutating func nextRequest(
+    atMost count: Int, view: UInt64, nowMicroseconds now: UInt64
+  ) -> (commands: VoidCommands, attempt: Int)? {
+    guard !tails.isEmpty, !tails[0].isDone else { return nil }
+    var attempt = 0
+    if let request, request.view == view, !request.places.allSatisfy({ tails[0].isDone($0) }) {
+      guard now >= request.untilMicroseconds else { return nil }
+      attempt = request.attempt + 1
     }
+    let places = tails[0].pending(atMost: max(1, min(count, Limits.resubmittedPerTurnMax)))
+    let until = now + Self.patienceMicroseconds << UInt64(min(attempt, 4))
+    request = Request(places: places, view: view, attempt: attempt, untilMicroseconds: until)
+    return (VoidCommands(places.map { tails[0].items[$0].copy }), attempt)
   }
 
-  // MARK: Walking
-
-  /// The next entry to be looked at; nil when the present tail has none left.
-  var next: (dot: Dot, entry: Entry)? {
-    guard let tail = tails.first, tail.place < tail.batches.count else { return nil }
-    let batch = tail.batches[tail.place]
-    let sequence = max(tail.record.next, batch.firstSequence)
-    return (Dot(origin: batch.origin, sequence: sequence), batch.entries[Int(sequence - batch.firstSequence)])
-  }
-
-  enum Outcome { case again, told, nothing }
-
-  /// The entry that `next` gave is done.
-  mutating func advance(_ outcome: Outcome) {
-    guard let dot = next?.dot else { return }
-    switch outcome {
-    case .again: again += 1
-    case .told: told += 1
-    case .nothing: break
+  /// A command has become final, in any log.
+  /// - Returns: the void entry that it is a copy of, if that was still left.
+  mutating func finalized(_ command: Command, at stamp: Stamp) -> Dot? {
+    var found: Dot?
+    for index in tails.indices {
+      let dot = tails[index].finish(copiedAs: command, at: stamp, wasSent: index == 0 && request != nil)
+      found = found ?? dot
     }
-    let batch = tails[0].batches[tails[0].place]
-    if dot.sequence == batch.lastSequence { tails[0].place += 1 }
-    if dot.sequence < tails[0].record.last { tails[0].record.next = dot.sequence + 1 }
-  }
-
-  /// Lets the present tail go, which has nothing left.
-  mutating func finishTail() {
-    tails.removeFirst()
-    (again, told) = (0, 0)
-  }
-
-  /// The name that an order of the present tail keeps: the first dot that it ever had.
-  /// - Complexity: O(log batches).
-  func firstDot(of dot: Dot) -> Dot {
-    guard let tail = tails.first, tail.record.origin == dot.origin else { return dot }
-    var low = 0
-    var high = tail.batches.count
-    while low < high {
-      let middle = (low + high) / 2
-      if tail.batches[middle].lastSequence < dot.sequence { low = middle + 1 } else { high = middle }
-    }
-    guard low < tail.batches.count, tail.batches[low].firstSequence <= dot.sequence,
-      case .command(.order(let order)) = tail.batches[low].entries[Int(dot.sequence - tail.batches[low].firstSequence)]
-        .payload, !order.firstDot.isNone
-    else { return dot }
-    return order.firstDot
+    return found
   }
 }
 
-/// Entries past the end of a sealed log are void. This node resubmits those that it can, by itself.
+/// Entries past the base of a closed or sealed log are void. Their node puts its orders, cancels and cancel-alls into a
+/// log again: into its own if it is a writer, before it takes any request, and otherwise into a writer's.
 ///
-/// It does so as a new origin, in log order, before it takes any client's request. It resubmits cancels, and limit
-/// orders that are good till cancelled or till a date, under their first dot. Everything else is reported as rejected.
-/// The entries and the progress are in one commit, so nothing is skipped or written twice.
+/// Every order comes again with its first dot and its age, and the book decides whether it takes effect. So every node
+/// learns how it ended. Under the first rules an entry has no age: its node decides, and logs only what takes effect.
 /// - Source: `Tests/Model/resubmission.pml`.
 extension Replica {
-  private enum Fate {
-    case again(Command)
-    case rejected
-    /// Nobody waits for it: fills and attestations are published again anyway.
-    case nothing
-  }
+  /// A node sends nothing while it may have missed a copy this old: the book must still know a second copy for one.
+  private static let unseenCopyMillisecondsMax = Limits.clientOrderIDWindowMilliseconds / 2
 
   /// Whether this node has written a log, as the member that it is or as one that it was before.
   func isOwn(_ origin: OriginIndex) -> Bool {
     origin == membership.former || register[origin]?.publicKey == signatures.publicKey
   }
+
+  /// Like `isOwn`, for use while the replica changes. An origin that the register lacks counts as this node's.
+  private var mayBeOwn: (OriginIndex) -> Bool {
+    { [register, key = signatures.publicKey] in (register[$0]?.publicKey ?? key) == key }
+  }
+
+  /// After which sequence an origin's log ends in this view; nil while it is open. A closed log may reopen.
+  package func presentEnd(of origin: OriginIndex) -> UInt64? {
+    orderedLog.isKnown(origin) ? orderedLog[origin].end : nil
+  }
+
+  /// Whether an entry that this node has set aside is void. Past the end of another node's closed log it may be a real
+  /// one, from a later view. A node that has signed entries past the end of its own log never continues that log.
+  package func isVoid(setAside dot: Dot) -> Bool {
+    !holds(dot) && (isOwn(dot.origin) || end(ofSealed: dot.origin).map { dot.sequence > $0 } ?? false)
+  }
+
+  // MARK: Tails
 
   /// The tail that was cut off belongs to this node's own log.
   mutating func wasVoided(_ batches: [Batch]) {
@@ -143,8 +147,28 @@ extension Replica {
 
   /// Like `wasVoided`, but the caller writes the record, in the transaction that sets the entries aside.
   mutating func noteVoided(_ batches: [Batch]) {
-    guard let given = own.voidTails.sealed(batches) else { return }
+    for batch in batches { reportVoid(batch) }
+    let isOwn = mayBeOwn
+    guard let given = own.voidTails.voided(batches, isOwn: isOwn) else { return }
     notify(.voidTailLost(given.origin, entries: given.last + 1 - given.next))
+  }
+
+  /// Rejects the commands that cannot take effect any more. Clients of other orders hear of the copies.
+  private mutating func reportVoid(_ batch: Batch) {
+    for (place, entry) in batch.entries.enumerated() {
+      guard case .command(let command) = entry.payload else { continue }
+      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+      if !command.isResubmittable {
+        rejectVoid(dot)
+      } else if command.isOrder {
+        clients.orders.awaitCopy(of: dot)
+      }
+    }
+  }
+
+  private mutating func rejectVoid(_ dot: Dot) {
+    clients.orders.reject(dot, .sealed)
+    clients.rejections.reject(dot, .sealed)
   }
 
   private mutating func persistResubmission() {
@@ -152,9 +176,11 @@ extension Replica {
     persist(record.key.rawValue, record.bytes)
   }
 
+  /// Void batches come before the log, so that the copies in the log are seen.
   mutating func recoverVoid(_ batch: Batch) {
     precondition(!orderedLog.hasRecovered)
-    if seam(.voidTail, true) { own.voidTails.recover(batch) }
+    let isOwn = mayBeOwn
+    if seam(.voidTail, true) { own.voidTails.recover(batch, isOwn: isOwn) }
   }
 
   /// After the log has been read.
@@ -164,70 +190,110 @@ extension Replica {
     notify(.voidTailLost(origin, entries: missing))
   }
 
-  /// Resubmits a few entries, so that no turn is long and the limit on tentative entries holds. They go into the open
-  /// batch or are sealed in this turn; the record joins the same commit.
+  // MARK: Sending
+
+  /// Sends a few commands again, so that no turn is long and the limit on tentative entries holds. Own entries are
+  /// sealed in this turn, and the record joins their commit.
   mutating func resubmitVoidTail() {
-    guard !own.voidTails.isDone, mayWrite else { return }
-    var room = tentativeRoom
-    var count = 0
-    while count < configuration.resubmittedPerTurnMax, room > 0, let (dot, entry) = own.voidTails.next {
-      let outcome = settle(dot, entry)
-      own.voidTails.advance(outcome)
-      count += 1
-      if outcome == .again { room -= 1 }
-    }
-    let isOver = own.voidTails.next == nil
-    guard count > 0 || isOver, let origin = own.voidTails.origin else { return }
-    if isOver {
-      notify(.resubmitted(origin, again: own.voidTails.again, told: own.voidTails.told))
-      own.voidTails.finishTail()
-    }
-    persistResubmission()
-  }
-
-  /// Sends one entry again, or tells its client why not.
-  private mutating func settle(_ dot: Dot, _ entry: Entry) -> Resubmitter.Outcome {
-    switch fate(of: dot, entry) {
-    case .nothing: return .nothing
-    case .rejected:
-      clients.orders.reject(dot, .sealed)
-      clients.rejections.reject(dot, .sealed)
-      return .told
-    case .again(let command):
-      let stamp = clock.proposal(after: command.targetStamp)
-      if case .order(let order) = command, order.expiry != .zero, order.expiry <= stamp {
-        clients.orders.expired(dot, openLots: order.quantityLots)
-        return .told
+    guard !own.voidTails.isDone else { return }
+    if hasSeenOldCopies() {
+      if mayWrite {
+        let room = min(configuration.resubmittedPerTurnMax, tentativeRoom)
+        for item in own.voidTails.takeNext(atMost: room) { resubmit(item) }
+      } else if !isWriter, me != nil, view.rules >= .writers {
+        askWriter()
       }
-      clock.merge(stamp)
-      if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
-      guard let me else { preconditionFailure("only a member writes") }
-      clients.orders.rename(dot, to: Dot(origin: me, sequence: own.open.nextSequence))
-      own.open.append(Entry(stamp: stamp, payload: .command(command)))
-      own.openCount += 1
-      return .again
+    }
+    var hasChanged = false
+    while let tail = own.voidTails.takeDoneTail() {
+      notify(.resubmitted(tail.record.origin, again: tail.again, told: tail.told))
+      hasChanged = true
+    }
+    if own.voidTails.updateRecord() || hasChanged { persistResubmission() }
+  }
+
+  /// After a long absence the node first catches up: a writer may have logged copies before this node could see them.
+  private mutating func hasSeenOldCopies() -> Bool {
+    guard clock.median.isSet else { return false }
+    let (seen, limit) = (max(finalThrough, own.voidTails.firstStamp), Self.unseenCopyMillisecondsMax)
+    let hasSeen = seen.milliseconds + limit >= now.wallMilliseconds
+    // An idle cluster makes a stamp final only if somebody waits for it.
+    own.voidTails.awaited = hasSeen ? nil : Stamp(milliseconds: now.wallMilliseconds / limit * limit)
+    return hasSeen
+  }
+
+  private mutating func askWriter() {
+    let links = view.writers.compactMap { peer(of: $0) }
+    guard !links.isEmpty,
+      let (commands, attempt) = own.voidTails.nextRequest(
+        atMost: configuration.resubmittedPerTurnMax, view: view.number, nowMicroseconds: now.monotonicMicroseconds)
+    else { return }
+    send(.voids(commands), to: links[attempt % links.count])
+  }
+
+  /// Logs all of another member's void commands, or none: the member asks again until they are final.
+  mutating func receive(_ voids: VoidCommands, from peer: PeerIndex) {
+    guard view.rules >= .writers, isReady, let member = peers.origin(of: peer), view.contains(member),
+      tentativeRoom - own.openCount >= voids.items.count
+    else { return }
+    for item in voids.items {
+      let (command, stamp) = stamped(item)
+      _ = log(command, at: stamp)
     }
   }
 
-  private func fate(of dot: Dot, _ entry: Entry) -> Fate {
-    guard case .command(let command) = entry.payload else { return .nothing }
-    switch command {
-    case .order(var order):
-      guard order.isResubmittable else { return .rejected }
-      if seam(.firstDot, order.firstDot.isNone) { order.firstDot = dot }
-      return .again(.order(order))
-    case .cancel(var cancel):
-      if case .dot(let target) = cancel.target { cancel.target = .dot(own.voidTails.firstDot(of: target)) }
-      return .again(.cancel(cancel))
-    case .instrument, .amend, .cancelAll: return .rejected
+  private mutating func resubmit(_ item: VoidTail.Item) {
+    var (command, stamp) = stamped(item.copy)
+    if view.rules < .writers {
+      guard command.isResubmittable else { return }
+      if case .order(var order) = command {
+        if order.expiry != .zero, order.expiry <= stamp {
+          return clients.orders.expired(order.firstDot, openLots: order.quantityLots)
+        }
+        if item.copy.stamp < stamp, order.cancellableSince(at: stamp) == nil { return rejectVoid(order.firstDot) }
+        order.voidAge = 0
+        command = .order(order)
+      }
     }
+    let dot = log(command, at: stamp)
+    if case .cancel = command { clients.orders.rename(item.dot, to: dot) }
   }
-}
 
-extension Order {
-  /// Whether a node sends it again that was sealed away before it was final: a limit order that may rest. Whatever else
-  /// there is was meant for the moment in which it was sent.
-  public var isResubmittable: Bool {
-    type == .limit && (timeInForce == .goodTillCancel || timeInForce == .goodTillDate)
+  /// A copy as this node would log it now, with its stamp.
+  private func stamped(_ item: VoidCommands.Item) -> (Command, Stamp) {
+    let stamp = max(clock.proposal(after: item.stamp), clock.proposal(after: item.command.targetStamp))
+    guard case .order(var order) = item.command else { return (item.command, stamp) }
+    // An order that was stamped far ahead has no known age.
+    order.voidAge = item.stamp < stamp && item.stamp != .zero ? stamp.value - item.stamp.value : Order.voidAgeMax
+    if !seam(.firstDot, true) { order.firstDot = .none }
+    return (.order(order), stamp)
+  }
+
+  private mutating func log(_ command: Command, at stamp: Stamp) -> Dot {
+    guard let me else { preconditionFailure("only a member writes") }
+    clock.merge(stamp)
+    if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
+    let dot = Dot(origin: me, sequence: own.open.nextSequence)
+    own.open.append(command, stamp: stamp)
+    own.openCount += 1
+    return dot
+  }
+
+  // MARK: Copies
+
+  /// Lets a client follow its void order in the entry that is about to be reported, if that is a copy of it.
+  mutating func followCopy(_ dot: Dot) {
+    guard case .command(.order(let order))? = entry(dot)?.payload, !order.firstDot.isNone else { return }
+    clients.orders.follow(copy: dot, of: order.firstDot)
+  }
+
+  /// An entry becomes final while void commands wait for their copies.
+  mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [OrderEvent]) {
+    guard case .command(let command) = entry.payload, let void = own.voidTails.finalized(command, at: entry.stamp)
+    else { return }
+    if case .cancel = command { clients.orders.finishCancel(void, as: dot, events) }
+    for case .rejected(dot, .sealed, _) in events where command.isResubmittable {
+      clients.rejections.reject(void, .sealed)
+    }
   }
 }

@@ -302,7 +302,10 @@ final class AccountSession: @unchecked Sendable {
     if overlap?.contains(received) == true { return }
     overlap = nil
     var entry = received
-    func isOld(_ event: AccountEvent) -> Bool { event.kind == .expired && book.orders[event.order.dot] == nil }
+    // The entry's own order may expire at once, if it was void and comes again after its date.
+    func isOld(_ event: AccountEvent) -> Bool {
+      event.kind == .expired && book.orders[event.order.dot] == nil && event.order.dot != received.entry
+    }
     if entry.events.contains(where: isOld) { entry.events.removeAll(where: isOld) }
     counts.entries += 1
     sessions.isFinalityStopped = false

@@ -93,6 +93,7 @@ public struct EntryText: Sendable {
     case .amend(let amend): describe(amend, instrument)
     case .cancelAll(let all):
       "cancel all of account \(all.account)" + (all.instrument.isNone ? "" : " in \(symbol(all.instrument))")
+        + (all.firstStamp == .zero ? "" : ", taken at \(all.firstStamp)")
     }
   }
 
@@ -125,6 +126,9 @@ public struct EntryText: Sendable {
     text += ", account \(order.account)"
     if !order.clientOrderID.isNone { text += ", client order id \(order.clientOrderID)" }
     if !order.firstDot.isNone { text += ", sent again for \(order.firstDot)" }
+    if order.voidAge != 0, order.voidAge != Order.voidAgeMax {
+      text += " after \(Stamp(order.voidAge).milliseconds) ms"
+    }
     return text
   }
 

@@ -90,14 +90,16 @@ extension NodeServer {
 
   /// - Parameter account: the order's owner, if its entry is not kept here.
   private func voidEntry(_ dot: Dot, _ account: AccountID) -> VoidEntry? {
-    guard let end = replica.end(ofSealed: dot.origin), dot.sequence > end else { return nil }
+    guard let end = replica.presentEnd(of: dot.origin), dot.sequence > end else { return nil }
     var past = VoidEntry(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
     let stored = StoreInspector(disk.store, register: replica.viewValue.register, cluster: cluster)
     past.batch = try? stored.voidBatch(with: dot)
     var owner = account
     if case .command(.order(let order))? = (try? disk.store.voidEntry(dot))?.payload { owner = order.account }
     if let now = try? lookup(for: owner).resolve(dot, replica).dot, now != dot { past.again = now }
-    return past
+    // A closed log may reopen: only a copy, or the author's own record, shows that an entry past its end is void.
+    let isKnown = past.again != nil || past.batch != nil && replica.isVoid(setAside: dot)
+    return isKnown || replica.end(ofSealed: dot.origin) != nil ? past : nil
   }
 
   /// Reads the file once it has everything that the journal has now.

@@ -113,7 +113,7 @@ struct OrderLookup {
         return found.order.state.order.account == account ? found : nil
       }
       // It is tentative, still to come, or void.
-      if !replica.isFinal(dot), replica.end(ofSealed: dot.origin).map({ dot.sequence <= $0 }) ?? true { return nil }
+      if !replica.isFinal(dot), replica.presentEnd(of: dot.origin).map({ dot.sequence <= $0 }) ?? true { return nil }
     }
     let forgotten = present.state.entriesForgotten(of: account)
     // Only the tables know void entries.
@@ -155,11 +155,11 @@ struct OrderLookup {
     return try HistoryReader(store: disk.store, beginning: nil).withSums(row)
   }
 
-  /// An order that was cut off with the end of its node's log.
+  /// An order that was cut off with the end of its node's log, and of which this node has no copy yet.
   private func voidOrder(_ dot: Dot, _ replica: borrowing Replica) throws -> FoundOrder? {
-    guard let entry = try disk.store.voidEntry(dot), case .command(.order(let order)) = entry.payload else {
-      return nil
-    }
+    guard replica.isVoid(setAside: dot), let entry = try disk.store.voidEntry(dot),
+      case .command(.order(let order)) = entry.payload
+    else { return nil }
     var state = OrderState(order, dot, entry.stamp)
     // A node resubmits nothing from a forked log.
     if order.isResubmittable, !replica.forkProofs.contains(where: { $0.origin == dot.origin }) {

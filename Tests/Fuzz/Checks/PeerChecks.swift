@@ -41,6 +41,8 @@ enum PeerChecks {
       if case .denied(_, _, _, let left) = signed.message {
         try expect(left <= ViewLimits.leaseMicroseconds, "a vote that is lent for \(left) µs")
       }
+    case .voids(let voids):
+      try expect((1...Limits.resubmittedPerTurnMax).contains(voids.items.count), "\(voids.items.count) void commands")
     case .proof(let proof): try expect(proof.sequence > 0, "a fork before the first entry")
     case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer: break
     }

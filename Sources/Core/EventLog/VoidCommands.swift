@@ -1,0 +1,59 @@
+import OrderBook
+import Primitives
+
+/// Commands whose entries became void, on their way from their node to a writer, which logs them in this order.
+///
+/// ```
+/// count varint, 1 … 2,048; (first stamp varint, command as in a batch)…
+/// ```
+public struct VoidCommands: Hashable, Sendable, ByteCodable {
+  public struct Item: Hashable, Sendable {
+    /// When a node first took the command.
+    public var stamp: Stamp
+    /// An order with its first dot, a cancel, or a cancel-all with its first stamp.
+    public var command: Command
+
+    public init(stamp: Stamp, command: Command) { (self.stamp, self.command) = (stamp, command) }
+  }
+
+  public let items: [Item]
+
+  /// - Precondition: 1 to `Limits.resubmittedPerTurnMax` items.
+  public init(_ items: [Item]) {
+    precondition((1...Limits.resubmittedPerTurnMax).contains(items.count))
+    self.items = items
+  }
+
+  public func write(to writer: inout ByteWriter) {
+    writer.writeVarint(UInt64(items.count))
+    var context = CommandContext()
+    for item in items {
+      writer.writeVarint(item.stamp.value)
+      writer.write(command: item.command, &context)
+    }
+  }
+
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    let count = try reader.readCount("void commands", max: Limits.resubmittedPerTurnMax)
+    guard count > 0 else { throw .invalid(field: "void commands") }
+    var context = CommandContext()
+    var items: [Item] = []
+    for _ in 0..<count {
+      let stamp = Stamp(try reader.readVarint("first stamp"))
+      guard let command = try reader.readCommand(head: try reader.readByte("command"), &context),
+        Self.mayCarry(command, firstStamp: stamp)
+      else { throw .invalid(field: "void command") }
+      items.append(Item(stamp: stamp, command: command))
+    }
+    self.items = items
+  }
+
+  private static func mayCarry(_ command: Command, firstStamp: Stamp) -> Bool {
+    switch command {
+    case .order(let order): !order.firstDot.isNone && order.voidAge == 0
+    case .cancel: true
+    case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
+    case .instrument, .amend: false
+    }
+  }
+}

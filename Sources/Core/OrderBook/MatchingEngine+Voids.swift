@@ -1,0 +1,81 @@
+import Primitives
+
+/// Orders whose first entry became void, and that come again with their age (`Order.voidAge`).
+///
+/// The book decides what becomes of such an order at its new place in the order of entries, so all nodes agree. The
+/// order takes effect only if no cancel of it and no later cancel-all has come, and none can have been forgotten.
+/// - Source: `Tests/Model/resubmission.pml`.
+extension MatchingEngine {
+  /// Ends an order that can no longer take effect. It takes its first dot as a name, but not its client order id: the
+  /// client may place it again.
+  /// - Returns: false if the order continues like any other.
+  @inline(never) mutating func endsVoid(
+    _ order: Order, _ dot: Dot, _ stamp: Stamp, _ isEntombed: Bool, _ tape: inout EventTape
+  ) -> Bool {
+    if isKnown(order, dot, isEntombed, &tape) { return true }
+    let (account, fingerprint) = (order.account.value, order.fingerprint)
+    // Its client has sent it to another node meanwhile.
+    if !order.clientOrderID.isNone, let twin = remembered(account, order.clientOrderID),
+      ids[twin].fingerprint == fingerprint
+    {
+      return false
+    }
+    if order.isResubmittable, order.isOver(at: stamp) {
+      tape.append(.accepted(order: dot))
+      tape.append(.expired(order: dot, openLots: order.quantityLots))
+    } else if !order.isResubmittable || seam(.forgottenCancel, mayHaveForgottenCancel(of: order, stamp)) {
+      tape.refuse(dot, .sealed)
+    } else {
+      return false
+    }
+    _ = addName(ClientOrderID(naming: order.firstDot), dot, account, fingerprint, of: noSlot)
+    // A cancel of its client order id still waits, for the order that the client may place again.
+    let stone = tombstones.find(order.firstDot, account: account)
+    if stone != noSlot { lift(stone) }
+    return true
+  }
+
+  /// Whether a name or a tombstone from the order's lifetime may be gone, for its age or for lack of room.
+  private func mayHaveForgottenCancel(of order: Order, _ stamp: Stamp) -> Bool {
+    guard let since = order.cancellableSince(at: stamp) else { return true }
+    let start = ids.windowStart(at: second)
+    if ids.total > start, ids.total - start == ids.recordsMax, ids[ids.record(at: start)].second >= since.second {
+      return true
+    }
+    // The oldest tombstone gives way first. Their number falls again as orders arrive, so half full counts as full.
+    return tombstones.count != 0 && 2 * UInt64(tombstones.count) >= ids.recordsMax
+      && tombstones[tombstones.oldest].second >= since.second
+  }
+
+  /// Remembers the newest first stamp of the account's cancel-alls in this instrument, or in all.
+  mutating func remember(_ all: CancelAll, _ dot: Dot) {
+    let (account, name) = (all.account.value, ClientOrderID(cancelAllIn: all.instrument))
+    let before = remembered(account, name).map { ids[$0].fingerprint } ?? 0
+    _ = addName(name, dot, account, max(before, all.firstStamp.value), of: noSlot)
+  }
+
+  /// Whether the order's account has cancelled all its orders since the order was first taken.
+  @inline(never) func precedesCancelAll(_ order: Order, _ stamp: Stamp) -> Bool {
+    let first = order.firstStamp(at: stamp).value
+    func covers(_ instrument: Dot) -> Bool {
+      guard let record = remembered(order.account.value, ClientOrderID(cancelAllIn: instrument)) else { return false }
+      return ids[record].fingerprint >= first
+    }
+    return seam(.laterCancelAll, covers(.none) || covers(order.instrument))
+  }
+}
+
+extension Order {
+  /// The earliest stamp that a cancel of this order can have, given how far clocks may differ.
+  /// - Parameter stamp: of its entry.
+  /// - Returns: nil if the book no longer remembers cancels that old.
+  package func cancellableSince(at stamp: Stamp) -> Stamp? {
+    var made = firstStamp(at: stamp).milliseconds
+    if !clientOrderID.isNone { made = min(made, clientTimeMilliseconds) }
+    let since = made - min(made, Limits.stampAheadMillisecondsMax)
+    guard voidAge != Self.voidAgeMax, since + Limits.clientOrderIDWindowMilliseconds >= stamp.milliseconds else {
+      return nil
+    }
+    return Stamp(milliseconds: since)
+  }
+}

@@ -1,0 +1,185 @@
+import EventLog
+import Membership
+import OrderBook
+import Primitives
+
+/// The commands of one void tail of this node's, and which of them are in a log again.
+///
+/// Cancels and cancel-alls come first, so that no order can trade before its own cancel. Orders follow in log order.
+struct VoidTail: Sendable {
+  struct Item: Sendable {
+    /// Of the void entry.
+    let dot: Dot
+    let copy: VoidCommands.Item
+    fileprivate var isDone = false
+  }
+
+  /// The part of a command that every copy of it has.
+  private enum Key: Hashable, Sendable {
+    case order(Dot)
+    case cancel(AccountID, OrderReference)
+    case cancelAll(CancelAll)
+
+    init?(_ command: Command) {
+      switch command {
+      case .order(let order) where !order.firstDot.isNone: self = .order(order.firstDot)
+      case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
+      case .cancelAll(let all): self = .cancelAll(all)
+      case .order, .instrument, .amend: return nil
+      }
+    }
+  }
+
+  /// Its `next` is the first command that is left. A restart may repeat later cancels, which does no harm.
+  private(set) var record: ResubmissionRecord.Tail
+  /// No copy of any entry is older.
+  private(set) var firstStamp = Stamp.zero
+  /// Commands that can take effect again, and those that cannot.
+  private(set) var again: UInt64 = 0
+  private(set) var told: UInt64 = 0
+
+  /// In log order.
+  private(set) var items: [Item] = []
+  /// Places in `items`. Looked up only, like the two below.
+  private var places: [Key: [Int]] = [:]
+  /// By sequence, for orders that are copies themselves.
+  private var firstDots: [UInt64: Dot] = [:]
+  private var clientOrderIDs: Set<Key> = []
+  /// No cancel, and no order, before these places is left.
+  private var nextCancel = 0
+  private var nextOrder = 0
+  /// The last sequence that was added, and how many entries from `record.next` on were not: the disk has lost them.
+  private var added: UInt64
+  private(set) var missing: UInt64
+
+  init(_ record: ResubmissionRecord.Tail) {
+    self.record = record
+    added = record.first - 1
+    missing = record.last + 1 - record.next
+  }
+
+  var isDone: Bool { nextCancel == items.count && nextOrder == items.count }
+
+  // MARK: Reading the tail
+
+  /// Takes the next batch; one that does not belong here is ignored.
+  /// - Parameter isOwn: whether this node has written an origin's log.
+  mutating func add(_ batch: Batch, isOwn: (OriginIndex) -> Bool) {
+    guard batch.origin == record.origin, batch.firstSequence > added, batch.lastSequence <= record.last else { return }
+    added = batch.lastSequence
+    if firstStamp == .zero { firstStamp = batch.firstStamp }
+    for (place, entry) in batch.entries.enumerated() {
+      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+      let isLeft = dot.sequence >= record.next
+      if isLeft { missing -= 1 }
+      // Fills and attestations are published again anyway.
+      guard case .command(let command) = entry.payload else { continue }
+      // Another node's order is that node's to send again: only it knows whether a copy is final already.
+      if case .order(let order) = command, !order.firstDot.isNone, !isOwn(order.firstDot.origin) { continue }
+      let copy = copy(of: command, dot, entry.stamp)
+      guard isLeft else { continue }
+      if command.isResubmittable { again += 1 } else { told += 1 }
+      guard let copy, let key = Key(copy.command) else { continue }
+      places[key, default: []].append(items.count)
+      items.append(Item(dot: dot, copy: copy))
+    }
+    skipDone()
+  }
+
+  /// - Returns: nil for a command that leaves no trace in the log.
+  private mutating func copy(of command: Command, _ dot: Dot, _ stamp: Stamp) -> VoidCommands.Item? {
+    switch command {
+    case .order(var order):
+      let first = order.voidAge == Order.voidAgeMax ? .zero : order.firstStamp(at: stamp)
+      if order.firstDot.isNone { order.firstDot = dot } else { firstDots[dot.sequence] = order.firstDot }
+      if !order.clientOrderID.isNone { clientOrderIDs.insert(.cancel(order.account, .client(order.clientOrderID))) }
+      order.voidAge = 0
+      return VoidCommands.Item(stamp: first, command: .order(order))
+    case .cancel(var cancel):
+      // A cancel of an order of this tail now comes before that order, and has to wait for it.
+      if case .dot(let target) = cancel.target, target.origin == dot.origin, target.sequence >= record.first {
+        cancel.target = .dot(firstDots[target.sequence] ?? target)
+        cancel.targetStamp = .zero
+      } else if clientOrderIDs.contains(.cancel(cancel.account, cancel.target)) {
+        cancel.targetStamp = .zero
+      }
+      return VoidCommands.Item(stamp: stamp, command: .cancel(cancel))
+    case .cancelAll(var all):
+      if all.firstStamp == .zero { all.firstStamp = stamp }
+      return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
+    case .instrument, .amend: return nil
+    }
+  }
+
+  // MARK: Progress
+
+  /// The places in `items` of the next commands to send, in order.
+  func pending(atMost count: Int) -> [Int] {
+    var found: [Int] = []
+    for (start, isOrder) in [(nextCancel, false), (nextOrder, true)] {
+      var place = start
+      while place < items.count, found.count < count {
+        if isLeft(place, isOrder: isOrder) { found.append(place) }
+        place += 1
+      }
+    }
+    return found
+  }
+
+  func isDone(_ place: Int) -> Bool { items[place].isDone }
+
+  mutating func finish(_ place: Int) {
+    items[place].isDone = true
+    skipDone()
+  }
+
+  /// Finishes the commands that a final entry is a copy of.
+  /// - Parameter wasSent: whether a writer was asked for copies since the start.
+  /// - Returns: the void entry, if there was one.
+  mutating func finish(copiedAs command: Command, at stamp: Stamp, wasSent: Bool) -> Dot? {
+    guard let key = Key(command), let left = places[key]?.filter({ !items[$0].isDone }), let first = left.first else {
+      return nil
+    }
+    guard case .cancel = command else {
+      for place in left { finish(place) }
+      return items[first].dot
+    }
+    // Any later cancel of the same name does. A copy is later, unless the void stamp was too far ahead to follow.
+    let void = items[first].copy.stamp
+    guard stamp > void || wasSent && void.milliseconds > stamp.milliseconds + Limits.stampAheadMillisecondsMax else {
+      return nil
+    }
+    finish(first)
+    return items[first].dot
+  }
+
+  private func isLeft(_ place: Int, isOrder: Bool) -> Bool {
+    !items[place].isDone && items[place].copy.command.isOrder == isOrder
+  }
+
+  private mutating func skipDone() {
+    while nextCancel < items.count, !isLeft(nextCancel, isOrder: false) { nextCancel += 1 }
+    while nextOrder < items.count, !isLeft(nextOrder, isOrder: true) { nextOrder += 1 }
+  }
+
+  /// Moves `record.next` up to the first command that is left.
+  /// - Precondition: all batches were added.
+  /// - Returns: whether it has moved.
+  mutating func updateRecord() -> Bool {
+    let place = min(nextCancel, nextOrder)
+    guard place < items.count, items[place].dot.sequence > record.next else { return false }
+    record.next = items[place].dot.sequence
+    return true
+  }
+}
+
+extension Command {
+  /// Whether it can still take effect after its entry became void.
+  var isResubmittable: Bool {
+    switch self {
+    case .order(let order): order.isResubmittable
+    case .cancel: true
+    case .instrument, .amend, .cancelAll: false
+    }
+  }
+}
