@@ -180,7 +180,8 @@ public struct GossipNode {
       guard origin.int < logs.count else { return }
       gossip.receiveServed(origin, through: through, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
-    case .heartbeat, .addresses, .detector, .view, .word, .snapshot, .proof, .head: return
+    case .heartbeat, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer, .voids:
+      return
     }
     endTurn(now, &actions)
   }

@@ -40,7 +40,13 @@ struct DurabilityChecker: Checker {
       }
       for entry in entries {
         guard let found = author.process?.replica.entry(entry.dot) else { continue }
-        if found.stamp != entry.stamp || found.payload != .command(entry.command) {
+        var sent = entry.command
+        // The node adds the stamp, under the rules that have it.
+        if case .cancelAll(var all) = sent, found.payload != .command(sent) {
+          all.firstStamp = entry.stamp
+          sent = .cancelAll(all)
+        }
+        if found.stamp != entry.stamp || found.payload != .command(sent) {
           return "\(entry.dot) was acknowledged as \(entry.command), the log has \(found.payload)"
         }
       }

@@ -22,7 +22,7 @@ struct ReportsChecker: Checker {
   private var told: [[Dot: Told]]
   /// Orders that were followed through a book that was damaged: what was told of them may be anything.
   private var ignored: [Set<Dot>]
-  /// As which final order a void one came again. Looked up only.
+  /// As which final order a void one came again first. Looked up only.
   private var again: [Dot: Dot] = [:]
 
   init(nodes: Int) {
@@ -82,7 +82,9 @@ struct ReportsChecker: Checker {
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     guard item.entry.command != nil || !item.events.isEmpty else { return nil }
-    if case .order(let order)? = item.entry.command, !order.firstDot.isNone { again[order.firstDot] = item.dot }
+    if case .order(let order)? = item.entry.command, !order.firstDot.isNone, again[order.firstDot] == nil {
+      again[order.firstDot] = item.dot
+    }
     // `ConservationChecker` reports mistakes in the events themselves.
     try? ledger.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil

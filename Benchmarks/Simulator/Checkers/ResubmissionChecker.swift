@@ -1,12 +1,14 @@
 import EventLog
+import Membership
 import OrderBook
 import Primitives
 import Replica
 
-/// Acknowledged commands that became void are resubmitted unchanged as soon as possible: cancels, and limit orders that
-/// may rest. No order returns after its cancel.
+/// Every acknowledged order and cancel that became void comes again, unchanged. No order takes effect after a cancel of
+/// it, however long ago, before its own void cancel, or after its account's later cancel-all.
 ///
-/// It goes by what clients were told and by final entries, not by the rules that the book has for names.
+/// A log that ends under the first rules gives less: only cancels, and limit orders that may still rest, come again.
+/// The checker uses what clients were told and final entries, not the rules that the book has for names.
 struct ResubmissionChecker: Checker {
   let name = "resubmission"
 
@@ -19,25 +21,29 @@ struct ResubmissionChecker: Checker {
   private var cancelled: [Name: UInt64] = [:]
   /// Final orders, by the first dot that they ever had.
   private var orders: Set<Dot> = []
-  /// Final cancels, with the machine that wrote them.
-  private var cancels: Set<Written> = []
+  /// The names of final cancels, accepted or not. Any node may have logged them.
+  private var cancels: Set<Name> = []
+  /// Final cancel-alls that have a first stamp.
+  private var cancelAlls: [AccountID: [CancelAll]] = [:]
+  private var endedUnderFirstRules: Set<OriginIndex> = []
   private var newest = Stamp.zero
   /// As clients know them. `knownBy` counts how many acknowledged entries of each machine are in it.
-  private var commandOf: [Dot: Command] = [:]
+  private var sent: [Dot: Acknowledged] = [:]
   private var knownBy: [Int]
-
-  private struct Written: Hashable {
-    var machine: Int
-    var name: Name
-  }
 
   init(nodes: Int) { knownBy = Array(repeating: 0, count: nodes) }
 
   private mutating func learn(_ world: Simulation) {
     for machine in knownBy.indices {
-      for entry in world.acknowledged[machine][knownBy[machine]...] { commandOf[entry.dot] = entry.command }
+      for entry in world.acknowledged[machine][knownBy[machine]...] { sent[entry.dot] = entry }
       knownBy[machine] = world.acknowledged[machine].count
     }
+  }
+
+  mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? {
+    guard value.rules == .first else { return nil }
+    for member in before.members where !value.contains(member.origin) { endedUnderFirstRules.insert(member.origin) }
+    return nil
   }
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
@@ -47,17 +53,17 @@ struct ResubmissionChecker: Checker {
     case .order(let order)?:
       return follow(order, item.dot, item.events, item.entry.stamp, world)
     case .cancel(let cancel)?:
-      follow(cancel, item.dot, item.events, item.entry.stamp, world)
-    case .instrument, .amend, .cancelAll, nil: break
+      follow(cancel, item.events, item.entry.stamp)
+    case .cancelAll(let all)?:
+      if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
+    case .instrument, .amend, nil: break
     }
     return nil
   }
 
-  private mutating func follow(
-    _ cancel: Cancel, _ dot: Dot, _ events: [OrderEvent], _ stamp: Stamp, _ world: Simulation
-  ) {
+  private mutating func follow(_ cancel: Cancel, _ events: [OrderEvent], _ stamp: Stamp) {
     let name = Name(account: cancel.account, reference: cancel.target)
-    if let machine = world.machine(of: dot.origin) { cancels.insert(Written(machine: machine, name: name)) }
+    cancels.insert(name)
     var isRefused = false
     for event in events {
       // A cancel of an unknown dot still counts: the order is cancelled if it arrives later.
@@ -69,10 +75,10 @@ struct ResubmissionChecker: Checker {
   private mutating func follow(
     _ order: Order, _ dot: Dot, _ events: [OrderEvent], _ stamp: Stamp, _ world: Simulation
   ) -> String? {
-    var first = order.firstDot
-    if !first.isNone {
-      orders.insert(first)
-      if let text = difference(order, dot, world) { return text }
+    let isCopy = !order.firstDot.isNone
+    if isCopy {
+      orders.insert(order.firstDot)
+      if let text = difference(order, dot, stamp, world) { return text }
     }
     var isOpen = false
     for event in events {
@@ -83,27 +89,58 @@ struct ResubmissionChecker: Checker {
       }
     }
     guard isOpen else { return nil }
-    if first.isNone { first = dot }
+    let first = isCopy ? order.firstDot : dot
     var names = [OrderReference.dot(dot), .dot(first)]
     if !order.clientOrderID.isNone { names.append(.client(order.clientOrderID)) }
     for name in names {
       guard let second = cancelled[Name(account: order.account, reference: name)] else { continue }
-      if stamp.second <= second + Limits.clientOrderIDWindowMilliseconds / 1_000 {
+      if isCopy && name == .dot(first) || stamp.second <= second + Limits.clientOrderIDWindowMilliseconds / 1_000 {
         return "\(dot), which was \(first) first, takes effect after a cancel of \(name)"
+      }
+    }
+    return isCopy ? escape(order, names, world).map { "\(dot), which was \(first) first, takes effect \($0)" } : nil
+  }
+
+  /// Why the copy of a void order must not take effect, although no cancel of it is final.
+  private func escape(_ order: Order, _ names: [OrderReference], _ world: Simulation) -> String? {
+    guard order.isResubmittable else { return "although it was meant for the moment" }
+    guard let void = sent[order.firstDot], let machine = world.machine(of: void.dot.origin) else { return nil }
+    func isCovered(by all: CancelAll) -> Bool {
+      order.voidAge != 0 && all.account == order.account
+        && (all.instrument.isNone || all.instrument == order.instrument)
+    }
+    if cancelAlls[order.account, default: []].contains(where: { isCovered(by: $0) && $0.firstStamp > void.stamp }) {
+      return "after a later cancel-all"
+    }
+    if world.nodes[machine].hasLostData || world.nodes[machine].hasDamage { return nil }
+    for later in world.acknowledged[machine] where later.dot.origin == void.dot.origin && void.dot < later.dot {
+      switch later.command {
+      case .cancel(let cancel) where cancel.account == order.account && names.dropFirst().contains(cancel.target):
+        return "before its cancel \(later.dot)"
+      case .cancelAll(let all) where isCovered(by: all) && !endedUnderFirstRules.contains(void.dot.origin):
+        return "before the cancel-all \(later.dot)"
+      default: continue
       }
     }
     return nil
   }
 
-  /// An order that comes again is the one that was void, and of the same machine.
-  private func difference(_ order: Order, _ dot: Dot, _ world: Simulation) -> String? {
+  /// An order that comes again is the one that was void, and tells its true age. Without one, its own machine logs it.
+  private func difference(_ order: Order, _ dot: Dot, _ stamp: Stamp, _ world: Simulation) -> String? {
     guard world.views.isVoid(order.firstDot) else { return "\(dot) resubmits \(order.firstDot), which is not void" }
-    guard world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {
+    guard order.voidAge != 0 || world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {
       return "\(dot) resubmits \(order.firstDot) of another node"
     }
-    guard case .order(var sent)? = commandOf[order.firstDot] else { return nil }
-    sent.firstDot = order.firstDot
-    return Command.order(sent).canonical == .order(order) ? nil : "\(dot) is resubmitted as \(order), but was \(sent)"
+    guard let void = sent[order.firstDot], case .order(var original) = void.command else { return nil }
+    // A copy under the first rules has no age, so that of its own copy starts there.
+    if order.voidAge != 0, order.voidAge != Order.voidAgeMax, order.firstStamp(at: stamp) != void.stamp,
+      !endedUnderFirstRules.contains(void.dot.origin)
+    {
+      return "\(dot) says that it was taken at \(order.firstStamp(at: stamp)), and \(void.dot) has \(void.stamp)"
+    }
+    (original.firstDot, original.voidAge) = (order.firstDot, order.voidAge)
+    if Command.order(original).canonical == .order(order) { return nil }
+    return "\(dot) is resubmitted as \(order), but was \(original)"
   }
 
   mutating func end(_ world: Simulation) -> String? {
@@ -112,21 +149,28 @@ struct ResubmissionChecker: Checker {
     for (machine, all) in world.acknowledged.enumerated() {
       let node = world.nodes[machine]
       if node.hasLostData || node.hasDamage || node.process == nil { continue }
-      for entry in all where world.views.isVoid(entry.dot) {
-        switch entry.command {
-        case .order(let order):
-          let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
-          guard order.isResubmittable, !isOver, !orders.contains(entry.dot) else { continue }
-          return "\(entry.dot), \(order), was acknowledged and is void, and \(node.name) has not resubmitted it"
-        case .cancel(let cancel):
-          let name = Name(account: cancel.account, reference: cancel.target)
-          guard !cancels.contains(Written(machine: machine, name: name)) else { continue }
-          return "\(entry.dot), \(cancel), was acknowledged and is void, and \(node.name) has not resubmitted it"
-        case .instrument, .amend, .cancelAll: continue
-        }
+      for entry in all where world.views.isVoid(entry.dot) && isMissing(entry) {
+        return "\(entry.dot), \(entry.command), was acknowledged and is void, and \(node.name) has not resubmitted it"
       }
     }
     return nil
+  }
+
+  private func isMissing(_ void: Acknowledged) -> Bool {
+    let isUnderFirstRules = endedUnderFirstRules.contains(void.dot.origin)
+    switch void.command {
+    case .order(var order):
+      if orders.contains(void.dot) { return false }
+      guard isUnderFirstRules else { return true }
+      let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
+      order.voidAge = newest.value - min(newest.value, void.stamp.value)
+      return order.isResubmittable && !isOver && order.cancellableSince(at: newest) != nil
+    case .cancel(let cancel):
+      return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
+    case .cancelAll(let all):
+      return !isUnderFirstRules && !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
+    case .instrument, .amend: return false
+    }
   }
 }
 
