@@ -54,6 +54,31 @@ import Testing
     #expect(try dropped().completed(wish, with: [WriterOffer(member: c, token: nil)]) == wish)
   }
 
+  /// The older one would open a log that the newer one has closed, and late void batches would count.
+  @Test func anOlderDecisionIsIgnoredWhileAViewIsEntered() throws {
+    let world = ViewWorld(WorldSettings(members: 3, spares: 0))
+    func decided(_ value: ViewValue) -> ViewInput {
+      let ballot = Ballot(round: 1, rank: 0)
+      let bytes = Decision.voteBytes(
+        cluster: world.cluster, view: value.number - 1, ballot: ballot, electors: [a, b, c], valueHash: value.hash)
+      let votes = [a, b].map { Certificate.Vote(member: $0, signature: world.node(of: $0).signatures.sign(bytes)) }
+      let decision = Decision(
+        value: value, electors: [a, b, c], ballot: ballot, certificate: Certificate(votes: votes))
+      return .message(world.signed(.decided(decision), by: a))
+    }
+    let promises = [facts([5, 5, 5], ceiling: 50), facts([5, 5, 5], ceiling: 60)]
+    let open = try #require(zero.successor(MembershipRequest(), promises: promises, of: [a, b]))
+    let closed = try #require(open.successor(MembershipRequest(drops: [c]), promises: promises, of: [a, b]))
+    var machine = world.node(of: b).machine
+    var effects: [ViewEffect] = []
+    machine.step(decided(closed), nowMicroseconds: 10, &effects)
+    machine.step(.holdsBase(valueHash: closed.hash), nowMicroseconds: 20, &effects)
+    try #require(machine.entering?.decision.number == 2)
+    effects = []
+    machine.step(decided(open), nowMicroseconds: 30, &effects)
+    #expect(effects.isEmpty, "\(effects)")
+  }
+
   @Test func theRulesRiseAndNeverFall() throws {
     var settings = WorldSettings(members: 3, spares: 0)
     settings.rules = .first

@@ -6,7 +6,9 @@ extension ViewChange {
   mutating func receive(_ signed: SignedViewMessage) {
     // A decision proves itself.
     if case .decided(let decision) = signed.message {
-      guard decision.number > max(view.number, target?.number ?? 0), decision.value.rules <= configuration.rulesMax,
+      // Logs are cut already for the view that is being entered. An older decision would open them again.
+      guard decision.number > max(view.number, target?.number ?? 0), decision.number >= entering?.decision.number ?? 0,
+        decision.value.rules <= configuration.rulesMax,
         seam(.decision, decision.isValid(after: value, cluster: configuration.cluster, signatures: signatures))
       else { return }
       return learn(decision)
