@@ -111,6 +111,7 @@ enum GoldenVectors {
       item("state-that-kinds-share", second: 17, shared),
       GoldenLog.Item(name: "stamps-of-one-second", entries: stamps),
       item("first-dots", second: 19, firstDots),
+      item("void-ages", second: 20, voidAges),
     ])
 
   private static func checkpoint(number: UInt64, fills: UInt64) -> Payload {
@@ -226,6 +227,22 @@ enum GoldenVectors {
       again(0, 1_000), again(0, 1_001), again(0, 1_003, id: ClientOrderID(77)), again(0, 1_004, id: id("void")),
       cancel(.dot(Dot(origin: OriginIndex(0), sequence: 1_003))), again(0, 1_005),
       again(1 << 20 - 1, 1 << 44 - 1), order(), again(2, 1),
+    ]
+  }()
+
+  private static let voidAges: [Payload] = {
+    func again(_ sequence: UInt64, age: UInt64) -> Payload {
+      order { ($0.firstDot, $0.voidAge) = (Dot(origin: OriginIndex(0), sequence: sequence), age) }
+    }
+    func cancelAll(_ account: UInt64, _ instrument: Dot, first: UInt64) -> Payload {
+      var all = CancelAll(account: AccountID(account), instrument: instrument)
+      all.firstStamp = Stamp(first)
+      return .command(.cancelAll(all))
+    }
+    let start = Stamp(milliseconds: 1_700_000_020_000).value
+    return [
+      again(1_000, age: 1), again(1_001, age: Order.voidAgeMax), cancelAll(7, .none, first: start + 2),
+      cancelAll(7, instrument, first: start + 3), cancelAll(8, .none, first: 1), cancelAll(7, instrument, first: start),
     ]
   }()
 
