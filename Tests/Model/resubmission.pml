@@ -28,10 +28,144 @@
  *   NO_TOMBSTONE                 a cancel that finds no order is dropped
  *   DUPLICATE_PASSES_TOMBSTONE   a duplicate has no effect, not even that of a tombstone under one of its names
  *   FRESH_ID                     it is resubmitted without its client order id
- * A variant that must not break anything: RESUBMITTED_TWICE with the first dot. This holds only while the order's
- * names are remembered (rule 23); the model never forgets them.
+ * Variants that must not break anything, with the first dot: RESUBMITTED_TWICE, and CANCEL_RESUBMITTED_FIRST, which is
+ * what a node does. These configurations never forget a name.
+ *
+ * Configuration AGED has the rest: A stays no writer, and asks a writer to log its tail, one command at a time. The
+ * tail has an order (a limit order, or one for the moment), and perhaps its cancel or a cancel-all. The client may also
+ * cancel at B. Requests are lost, repeated and overtaken; A crashes and loses its progress; the writer is dropped with a
+ * copy in its own tail; the book forgets names and tombstones, for their age or for lack of room.
+ *
+ *   CANCELLED  the order does not take effect after a cancel or cancel-all, void or not, was accepted
+ *   ONE_END    the log gives the order one outcome; further copies are repeats
+ *   KNOWN      when nothing more can happen, the log has its outcome and its cancel
+ *   KEPT       a limit order takes effect unless it was cancelled or the book has forgotten something
+ *
+ * Assumed: no request is under way for minutes, and names do not run out of room between a copy and A's seeing it.
+ *
+ * Mutations of AGED:
+ *   REJECTED_AT_HOME       an order for the moment is not logged
+ *   WAITS_TO_WRITE         A sends nothing until it is a writer
+ *   ORDER_FIRST            A sends its tail in log order
+ *   NEXT_BEFORE_FINAL      A sends the order before the cancel's copy is final
+ *   DONE_WHEN_SENT         A does not repeat a request
+ *   NO_AGE                 the book takes an order of any age
+ *   NO_ROOM_CHECK          the book takes an order although it has run out of room since
+ *   CANCEL_ALL_FORGOTTEN   the book does not remember a cancel-all
+ *   CANCEL_ALL_NOT_SENT    a void cancel-all is only rejected
+ *   END_TAKES_NO_NAME      an order that is rejected does not take its first dot as a name
+ *   SENDS_WHILE_BEHIND     after a long absence A sends before it has caught up
+ *   WRITER_RESENDS         the writer sends A's order again from its own void tail
  */
 #include "definitions.pml"
+
+#ifdef AGED
+#define ORDER 1
+#define CANCEL 2
+#define CANCEL_ALL 4
+
+byte tail;          /* A's void commands */
+byte done;          /* those that A has finished with */
+byte flying;        /* requests under way */
+byte final;         /* those with a final copy */
+byte losses;
+bool rests, accepted, behind, crashed, inWritersTail;
+bool stone, mark, named, old, crowded;     /* the book */
+byte ends;
+
+inline apply(x) {
+  final = final | x;
+  if
+  :: x == CANCEL -> WHEN(!named) stone = 1 DONE
+  :: x == CANCEL_ALL ->
+#ifndef CANCEL_ALL_FORGOTTEN
+    mark = 1;
+#endif
+    skip
+  :: x == ORDER && named -> printf("ACT: the copy is a repeat\n")
+  :: x == ORDER && !named ->
+    ends++; MUST(ends == 1, "ACT: BROKEN ONE_END\n");
+    ok = rests;
+#ifndef NO_AGE
+    ok = ok && !old;
+#endif
+#ifndef NO_ROOM_CHECK
+    ok = ok && !crowded;
+#endif
+#ifdef END_TAKES_NO_NAME
+    named = ok;
+#else
+    named = 1;
+#endif
+    ok = ok && !stone && !mark;
+    MUST(!(ok && accepted), "ACT: BROKEN CANCELLED\n");
+    MUST(ok || !rests || accepted || old || crowded, "ACT: BROKEN KEPT\n");
+    ok = 0
+  fi
+}
+
+#ifdef ORDER_FIRST
+#define IS_NEXT(x) (x == ORDER || (done & ORDER))
+#elif defined(NEXT_BEFORE_FINAL)
+#define IS_NEXT(x) (x != ORDER || (tail & ~ORDER & ~done & ~flying) == 0)
+#else
+#define IS_NEXT(x) (x != ORDER || (tail & ~ORDER & ~done) == 0)
+#endif
+#ifdef WAITS_TO_WRITE
+#define MAY_SEND false
+#elif defined(SENDS_WHILE_BEHIND)
+#define MAY_SEND true
+#else
+#define MAY_SEND (!behind)
+#endif
+#ifdef DONE_WHEN_SENT
+#define SENT(x) done = done | x
+#else
+#define SENT(x) skip
+#endif
+/* The steps of one void command. Until A has seen a final copy, it may ask again. */
+#define STEPS(x) \
+  :: atomic { (tail & ~done & ~flying & x) && IS_NEXT(x) && MAY_SEND && (!(final & x) || losses < 2) -> \
+      printf("ACT: A asks a writer to log %d\n", x); flying = flying | x; SENT(x); \
+      WHEN(final & x) losses++ DONE } \
+  :: atomic { (flying & x) -> printf("ACT: a copy of %d is final\n", x); flying = flying & ~x; apply(x) } \
+  :: atomic { (flying & x) && losses < 2 -> printf("ACT: the writer is dropped with a copy of %d\n", x); \
+      flying = flying & ~x; losses++; inWritersTail = inWritersTail || x == ORDER }
+
+init {
+  atomic {
+    if :: rests = 1 :: skip fi;
+    if :: tail = ORDER :: tail = ORDER | CANCEL :: tail = ORDER | CANCEL_ALL fi;
+    accepted = tail != ORDER;
+    printf("ACT: A is dropped; its tail of %d (1 the order, 2 a cancel, 4 a cancel-all) is void\n", tail);
+#ifdef REJECTED_AT_HOME
+    WHEN(!rests) done = ORDER DONE;
+#endif
+#ifdef CANCEL_ALL_NOT_SENT
+    tail = tail & ~CANCEL_ALL;
+#endif
+  }
+  do
+  STEPS(ORDER)
+  STEPS(CANCEL)
+  STEPS(CANCEL_ALL)
+  :: atomic { (final & tail & ~done) || behind -> printf("ACT: A sees what is final\n"); done = done | (final & tail); behind = 0 }
+  :: atomic { !crashed && done != tail -> printf("ACT: A crashes and restarts\n"); crashed = 1; done = 0 }
+  :: atomic { !accepted && ends == 0 -> printf("ACT: B takes a cancel\n"); accepted = 1; apply(CANCEL) }
+  :: atomic { !accepted && ends == 0 -> printf("ACT: B takes a cancel-all\n"); accepted = 1; apply(CANCEL_ALL) }
+  :: atomic { !old && !flying -> printf("ACT: ten minutes pass\n"); old = 1; behind = 1; stone = 0; mark = 0; named = 0 }
+  :: atomic { !crowded && !flying && !(final & ~done & ORDER) && (!(final & ORDER) || done == tail) ->
+      printf("ACT: names and tombstones run out of room\n"); crowded = 1; stone = 0; mark = 0; named = 0 }
+#ifdef WRITER_RESENDS
+  :: atomic { inWritersTail -> printf("ACT: the writer sends the order again\n"); inWritersTail = 0; apply(ORDER) }
+#endif
+#ifdef REACH
+  :: d_step { crashed && losses == 2 && old && done == tail -> assert(false) }
+#endif
+  :: timeout -> MUST(ends == 1 && (final & tail) == tail, "ACT: BROKEN KNOWN\n"); break
+  od
+}
+#else
 
 #define ID 1
 #define DOT(round) (2 << (round))    /* of what A wrote before its first seal, after it, after the second */
@@ -199,3 +333,4 @@ init {
 #endif
   od
 }
+#endif
