@@ -15,7 +15,7 @@ public enum ClientError: Error, Equatable, Sendable {
   case timedOut(milliseconds: Int64)
   /// The node refused a query or a subscription.
   case requestRefused(RequestRefusal)
-  /// The entry is in no log: its node was sealed before enough others had it. Limit orders that rest are sent again by
+  /// The entry is in no log: its node was dropped before enough others had it. Limit orders that rest are sent again by
   /// that node itself, under another name.
   case void(Dot)
   /// The node sent what the protocol does not allow.

@@ -132,7 +132,7 @@ import Testing
     }
   }
 
-  /// What is not sent again is rejected at its node, by every name, and void elsewhere.
+  /// A void order that cannot take effect any more is rejected at every node, by every name.
   @Test func aVoidOrderIsToldOf() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
@@ -153,29 +153,22 @@ import Testing
       try await expectMembers(cluster, ["n1", "n2", "n3"])
       _ = try await agreement(cluster, cluster.names)
       let own = try await cluster.connect("n3")
-      for name in [OrderReference.dot(void), .client(id)] {
-        let detail = try await own.order(name)
-        #expect(detail.dot == void && detail.status == .rejected && detail.rejectReason == .sealed && detail.isFinal)
-      }
-      try await own.order(again, is: .open)
       let first = try await cluster.connect("n1")
-      try await first.order(again, is: .open)
       for client in [own, first] {
+        try await client.order(again, is: .open)
+        for name in [OrderReference.dot(void), .client(id)] {
+          let detail = try await client.order(name)
+          #expect(detail.dot == void && detail.status == .rejected && detail.rejectReason == .sealed && detail.isFinal)
+        }
         await #expect(throws: ClientError.void(void), "all up to its stamp is final, and it is not") {
           try await client.waitUntilFinal(voided, timeoutMilliseconds: 60_000)
         }
         try await client.waitUntilFinal(before, timeoutMilliseconds: 60_000)
       }
       let stranger = try await cluster.connect("n3", account: 2)
-      let refusals = [
-        try await refusal { _ = try await first.order(.dot(void)) },
-        try await refusal { _ = try await first.order(.client(id)) },
-        try await refusal { _ = try await stranger.order(.dot(void)) },
-        try await refusal { _ = try await stranger.order(.client(id)) },
-      ]
-      #expect(refusals[0].hasPrefix("\(void) is void: the log of origin \(void.origin) was sealed after entry "))
-      #expect(
-        refusals[1...] == ["no such order of account 1", "no such order of account 2", "no such order of account 2"])
+      for name in [OrderReference.dot(void), .client(id)] {
+        #expect(try await refusal { _ = try await stranger.order(name) } == "no such order of account 2")
+      }
       try await expectExplained(cluster, void: void, again: again)
     }
   }

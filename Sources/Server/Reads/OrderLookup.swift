@@ -110,6 +110,8 @@ struct OrderLookup {
       let (dot, isRepetition) = try resolve(named, replica)
       if var found = try find(dot, isFinal: isFinal, replica) {
         if !isRepetition { found.name = named }
+        // Its client has never heard the dot of the entry that only rejects it.
+        if case .client = reference, found.order.state.rejectReason == .sealed { found.name = found.order.state.name }
         return found.order.state.order.account == account ? found : nil
       }
       // It is tentative, still to come, or void.

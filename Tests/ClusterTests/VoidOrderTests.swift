@@ -1,0 +1,87 @@
+import OrderBook
+import Primitives
+import RialtoClient
+import Testing
+
+/// What a node accepted while it was cut off, after it is linked again but stays no writer.
+@Suite(.endsIfItHangs) struct VoidOrderTests {
+  /// Runs three nodes, of which the third is cut off, and stays no writer once the partition heals.
+  private func withThirdCutOff(
+    _ body: (TestCluster, _ instrument: Dot, _ before: Dot) async throws -> Void
+  )
+    async throws
+  {
+    try await withCluster(3) { cluster in
+      for name in cluster.names {
+        try await cluster.start(
+          name, peers: name == "n1" ? [] : ["n1"], configure: { $0.writers.probationMicroseconds = 600_000_000 })
+      }
+      let instrument = try await cluster.defineInstrument()
+      try await expectWriters(cluster, cluster.names)
+      let third = try await cluster.connect("n3")
+      let before = try await third.accepted(.limit(instrument, .buy, 7, 1))
+      try await third.waitUntilFinal(before, timeoutMilliseconds: 60_000)
+      try await cluster.partition([["n1", "n2"], ["n3"]])
+      try await expectWriters(cluster, ["n1", "n2"])
+      try await body(cluster, instrument, before.dot)
+      #expect(try await cluster.connect("n1").status().writers?.sorted() == ["n1", "n2"])
+    }
+  }
+
+  @Test func anAcceptedStopLossIsRejectedAtEveryNodeAndOnTheStream() async throws {
+    try await withThirdCutOff { cluster, instrument, _ in
+      let third = try await cluster.connect("n3")
+      let updates = try await third.accountUpdates()
+      let stop = Order(
+        instrument: instrument, account: AccountID(1), side: .sell, type: .stop, priceTicks: 0, quantityLots: 1,
+        stopPriceTicks: 5, clientOrderID: ClientOrderID("stop")!, clientTimeMilliseconds: UInt64(nowMilliseconds()))
+      let void = try await third.accepted(.order(stop)).dot
+      try await cluster.partition([])
+      var told: [AccountEvent] = []
+      for try await case .entries(let entries) in updates {
+        told = entries.flatMap(\.events).filter { $0.order.dot == void }
+        if !told.isEmpty { break }
+      }
+      #expect(told.map(\.order.detail.rejectReason) == [.sealed])
+      for name in cluster.names {
+        try await cluster.connect(name).order(void, is: .rejected)
+      }
+      try await cluster.withGateway(at: "n1") { http in
+        for query in ["orderId=\(void.orderNumber)", "origClientOrderId=stop"] {
+          let order = try await http.get("order", query, as: 1)
+          #expect(order["status"] == "REJECTED" && order["orderId"] == "\(void.orderNumber)", "\(order)")
+        }
+        #expect(try await http.get("allOrders", as: 1).column("status") == ["NEW", "REJECTED"])
+      }
+    }
+  }
+
+  @Test func voidCancelsTakeEffectBeforeVoidOrdersCanTrade() async throws {
+    try await withThirdCutOff { cluster, instrument, before in
+      let third = try await cluster.connect("n3")
+      let crossing = try await third.accepted(.limit(instrument, .buy, 9, 1))
+      let kept = try await third.accepted(.limit(instrument, .buy, 6, 1)).dot
+      for target in [before, crossing.dot] {
+        try await third.accepted(.cancel(Cancel(account: AccountID(1), target: .dot(target))))
+      }
+      let seller = try await cluster.connect("n1", account: 2)
+      let ask = try await seller.accepted(.limit(instrument, .sell, 9, 1, account: 2)).dot
+      try await cluster.partition([])
+      let first = try await cluster.connect("n1")
+      try await first.order(kept, is: .open)
+      for cancelled in [before, crossing.dot] { try await first.order(cancelled, is: .cancelled) }
+      try await seller.order(ask, is: .open)
+    }
+  }
+
+  @Test(arguments: ["n1", "n3"]) func aVoidOrderDoesNotEscapeALaterCancelAll(at name: String) async throws {
+    try await withThirdCutOff { cluster, instrument, _ in
+      let void = try await cluster.connect("n3").accepted(.limit(instrument, .buy, 6, 1))
+      try await eventually("the order's millisecond is over") { UInt64(nowMilliseconds()) > void.stamp.milliseconds }
+      try await cluster.connect(name).accepted(.cancelAll(CancelAll(account: AccountID(1))))
+      try await cluster.partition([])
+      let detail = try await cluster.connect("n2").order(void.dot, is: .cancelled)
+      #expect(detail.cancelReason == .cancelAll)
+    }
+  }
+}
