@@ -1,7 +1,7 @@
 /* finality.pml - what is final stays final, through view changes, crashes, joins and lost disks.
  *
  * The protocol of docs/internals/protocol.md and views.md. A slot is an origin: a node in one incarnation. A node that
- * comes back as a new origin comes back as another slot.
+ * comes back as a new origin comes back as another slot. Every member writes here; writers.pml takes the two apart.
  *
  *   FINALITY      all replicas that ever report t final have the same entries at or below t
  *   BELOW         no entry with a stamp at or below a reported final is written later, but in a tail that is void

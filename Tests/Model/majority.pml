@@ -1,5 +1,6 @@
 /* majority.pml - any majority of the members can continue, in whatever order they stopped and started.
  *
+ * Rules 15, 31, 33 and 35 of docs/internals/views.md.
  * The run begins in any state that stops, crashes and drops can leave: any majority is up, any majority writes, any of
  * the members that are up have just started, and any of their origins are spent. From then on nothing fails. Every step
  * is progress, so every run ends.

@@ -1,13 +1,13 @@
 /* recall.pml - after a start, a member votes only when its disk covers what it has acked.
  *
- * Node 0 has written a batch. The disk of node 1 may be set back to before that batch, as by a restored copy. Node 1
- * cannot tell, so after every start it asks the others. One view change follows.
+ * Rule 15 of docs/internals/views.md. Node 0 has written a batch. The disk of node 1 may be set back to before it.
+ * Node 1 cannot tell, so after every start it asks the others. One view change follows.
  *
  *   COVERED   the base holds the batch if it was final at a member before that member answered
  *   FINALITY  (ALL) the base holds the batch if it is final anywhere
  *
  * What is abstracted, and why a counterexample is not lost by it:
- *   - A member acks what it stores. It hears the ack of node 1 at any later time, or never, and forgets it in a restart.
+ *   - A member acks what it stores. It hears node 1's ack at any later time, or never, and forgets it in a restart.
  *   - A view change is one step, as in writers.pml, and the batch can always be fetched.
  *   - Not here: a second disk that is set back, and a promise or an accepted value that is lost with it. No check
  *     covers those.

@@ -1,5 +1,6 @@
 /* writers.pml - finality waits for the writers only, and a log that was closed may open again.
  *
+ * Rules 3, 7, 10, 13, 34 and 35 of docs/internals/views.md.
  * Any view change may drop or admit any member. Node 0 is the author: it writes, sends ahead of its sync, crashes,
  * stops, resumes under its origin or takes a new one. Its peers store, ack, beat and vote. Every node may skip views.
  *
@@ -172,11 +173,13 @@ inline sync() { d_step {
   held[AUTHOR] = unsynced; unsynced = 0
 } }
 
-/* A closed log opens as far as the base of a later view. Bases only grow, so the newest allows most. */
+/* A node that learns a later decision stores what that view allows: any batch if the log is open there, and else its
+ * base. Bases only grow, so the newest allows most. */
+#define OPEN_SINCE(v) (OPEN(v) || OPEN(newest) || ((v) < newest && OPEN((v) + 1)) || ((v) < newest && OPEN(newest - 1)))
 #ifdef REOPENS_PAST_BASE
 #define MAY_STORE(j, s) (OPEN(view[j]) || view[j] < newest)
 #else
-#define MAY_STORE(j, s) (OPEN(view[j]) || WITHIN(log[s], base[newest]))
+#define MAY_STORE(j, s) (OPEN_SINCE(view[j]) || WITHIN(log[s], base[newest]))
 #endif
 
 /* The author, too, gets back a batch that it lost in a crash. */
