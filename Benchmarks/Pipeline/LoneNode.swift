@@ -71,4 +71,5 @@ final class LoneNode: Host {
   func willReadLog() {}
   func mustRecover() {}
   func left() {}
+  func handedOver() {}
 }
