@@ -210,7 +210,7 @@ public struct ViewChange: Sendable {
   public var isWedged: Bool { wedge.isActive }
   /// Whether a later view is decided that this node has not entered.
   public var isBehind: Bool { target != nil || entering != nil }
-  public var newestKnown: Decision { target ?? records.view }
+  public var newestKnown: Decision { target ?? entering?.decision ?? records.view }
   public var knownView: UInt64 { newestKnown.number }
   /// Whether there are members of whom no beat has come yet.
   public var watchesNewcomers: Bool { !newcomers.isEmpty }

@@ -9,8 +9,7 @@ extension ViewValue {
   /// - Parameter promisers: who made each of them; without it they count as writers.
   /// - Parameter forked: writers that are proven to have signed two batches for one place.
   /// - Returns: nil if the wish cannot be fulfilled: nobody would be left, the writers would be no majority, there is
-  ///   no
-  ///   room, or it is not known which one of two logs may be final.
+  ///   no room, or it is not known which one of two logs may be final.
   func successor(
     _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = []
   ) -> ViewValue? {

@@ -276,7 +276,13 @@ extension Replica {
     for (place, base) in bases.enumerated() where base.head.sequence > 0 && place < orderedLog.logs.count {
       let held = orderedLog.logs[place].held.sequence
       let isOwnNow = isOwn(OriginIndex(UInt32(place))) && value.contains(OriginIndex(UInt32(place)))
-      if held < base.head.sequence ? isOwnNow : !orderedLog.logs[place].has(base.head) { return false }
+      // A crash may have lost one batch that had left, and this origin never writes again.
+      let spare = own.term.mayLackBatch ? UInt64(Limits.batchEntriesMax) : 0
+      if held < base.head.sequence
+        ? isOwnNow && held + spare < base.head.sequence : !orderedLog.logs[place].has(base.head)
+      {
+        return false
+      }
     }
     return true
   }

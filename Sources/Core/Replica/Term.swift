@@ -28,6 +28,11 @@ enum Term: Hashable, Sendable {
     if case .over = self { true } else { false }
   }
 
+  /// Whether others may hold a batch of this log that the disk here lacks.
+  var mayLackBatch: Bool {
+    if case .over(isWhole: false, _) = self { true } else { false }
+  }
+
   /// The value of `RecordKey.ahead`.
   static func record(_ origin: OriginIndex?) -> [UInt8] {
     var writer = ByteWriter()
