@@ -73,6 +73,21 @@ import Testing
     }
   }
 
+  @Test func aStalledNodeLeaves() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n3"))
+      try await withStalledDisk(try cluster.server("n3")) {
+        _ = try await client.accepted(.limit(instrument, .buy, 5, 1))
+        try await eventually("the status shows the commit") { try await slow.status().syncMilliseconds ?? 0 >= 200 }
+        try await slow.leaveCluster()
+        #expect(try await cluster.waitUntilStopped("n3") == nil)
+        try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])
+      }
+    }
+  }
+
   /// A node promises only while its own log is durable.
   @Test func aSteadyFlowBecomesFinalOnASlowDisk() async throws {
     try await withCluster(1) { cluster in

@@ -186,6 +186,13 @@ extension Replica {
     }
   }
 
+  /// Whether every command that this member has taken is final. Then it loses nothing if the others remove it.
+  public var areOwnCommandsFinal: Bool {
+    guard let me, own.open.isEmpty, own.sealed.isEmpty, own.voidTails.isDone else { return false }
+    let final = orderedLog[me].final
+    return orderedLog[me].batches.allSatisfy { $0.lastSequence <= final || $0.entries.attestations == $0.entries.count }
+  }
+
   mutating func isReadyToLeave(_ me: OriginIndex, _ micros: UInt64) -> Bool {
     let deadline = membership.leaveDeadlineMicroseconds ?? micros + Self.leavePatienceMicroseconds
     membership.leaveDeadlineMicroseconds = deadline

@@ -19,6 +19,9 @@ final class JournalSyncer {
 
   var isBusy: Bool { underWay != nil }
 
+  /// Whether the present commit or the last one has taken far longer than a healthy disk needs.
+  var isSlow: Bool { max(busyMilliseconds, times.lastMicroseconds / 1_000) >= SyncThread.stalledMilliseconds }
+
   /// How long the commit that is under way has lasted; 0 if there is none.
   var busyMilliseconds: UInt64 { underWay.map { UInt64((NIODeadline.now() - $0.began).nanoseconds / 1_000_000) } ?? 0 }
 

@@ -127,7 +127,13 @@ extension NodeServer {
     if let reason = leaving.begin(call, replica, outage: phase.outage) { return call.refuse(.notReady, reason) }
     logger.notice("leaving")
     input(.leave)
-    waitToLeave(as: replica.member)
+    if leavesWithoutVoting { left() } else { waitToLeave(as: replica.member) }
+  }
+
+  /// A ballot of this node would make all members wait for its slow disk. Its departure mark lets them decide alone.
+  private var leavesWithoutVoting: Bool {
+    disk.syncer.isSlow && replica.viewValue.rules >= .writers && replica.areOwnCommandsFinal
+      && roster.isMajority(connectedKeys.filter { $0 != configuration.key.publicKey })
   }
 
   private func waitToLeave(as member: OriginIndex?) {
@@ -135,9 +141,15 @@ extension NodeServer {
       guard !phase.isStopping, leaving.isUnderWay else { return }
       // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
+      if leavesWithoutVoting { return left() }
       let call = leaving.end()
       input(.stay)
       turn()
+      if disk.syncer.isSlow {
+        call?.refuse(
+          .notReady, "this node's disk is too slow; stop it, then run `rialto leave \(name)` at another member")
+        return logger.warning("the disk is too slow for this node to leave; it stays a member")
+      }
       let missing = replica.awaitedNodes(now()).map { ": it hears nothing from \($0)" } ?? ""
       call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
       logger.warning("no majority has let this node go; it stays a member")

@@ -91,7 +91,7 @@ struct Roster {
     return (named + dropped.filter { $0.node.name == name }).compactMap { Departure.mark(of: $0.origin) }
   }
 
-  private func isMajority(_ keys: [PublicKey]) -> Bool {
+  func isMajority(_ keys: [PublicKey]) -> Bool {
     members.count { keys.contains($0.node.publicKey) } > view.members.count / 2
   }
 
