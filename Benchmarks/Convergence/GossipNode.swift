@@ -180,7 +180,8 @@ public struct GossipNode {
       guard origin.int < logs.count else { return }
       gossip.receiveServed(origin, through: through, from: peer)
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
-    case .heartbeat, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer, .voids:
+    case .heartbeat, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer, .voids,
+      .logs, .archive:
       return
     }
     endTurn(now, &actions)

@@ -19,6 +19,7 @@ package final class SimulatedDisk: Disk {
   var checkpoints = CheckpointList()
   private var recordByKey: [String: [UInt8]] = [:]
   private var hasNewView = false
+  private var lastView: ViewValue?
   /// How far the history tables are written. They lag behind the log.
   var history: (key: OrderKey, entries: UInt64) = (.zero, 0)
 
@@ -95,7 +96,9 @@ package final class SimulatedDisk: Disk {
   /// The view that was written since the last call, if one was.
   func takeNewView() -> ViewValue? {
     defer { hasNewView = false }
-    return if hasNewView, case .view(let decision)? = viewRecord(.view) { decision.value } else { nil }
+    guard hasNewView else { return nil }
+    lastView = try? Decision.stored(after: lastView, record)?.value
+    return lastView
   }
 
   /// Whether this disk's member has promised to change a view.
@@ -246,16 +249,4 @@ package final class SimulatedDisk: Disk {
 
 extension LogRecovery: LogReader where Source == SimulatedDisk.Rows {
   package var damages: [LogDamage] { report.damages }
-}
-
-extension [LogRow] {
-  /// Binary search. The rows that pass the test MUST come before all others.
-  fileprivate func leadingCount(where isBefore: (LogRow) -> Bool) -> Int {
-    var (low, high) = (0, count)
-    while low < high {
-      let middle = (low + high) / 2
-      if isBefore(self[middle]) { low = middle + 1 } else { high = middle }
-    }
-    return low
-  }
 }

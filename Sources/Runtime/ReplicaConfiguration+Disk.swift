@@ -27,7 +27,8 @@ extension ViewRecords {
   ) throws -> ViewRecords {
     let first = Decision(genesis: genesis)
     var found: [ViewRecord] = []
-    for name in ViewRecord.Key.allCases {
+    if let decision = try Decision.stored(disk.record) { found.append(.view(decision)) }
+    for name in ViewRecord.Key.allCases where name != .view {
       if let bytes = try disk.record(name.rawValue) { found.append(try ViewRecord(key: name, stored: bytes)) }
     }
     var missing: [ViewRecord] = []

@@ -389,7 +389,8 @@ final class ViewWorld {
       guard let read = try? ViewRecord(key: record.key, stored: bytes), read == record
       else { return violate("a record reads differently") }
       if case .ceiling(let stamp) = read { node.ceiling = max(node.ceiling, stamp.value) }
-      node.disk.restore(read)
+      // A disk has the archive of origins, too, which those bytes lack.
+      node.disk.restore(record.key == .view ? record : read)
     }
     guard let decision = commit.entering else { return }
     for origin in node.log.indices {
@@ -431,6 +432,10 @@ final class ViewWorld {
       guard let signed = try? body.withUnsafeBytes({ try SignedViewMessage(frameType: type, body: $0) }) else {
         return violate("frame \(type) does not decode")
       }
+      // A replica would fetch the archive of origins.
+      if case .decided(let decision) = signed.message, !decision.value.isWhole {
+        return give(nodes[to], .decision(decisions[Int(decision.number)]))
+      }
       give(nodes[to], .message(signed))
     case .beat(let to, let from, let view):
       if nodes[to].isUp { give(nodes[to], .heardView(from: from, view: view, isBeat: true)) }
@@ -458,7 +463,8 @@ final class ViewWorld {
       carryOut(effect, node)
     }
     if wantsFacts {
-      let acks = node.log.map {
+      let held = node.machine.value.listedOrigins.map { $0.int < node.log.count ? node.log[$0.int] : 0 }
+      let acks = held.map {
         Head(sequence: $0, hash: $0 == 0 ? .zero : Hash256(word0: $0, word1: 1, word2: 1, word3: 1))
       }
       give(node, .facts(ViewFacts(acks: acks, ceiling: Stamp(node.ceiling))))

@@ -277,6 +277,7 @@ final class VirtualCluster {
     for (key, value) in disk.stored {
       if let key = ViewRecord.Key(rawValue: key) { settings.records.restore(try ViewRecord(key: key, stored: value)) }
     }
+    if let view = try Decision.stored(disk.record) { settings.records.restore(.view(view)) }
     try settings.restore(from: disk)
     settings.checkpoint = nil
     let node = Node(settings, index: index, disk: disk, in: self)

@@ -231,10 +231,9 @@ public struct Gossip: Sendable {
 
   public mutating func receiveVector(_ vector: VersionVector, from peer: PeerIndex) {
     repairs.vectorCame(from: peer)
-    for index in 0..<min(vector.sequences.count, origins) {
-      let origin = OriginIndex(UInt32(index))
-      peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], vector[origin])
-      repairs.learn(origin, exists: vector[origin])
+    for end in vector.ends where end.origin.int < origins {
+      peers[peer.int].sent[end.origin] = max(peers[peer.int].sent[end.origin], end.sequence)
+      repairs.learn(end.origin, exists: end.sequence)
     }
   }
 
@@ -416,14 +415,7 @@ public struct Gossip: Sendable {
   public mutating func capFinal(at stamp: Stamp) { frontier.capFinal(at: stamp) }
 
   /// Counts the entries that are known to exist but are not held here.
-  public func missing(held: (OriginIndex) -> UInt64) -> UInt64 {
-    var count: UInt64 = 0
-    for (index, known) in repairs.highestKnown.sequences.enumerated() {
-      let have = held(OriginIndex(UInt32(index)))
-      if known > have { count = count.addingReportingOverflow(known - have).overflow ? .max : count + (known - have) }
-    }
-    return count
-  }
+  public func missing(held: (OriginIndex) -> UInt64) -> UInt64 { repairs.missing(held: held) }
 
   public func acked(by peer: PeerIndex) -> VersionVector {
     peer.int < peers.count ? peers[peer.int].acked : VersionVector()

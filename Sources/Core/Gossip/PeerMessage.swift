@@ -28,7 +28,9 @@ import Primitives
 /// 0x2c recall     rules varint, view varint, count varint, (origin varint, sequence varint)…
 /// 0x2d offer      view varint, flags u8 (1 token, 2 probation), [token u64], [probation microseconds varint]
 /// 0x2e voids      void commands for a writer to log, see `VoidCommands`
+/// 0x2f logs       known origins varint, count varint, (origin varint, sequence varint)…
 /// 0x30–0x34       snapshots, see `SnapshotMessage`
+/// 0x35–0x36       the archive of origins, see `ArchiveMessage`
 /// ```
 public enum PeerMessage: Hashable, Sendable {
   case batch(SealedBatch)
@@ -55,6 +57,8 @@ public enum PeerMessage: Hashable, Sendable {
   case offer(OfferToWrite)
   /// "These commands of mine became void, and I am no writer: log them."
   case voids(VoidCommands)
+  case logs(ActiveLogs)
+  case archive(ArchiveMessage)
 
   public enum FrameType {
     public static let batch: UInt8 = 0x10
@@ -72,6 +76,7 @@ public enum PeerMessage: Hashable, Sendable {
     public static let recall: UInt8 = 0x2C
     public static let offer: UInt8 = 0x2D
     public static let voids: UInt8 = 0x2E
+    public static let logs: UInt8 = 0x2F
   }
 
   /// A version travels as a `served` that no log can cause, because older nodes end a link at an unknown frame type.
@@ -98,6 +103,8 @@ public enum PeerMessage: Hashable, Sendable {
     case .recall: FrameType.recall
     case .offer: FrameType.offer
     case .voids: FrameType.voids
+    case .logs: FrameType.logs
+    case .archive(let message): message.frameType
     }
   }
 
@@ -124,6 +131,8 @@ public enum PeerMessage: Hashable, Sendable {
     case .recall(let recall): recall.write(to: &writer)
     case .offer(let offer): offer.write(to: &writer)
     case .voids(let voids): voids.write(to: &writer)
+    case .logs(let logs): logs.write(to: &writer)
+    case .archive(let message): message.write(to: &writer)
     }
     return writer.bytes
   }
@@ -136,6 +145,8 @@ public enum PeerMessage: Hashable, Sendable {
       self = .view(try SignedViewMessage(frameType: frameType, body: body))
     } else if SnapshotMessage.FrameType(rawValue: frameType) != nil {
       self = .snapshot(try SnapshotMessage(frameType: frameType, body: body))
+    } else if let type = ArchiveMessage.FrameType(rawValue: frameType) {
+      self = try body.decode { (reader) throws(CodecError) in .archive(try .init(frameType: type, from: &reader)) }
     } else {
       self = try body.decode { (reader) throws(CodecError) in try Self.read(frameType, &reader) }
     }
@@ -158,6 +169,7 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.recall: .recall(try reader.readField())
     case FrameType.offer: .offer(try reader.readField())
     case FrameType.voids: .voids(try reader.readField())
+    case FrameType.logs: .logs(try reader.readField())
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
   }

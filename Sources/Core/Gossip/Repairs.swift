@@ -20,6 +20,8 @@ struct Repairs: Sendable {
   /// Entries that are asked of two peers at most.
   static let askedTwiceMax: UInt64 = 1_000
   static let roundsWhileLossy: UInt64 = 3
+  /// Logs that are asked for at one time. A joiner may lack those of all origins that there ever were.
+  static let requestsMax = 2 * Limits.membersMax
 
   /// A request that a peer has not finished answering.
   private struct Request: Sendable {
@@ -89,7 +91,7 @@ struct Repairs: Sendable {
     if offered { wants[origin.int].isOffered = true }
     guard !wants[origin.int].isOpen else { return }
     wants[origin.int].isOpen = true
-    open.insert(origin.int, at: open.firstIndex { $0 > origin.int } ?? open.count)
+    open.insert(origin.int, at: open.leadingCount { $0 < origin.int })
   }
 
   /// An origin's log ends at `sequence`, whatever anybody says; `.max` lets it grow again.
@@ -156,13 +158,20 @@ struct Repairs: Sendable {
 
   mutating func disconnected(_ peer: PeerIndex) {
     if digestPeer == peer { digestPeer = nil }
-    for index in wants.indices {
+    for index in open {
       if wants[index].request?.peer == peer { wants[index].request = nil }
       if wants[index].left?.peer == peer { wants[index].left = nil }
     }
   }
 
-  var highestKnown: VersionVector { VersionVector(wants.map(\.known)) }
+  /// Counts the entries that are known to exist but are not held here.
+  func missing(held: (OriginIndex) -> UInt64) -> UInt64 {
+    open.reduce(0) { count, index in
+      let known = wants[index].known
+      let (sum, overflow) = count.addingReportingOverflow(known - min(known, held(OriginIndex(UInt32(index)))))
+      return overflow ? .max : sum
+    }
+  }
 
   /// The requests to send now.
   /// - Parameters:
@@ -177,11 +186,15 @@ struct Repairs: Sendable {
   ) -> [(peer: PeerIndex, range: LogRange)] {
     timeAnswers(nowMicroseconds: now)
     var requests: [(PeerIndex, LogRange)] = []
-    for index in open {
+    var asked = 0
+    for index in open where asked < Self.requestsMax {
       let origin = OriginIndex(UInt32(index))
       let have = held(origin)
       var want = wants[index]
-      defer { wants[index] = want }
+      defer {
+        wants[index] = want
+        if want.request != nil { asked += 1 }
+      }
       guard want.known > have else {
         want = Want(known: want.known, cut: want.cut, avoided: want.avoided)
         continue

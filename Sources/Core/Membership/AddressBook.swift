@@ -58,8 +58,8 @@ public struct AddressBook: Sendable {
   /// The limit per member.
   public static let addressesMax = 4
 
-  /// By place in the register, in the order in which they came.
-  private var records: [[AddressRecord]] = []
+  /// Ascending by origin; those of one origin in the order in which they came.
+  public private(set) var all: [AddressRecord] = []
 
   /// Where this node itself is reached: its own address, if it has one for everybody, then those that links have shown.
   public private(set) var own: [String] = []
@@ -93,11 +93,7 @@ public struct AddressBook: Sendable {
   /// The one that came first.
   public subscript(_ origin: OriginIndex) -> AddressRecord? { records(of: origin).first }
 
-  public func records(of origin: OriginIndex) -> [AddressRecord] {
-    origin.int < records.count ? records[origin.int] : []
-  }
-
-  public var all: [AddressRecord] { records.flatMap { $0 } }
+  public func records(of origin: OriginIndex) -> [AddressRecord] { all.filter { $0.origin == origin } }
 
   /// The address at which a reader reaches a member best; nil if none of them leads there.
   /// - Parameter isSameHost: whether the reader is on this node's host.
@@ -116,16 +112,13 @@ public struct AddressBook: Sendable {
 
   /// Takes a record whose signature was checked. One of another start replaces those that are there.
   public mutating func insert(_ record: AddressRecord) {
-    while records.count <= record.origin.int { records.append([]) }
-    records[record.origin.int].removeAll {
-      $0.bootMilliseconds != record.bootMilliseconds || $0.address == record.address
+    all.removeAll {
+      $0.origin == record.origin && ($0.bootMilliseconds != record.bootMilliseconds || $0.address == record.address)
     }
-    records[record.origin.int].append(record)
+    all.insert(record, at: all.leadingCount { $0.origin <= record.origin })
   }
 
-  public mutating func remove(_ origin: OriginIndex) {
-    if origin.int < records.count { records[origin.int] = [] }
-  }
+  public mutating func remove(_ origin: OriginIndex) { all.removeAll { $0.origin == origin } }
 }
 
 extension AddressRecord {

@@ -9,7 +9,7 @@ extension ViewValue {
   /// The node with the casting vote: of those that have no member, the one that was admitted last. Nil where the number
   /// of members is odd, or every node is a member.
   /// - Parameter origins: those that had been admitted when these were the members.
-  static func tieBreaker(of members: [OriginIndex], among origins: ArraySlice<RegisteredOrigin>) -> OriginIndex? {
+  static func tieBreaker(of members: [OriginIndex], among origins: Slice<PagedList<RegisteredOrigin>>) -> OriginIndex? {
     guard members.count.isMultiple(of: 2) else { return nil }
     let nodes = members.map { origins[$0.int].publicKey }
     return origins.lastIndex { !nodes.contains($0.publicKey) }.map { OriginIndex(UInt32($0)) }

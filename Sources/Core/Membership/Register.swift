@@ -1,3 +1,4 @@
+import EventLog
 import Primitives
 
 /// One origin as every replica knows it.
@@ -15,9 +16,24 @@ public struct RegisteredOrigin: Hashable, Sendable {
 /// Places are given out in order of admission (the members of view 0 by node id, then those of each later view by node
 /// id) and never again, so an `OriginIndex` means the same on every replica.
 public struct Register: Hashable, Sendable {
-  public private(set) var origins: [RegisteredOrigin]
+  public private(set) var origins: PagedList<RegisteredOrigin> = []
+  /// The newest origin of each node, ascending.
+  public private(set) var newest: [OriginIndex] = []
+  /// The same by key. Looked up only, never walked.
+  private var places: [PublicKey: OriginIndex] = [:]
 
-  init(origins: [RegisteredOrigin]) { self.origins = origins }
+  init() {}
+
+  init(origins: some Sequence<RegisteredOrigin>) { for origin in origins { append(origin) } }
+
+  mutating func append(_ origin: RegisteredOrigin) {
+    let place = OriginIndex(UInt32(count))
+    if let earlier = places.updateValue(place, forKey: origin.publicKey) {
+      newest.remove(at: newest.leadingCount { $0 < earlier })
+    }
+    newest.append(place)
+    origins.append(origin)
+  }
 
   public var count: Int { origins.count }
 
@@ -27,9 +43,7 @@ public struct Register: Hashable, Sendable {
   }
 
   /// The newest origin with this key.
-  public func index(of publicKey: PublicKey) -> OriginIndex? {
-    origins.lastIndex { $0.publicKey == publicKey }.map { OriginIndex(UInt32($0)) }
-  }
+  public func index(of publicKey: PublicKey) -> OriginIndex? { places[publicKey] }
 
   public func index(named name: String) -> OriginIndex? {
     origins.lastIndex { $0.name == name }.map { OriginIndex(UInt32($0)) }

@@ -3,16 +3,18 @@ import Primitives
 
 /// Checks who has sent a message, and hands it to the part that it is for.
 extension ViewChange {
+  /// A decision proves itself.
+  mutating func receive(_ decision: Decision) {
+    // Logs are cut already for the view that is being entered. An older decision would open them again.
+    guard decision.number > max(view.number, target?.number ?? 0), decision.number >= entering?.decision.number ?? 0,
+      decision.value.rules <= configuration.rulesMax,
+      seam(.decision, decision.isValid(after: value, cluster: configuration.cluster, signatures: signatures))
+    else { return }
+    learn(decision)
+  }
+
   mutating func receive(_ signed: SignedViewMessage) {
-    // A decision proves itself.
-    if case .decided(let decision) = signed.message {
-      // Logs are cut already for the view that is being entered. An older decision would open them again.
-      guard decision.number > max(view.number, target?.number ?? 0), decision.number >= entering?.decision.number ?? 0,
-        decision.value.rules <= configuration.rulesMax,
-        seam(.decision, decision.isValid(after: value, cluster: configuration.cluster, signatures: signatures))
-      else { return }
-      return learn(decision)
-    }
+    if case .decided(let decision) = signed.message { return receive(decision) }
     let key: PublicKey
     switch signed.sender {
     case .node(let publicKey): key = publicKey

@@ -79,11 +79,12 @@ extension ViewChange {
     guard let current = proposer.proposal, current.ballot == ballot, current.value == nil,
       !current.hasPromise(of: member)
     else { return }
+    var whole: ViewMessage.Accepted?
     if let accepted {
-      guard accepted.ballot < ballot, canBeNext(accepted.value)
-      else { return }
+      guard accepted.ballot < ballot, let next = accepted.value.completed(after: value), canBeNext(next) else { return }
+      whole = ViewMessage.Accepted(ballot: accepted.ballot, value: next)
     }
-    proposer.proposal?.promises.append((member, facts, accepted))
+    proposer.proposal?.promises.append((member, facts, whole))
     chooseValue()
   }
 

@@ -95,10 +95,10 @@ extension ViewChange {
   // MARK: Accept
 
   /// - Source: `docs/internals/views.md`, rule 11.
-  mutating func accept(_ ballot: Ballot, _ value: ViewValue, from proposer: OriginIndex) {
+  mutating func accept(_ ballot: Ballot, _ proposed: ViewValue, from proposer: OriginIndex) {
     self.proposer.noteRound(ballot.round)
     if let promised, ballot < promised { return refuse(ballot, promised: promised, to: proposer) }
-    guard canBeNext(value) else { return }
+    guard let value = proposed.completed(after: self.value), canBeNext(value) else { return }
     let hash = value.hash
     if let accepted, accepted.ballot == ballot {
       // A ballot never carries a second value.

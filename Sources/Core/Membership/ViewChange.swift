@@ -6,6 +6,8 @@ public typealias PersistNumber = UInt64
 
 public enum ViewInput: Sendable {
   case message(SignedViewMessage)
+  /// A decision that a peer has sent, with the archive that it lacked: see `ArchiveFetch`.
+  case decision(Decision)
   /// Every commit up to this one is on disk.
   case durable(PersistNumber)
   /// A member wants the next view to differ; what was wished is forgotten when the next view is entered.
@@ -151,6 +153,7 @@ public struct ViewChange: Sendable {
     mutex = seam(.joinMutex, mutex)
     switch input {
     case .message(let signed): receive(signed)
+    case .decision(let decision): receive(decision)
     case .durable(let persist):
       commits.complete(through: persist)
       finishEntering()

@@ -42,7 +42,7 @@ extension ViewValue {
     var reports: [(report: ForkReport, head: Head)] = []
     var fork: Head?
     for (facts, member) in zip(promises, promisers) where member != origin && contains(member) && !facts.isForgotten {
-      let head = origin.int < facts.acks.count ? facts.acks[origin.int] : Head(sequence: 0, hash: .zero)
+      let head = acked(origin, in: facts)
       guard let report = facts.forks.first(where: { $0.origin == origin }) else { return .undecided }
       // Each keeps the proof of the earliest fork that it knows; they have to know the same one.
       if let fork, fork != report.before { return .undecided }

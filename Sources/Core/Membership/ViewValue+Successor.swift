@@ -14,26 +14,25 @@ extension ViewValue {
     _ wish: MembershipRequest, promises: [ViewFacts], of promisers: [OriginIndex] = [], forked: [OriginIndex] = []
   ) -> ViewValue? {
     precondition(promises.count >= view.majority, "a majority has promised")
-    guard var base = nextBase(promises, of: promisers, forked: forked) else { return nil }
+    guard var table = nextTable(promises, of: promisers, forked: forked) else { return nil }
     let rules = max(rules, wish.rules ?? rules)
     let admissions = newAdmissions(wish)
-    var origins = origins
     var members = remainingMembers(wish)
     var writers = members.map(\.origin).filter { rules == .first || writes($0, after: wish) }
     for admission in admissions {
-      members.append(ViewMember(origin: OriginIndex(UInt32(origins.count)), token: admission.token))
-      writers.append(OriginIndex(UInt32(origins.count)))
+      members.append(ViewMember(origin: OriginIndex(UInt32(table.count)), token: admission.token))
+      writers.append(OriginIndex(UInt32(table.count)))
       let origin = Origin(node: admission.publicKey.nodeID, incarnation: UInt32(number + 1))
-      origins.append(
+      table.admit(
         RegisteredOrigin(
-          origin: origin, publicKey: admission.publicKey, name: admission.name, leaseRound: admission.leaseRound))
-      base.append(Head(sequence: 0, hash: .zero))
+          origin: origin, publicKey: admission.publicKey, name: admission.name, leaseRound: admission.leaseRound),
+        base: Head(sequence: 0, hash: .zero))
     }
-    guard writers.count > members.count / 2, members.count <= Limits.membersMax, origins.count <= originsMax,
+    guard writers.count > members.count / 2, members.count <= Limits.membersMax, table.count <= originsMax,
       number < ViewLimits.numberMax
     else { return nil }
     return ViewValue(
-      number: number + 1, members: members, origins: origins, base: base, floor: nextFloor(promises, of: promisers),
+      number: number + 1, members: members, table: table, floor: nextFloor(promises, of: promisers),
       checkpoint: agreedCheckpoint(promises), writers: writers, rules: rules)
   }
 
@@ -70,22 +69,27 @@ extension ViewValue {
   }
 
   /// For each open log, the most that anybody who promises has acked. Other logs stay as they are.
-  private func nextBase(_ promises: [ViewFacts], of promisers: [OriginIndex], forked: [OriginIndex]) -> [Head]? {
-    var base = base
+  private func nextTable(_ promises: [ViewFacts], of promisers: [OriginIndex], forked: [OriginIndex]) -> OriginTable? {
+    var table = archivingSealed
     for (index, facts) in promises.enumerated() {
       // If a majority without the author has promised, one of them has acked every final entry of its log. Entries that
       // only the author holds may be ones that nobody else accepts.
       let author = promises.count > view.majority && index < promisers.count ? promisers[index] : nil
-      for writer in writers where writer != author && writer.int < facts.acks.count {
-        let head = facts.acks[writer.int]
-        if head.sequence > base[writer.int].sequence { base[writer.int] = head }
+      for writer in writers where writer != author {
+        let head = acked(writer, in: facts)
+        if head.sequence > table.base[writer.int].sequence { table.setBase(of: writer, to: head) }
       }
     }
     for origin in forked where isWriter(origin) {
       guard case .ends(let head) = branch(of: origin, promises, of: promisers) else { return nil }
-      base[origin.int] = head
+      table.setBase(of: origin, to: head)
     }
-    return base
+    return table
+  }
+
+  /// How much of a listed origin's log a promise in this view reports.
+  func acked(_ origin: OriginIndex, in facts: ViewFacts) -> Head {
+    table.position(of: origin).flatMap { facts.acks.dropFirst($0).first } ?? Head(sequence: 0, hash: .zero)
   }
 
   /// Nothing became final above the ceiling of any writer, and every majority has one. The ceilings of others say

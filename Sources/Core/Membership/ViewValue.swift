@@ -3,9 +3,9 @@ import Primitives
 
 /// Every bound of the view change. Times are units of the logical clock that `step` is given.
 public enum ViewLimits {
-  /// Origins that one cluster may ever admit: a value names all of them and has to fit in a frame.
-  public static let admissionsMax = 4_096
-  /// The same under the first rules.
+  /// Origins that one cluster may ever admit: as many as an order id can name.
+  public static let admissionsMax = Limits.originsMax
+  /// The same under the first rules, where a value lists all of them and has to fit in a frame.
   public static let firstAdmissionsMax = 4_096
   /// Checkpoints that a promise reports, newest first.
   public static let checkpointsMax = 16
@@ -149,7 +149,8 @@ public struct ForkReport: Hashable, Sendable, ByteRecord {
 
 /// A member's state, as reported in a PROMISE. It must be read after beats and acks have stopped.
 public struct ViewFacts: Hashable, Sendable, ByteRecord {
-  /// By place in the register: how far each log is durable, contiguous and not beyond a cut. May be short at the end.
+  /// For each of the view's `listedOrigins`, how far its log is durable, contiguous and not beyond a cut. May be short
+  /// at the end.
   public var acks: [Head]
   /// Durable; no beat that was sent is above it.
   public var ceiling: Stamp
@@ -176,41 +177,45 @@ public struct ViewFacts: Hashable, Sendable, ByteRecord {
 ///
 /// It names everything that was ever decided and still counts (all origins, all cuts), so that views may be skipped.
 ///
-/// ```
-/// number varint, member count varint, (origin varint, token u64)…, origin count varint,
-/// (public key 32, incarnation varint, [lease round varint if that is not 0], name prefixed, base sequence varint,
-/// [base hash 32 if the sequence is not 0])…,
-/// floor varint, flags u8 (1 checkpoint, 2 later rules), [number varint, hash 32],
-/// [rules varint, writer count varint, origin varint…]
-/// ```
 /// Source: `docs/internals/views.md`.
-public struct ViewValue: Hashable, Sendable, ByteCodable {
+public struct ViewValue: Hashable, Sendable {
   public let number: UInt64
   /// Ascending, at least one.
   public let members: [ViewMember]
   /// The members whose logs are open, ascending. They are a majority of the members, and under the first rules all.
   public let writers: [OriginIndex]
   public let rules: Rules
+  var table: OriginTable
   /// Every origin that was ever admitted, by place.
-  public let origins: [RegisteredOrigin]
+  public var origins: PagedList<RegisteredOrigin> { table.register.origins }
   /// For each origin, the head that every member must hold before it acks or beats in this view. The log of a
   /// non-member ends there for ever, that of a member that is no writer for the time being.
-  public let base: [Head]
+  public var base: PagedList<Head> { table.base }
   /// Stamps of the origins that this view makes writers are above it.
   public let floor: Stamp
   public let checkpoint: CheckpointReport?
 
+  /// A value without an archive.
   package init(
-    number: UInt64, members: [ViewMember], origins: [RegisteredOrigin], base: [Head], floor: Stamp,
-    checkpoint: CheckpointReport?, writers: [OriginIndex]? = nil, rules: Rules = .first
+    number: UInt64, members: [ViewMember], origins: some Collection<RegisteredOrigin>, base: some Collection<Head>,
+    floor: Stamp, checkpoint: CheckpointReport?, writers: [OriginIndex]? = nil, rules: Rules = .first
   ) {
-    precondition(!members.isEmpty && base.count == origins.count, "a view has members, and a base of every origin")
+    precondition(base.count == origins.count, "a view has a base of every origin")
+    self.init(
+      number: number, members: members, table: OriginTable(origins: origins, base: base), floor: floor,
+      checkpoint: checkpoint, writers: writers, rules: rules)
+  }
+
+  init(
+    number: UInt64, members: [ViewMember], table: OriginTable, floor: Stamp, checkpoint: CheckpointReport?,
+    writers: [OriginIndex]?, rules: Rules
+  ) {
+    precondition(!members.isEmpty, "a view has members")
     self.number = number
     self.members = members
     self.writers = writers ?? members.map(\.origin)
     self.rules = rules
-    self.origins = origins
-    self.base = base
+    self.table = table
     self.floor = floor
     self.checkpoint = checkpoint
   }
@@ -226,7 +231,7 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
   }
 
   public var view: View { View(number: number, members: members.map(\.origin), writers: writers, rules: rules) }
-  public var register: Register { Register(origins: origins) }
+  public var register: Register { table.register }
 
   public func contains(_ origin: OriginIndex) -> Bool { members.contains { $0.origin == origin } }
 
@@ -265,90 +270,29 @@ public struct ViewValue: Hashable, Sendable, ByteCodable {
   ///
   /// People and commands tell members apart by name. A node that had the name before keeps it, whatever it has lost.
   public func namesake(of name: String, key: PublicKey) -> OriginIndex? {
-    guard !origins.contains(where: { $0.publicKey == key && $0.name == name }) else { return nil }
-    return members.map(\.origin).first { origins[$0.int].name == name && origins[$0.int].publicKey != key }
+    let other = members.map(\.origin).first { origins[$0.int].name == name && origins[$0.int].publicKey != key }
+    return other == nil || origins.contains { $0.publicKey == key && $0.name == name } ? nil : other
   }
 
   /// Whether this may follow `earlier`, at once or later: it keeps all that was decided.
   func canFollow(_ earlier: ViewValue) -> Bool {
     // Nobody has decided the rules of view 0.
     guard number > earlier.number, floor >= earlier.floor, rules >= earlier.rules || earlier.number == 0,
-      origins.count >= earlier.origins.count,
-      origins[..<earlier.origins.count].elementsEqual(earlier.origins),
+      isWhole, origins.count >= earlier.origins.count, table.extendsArchive(of: earlier.table),
       (checkpoint?.number ?? 0) >= (earlier.checkpoint?.number ?? 0)
     else { return false }
-    for place in earlier.origins.indices {
-      let origin = OriginIndex(UInt32(place))
-      if base[place].sequence < earlier.base[place].sequence { return false }
+    for origin in earlier.listedOrigins {
+      let place = origin.int
+      if origins[place] != earlier.origins[place] || base[place].sequence < earlier.base[place].sequence {
+        return false
+      }
       if earlier.isSealed(origin), contains(origin) { return false }
       // A closed log grows only after a view has opened it.
       let isFixed = earlier.isSealed(origin) || !earlier.isWriter(origin) && number == earlier.number + 1
       if isFixed, base[place] != earlier.base[place] { return false }
     }
-    return origins[earlier.origins.count...].allSatisfy { UInt64($0.origin.incarnation) > earlier.number }
-  }
-
-  // MARK: Bytes
-
-  /// `SHA-256("rialto.view-value.1" ‖ canonical bytes)`.
-  public var hash: Hash256 {
-    var writer = ByteWriter(reserving: 1_024)
-    writer.write(Array("rialto.view-value.1".utf8))
-    write(to: &writer)
-    return SHA256().hash(writer.bytes)
-  }
-
-  public func write(to writer: inout ByteWriter) {
-    writer.writeFields(number, members, origins.count)
-    for (origin, head) in zip(origins, base) {
-      writer.writeFields(origin.publicKey, UInt64(origin.origin.incarnation))
-      if origin.origin.incarnation > 0 { writer.writeVarint(origin.leaseRound) }
-      writer.writeFields(origin.name, ViewHead(head))
-    }
-    writer.writeFields(floor)
-    writer.write(UInt8(checkpoint == nil ? 0 : 1) | (rules == .first ? 0 : 2))
-    checkpoint?.write(to: &writer)
-    if rules > .first { writer.writeFields(rules, writers) }
-  }
-
-  public init(from reader: inout ByteReader) throws(CodecError) {
-    number = try reader.readVarint("view number", max: ViewLimits.numberMax)
-    members = try reader.readList("view members", max: Limits.membersMax)
-    for (left, right) in zip(members, members.dropFirst()) where left.origin >= right.origin {
-      throw .invalid(field: "view members")
-    }
-    var origins: [RegisteredOrigin] = []
-    var base: [Head] = []
-    for _ in 0..<(try reader.readCount("view origins", max: ViewLimits.admissionsMax)) {
-      let key = try reader.readPublicKey()
-      let incarnation = UInt32(try reader.readVarint("incarnation", max: number))
-      if let last = origins.last, incarnation < last.origin.incarnation { throw .invalid(field: "incarnation") }
-      let lease = incarnation > 0 ? try reader.readVarint("lease round", max: ViewLimits.numberMax) : 0
-      let name = try reader.readText("name", max: Limits.nameBytesMax)
-      origins.append(
-        RegisteredOrigin(
-          origin: Origin(node: key.nodeID, incarnation: incarnation), publicKey: key, name: name, leaseRound: lease))
-      base.append(try ViewHead(from: &reader).head)
-    }
-    floor = Stamp(try reader.readVarint("floor"))
-    let flags = try reader.readFlags("view flags", known: 3)
-    checkpoint = flags & 1 == 0 ? nil : try CheckpointReport(from: &reader)
-    let voters = members.map(\.origin)
-    if flags & 2 == 0 {
-      (rules, writers) = (.first, voters)
-    } else {
-      rules = try reader.readField()
-      guard rules <= .newest else { throw .unknown(field: "rules", value: UInt64(rules.rawValue)) }
-      writers = try reader.readList("view writers", max: Limits.membersMax)
-      guard rules > .first, writers == voters.filter(writers.contains), writers.count > voters.count / 2 else {
-        throw .invalid(field: "view writers")
-      }
-    }
-    guard let last = members.last, last.origin.int < origins.count else { throw .invalid(field: "view members") }
-    let nodes = members.map { origins[$0.origin.int].origin.node }.sorted()
-    for (left, right) in zip(nodes, nodes.dropFirst()) where left == right { throw .invalid(field: "view members") }
-    self.origins = origins
-    self.base = base
+    // Incarnations ascend.
+    return origins[earlier.origins.count...].first.map { UInt64($0.origin.incarnation) > earlier.number } ?? true
   }
 }
 

@@ -74,7 +74,7 @@ struct NewcomerWatch: Sendable {
         continue
       }
       // A node that was admitted before and never wrote a word may be far away rather than dead.
-      let failures = value.origins.indices.count {
+      let failures = value.origins.indices.suffix(Limits.membersMax).count {
         $0 < member.int && value.origins[$0].publicKey == key && value.base[$0].sequence == 0
       }
       let usual = ViewLimits.firstBeatMicroseconds << min(UInt64(failures), ViewLimits.firstBeatDoublingsMax)

@@ -249,6 +249,19 @@ struct DotIndex: ~Copyable {
     return node
   }
 
+  /// An origin will have no more entries: gives back the nodes that were kept for them.
+  mutating func release(_ origin: OriginIndex) {
+    guard origin.int < origins else { return }
+    let applied = rows[origin.int].applied
+    turnPage(origin, from: applied)
+    // Former roots lie on the way to the first sequence.
+    prune(Dot(origin: origin, sequence: 0))
+    let root = rows[origin.int].root
+    guard root != noSlot, children[root] == 0 else { return }
+    free.append(root)
+    rows[origin.int] = Row(applied: applied)
+  }
+
   /// The page of `sequence` is no longer the newest: give it back if nothing is in it.
   @inline(never) private mutating func turnPage(_ origin: OriginIndex, from sequence: UInt64) {
     let leaf = rows[origin.int].leaf

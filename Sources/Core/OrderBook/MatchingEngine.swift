@@ -176,6 +176,9 @@ public struct MatchingEngine: ~Copyable {
   /// How far an origin's log is applied; 0 for an origin never seen.
   public func appliedSequence(_ origin: OriginIndex) -> UInt64 { index.applied(origin) }
 
+  /// Frees the memory that is kept for an origin's next orders. Its resting orders stay.
+  package mutating func release(_ origin: OriginIndex) { index.release(origin) }
+
   // MARK: Steps common to all entries
 
   @inline(__always) private mutating func begin(_ dot: Dot, _ stamp: Stamp, _ tape: inout EventTape) {

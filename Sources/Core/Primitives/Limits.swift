@@ -8,7 +8,7 @@ public enum Limits {
   public static let symbolBytesMax = 16
   public static let clientOrderIDBytesMax = 36
   public static let instrumentsMax = 4_096
-  /// Numbers that an origin can have wherever one is written. A cluster admits fewer: `ViewLimits.admissionsMax`.
+  /// Numbers that an origin can have wherever one is written.
   public static let originsMax = 65_536
   public static let membersMax = 128
 

@@ -126,12 +126,11 @@ extension Replica {
   }
 
   /// How much this node has to publish.
-  /// - Complexity: O(origins).
+  /// - Complexity: O(homes whose fills wait).
   var unpublished: Int {
     var count = audit.publisher.pending.count
     guard audit.fills.waiting > 0 else { return count }
-    for home in 0..<audit.fills.homeCount {
-      let origin = OriginIndex(UInt32(home))
+    for origin in audit.fills.waitingHomes {
       let fills = audit.fills.unpublished(origin)
       if fills > 0, isPublisher(of: origin) { count += fills }
     }
@@ -166,8 +165,7 @@ extension Replica {
       health.damage.liesNext = false
       left -= 1
     }
-    for home in 0..<audit.fills.homeCount where left > 0 {
-      let origin = OriginIndex(UInt32(home))
+    for origin in audit.fills.waitingHomes where left > 0 {
       guard audit.fills.unpublished(origin) > 0, isPublisher(of: origin) else { continue }
       for fill in audit.fills.unpublished(origin, atMost: left) {
         guard write({ $0.append(fill, stamp: $1) }) else { return }

@@ -84,8 +84,27 @@ extension Replica {
 
   /// Two replicas may compare their books only if this hash is equal.
   private mutating func comparedHash() -> Hash256 {
-    let hash = appliedHash()
+    let hash = views.value.archivePages == 0 ? appliedHash() : appliedHashWithoutArchive()
     return seam(.digest, hash, with: orderedLog.heldVector)
+  }
+
+  /// Names the applied entries for a peer in the same view, at a cost that does not grow with the archive.
+  ///
+  /// `SHA-256("rialto.applied.2" ‖ archive pages u32 ‖ (origin u32 ‖ sequence u64 ‖ [chain hash 32])…)`. It leaves out
+  /// archived logs that are applied to their ends, and other logs of which nothing is applied.
+  private func appliedHashWithoutArchive() -> Hash256 {
+    let value = views.value
+    var writer = ByteWriter(reserving: 1_024)
+    writer.write(Array("rialto.applied.2".utf8))
+    writer.writeFixed(UInt32(value.archivePages))
+    for place in orderedLog.active {
+      let (origin, applied) = (OriginIndex(UInt32(place)), orderedLog.logs[place].applied)
+      guard applied != (value.isArchived(origin) ? value.base[place].sequence : 0) else { continue }
+      writer.writeFixed(origin.value)
+      writer.writeFixed(applied)
+      if let branch = orderedLog.logs[place].appliedBranch { writer.write(branch) }
+    }
+    return sha.hash(writer.bytes)
   }
 
   private mutating func digest(isAnswer: Bool) -> Digest {
@@ -104,7 +123,7 @@ extension Replica {
     guard digest.view == view.number, digest.appliedHash == comparedHash() else {
       // Only a digest that started the round is answered, with what is held here: the other side asks for what it
       // lacks, and the same happens the other way round when it is its turn.
-      if !digest.isAnswer { send(.vector(orderedLog.ackedVector), to: peer) }
+      if !digest.isAnswer { tellVector(to: peer) }
       return
     }
     // It has applied exactly as much of this node's log as was applied here.
@@ -114,7 +133,7 @@ extension Replica {
     else { return }
     if let theirs = digest.bookHash {
       // The same entries must give the same book. The side that disagrees with its own recomputation is wrong.
-      if theirs != mine, health.books.differs(peer, at: appliedHash()) {
+      if theirs != mine, health.books.differs(peer, at: digest.appliedHash) {
         checkBook(against: peer, mine: mine, theirs: theirs)
       }
     } else if !digest.isAnswer {

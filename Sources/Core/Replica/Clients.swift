@@ -145,7 +145,7 @@ extension Replica {
   }
 
   /// Hash of the vector of final entries.
-  public func finalVectorHash() -> Hash256 { VersionVector(orderedLog.logs.map(\.final)).hash(sha) }
+  public func finalVectorHash() -> Hash256 { orderedLog.vector { $0.final }.hash(sha) }
 
   /// The newest stamp that a final entry has.
   public var newestFinalStamp: Stamp { orderedLog.finalKey.stamp }

@@ -310,18 +310,18 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
 
 /// How notices call nodes: by the names that people gave them, where they are known.
 public struct NoticeNames: Sendable {
-  private let names: [String]
+  private let register: Register?
   private let linkNames: [PeerIndex: String]
 
   /// - Parameters:
-  ///   - names: by place in the register; empty calls everybody by number.
+  ///   - register: nil calls everybody by number.
   ///   - peers: of the nodes at the other ends of links.
-  public init(names: [String] = [], peers: [PeerIndex: String] = [:]) {
-    self.names = names
+  public init(register: Register? = nil, peers: [PeerIndex: String] = [:]) {
+    self.register = register
     linkNames = peers
   }
 
-  private func name(_ origin: OriginIndex) -> String? { origin.int < names.count ? names[origin.int] : nil }
+  private func name(_ origin: OriginIndex) -> String? { register?[origin]?.name }
 
   /// A log: a node that has lost its disk has several.
   func origin(_ origin: OriginIndex) -> String {

@@ -25,6 +25,8 @@ package struct FillLedger: Sendable {
     /// How long the first of `derived` is waited for; and whether it was said that it is missing.
     var waitedMilliseconds: UInt64 = 0
     var isMissed = false
+    /// It is in `waitingHomes`.
+    var isListed = false
 
     mutating func forgetFirst() {
       waitedMilliseconds = 0
@@ -106,9 +108,17 @@ package struct FillLedger: Sendable {
   /// a chance to publish.
   private static let stepMillisecondsMax: UInt64 = 500
 
+  /// A home forgets its compared fills once a home so many places later has a fill. The rule follows from the final log
+  /// alone, as everything in a snapshot must. No cluster under the first rules has that many origins.
+  static let rememberingHomesMax = 4_096
+
   /// By place in the register.
-  var homes: [Home] = []
-  var waiting = 0
+  private(set) var homes: [Home] = []
+  /// Includes all homes that have fills in `derived`; ascending.
+  private(set) var waitingHomes: [OriginIndex] = []
+  /// One more than the highest home for which a fill was derived.
+  private var derivedHomes = 0
+  private(set) var waiting = 0
   /// Entries that were what was derived.
   package private(set) var compared: UInt64 = 0
   /// Entries that were not.
@@ -123,13 +133,45 @@ package struct FillLedger: Sendable {
     while homes.count <= home.int { homes.append(Home()) }
   }
 
-  var homeCount: Int { homes.count }
+  /// Starts with what a snapshot says of homes.
+  package mutating func restore(_ restored: [Home]) {
+    homes = restored
+    derivedHomes = restored.count
+    waiting = restored.reduce(0) { $0 + $1.derived.count }
+    waitingHomes = []
+    for place in homes.indices where !homes[place].derived.isEmpty { list(OriginIndex(UInt32(place))) }
+  }
+
+  @inline(never) private mutating func list(_ home: OriginIndex) {
+    homes[home.int].isListed = true
+    waitingHomes.insert(home, at: waitingHomes.leadingCount { $0 < home })
+    while derivedHomes <= home.int {
+      let old = derivedHomes - Self.rememberingHomesMax
+      derivedHomes += 1
+      guard old >= 0, !homes[old].compared.isEmpty else { continue }
+      homes[old].compared = []
+      homes[old].isTrimmed = true
+    }
+  }
+
+  /// Frees the memory of a home's empty queues.
+  mutating func release(_ home: OriginIndex) {
+    guard home.int < homes.count else { return }
+    if homes[home.int].derived.isEmpty { homes[home.int].derived = [] }
+    if homes[home.int].own.isEmpty { homes[home.int].own = [] }
+  }
+
+  private mutating func unlistEmptyHomes() {
+    for home in waitingHomes where homes[home.int].derived.isEmpty { homes[home.int].isListed = false }
+    waitingHomes = waitingHomes.filter { homes[$0.int].isListed }
+  }
 
   /// A fill is final.
   /// - Complexity: O(1).
   package mutating func derive(_ fill: FillAttestation) {
     let home = fill.taker.origin
     reserve(home)
+    if !homes[home.int].isListed { list(home) }
     homes[home.int].derived.append(fill)
     waiting += 1
     guard waiting > Limits.unpublishedFillsMax else { return }
@@ -209,7 +251,7 @@ package struct FillLedger: Sendable {
 
   /// The own log is another one from here on: what the last one holds and is not final may be void.
   mutating func forgetOwn() {
-    for home in homes.indices {
+    for home in homes.indices where !homes[home].own.isEmpty || !homes[home].isRegular {
       homes[home].own.removeAll()
       homes[home].isRegular = true
     }
@@ -230,7 +272,7 @@ package struct FillLedger: Sendable {
   /// - Parameters:
   ///   - stamp: everything up to it is final and applied here.
   ///   - nowMicroseconds: monotonic.
-  /// - Complexity: O(homes).
+  /// - Complexity: O(homes whose fills wait).
   mutating func takeMissing(_ stamp: Stamp, nowMicroseconds: UInt64) -> [FillAttestation] {
     // Less than a millisecond is looked at the next time.
     guard nowMicroseconds >= lastLook.microseconds + 1_000, stamp.milliseconds > lastLook.stamp.milliseconds else {
@@ -243,9 +285,9 @@ package struct FillLedger: Sendable {
         stamp.milliseconds - lastLook.stamp.milliseconds, (nowMicroseconds - lastLook.microseconds) / 1_000,
         Self.stepMillisecondsMax)
     lastLook = (stamp, nowMicroseconds)
-    guard waiting > 0 else { return [] }
+    unlistEmptyHomes()
     var found: [FillAttestation] = []
-    for home in homes.indices {
+    for home in waitingHomes.lazy.map(\.int) {
       guard let first = homes[home].derived.first, !homes[home].isMissed else { continue }
       homes[home].waitedMilliseconds += step
       guard homes[home].waitedMilliseconds >= Self.missingMilliseconds else { continue }

@@ -28,6 +28,13 @@ struct MemberAddresses: Sendable {
     aliases.append((address, key))
   }
 
+  /// Drops the addresses of a sealed origin.
+  mutating func forget(_ origin: OriginIndex) {
+    let records = book.records(of: origin)
+    book.remove(origin)
+    for old in records where !book.all.contains(where: { $0.address == old.address }) { dialer.remove(old.address) }
+  }
+
   /// A digest is sent. A message may be lost without the connection, so now and then addresses go with it.
   mutating func areDueAgain() -> Bool {
     rounds += 1
@@ -88,7 +95,7 @@ extension Replica {
       }
     }
     tellAddresses(addresses.book.all, to: peer)
-    send(.vector(orderedLog.ackedVector), to: peer)
+    tellVector(to: peer)
     for proof in equivocations.proofs { send(.proof(proof), to: peer) }
     sendHeartbeats(force: false, isIdle: true)
   }
@@ -173,6 +180,7 @@ extension Replica {
           cluster: configuration.cluster,
           signatures: signatures))
     }
+    for earlier in addresses.book.all where isSuperseded(earlier.origin) { addresses.forget(earlier.origin) }
   }
 
   // MARK: Hearing
@@ -188,6 +196,7 @@ extension Replica {
         addresses.keepStranger(record)
         continue
       }
+      guard !orderedLog[record.origin].isRetired, !isSuperseded(record.origin) else { continue }
       guard record.isValid(cluster: configuration.cluster, key: origin.publicKey, signatures: signatures) else {
         if let peer { notify(.badAddress(origin: record.origin, from: peer)) }
         continue
@@ -197,6 +206,11 @@ extension Replica {
     }
     guard !news.isEmpty else { return }
     for other in gossip.connectedPeers where other != peer { tellAddresses(news, to: other) }
+  }
+
+  /// Whether the book has an address of a later origin of the same node.
+  private func isSuperseded(_ origin: OriginIndex) -> Bool {
+    addresses.book.all.contains { $0.origin > origin && register[$0.origin]?.publicKey == register[origin]?.publicKey }
   }
 
   private mutating func take(_ record: AddressRecord, of key: PublicKey) {

@@ -19,6 +19,11 @@ struct OrderedLog: ~Copyable {
   /// Places of logs that may grow, or are not final to their ends, ascending: what is done often leaves out those that
   /// were sealed long ago.
   private(set) var live: [Int]
+  /// Places of logs that are not retired, ascending. Work for each view, digest or tick looks at these only.
+  private(set) var active: [Int]
+  /// The ends of the retired logs, and their sum.
+  private var retired = VersionVector()
+  private var retiredEntries: UInt64 = 0
   /// Final batches of each origin that stay in memory.
   var retainedBatchesMax = OriginLog.retainedBatchesDefault
   private(set) var tail = ApplicationTail()
@@ -48,6 +53,7 @@ struct OrderedLog: ~Copyable {
   init(logs: [OriginLog]) {
     self.logs = logs
     live = Array(logs.indices)
+    active = live
     pendingRewind = Array(repeating: UInt64.max, count: logs.count)
     preparedThrough = Array(repeating: 0, count: logs.count)
   }
@@ -68,6 +74,7 @@ struct OrderedLog: ~Copyable {
   mutating func add(_ log: OriginLog) {
     precondition(log.origin.int == logs.count)
     live.append(logs.count)
+    active.append(logs.count)
     logs.append(log)
     pendingRewind.append(UInt64.max)
     preparedThrough.append(0)
@@ -82,9 +89,15 @@ struct OrderedLog: ~Copyable {
 
   /// How far each log is held here, for those who ask origin by origin.
   var heldSequence: (OriginIndex) -> UInt64 { { [logs] in logs[$0.int].held.sequence } }
-  var heldVector: VersionVector { VersionVector(logs.map(\.held.sequence)) }
-  var ackedVector: VersionVector { VersionVector(logs.map(\.acked.sequence)) }
-  var finalEntries: UInt64 { logs.indices.reduce(0) { $0 + logs[$1].final } }
+  var heldVector: VersionVector { vector { $0.held.sequence } }
+  var ackedVector: VersionVector { vector { $0.acked.sequence } }
+  var finalEntries: UInt64 { active.reduce(retiredEntries) { $0 + logs[$1].final } }
+
+  func vector(_ sequence: (OriginLog) -> UInt64) -> VersionVector {
+    var vector = retired
+    for index in active { vector[logs[index].origin] = sequence(logs[index]) }
+    return vector
+  }
 
   /// Events of the tail's record at `index`, for immediate use.
   func events(ofTail index: Int) -> EventRun {
@@ -95,7 +108,7 @@ struct OrderedLog: ~Copyable {
     index + 1 < tail.count ? tail[index + 1].tapeStart : tape.end
   }
 
-  var appliedVector: VersionVector { VersionVector(logs.map(\.applied)) }
+  var appliedVector: VersionVector { vector { $0.applied } }
   var unapplied: UInt64 { live.reduce(0) { $0 + logs[$1].visible - logs[$1].applied } }
   var tentative: UInt64 { live.reduce(0) { $0 + logs[$1].held.sequence - logs[$1].final } }
 
@@ -121,8 +134,8 @@ struct OrderedLog: ~Copyable {
   }
 
   private mutating func wake(_ index: Int) {
-    guard let place = live.firstIndex(where: { $0 >= index }) else { return live.append(index) }
-    if live[place] != index { live.insert(index, at: place) }
+    let place = live.leadingCount { $0 < index }
+    if place == live.count || live[place] != index { live.insert(index, at: place) }
   }
 
   /// Leaves out the logs that are final to their ends, but those of members.
@@ -130,6 +143,22 @@ struct OrderedLog: ~Copyable {
     live.removeAll { index in
       logs[index].final == logs[index].held.sequence && !members.contains { $0.int == index }
     }
+  }
+
+  /// Retires those complete logs that the caller does not need any more.
+  /// - Returns: their origins.
+  mutating func retire(where isUnneeded: (OriginIndex) -> Bool) -> [OriginIndex] {
+    let origins = active.filter { logs[$0].isComplete }.map { OriginIndex(UInt32($0)) }.filter(isUnneeded)
+    guard !origins.isEmpty else { return [] }
+    for origin in origins {
+      logs[origin.int].retire()
+      engine.release(origin)
+      retired[origin] = logs[origin.int].final
+      retiredEntries += logs[origin.int].final
+    }
+    active = active.filter { !logs[$0].isRetired }
+    live = live.filter { !logs[$0].isRetired }
+    return origins
   }
 
   /// Applies visible entries with stamps up to `limit`, at most `count` of them.
@@ -375,5 +404,7 @@ struct OrderedLog: ~Copyable {
     tail.removeFirst(count)
     tape.trim(to: tapeEnd)
     for index in live { logs[index].evict(beyond: retainedBatchesMax) }
+    // A replay passes the logs of all origins that there ever were.
+    if live.count > 2 * Limits.membersMax { rest([]) }
   }
 }

@@ -43,6 +43,8 @@ struct OriginLog: Sendable {
   /// The head that was on disk at the start.
   private var recovered: Head?
   var quarantine = Quarantine()
+  /// Nothing about it will change any more, and none of its batches is in memory.
+  private(set) var isRetired = false
 
   /// End of what is not in memory any more, or never was: all of it is final.
   private(set) var memoryStart: LogBase
@@ -340,6 +342,18 @@ struct OriginLog: Sendable {
     final += UInt64(count)
     precondition(final <= applied)
     advance(&finalCursor, by: count)
+  }
+
+  /// Whether it ends for ever, and is final and on disk to its end.
+  var isComplete: Bool { end == final && held.sequence == final && durable == final }
+
+  /// Frees all batches.
+  /// - Precondition: `isComplete`.
+  mutating func retire() {
+    memoryStart = finalBase
+    (batches, orphans, entriesInMemory) = ([], [], 0)
+    (applyCursor, finalCursor) = (Cursor(), Cursor())
+    isRetired = true
   }
 
   /// Drops final, durable batches from memory beyond what is worth keeping.

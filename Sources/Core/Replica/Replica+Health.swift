@@ -278,7 +278,7 @@ extension Replica {
 
   /// Whether everything final is on disk here; it may be on a majority's disks first.
   public var isFinalDurable: Bool {
-    orderedLog.logs.indices.allSatisfy { orderedLog.logs[$0].final <= orderedLog.logs[$0].durable }
+    orderedLog.active.allSatisfy { orderedLog.logs[$0].final <= orderedLog.logs[$0].durable }
   }
 }
 

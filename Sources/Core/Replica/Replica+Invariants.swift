@@ -5,11 +5,11 @@ extension Replica {
   /// The first queue that is longer than it may be; nil if all are within their limits.
   ///
   /// Each queue is bounded where it grows. The simulator checks after every step that this holds.
-  /// - Complexity: O(origins).
+  /// - Complexity: O(active logs).
   package var queueOverLimit: String? {
     let slack = Limits.requestsPerFrameMax * orderedLog.logs.count
     // By index: a loop over the logs would copy each.
-    for index in orderedLog.logs.indices where orderedLog.logs[index].orphanCount > Limits.orphanBatchesPerOriginMax {
+    for index in orderedLog.active where orderedLog.logs[index].orphanCount > Limits.orphanBatchesPerOriginMax {
       return "\(orderedLog.logs[index].orphanCount) batches of origin \(index) wait for an earlier one"
     }
     if orderedLog.tail.count > configuration.tentativeEntriesMax + slack {

@@ -21,13 +21,8 @@ extension Replica {
       gossip.receiveRequest(range, from: peer, held: orderedLog[range.origin].durable, &actions)
       emit(actions)
     case .digest(let digest): receive(digest, from: peer)
-    case .vector(let vector):
-      gossip.receiveVector(vector, from: peer)
-      guard let me else { return }
-      if withoutVoid(vector[me], of: me) <= orderedLog[me].held.sequence, let origin = peers.origin(of: peer) {
-        own.confirmation.confirm(origin)
-      }
-      checkOwnLog(vector[me], from: peer)
+    case .vector(let vector): receive(vector, from: peer)
+    case .logs(let logs): receive(logs, from: peer)
     case .addresses(let records): receive(addresses: records, from: peer)
     case .served(let origin, let through):
       guard orderedLog.isKnown(origin) else { return }
@@ -37,7 +32,8 @@ extension Replica {
     case .detector(let message):
       guard let speaker = peers.speaker(of: peer) else { return }
       detect(.message(from: speaker, message))
-    case .view(let message): change(.message(message))
+    case .view(let message): receive(message, from: peer)
+    case .archive(let message): receive(message, from: peer)
     case .word(let word): receive(word, from: peer)
     case .snapshot(let message): receive(message, from: peer)
     case .proof(let proof): learn(proof, from: peer)
@@ -46,6 +42,15 @@ extension Replica {
     case .offer(let offer): receive(offer, from: peer)
     case .voids(let voids): receive(voids, from: peer)
     }
+  }
+
+  mutating func receive(_ vector: VersionVector, from peer: PeerIndex) {
+    gossip.receiveVector(vector, from: peer)
+    guard let me else { return }
+    if withoutVoid(vector[me], of: me) <= orderedLog[me].held.sequence, let origin = peers.origin(of: peer) {
+      own.confirmation.confirm(origin)
+    }
+    checkOwnLog(vector[me], from: peer)
   }
 
   private mutating func receive(_ heartbeat: Heartbeat, from peer: PeerIndex) {

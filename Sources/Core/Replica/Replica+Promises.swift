@@ -40,7 +40,7 @@ extension Replica {
   }
 
   mutating func acknowledgeAll() {
-    for place in orderedLog.logs.indices { acknowledge(OriginIndex(UInt32(place))) }
+    for place in orderedLog.active { acknowledge(OriginIndex(UInt32(place))) }
   }
 
   /// A beat covers the own log up to its last durable batch: with entries beyond that, nothing above their stamps may

@@ -265,7 +265,8 @@ extension Replica {
     }
     records.append(.resubmission(own.voidTails.record))
     stopActingAsMember()
-    effects.append(.install(snapshot, ends: ends, records: records.map { ($0.key.rawValue, $0.bytes) }))
+    let pages = newest.value.archiveRecords(after: views.value)
+    effects.append(.install(snapshot, ends: ends, records: pages + records.map { ($0.key.rawValue, $0.bytes) }))
   }
 
   /// Whether everything that this store's member has acknowledged is kept, as entries or in the installed snapshot. A

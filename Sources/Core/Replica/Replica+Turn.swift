@@ -12,6 +12,7 @@ extension Replica {
     // Entries known to be final before the restart need no undo log: apply them as they come. Batches arrive by first
     // stamp, so everything below this one's is here.
     applyRecovered(through: min(Stamp(batch.firstStamp.value - 1), configuration.finalStamp))
+    if batch.firstSequence == 1, batch.origin.int.isMultiple(of: Self.recoveredOriginsPerRetirement) { retireLogs() }
     if isOwn { notePublished(batch) }
     orderedLog.append(batch)
     orderedLog[batch.origin].becameDurable(through: batch.lastSequence)
@@ -35,7 +36,8 @@ extension Replica {
   mutating func finishRecovery() {
     applyRecovered(through: configuration.finalStamp)
     clock.merge(configuration.clockCeiling)
-    for index in orderedLog.logs.indices { orderedLog.logs[index].finishRecovery() }
+    retireLogs()
+    for index in orderedLog.active { orderedLog.logs[index].finishRecovery() }
     checkPresentBase()
     acknowledgeAll()
     if let me { own.begin(me, after: orderedLog[me].held.sequence) }
@@ -186,6 +188,7 @@ extension Replica {
     dialMissingMembers()
     expireClaim()
     tickMembership()
+    retireLogs()
     tickSnapshots()
     noticeMissingFills()
     tickHealth()

@@ -42,7 +42,9 @@ extension Replica {
       grow(decision.value.register)
       reopenLogs(for: decision.value)
       stopWriting(ifClosedBy: decision.value)
-    case .entering(let decision, _): cut(decision.value)
+    case .entering(let decision, _):
+      for page in decision.value.archiveRecords(after: views.value) { persist(page.key, page.value) }
+      cut(decision.value)
     case .entered(let view, let me): enter(view, me: me)
     case .sealed(let origin, _): wasSealed(origin, isRenewed: views.recordsAsMember() != nil)
     case .leaseTaken(let ballot): membership.tookLease(round: ballot.round)
@@ -74,7 +76,7 @@ extension Replica {
 
   /// All that was ever acked, and how far promises may have gone.
   var facts: ViewFacts {
-    let heads = orderedLog.logs.prefix(views.value.origins.count).map(\.everAcked)
+    let heads = views.value.listedOrigins.map { orderedLog[$0].everAcked }
     return ViewFacts(
       acks: heads.map { $0.sequence == 0 ? Head(sequence: 0, hash: .zero) : $0 }, ceiling: commits.durableCeiling,
       // Report no checkpoints from a book that this node does not trust.
@@ -110,7 +112,7 @@ extension Replica {
   /// A log that is closed here may have grown in a view since, and the base of a later one has to be fetched.
   private mutating func reopenLogs(for value: ViewValue) {
     // The last view that was cut to may not be entered yet, so its members are not asked.
-    for place in orderedLog.logs.indices where orderedLog.logs[place].end != nil && !orderedLog.logs[place].isSealed {
+    for place in orderedLog.active where orderedLog.logs[place].end != nil && !orderedLog.logs[place].isSealed {
       end(OriginIndex(UInt32(place)), at: value.cut(of: OriginIndex(UInt32(place))))
     }
   }
@@ -133,8 +135,8 @@ extension Replica {
   }
 
   private mutating func learn(_ value: ViewValue) {
-    for (place, head) in value.base.enumerated() where head.sequence > 0 {
-      gossip.learn(OriginIndex(UInt32(place)), exists: head.sequence, offered: true)
+    for origin in activeOrigins(of: value) where value.base[origin.int].sequence > 0 {
+      gossip.learn(origin, exists: value.base[origin.int].sequence, offered: true)
     }
   }
 
@@ -143,17 +145,19 @@ extension Replica {
 
   /// Whether every entry up to a value's base is on disk here, and no other in its place.
   private mutating func holds(_ value: ViewValue) -> Bool {
-    guard agrees(with: value) else { return false }
-    for (place, head) in value.base.enumerated() where head.sequence > 0 {
-      // An origin that a value admits has written nothing yet, and has no place here before the value is decided.
-      guard place < orderedLog.logs.count, orderedLog.logs[place].durable >= head.sequence else { return false }
+    // An origin that a value admits has written nothing yet, and has no place here before the value is decided.
+    guard agrees(with: value), value.base.dropFirst(orderedLog.logs.count).allSatisfy({ $0.sequence == 0 }) else {
+      return false
+    }
+    for origin in activeOrigins(of: value) where value.base[origin.int].sequence > 0 {
+      let (place, head) = (origin.int, value.base[origin.int])
+      guard orderedLog.logs[place].durable >= head.sequence else { return false }
       guard let mine = orderedLog.logs[place].hash(at: head.sequence) else {
         // A base names the end of a batch, and all that is not final is in memory.
         if orderedLog.logs[place].final < head.sequence { return false }
         continue
       }
       if mine == head.hash { continue }
-      let origin = OriginIndex(UInt32(place))
       if !dropBranch(of: origin) { noticeFork(origin, head.sequence, from: nil) }
       return false
     }
@@ -181,15 +185,16 @@ extension Replica {
   /// After the log has been read: is what the present view rests on still there?
   mutating func checkPresentBase() {
     membership.holdsBase = true
-    for (place, head) in views.value.base.enumerated() where orderedLog.logs[place].durable < head.sequence {
+    let base = views.value.base
+    for origin in activeOrigins(of: views.value) where orderedLog[origin].durable < base[origin.int].sequence {
       membership.holdsBase = false
-      gossip.learn(OriginIndex(UInt32(place)), exists: head.sequence, offered: true)
+      gossip.learn(origin, exists: base[origin.int].sequence, offered: true)
     }
   }
 
   /// Whether the book has every entry up to the base of the present view.
   var hasAppliedBase: Bool {
-    views.value.base.enumerated().allSatisfy { orderedLog.logs[$0].applied >= $1.sequence }
+    activeOrigins(of: views.value).allSatisfy { orderedLog[$0].applied >= views.value.base[$0.int].sequence }
   }
 
   /// Looks whether something that was asked for is here now.
@@ -224,8 +229,8 @@ extension Replica {
     emit(actions)
     // Likewise what this node took as the writer that it no longer is; nobody needs it from here on.
     if membership.former != nil || standby.isClosing { storeSealed() }
-    for place in value.base.indices {
-      let origin = OriginIndex(UInt32(place))
+    for origin in activeOrigins(of: value) {
+      let place = origin.int
       if end(ofSealed: origin) == nil, value.isSealed(origin) { arrivals.noteEnd(of: origin, view: value.number) }
       noteCut(origin, value)
       guard value.cut(of: origin) != nil, orderedLog.logs[place].held.sequence > value.base[place].sequence else {

@@ -47,6 +47,7 @@ public struct Replica: ~Copyable {
   var addresses: MemberAddresses
   /// Decides on views; `membership` is what the log, the disk and the others have to do with that.
   var views: ViewChange
+  var archiveFetch = ArchiveFetch<PeerIndex>()
   var membership: MembershipState
   var writers: WriterWatch
   var standby: Standby

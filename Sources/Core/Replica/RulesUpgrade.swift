@@ -35,6 +35,7 @@ extension Replica {
     guard configuration.rulesMax > .first else { return }
     peers.hear(peer, knows: rules, isAnswer: false)
     send(.recall(recall(of: peer)), to: peer)
+    if hasRetiredLogs { tellVector(to: peer) }
   }
 
   /// A heartbeat has come. A newer program would have named its version before.

@@ -246,14 +246,6 @@ extension SnapshotContents {
   package consuming func takeEngine() -> MatchingEngine { engine }
 }
 
-extension FillLedger {
-  /// Starts with what a snapshot says of homes.
-  package mutating func restore(_ restored: [Home]) {
-    homes = restored
-    waiting = restored.reduce(0) { $0 + $1.derived.count }
-  }
-}
-
 extension FillLedger.Home {
   /// Nothing in it follows from final entries.
   fileprivate var isEmpty: Bool { derived.isEmpty && compared.isEmpty && !isTrimmed }

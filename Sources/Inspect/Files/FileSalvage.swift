@@ -25,10 +25,11 @@ public enum FileSalvage {
       let arePromisesLost = isJournalDamaged || salvage.isJournalDamaged || salvage.areRecordsDamaged
       guard salvage.isLogDamaged || arePromisesLost else { return }
       var value = genesis.map { Decision(genesis: $0).value }
-      if let record = try store.record(ViewRecord.Key.view.rawValue),
-        case .view(let decision) = try ViewRecord(key: .view, stored: record)
-      {
-        value = decision.value
+      do {
+        value = try Decision.stored(store.record)?.value ?? value
+      } catch is CodecError where salvage.areRecordsDamaged {
+        // A view that has lost a page of its archive is fetched again, as one that has lost its own record.
+        try store.removeRecord(ViewRecord.Key.view.rawValue)
       }
       if let value {
         // Nobody else has what is lost: a person has to decide.

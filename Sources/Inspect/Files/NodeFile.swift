@@ -38,10 +38,8 @@ public final class NodeFile {
   ///   - holdingStill: false sees what a running node writes from one reading to the next.
   /// - Throws: `Inconclusive`.
   public init(_ directory: String, genesis: Genesis? = nil, holdingStill: Bool = true) throws(Inconclusive) {
-    let record: [UInt8]?
     do throws(StoreError) {
       store = try Store.openReadOnly(directory: directory, holdingStill: holdingStill)
-      record = try store.record(ViewRecord.Key.view.rawValue)
     } catch {
       throw Inconclusive(error)
     }
@@ -51,20 +49,19 @@ public final class NodeFile {
         "\(directory) belongs to cluster \(store.identity.cluster.prefix(16)), the member list to "
           + "\(genesis.clusterID.prefix(16)); pass the matching member list")
     }
-    guard let record else {
-      decision = genesis.map { Decision(genesis: $0) }
-      return
-    }
-    guard case .view(let found)? = try? ViewRecord(key: .view, stored: record) else {
+    do {
+      decision = try Decision.stored(store.record) ?? genesis.map { Decision(genesis: $0) }
+    } catch let error as StoreError {
+      throw Inconclusive(error)
+    } catch {
       throw Inconclusive("\(directory): the record of the view cannot be read; was it written by a newer version?")
     }
-    decision = found
   }
 
   public var cluster: Hash256 { store.identity.cluster }
 
   /// Origins by place; what the file's logs name beyond them is not known.
-  public var origins: [RegisteredOrigin] { decision?.value.origins ?? [] }
+  public var origins: PagedList<RegisteredOrigin> { decision?.value.origins ?? [] }
 
   /// Origins that have batches here and that the stored view does not admit: the node was catching up.
   public var earlyOrigins: [OriginIndex] { store.heads.keys.filter { $0.int >= origins.count }.sorted() }

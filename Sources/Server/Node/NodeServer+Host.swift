@@ -85,7 +85,7 @@ extension NodeServer: Host {
       return logger.error("\(FindingFormatter(replica, disk).text(of: finding))")
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
-    let text = notice.text(NoticeNames(names: replica.viewValue.origins.map(\.name), peers: peers))
+    let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
     logger.log(level: notice.level, "\(text)")
   }
 

@@ -176,6 +176,7 @@ final class PeerLinks {
   /// The names of the nodes that are cut off, in the order of the view.
   func cutNames(in view: ViewValue) -> [String] {
     var seen = Set<String>()
+    guard !cuts.isEmpty else { return [] }
     return view.origins.filter { cuts[$0.origin.node] != nil && seen.insert($0.name).inserted }.map(\.name)
   }
 }

@@ -19,9 +19,7 @@ enum Departure {
     return OriginIndex(UInt32(mark.bytes[prefix.count]) << 8 | UInt32(mark.bytes[prefix.count + 1]))
   }
 
-  static func isMark(_ key: PublicKey) -> Bool {
-    key.bytes.starts(with: prefix) && Int(key.bytes[prefix.count]) << 8 < ViewLimits.admissionsMax
-  }
+  static func isMark(_ key: PublicKey) -> Bool { key.bytes.starts(with: prefix) }
 }
 
 /// Current, former and dropped members, as they follow from a view and the list of expelled keys.
@@ -37,19 +35,18 @@ struct Roster {
       .filter { !expelled.contains($0.1.publicKey) && Departure.mark(of: $0.0).map(expelled.contains) != true }
   }
 
-  /// The origins that have left or are expelled.
+  /// The origins that have left, and the last ones of expelled nodes.
   var departed: [OriginIndex] {
-    let marked = expelled.compactMap(Departure.origin)
-    guard marked.count < expelled.count else { return marked }
-    let keys = Set(expelled)
-    return marked
-      + view.origins.indices.filter { keys.contains(view.origins[$0].publicKey) }.map { OriginIndex(UInt32($0)) }
+    expelled.compactMap { Departure.origin(of: $0) ?? view.register.index(of: $0) }
   }
+
+  /// The last origin of each node, oldest first.
+  private var nodes: [Node] { view.register.newest.map { ($0, view.origins[$0.int]) } }
 
   /// One for each key that may return, oldest first.
   var formerMembers: [RegisteredOrigin] {
-    var seen = Set(members.map(\.node.publicKey) + expelled)
-    return view.origins.reversed().filter { seen.insert($0.publicKey).inserted }.reversed()
+    let others = Set(members.map(\.node.publicKey) + expelled)
+    return nodes.map(\.node).filter { !others.contains($0.publicKey) }
   }
 
   /// The last origin of each node that the view has removed, and that has neither left nor been expelled; newest first.
@@ -57,12 +54,11 @@ struct Roster {
   /// A node that has joined under the name of an earlier one replaces it.
   var dropped: [Node] {
     let gone = Set(expelled)
-    var (keys, names) = (Set<PublicKey>(), Set<String>())
-    return view.origins.enumerated().reversed().compactMap { index, node in
-      let origin = OriginIndex(UInt32(index))
-      let (isLast, isReplaced) = (keys.insert(node.publicKey).inserted, names.contains(node.name))
+    var names = Set<String>()
+    return nodes.reversed().compactMap { origin, node in
+      let isReplaced = names.contains(node.name)
       if node.origin.incarnation > 0 { names.insert(node.name) }
-      guard isLast, !isReplaced, !view.contains(origin), !gone.contains(node.publicKey),
+      guard !isReplaced, !view.contains(origin), !gone.contains(node.publicKey),
         Departure.mark(of: origin).map(gone.contains) == false
       else { return nil }
       return (origin, node)
@@ -71,7 +67,7 @@ struct Roster {
 
   /// The mark by which the node with this key records its own departure.
   func departureMark(of key: PublicKey) -> PublicKey? {
-    view.origins.lastIndex { $0.publicKey == key }.flatMap { Departure.mark(of: OriginIndex(UInt32($0))) }
+    view.register.index(of: key).flatMap(Departure.mark(of:))
   }
 
   /// The marks that record the departure of a node that is down.

@@ -163,6 +163,10 @@ final class AccessControl {
     }
     let isKnown = link.established?.publicKey.map { policy.knows($0, view) } ?? false
     // A joiner may not know the sender yet. Marks bar nobody, and without `--secure` anybody could join and send them.
-    return nodes.filter { link.isSecure && isKnown || !policy.isSecure && Departure.isMark($0) }
+    // Those for origins far beyond the known ones would only fill the list.
+    let marksMax = view.origins.count + ViewLimits.firstAdmissionsMax
+    return nodes.filter { key in
+      link.isSecure && isKnown || !policy.isSecure && Departure.origin(of: key).map { $0.int < marksMax } == true
+    }
   }
 }

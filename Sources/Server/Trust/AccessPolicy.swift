@@ -68,7 +68,7 @@ struct AccessPolicy {
     if let introduction, view.number < introduction.grant.view {
       return introduction.members.contains { $0.key == node }
     }
-    return view.origins.contains { $0.publicKey == node }
+    return view.register.index(of: node) != nil
   }
 
   /// - Parameters:

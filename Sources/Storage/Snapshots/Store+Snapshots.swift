@@ -111,7 +111,9 @@ extension Store {
       let held = heads[origin]?.sequence ?? 0
       let most = unneeded.map { place < $0.count ? $0[place] : 0 } ?? .max
       let limit = min(base.head.sequence, held - min(held, entries), most)
-      guard let cut = try lastBatches(of: origin, through: limit, batchesMax: left) else { continue }
+      guard limit > logBases[origin]?.head.sequence ?? 0,
+        let cut = try lastBatches(of: origin, through: limit, batchesMax: left)
+      else { continue }
       cuts.append((origin, cut.base, cut.batches))
       left -= cut.batches
     }

@@ -44,6 +44,9 @@ enum PeerChecks {
     case .voids(let voids):
       try expect((1...Limits.resubmittedPerTurnMax).contains(voids.items.count), "\(voids.items.count) void commands")
     case .proof(let proof): try expect(proof.sequence > 0, "a fork before the first entry")
+    case .logs(let logs): try expect(logs.ends.count <= logs.originCount, "more logs than origins")
+    case .archive(.pages(_, let pages)): try expect(pages.count <= ArchiveMessage.pagesMax, "\(pages.count) pages")
+    case .archive(.request(let first)): try expect(first < ArchivePage.countMax, "a page past the archive: \(first)")
     case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer: break
     }
     return true
