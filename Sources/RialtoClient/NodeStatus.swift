@@ -114,8 +114,10 @@ extension NodeStatus {
     public var bookHash: String
     /// 64 hexadecimal digits.
     public var tradesHash: String
-    /// By origin, the highest contiguous sequence held.
+    /// By origin, the highest contiguous sequence held; of the first `NodeStatus.listedOriginsMax` origins only.
     public var vector: [UInt64]
+    /// Hash of the whole vector, in 64 hexadecimal digits; nil if `vector` is the whole.
+    public var vectorHash: String?
     /// Entries known to exist elsewhere and not held here.
     public var missing: UInt64 = 0
     /// Entries wait because their stamps are too far ahead.
@@ -141,7 +143,7 @@ extension NodeStatus {
     /// The newest snapshot on disk, and how many final entries it stands for; 0 while there is none.
     public var snapshotNumber: UInt64 = 0
     public var snapshotEntries: UInt64 = 0
-    /// By origin, up to which sequence entries are not kept any more.
+    /// By origin, up to which sequence entries are not kept any more; no longer than `vector`.
     public var logBase: [UInt64] = []
   }
 

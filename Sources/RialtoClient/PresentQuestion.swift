@@ -4,11 +4,13 @@
 /// |---|---|---|
 /// | 1 | the newest candles of an instrument before a period | instrument · length u8 · period |
 /// | 2 | a piece of the node's whole present | offset; 0 takes a new copy |
+/// | 3 | where logs begin and end, from an origin on | origin |
 ///
 /// A node of an earlier version refuses it with `unsupported`.
 package enum PresentQuestion: Hashable, Sendable, ByteMessage {
   case candles(instrument: Dot, CandleLength, before: UInt64)
   case piece(offset: UInt64)
+  case logs(from: OriginIndex)
 
   package static let mark = TunnelledProtocol.present.rawValue
   /// A shorter piece is the last one.
@@ -19,6 +21,7 @@ package enum PresentQuestion: Hashable, Sendable, ByteMessage {
     switch self {
     case .candles(let instrument, let length, let period): writer.writeKind(1, instrument, length, period)
     case .piece(let offset): writer.writeKind(2, offset)
+    case .logs(let first): writer.writeKind(3, first)
     }
   }
 
@@ -29,6 +32,7 @@ package enum PresentQuestion: Hashable, Sendable, ByteMessage {
       self = try .candles(
         instrument: reader.readSomeEntry("instrument"), reader.readField(), before: reader.readField())
     case 2: self = .piece(offset: try reader.readVarint("offset"))
+    case 3: self = .logs(from: try reader.readField())
     case let kind: throw .unknown(field: "present question", value: UInt64(kind))
     }
   }

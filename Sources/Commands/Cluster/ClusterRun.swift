@@ -261,7 +261,7 @@ struct ClusterRun {
   private static func holdTheSame(_ statuses: [NodeStatus]) -> Bool {
     guard let first = statuses.first else { return false }
     return statuses.allSatisfy {
-      $0.vector == first.vector && $0.bookHash == first.bookHash && $0.applied == $0.entries && $0.missing == 0
+      $0.holdsSameEntries(as: first) && $0.bookHash == first.bookHash && $0.applied == $0.entries && $0.missing == 0
     }
   }
 }

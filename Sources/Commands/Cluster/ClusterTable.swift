@@ -36,7 +36,9 @@ struct ClusterTable: Sendable {
         continue
       }
       // Books can be compared where the same entries have been applied.
-      let peers = known.filter { $0.vector == status.vector && $0.applied == status.applied && $0.name != status.name }
+      let peers = known.filter {
+        $0.holdsSameEntries(as: status) && $0.applied == status.applied && $0.name != status.name
+      }
       let agreement: String
       if peers.contains(where: { $0.bookHash != status.bookHash }) {
         agreement = "DIFFERS"

@@ -76,7 +76,7 @@ struct RemovalCheck {
         to: address, account: AccountID(1), name: "rialto", timeoutMilliseconds: Self.answerMilliseconds,
         requestTimeoutMilliseconds: Self.answerMilliseconds)
     else { return nil }
-    let status = try? await client.status()
+    let status = try? await client.statusWithAllLogs()
     await client.close()
     return status
   }

@@ -85,7 +85,7 @@ struct LogCommand: AsyncParsableCommand {
 
   private func printNode(_ address: Address) async throws {
     let client = try await NodeConnector.connect(to: address)
-    let status = try await client.status()
+    let status = try await client.statusWithAllLogs()
     let names = try await names(NodeSource(client: client, address: address), status)
     var chosen: OriginIndex?
     if let origin {
@@ -107,12 +107,15 @@ struct LogCommand: AsyncParsableCommand {
         origin: OriginIndex(UInt32(place)), next: (place < status.logBase.count ? status.logBase[place] : 0) + 1,
         through: status.vector[place])
     }
+    for index in logs.indices { try await logs[index].fill(client) }
+    // The log whose turn it is comes last.
+    logs = logs.filter { !$0.batches.isEmpty }.sorted { $0.batches[0].firstKey > $1.batches[0].firstKey }
     var wantsMore = true
-    while wantsMore {
-      for index in logs.indices { try await logs[index].fill(client) }
-      let waiting = logs.indices.filter { !logs[$0].batches.isEmpty }
-      guard let least = waiting.min(by: { logs[$0].batches[0].firstKey < logs[$1].batches[0].firstKey }) else { break }
-      wantsMore = try printer.take(logs[least].batches.removeFirst(), wholeBatches: batches)
+    while wantsMore, var log = logs.popLast() {
+      wantsMore = try printer.take(log.batches.removeFirst(), wholeBatches: batches)
+      if wantsMore { try await log.fill(client) }
+      guard let key = log.batches.first?.firstKey else { continue }
+      logs.insert(log, at: logs.leadingCount { $0.batches[0].firstKey > key })
     }
     if wantsMore { try printer.finish() }
     try printer.out.flush()

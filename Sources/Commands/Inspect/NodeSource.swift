@@ -37,7 +37,7 @@ package struct NodeSource: ReplicaSource {
   package func log(after held: VersionVector) async throws -> [SealedBatch] {
     var batches: [SealedBatch] = []
     var bytes = 0
-    for (place, last) in try await client.status().vector.enumerated() {
+    for (place, last) in try await client.statusWithAllLogs().vector.enumerated() {
       let origin = OriginIndex(UInt32(place))
       try await client.eachBatch(of: origin, from: held[origin] + 1, through: last) { batch in
         bytes += batch.bytes.count

@@ -121,7 +121,7 @@ private struct Survey {
       || !missing.isEmpty && found.contains { $0.status.uptimeSeconds < 2 }
   }
 
-  var holdSameEntries: Bool { found.allSatisfy { $0.status.vector == found[0].status.vector } }
+  var holdSameEntries: Bool { found.allSatisfy { $0.status.holdsSameEntries(as: found[0].status) } }
 
   /// Nodes that hold and have applied the same entries have the same book. Trades are told from tables that may lag, so
   /// their hash decides nothing here.
@@ -131,7 +131,7 @@ private struct Survey {
         found.indices.allSatisfy { right in
           let (one, other) = (found[left].status, found[right].status)
           let areComparable =
-            one.vector == other.vector && one.applied == other.applied && one.applied == one.entries
+            one.holdsSameEntries(as: other) && one.applied == other.applied && one.applied == one.entries
             && one.tentative == 0 && other.tentative == 0
           return !areComparable || one.bookHash == other.bookHash
         }

@@ -122,7 +122,7 @@ package struct ClusterReport: Sendable {
   }
 
   package var holdsSameEntries: Bool {
-    answers && nodes.allSatisfy { $0.reading == nil || $0.reading?.status.vector == home?.vector }
+    answers && nodes.allSatisfy { $0.reading.map { home?.holdsSameEntries(as: $0.status) == true } ?? true }
   }
 
   private var answers: Bool { nodes.contains { $0.reading != nil } }

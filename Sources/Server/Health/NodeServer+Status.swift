@@ -32,6 +32,7 @@ extension NodeServer {
     let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
     // An entry with a stamp in the future has no age, but it still waits.
     let lag = inner.tentative > 0 ? max(age, health.history.waitingMilliseconds) : 0
+    let logs = logExtents(from: OriginIndex(0), inner.vector)
     var status = NodeStatus(
       name: inner.me.flatMap { replica.registered($0)?.name } ?? name,
       nodeID: configuration.key.publicKey.nodeID.description, clusterID: cluster.description,
@@ -39,7 +40,7 @@ extension NodeServer {
       fills: inner.finalFills, applied: inner.applied, tentative: inner.tentative,
       finalStamp: inner.finalStamp.value, lagMilliseconds: Int64(clamping: lag),
       bookHash: (replica.healthState.serves ? replica.bookHash() : .zero).description,
-      tradesHash: "", vector: sequences(inner.vector), peers: peers(isOnSameHost: isOnSameHost),
+      tradesHash: "", vector: logs.held, peers: peers(isOnSameHost: isOnSameHost),
       uptimeSeconds: UInt64((NIODeadline.now() - started).nanoseconds / 1_000_000_000),
       version: NodeConfiguration.version)
     status.auditLag = tables.lag(replica)
@@ -49,7 +50,8 @@ extension NodeServer {
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries
-    status.logBase = disk.store.logBase
+    status.logBase = logs.dropped
+    if logs.hasMore { status.vectorHash = inner.vector.hash(SHA256()).description }
     status.restingOrders = UInt64(inner.restingOrders)
     status.applications = inner.applications
     status.rollbacks = inner.rollbacks
@@ -79,7 +81,7 @@ extension NodeServer {
     let mutex = replica.joinMutex(now)
     status.joinMutex = JoinMutexStatus(
       holder: mutex.holder?.description,
-      holderName: replica.viewValue.origins.last { $0.origin.node == mutex.holder }?.name,
+      holderName: mutex.holder.flatMap { holder in replica.viewValue.origins.last { $0.origin.node == holder }?.name },
       heldMilliseconds: mutex.heldMicroseconds / 1_000,
       grantsTotal: UInt64(replica.viewValue.leasesUsed), takenTotal: replica.leases.taken,
       usedTotal: replica.leases.used)
@@ -180,9 +182,14 @@ extension NodeServer {
   }
 
   /// Includes every origin that was ever admitted, even one that has written nothing.
-  private func sequences(_ vector: VersionVector) -> [UInt64] {
-    let count = max(vector.sequences.count, replica.viewValue.origins.count)
-    return (0..<count).map { vector[OriginIndex(UInt32($0))] }
+  func logExtents(from first: OriginIndex, _ held: VersionVector) -> LogExtents {
+    let count = max(held.ends.last.map { $0.origin.int + 1 } ?? 0, replica.viewValue.origins.count)
+    let origins = (0..<count).dropFirst(first.int).prefix(NodeStatus.listedOriginsMax).map { OriginIndex(UInt32($0)) }
+    let store = disk.store
+    return LogExtents(
+      held: origins.map { held[$0] },
+      dropped: VersionVector(origins.map { store.base(of: $0)?.head.sequence ?? 0 }).sequences,
+      hasMore: first.int + origins.count < count)
   }
 
   func peers(isOnSameHost: Bool) -> [PeerStatus] {

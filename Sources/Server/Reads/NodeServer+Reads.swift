@@ -96,9 +96,13 @@ extension NodeServer {
   }
 
   func answer(_ question: PresentQuestion, _ call: ClientCall) {
+    if case .logs(let first) = question {
+      return call.answer(.inspection(logExtents(from: first, replica.status.vector).bytes))
+    }
     if let presentRefusal { return call.refuse(presentRefusal) }
     collectFinal()
     switch question {
+    case .logs: break
     case .candles(let instrument, let length, let period):
       call.answer(.inspection(present.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
