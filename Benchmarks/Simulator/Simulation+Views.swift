@@ -41,6 +41,11 @@ struct WorldViews {
     return nil
   }
 
+  /// Frees the values of all but the newest views, once there are twice as many.
+  mutating func forgetValues(keeping count: Int) {
+    if values.count > 2 * count { values = values.filter { $0.key + UInt64(count) > newest.number } }
+  }
+
   private mutating func grow() {
     for origin in newest.origins[machines.count...] {
       guard let machine = keys.firstIndex(of: origin.publicKey) else {

@@ -89,6 +89,7 @@ struct SimulateCommand: ParsableCommand {
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   @Option(help: ArgumentHelp("Run a scenario script instead of a seed.", valueName: "file")) var scenario: String?
+  @Option(help: "Instead of random faults, age a cluster to this many origins and measure restarts.") var origins: Int?
 
   func validate() throws {
     guard (1...Self.seedsMax).contains(seeds) else {
@@ -113,10 +114,13 @@ struct SimulateCommand: ParsableCommand {
     guard (1...1_000_000).contains(shrinkRuns) else {
       throw ValidationError("--shrink-runs must be between 1 and 1,000,000.")
     }
-    if scenario != nil {
-      let isChanged = seed != 1 || seconds != SimulationRecipe.secondsDefault || profile != .swarm
+    if scenario != nil || origins != nil {
+      let isChanged =
+        scenario != nil && (seed != 1 || origins != nil) || seconds != SimulationRecipe.secondsDefault
+        || profile != .swarm
       let isRestricted = without != nil || commands != nil || nodes != nil || jobs != nil || !changes.isEmpty
       guard seeds == 1, !isChanged, !isRestricted, !shrink, !timeline, !verbose else {
+        if scenario == nil { throw ValidationError("--origins defines the whole run: add only --seed or --json.") }
         throw ValidationError("A scenario defines the whole run: give --scenario alone, or with --json.")
       }
     }
@@ -128,6 +132,7 @@ struct SimulateCommand: ParsableCommand {
 
   func run() throws {
     if let scenario { return try runScenario(scenario) }
+    if let origins { return try runAging(origins) }
     let summary = SimulateRun(plan: try plan()).run()
     if json { Output.result(summary.json.text) } else { summary.lines.forEach(Output.result) }
     if summary.exitCode != .good { throw summary.exitCode }

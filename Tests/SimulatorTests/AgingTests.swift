@@ -1,0 +1,11 @@
+import Simulator
+import Testing
+
+@Suite struct AgingTests {
+  @Test func anOldClusterRestartsJoinsAndCatchesUpAsANewOneDoes() {
+    let result = AgingRun.run(origins: 300, seed: 1)
+    #expect(result.failure == nil)
+    #expect(result.origins >= 300 + AgingRun.missedOrigins)
+    #expect(result.first.stop > 0 && result.first.kill > 0)
+  }
+}
