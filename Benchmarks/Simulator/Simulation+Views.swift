@@ -28,6 +28,11 @@ struct WorldViews {
   /// A node has entered a view.
   /// - Returns: the value that another node had under that number, if it is another one.
   mutating func entered(_ value: ViewValue) -> ViewValue? {
+    // Nobody has decided the rules of view 0: a node falls back to the first ones if it takes a peer for an old one.
+    if value.number == 0 {
+      if newest.number == 0, value.rules < newest.rules { (newest, values[0]) = (value, value) }
+      return nil
+    }
     if let known = values[value.number] { return known == value ? nil : known }
     values[value.number] = value
     if value.number > newest.number {
@@ -123,7 +128,7 @@ extension Simulation {
 
   /// After each sync of a node: which view is it in?
   func noteView(_ node: SimulatedNode) {
-    guard let value = node.disk.takeNewView(), value.number != node.viewNumber else { return }
+    guard let value = node.disk.takeNewView(), value.number != node.viewNumber || value.number == 0 else { return }
     node.viewNumber = value.number
     let before = views.newest
     if let other = views.entered(value) {

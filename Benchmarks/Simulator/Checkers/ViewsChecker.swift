@@ -43,7 +43,10 @@ struct ViewsChecker: Checker {
     }
     entered[node.index] = value.number
     for (place, sequence) in finals.enumerated() where place < value.base.count {
-      if let cut = value.cut(of: OriginIndex(UInt32(place))), cut < sequence {
+      let origin = OriginIndex(UInt32(place))
+      // A node that is behind may enter a view whose closed logs have reopened since.
+      guard value.isSealed(origin) || value.number == world.views.newest.number else { continue }
+      if let cut = value.cut(of: origin), cut < sequence {
         return "view \(value.number) ends the log of \(place) at \(cut), \(sequence) entries of it are final"
       }
     }
