@@ -41,7 +41,7 @@ struct MedianClock: Sendable {
   }
 
   private struct Sample: Sendable {
-    let origin: OriginIndex
+    var origin: OriginIndex
     var heardMicroseconds: UInt64
     var spanStartMicroseconds: UInt64
     /// By how many milliseconds its clock is ahead of the monotonic one here: highest of this span, and of the last.
@@ -97,6 +97,14 @@ struct MedianClock: Sendable {
     }
     samples[place].heardMicroseconds = micros
     samples[place].time = time
+  }
+
+  /// A member continues as a new origin. Without its reading, a wrong clock would be one of two until it is heard.
+  mutating func renew(_ old: OriginIndex, as new: OriginIndex) {
+    guard let place = samples.firstIndex(where: { $0.origin == old }), !samples.contains(where: { $0.origin == new })
+    else { return }
+    samples[place].origin = new
+    samples.sort { $0.origin < $1.origin }
   }
 
   /// Recomputes the median, if something was heard.

@@ -277,7 +277,11 @@ extension Replica {
     view = entered
     self.me = me
     standby.isClosing = false
-    writers.enter(entered, after: last)
+    writers.enter(entered, after: last, wasWriter: before.map(last.isWriter) ?? false)
+    for old in last.members where !entered.contains(old) {
+      let key = register[old]?.publicKey
+      if let new = entered.members.last(where: { register[$0]?.publicKey == key }) { clock.median.renew(old, as: new) }
+    }
     membership.upgradedSinceMicroseconds = nil
     membership.holdsBase = true
     membership.viewChanges += 1

@@ -68,11 +68,12 @@ struct WriterWatch: Sendable {
 
   init(_ view: View, me: OriginIndex?) { starting = view.writers.filter { $0 != me }.map { ($0, nil) } }
 
-  mutating func enter(_ view: View, after before: View) {
+  mutating func enter(_ view: View, after before: View, wasWriter: Bool) {
     dropped += UInt64(before.writers.count { view.contains($0) && !view.isWriter($0) })
     lag.end()
     starting.removeAll { !view.isWriter($0.writer) }
-    closed.removeAll { !view.isWriter($0.writer) }
+    // A node that did not write meanwhile has not seen whether finality needs that link.
+    closed.removeAll { !view.isWriter($0.writer) || !wasWriter }
     candidates.removeAll { !view.contains($0.member) || view.isWriter($0.member) }
   }
 
@@ -178,6 +179,8 @@ extension Replica {
     writers.candidates.removeAll { $0.member == origin }
     let micros = now.monotonicMicroseconds
     guard view.isWriter(origin), micros >= since + WriterWatch.settledLinkMicroseconds else { return }
+    // The end of a link that was silent already is no news: others relay that writer, or it is late anyway.
+    guard !gossip.isRelayed(origin) else { return }
     writers.closed.removeAll { $0.writer == origin }
     writers.closed.append((origin, micros))
   }
