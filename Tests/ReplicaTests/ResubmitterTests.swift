@@ -106,7 +106,7 @@ struct ResubmitterTests {
   @Test func aWriterGetsNothingMoreUntilItsCopiesAreFinal() {
     var resubmitter = Self.resubmitter([Self.order(), Self.cancel(.dot(Self.dot(0, 1)))])
     func ask(at now: UInt64) -> (commands: [Command], attempt: Int?) {
-      let request = resubmitter.nextRequest(atMost: 1, view: 1, nowMicroseconds: now)
+      let request = resubmitter.nextRequest(atMost: 1, nowMicroseconds: now)
       return (request?.commands.items.map(\.command) ?? [], request?.attempt)
     }
     let cancel = Command.cancel(Cancel(account: AccountID(1), target: .dot(Self.dot(0, 1))))

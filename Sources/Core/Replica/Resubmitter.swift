@@ -15,7 +15,6 @@ struct Resubmitter: Sendable {
   /// Commands of the first tail that a writer was asked to log.
   private struct Request: Sendable {
     var places: [Int]
-    var view: UInt64
     var attempt: Int
     var untilMicroseconds: UInt64
   }
@@ -79,18 +78,16 @@ struct Resubmitter: Sendable {
 
   /// The next commands, for another node's log. They count as done once a copy is final, and none follow before.
   /// - Returns: nil while a request is under way, or if nothing is left. `attempt` counts requests in vain.
-  mutating func nextRequest(
-    atMost count: Int, view: UInt64, nowMicroseconds now: UInt64
-  ) -> (commands: VoidCommands, attempt: Int)? {
+  mutating func nextRequest(atMost count: Int, nowMicroseconds now: UInt64) -> (commands: VoidCommands, attempt: Int)? {
     guard !tails.isEmpty, !tails[0].isDone else { return nil }
     var attempt = 0
-    if let request, request.view == view, !request.places.allSatisfy({ tails[0].isDone($0) }) {
+    if let request, !request.places.allSatisfy({ tails[0].isDone($0) }) {
       guard now >= request.untilMicroseconds else { return nil }
       attempt = request.attempt + 1
     }
     let places = tails[0].pending(atMost: max(1, min(count, Limits.resubmittedPerTurnMax)))
     let until = now + Self.patienceMicroseconds << UInt64(min(attempt, 4))
-    request = Request(places: places, view: view, attempt: attempt, untilMicroseconds: until)
+    request = Request(places: places, attempt: attempt, untilMicroseconds: until)
     return (VoidCommands(places.map { tails[0].items[$0].copy }), attempt)
   }
 
@@ -223,10 +220,11 @@ extension Replica {
   }
 
   private mutating func askWriter() {
-    let links = view.writers.compactMap { peer(of: $0) }
+    // The view that made the tail void may still be on its way to the disk.
+    let links = views.newestKnown.value.view.writers.compactMap { peer(of: $0) }
     guard !links.isEmpty,
       let (commands, attempt) = own.voidTails.nextRequest(
-        atMost: configuration.resubmittedPerTurnMax, view: view.number, nowMicroseconds: now.monotonicMicroseconds)
+        atMost: configuration.resubmittedPerTurnMax, nowMicroseconds: now.monotonicMicroseconds)
     else { return }
     send(.voids(commands), to: links[attempt % links.count])
   }
