@@ -66,7 +66,7 @@ extension NodeStatus {
       Row(nil, notReadyReason == nil, gauge: "rialto_ready", "Whether an order could become final at the node."),
       Row("missing", history.missing, gauge: "rialto_missing_entries", "Entries that only other nodes hold."),
       Row("snapshot_number", history.snapshotNumber), Row("snapshot_entries", history.snapshotEntries),
-      Row("compacted_entries", history.logBase.reduce(0, +) as UInt64),
+      Row("compacted_entries", (history.compactedEntries ?? history.logBase.reduce(0, +)) as UInt64),
       Row("resting_orders", history.restingOrders, gauge: "rialto_resting_orders", "Orders in the book."),
       Row("applications", history.applications),
       Row("reapplications", history.undone, counter: "rialto_reapplied_entries_total", "Entries applied again."),

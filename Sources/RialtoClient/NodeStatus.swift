@@ -145,6 +145,8 @@ extension NodeStatus {
     public var snapshotEntries: UInt64 = 0
     /// By origin, up to which sequence entries are not kept any more; no longer than `vector`.
     public var logBase: [UInt64] = []
+    /// The sum of these over all origins; nil if `logBase` covers all.
+    public var compactedEntries: UInt64?
   }
 
   /// The cluster as it sees it.

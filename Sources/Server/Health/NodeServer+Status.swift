@@ -51,7 +51,10 @@ extension NodeServer {
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries
     status.logBase = logs.dropped
-    if logs.hasMore { status.vectorHash = inner.vector.hash(SHA256()).description }
+    if logs.hasMore {
+      status.vectorHash = inner.vector.hash(SHA256()).description
+      status.compactedEntries = disk.store.logBase.reduce(0, +)
+    }
     status.restingOrders = UInt64(inner.restingOrders)
     status.applications = inner.applications
     status.rollbacks = inner.rollbacks
