@@ -116,6 +116,10 @@ package enum Defect: Sendable {
   case forgetsFirstDot
   /// Drops the rest of a void tail at a restart.
   case forgetsVoidTail
+  /// Takes a void order although the book may have forgotten its cancel.
+  case outlivesCancel
+  /// Takes a void order although its account has cancelled all its orders since.
+  case escapesCancelAll
 
   // Detection and repair of damage
   /// Never scrubs the book in memory.
@@ -232,6 +236,8 @@ package enum Defect: Sendable {
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]
     case .forgetsVoidTail: return [.voidTail: no]
+    case .outlivesCancel: return [.forgottenCancel: no]
+    case .escapesCancelAll: return [.laterCancelAll: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]
