@@ -32,7 +32,7 @@ extension Scenario {
   private mutating func readSetting(_ words: inout ScenarioWords) throws(ScenarioError) {
     let expected =
       "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, "
-      + "remove-after), or a step (at …)"
+      + "drop-after, remove-after), or a step (at …)"
     let name = try words.word(expected)
     guard steps.isEmpty else { throw words.errorBefore("a step (at …): settings come first") }
     switch name {
@@ -52,6 +52,7 @@ extension Scenario {
     case "loss": settings.lossPerMille = try words.percent()
     case "duplicates": settings.duplicatePerMille = try words.percent()
     case "rules": settings.rules = try words.rules()
+    case "drop-after": settings.dropAfterMicroseconds = try words.time()
     case "remove-after":
       settings.removeAfterMicroseconds = try words.time()
       guard ProfileSetting.removeAfter.allowed.contains(settings.removeAfterMicroseconds) else {

@@ -49,6 +49,8 @@ final class ScenarioRecorder {
   private var labelByDot: [Dot: String] = [:]
   /// The newest dot of an order that came again, by the first one.
   private var presentByDot: [Dot: Dot] = [:]
+  /// Its first copy that became final: a later one is a repeat.
+  private var finalByDot: [Dot: Dot] = [:]
   /// The newest report of each order, by the dot that its client knows.
   private(set) var toldByDot: [Dot: OrderReport] = [:]
   /// When the script's time 0 was; nothing is written before.
@@ -135,7 +137,7 @@ final class ScenarioRecorder {
   }
 
   /// The dot that an order has now.
-  func present(_ dot: Dot) -> Dot { presentByDot[dot] ?? dot }
+  func present(_ dot: Dot) -> Dot { finalByDot[dot] ?? presentByDot[dot] ?? dot }
 
   func names(_ dots: some Sequence<Dot>) -> String { dots.map { name($0) }.joined(separator: ", ") }
 
@@ -185,6 +187,9 @@ extension ScenarioRecorder: Checker {
     for index in run.items.indices {
       let dot = run.items[index].dot
       label(dot, run.items[index].entry.payload)
+      if case .order(let order)? = run.items[index].entry.command, !order.firstDot.isNone {
+        finalByDot[order.firstDot] = finalByDot[order.firstDot] ?? dot
+      }
       let events = run.events(at: index)
       seen[node.index].finals.take(dot, events)
       guard seen[node.index].shownDots.insert(dot).inserted else { continue }

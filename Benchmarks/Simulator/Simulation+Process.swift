@@ -62,6 +62,7 @@ extension Simulation {
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
     settings.rulesMax = node.rulesMax
+    settings.writers.dropAfterMicroseconds = profile.dropAfterMicroseconds
     settings.writers.probationMicroseconds = profile.probationMicroseconds
     settings.writers.removeAfterMicroseconds = profile.removeAfterMicroseconds
     settings.writers.membersMin = profile.membersMin
@@ -94,7 +95,7 @@ extension Simulation {
   func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false, awaitsDisk: Bool = false) {
     guard let process = node.process else { return }
     process.end()
-    let isWritten = process.runtime.isCommitting && (awaitsDisk || generator.chance(1, of: 2))
+    let isWritten = node.disk.pending != nil && (awaitsDisk || generator.chance(1, of: 2))
     let (isThere, fault) = node.journal.crash(isWritten: isWritten)
     if let fault { fail("journal", fault, node: node.index) }
     if isThere { node.disk.sync() } else { node.disk.forgetUnsynced() }

@@ -186,6 +186,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package var rules = Rules.newest
   /// Every node runs the newest program in the end, and the spare ones do from their first start.
   package var isUpgraded = false
+  package var dropAfterMicroseconds: UInt64 = 50_000
   package var probationMicroseconds: UInt64 = 1_000_000
   package var removeAfterMicroseconds: UInt64 = 3_600_000_000
   /// Nil for the nodes' default.
