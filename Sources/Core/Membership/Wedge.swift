@@ -67,6 +67,12 @@ struct NewcomerWatch: Sendable {
     // A member that came one view earlier and has said nothing yet has had some of its time.
     let lastChance = now + ViewLimits.firstBeatMicroseconds / 2
     deadlines = deadlines.filter { members.contains($0.member) }.map { ($0.member, max($0.atMicroseconds, lastChance)) }
+    if value.rules > .first {
+      // Another node may have heard the beat that this one has missed. So it judges only joins that it has seen, and
+      // only while the new log is empty.
+      deadlines.removeAll { value.base[$0.member.int].sequence > 0 }
+      guard value.number == before.number + 1 else { return deadlines.removeAll() }
+    }
     for member in members where member.int >= before.origins.count && member != me {
       let key = value.origins[member.int].publicKey
       // A member that has only changed its origin stays one, however long it is silent.
