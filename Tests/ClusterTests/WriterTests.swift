@@ -1,4 +1,5 @@
 import Foundation
+import Gossip
 import Membership
 import OrderBook
 import Primitives
@@ -95,6 +96,16 @@ import Wire
       try await cluster.startAll()
       try await cluster.start("n2", peers: ["n1"])
       try await expectMembers(cluster, ["n1", "n2"])
+      // The real one hangs up at once, because it cannot read the view.
+      let raw = try await cluster.rawMember("hasty", to: "n1", boot: 5, isSilent: true)
+      let heartbeat = PeerMessage.heartbeat(Heartbeat(view: 0, speaker: nil, beat: nil, acks: []))
+      raw.send(type: heartbeat.frameType, heartbeat.body)
+      raw.finish()
+      _ = try await raw.end()
+      await #expect(throws: PeerLinks.outdatedRefusal) {
+        _ = try await cluster.rawMember("hasty", to: "n1", boot: 5, isSilent: true)
+      }
+
       try await cluster.start("old", peers: ["n1"], configure: { $0.rulesMax = .first })
       #expect(try await cluster.waitUntilStopped("old")?.contains("upgrade this node") == true)
       try await cluster.start("old", peers: ["n1"])

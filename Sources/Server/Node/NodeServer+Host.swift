@@ -80,13 +80,13 @@ extension NodeServer: Host {
     if configuration.diesAt == .decided, health.history.isAdmitted(by: notice), replica.leases.used > 0 { die() }
     health.note(notice)
     if case .entered = notice { reportDepartures() }
-    if case .olderProgram(let peer) = notice { shutOut(outdated: peer) }
     if case .finding(let finding) = notice {
       return logger.error("\(FindingFormatter(replica, disk).text(of: finding))")
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, name(of: $0.peer)) })
     let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
     logger.log(level: notice.level, "\(text)")
+    if case .olderProgram(let peer) = notice { disconnect(peer, reason: "its program is too old") }
   }
 
   package func noticed(_ event: RuntimeEvent) {

@@ -101,13 +101,13 @@ extension NodeServer: ConnectionOwner {
     }
   }
 
-  /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the link
-  /// is closed, and the peer learns the reason when it dials again.
-  func shutOut(outdated peer: PeerIndex) {
-    // A peer that has said nothing at all may only be paused.
-    guard replica.rules(of: peer) == .first, let link = links[peer] else { return }
+  /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the peer
+  /// learns the reason when it dials again. It usually ends the link itself, at the first view that it cannot read.
+  private func noteIfOutdated(_ peer: PeerIndex, _ link: Connection) {
+    guard replica.rules(of: peer) == .first, replica.viewValue.rules > .first else { return }
     links.noteOutdated(link)
-    link.abort(reason: "its program is too old")
+    dials.warn(
+      "a peer is refused", "its program is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
   }
 
   private func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
@@ -202,6 +202,7 @@ extension NodeServer: ConnectionOwner {
     case .member:
       guard let peer = links.peer(of: connection) else { return }
       logger.info("link down", metadata: ["node": "\(name(of: peer))", "reason": "\(reason)"])
+      noteIfOutdated(peer, connection)
       links.remove(peer)
       if !phase.isStopping { input(.linkDown(peer)) }
     case nil: handshakeFailed(connection, reason: reason)
