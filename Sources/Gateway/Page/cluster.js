@@ -14,6 +14,7 @@ const eventSentences = {
   removed: ({ member, view }) => `${member} was removed in view ${view}`,
   dropped: ({ member, view }) => `${member} stopped writing in view ${view}`,
   resumed: ({ member, view }) => `${member} writes again in view ${view}`,
+  renewed: ({ member, view }) => `${member} writes again in view ${view}, as a new origin`,
   joined: () => `${cluster.node} became a member`,
   sealed: () => `${cluster.node} is no longer a member`,
 };
@@ -155,11 +156,20 @@ async function runDemoAction(button) {
 
 // History
 
+/** After a crash, one view removes a member's old origin and adds its new one. That is told as one event. */
+function mergeRenewals(events) {
+  const isRenewal = ({ member, view }) => ["removed", "added"].every(kind =>
+    events.some(event => event.kind === kind && event.member === member && event.view === view));
+  return events.filter(event => event.kind !== "removed" || !isRenewal(event))
+    .map(event => event.kind === "added" && isRenewal(event) ? { ...event, kind: "renewed" } : event);
+}
+
 function drawHistory() {
   const time = milliseconds => element("small", "", formatTime(milliseconds));
   const newest = list => list.slice(-historyShown).reverse();
   show(byId("event-source"), `as seen by ${cluster.node}`);
-  showList(byId("events"), newest(cluster.events), event => [event.at_ms, event.kind, event.member], event =>
+  const events = mergeRenewals(cluster.events);
+  showList(byId("events"), newest(events), event => [event.at_ms, event.kind, event.member], event =>
     element("li", "", time(event.at_ms), element("span", "", eventSentences[event.kind]?.(event) ?? event.kind)));
   showList(byId("findings"), newest(cluster.findings), finding => [finding.node, finding.number, finding.noticed_ms],
     finding => element("li", "", time(finding.noticed_ms), element("span"), element("span")),
