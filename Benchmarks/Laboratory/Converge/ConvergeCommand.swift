@@ -129,10 +129,13 @@ extension BenchCommand {
     /// - Returns: for real nodes, also how far their tables were behind.
     private func outcome(of plan: ConvergencePlan, _ name: String) async throws -> (ConvergenceOutcome, UInt64?) {
       guard !plan.isReal else {
-        let further = [
-          "--round-milliseconds", "\(roundMilliseconds)", "--push-milliseconds", "\(pushMilliseconds)",
-          "--announce-milliseconds", "\(announceMilliseconds)",
-        ]
+        // The smaller half must stay writers, or its orders would be void.
+        let patience = plan.partition == nil ? [] : ["--drop-after", "1m"]
+        let further =
+          patience + [
+            "--round-milliseconds", "\(roundMilliseconds)", "--push-milliseconds", "\(pushMilliseconds)",
+            "--announce-milliseconds", "\(announceMilliseconds)",
+          ]
         return try await BenchCluster.run(
           nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, directory: nil, further: { _ in further },
           work: { cluster, watch in

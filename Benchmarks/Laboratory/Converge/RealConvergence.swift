@@ -82,7 +82,8 @@ struct RealConvergence {
         try await Task.sleep(until: begun + .microseconds(Int64(after)), clock: .continuous)
         try await withThrowingTaskGroup(of: Void.self) { group in
           for (half, other) in [(halves[0], halves[1]), (halves[1], halves[0])] {
-            let cuts = isCut ? other.map { CutLink(node: clients[$0].nodeKey.nodeID, direction: .both) } : []
+            // Messages are lost, but links stay open: a closed link would drop its writer at once.
+            let cuts = isCut ? other.map { CutLink(node: clients[$0].nodeKey.nodeID, direction: .inbound) } : []
             for node in half { group.addTask { try await clients[node].inject(.links(cuts)) } }
           }
           try await group.waitForAll()
