@@ -34,7 +34,7 @@ extension ClientQuery {
     case .fault: .admin
     case .inspect(let bytes):
       switch try? TunnelledRequest(bytes: bytes) {
-      case .briefStatus, .present(.candles), .history(.trades), .history(.checkpoints): []
+      case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
       case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
       case .present(.piece), .leave, .fault, .slowSyncs, .comparison, .members, nil: .admin
       }
