@@ -215,8 +215,7 @@ extension Replica {
     let silent = longSilentMember(micros - min(micros, stagger))
     let gone = view.members.filter { $0 != me && (membership.departed.contains($0) || equivocations[$0] != nil) }
     add(MembershipRequest(removals: silent.map { [$0] } ?? [], expulsions: gone), to: &request)
-    // The others remove a member that has departed. Its own ballot would make them wait for its disk.
-    if membership.isLeaving, !membership.departed.contains(me), view.members.count > 1, isReadyToLeave(me, micros) {
+    if membership.isLeaving, view.members.count > 1, isReadyToLeave(me, micros) {
       add(MembershipRequest(removals: [me]), to: &request)
     } else if isReadyToHandOver {
       add(MembershipRequest(drops: [me]), to: &request)
