@@ -11,9 +11,9 @@ struct StatusCommand: AsyncParsableCommand {
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 all nodes answered, none is missing, every member writes and makes orders final, origins are \
-      left, and nodes with the same entries have the same book; 1 otherwise; 2 error (no node answered, or they belong \
-      to two clusters).
+      Exit codes: 0 all nodes answered, none is missing, orders become final, origins are left, nodes with the same \
+      entries have the same book, and with --cluster every member writes; 1 otherwise; 2 error (no node answered, or \
+      they belong to two clusters).
       """)
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
@@ -58,7 +58,7 @@ struct StatusCommand: AsyncParsableCommand {
       await client.close()
       return ((), status)
     }
-    return Survey(answers, ended: ended)
+    return Survey(answers, isCluster: cluster, ended: ended)
   }
 
   /// At most 100 columns, whatever nodes of short names and addresses have to say.
@@ -96,9 +96,12 @@ private struct Survey {
   let found: [(address: Address, status: NodeStatus)]
   let missing: [MissingNode]
   let writers: WriterSummary?
+  /// Whether the whole cluster was asked.
+  let isCluster: Bool
 
-  init(_ answers: NodeAnswers<Void>, ended: [String]) {
+  init(_ answers: NodeAnswers<Void>, isCluster: Bool, ended: [String]) {
     self.answers = answers
+    self.isCluster = isCluster
     found = answers.nodes.sorted(byName: \.status.name)
     writers = WriterSummary(found.map(\.status))
     let named = answers.missing
@@ -108,7 +111,9 @@ private struct Survey {
   }
 
   var isGood: Bool {
-    answers.failures.isEmpty && missing.isEmpty && agrees && unready.isEmpty && writers?.isGood == true
+    guard answers.failures.isEmpty, missing.isEmpty, agrees, let writers else { return false }
+    // A member that only follows is at work: it votes, serves reads, and its gateway trades through a writer.
+    return isCluster ? unready.isEmpty && writers.isGood : unready.allSatisfy(\.onlyFollows) && writers.hasOriginsLeft
   }
 
   /// Nodes at which an order should become final, and could not.
