@@ -32,6 +32,7 @@ struct SickReport: BenchReport, Sendable {
     var unanswered = 0
     // Rialto only.
     var writersDropped: UInt64?
+    var healthyWritersDropped: UInt64?
     var returnMicroseconds: UInt64?
     var returnGapMicroseconds: UInt64?
     var lost: Int?
@@ -170,6 +171,7 @@ struct SickReport: BenchReport, Sendable {
     fields.detail("slowest_ms") { $0.slowest / 1_000 }
     fields.add("unanswered", "unanswered", help: "requests without a final answer") { $0.unanswered }
     fields.detail("writers_dropped", help: "during the fault; null for etcd, as are the next") { $0.writersDropped }
+    fields.detail("healthy_writers_dropped", help: "before the fault: false alarms") { $0.healthyWritersDropped }
     fields.add("return_ms", "return", .ms, help: "from the end of the fault until all three write again") {
       $0.returnMicroseconds.map { $0 / 1_000 }
     }

@@ -66,7 +66,10 @@ struct SickRun {
   private func disturb(_ run: inout SickReport.Run) async throws -> (Range<UInt64>, Range<UInt64>, Range<UInt64>) {
     let fault = run.fault
     let healthy = try await Self.healthyWindow()
+    // The fault of a node that a false alarm has dropped would cost nothing.
+    try await watch.waitForMembers(everyMilliseconds: Self.pollMilliseconds)
     let before = try await watch.statuses(Self.healthy)
+    run.healthyWritersDropped = before.compactMap(\.status.writersDropped).max()
     let sick = try await Self.window {
       try await inject(fault, isOn: true)
       try await fault.last(seconds: plan.seconds) { cluster.signal(Self.victim, $0) }
