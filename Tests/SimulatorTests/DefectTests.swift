@@ -43,11 +43,11 @@ import Testing
   static let going = [
     Known(
       testDescription: "nobody's word is passed on", defect: .noRelay, profile: .links, first: 6,
-      checkers: ["finality"]),
+      checkers: ["finality", "majority"]),
     Known(
       testDescription: "each by its own clock", defect: .ownClockAlone, profile: .clocks, first: 85,
       // Who stamps too far ahead is sealed away before finality suffers, but lets orders expire before their time.
-      checkers: ["finality", "resubmission"]),
+      checkers: ["finality", "majority", "resubmission"]),
     Known(
       testDescription: "who starts goes by the clocks", defect: .startsByClocks, profile: .sharedClock, first: 11,
       checkers: ["finality"]),
@@ -77,7 +77,7 @@ import Testing
       checkers: ["word"]),
     Known(
       testDescription: "an abandoned wedge", defect: .noTakeover, profile: .membership, first: 13,
-      checkers: ["liveness"]),
+      checkers: ["liveness", "majority"]),
   ]
 
   /// Of members and writers.
@@ -155,10 +155,10 @@ import Testing
   static let lying = [
     Known(
       testDescription: "the longest of two logs", defect: .ignoresForks, profile: .liars, first: 12,
-      checkers: ["liveness", "views", "convergence", "own-log"])
+      checkers: ["liveness", "majority", "views", "convergence", "own-log"])
   ]
 
-  private static let final: Set<String> = ["word", "views", "convergence", "checkpoint", "own-log", "fills"]
+  private static let final: Set<String> = ["word", "views", "convergence", "checkpoint", "own-log", "fills", "writers"]
 
   static let seedsMax: UInt64 = 200
   static let seconds: UInt64 = 4

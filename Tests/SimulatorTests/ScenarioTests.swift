@@ -133,10 +133,17 @@ import Testing
       ("proposer-dies", Defect.noTakeover), ("proposer-dies", .wedgeTimesOut),
       ("proposer-dies-late", .ignoresAccepted), ("what-a-survivor-holds", .baseWithoutAcks),
       ("joiner-dies-under-the-mutex", .leaseNotFenced), ("flipped-bit-in-anothers-log", .ignoresToken),
-      ("join", .tooFewSigners), ("cut-link-and-a-change-of-views", .proposesAlone),
+      ("join", .tooFewSigners),
     ])
   func brokenViews(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
+  }
+
+  /// The newer rules also ask whether a ballot has a prospect, which hides this defect.
+  @Test func aProposerWithoutAMajorityIsSeenUnderTheFirstRules() throws {
+    let text = "rules 1\n" + (try Self.text("cut-link-and-a-change-of-views"))
+    #expect(try ScenarioRun.run(text).failure == nil)
+    #expect(try ScenarioRun.run(text, defect: .proposesAlone).failure != nil)
   }
 
   // MARK: The language
