@@ -118,6 +118,7 @@ import Testing
       ("crash-before-the-sync", Defect.acknowledgesBeforeSync), ("crash-before-the-sync", .sendsBeforeSync),
       ("lost-batch-comes-late", .continuesTerm), ("join", .noWedge), ("joiner-with-a-slow-clock", .noFloor),
       ("cancel-of-a-void-dot", .resubmitsAfterCancel), ("sealed-twice", .forgetsFirstDot),
+      ("cancelled-order-stays-away", .outlivesCancel), ("slow-node-passes-its-void-tail-on", .escapesCancelAll),
       ("void-tail-comes-again", .forgetsFirstDot), ("crash-while-the-tail-comes-again", .forgetsVoidTail),
       ("cut-link", .noRelay), ("one-way-link", .noRelay), ("clock-back", .ownClockAlone),
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
