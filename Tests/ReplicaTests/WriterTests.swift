@@ -45,6 +45,13 @@ struct WriterTests {
     #expect(cluster.nodes[2].refused == [.notReady])
   }
 
+  @Test func aWriterThatHearsNothingIsDroppedAlthoughItPromises() throws {
+    cluster.submit([order], to: 2)
+    cluster.cut = [2, 1_002]
+    let took = try #require(trade(for: 1_000) { status(0).writers.count == 2 })
+    #expect(took >= 500 && !status(0).writers.contains(OriginIndex(2)))
+  }
+
   @Test func itReturnsUnderItsOriginAndLaterEachTime() throws {
     for probation in [1_000, 2_000, 4_000] {
       // Between two checkpoints, so that it has no attestation to lose.

@@ -30,6 +30,8 @@ struct LagWatch: Sendable {
   }
 
   private(set) var round: Round?
+  /// Members that had not acked a batch when its round ended, and for how long since.
+  private var overdue: [(member: OriginIndex, sequence: UInt64, microseconds: UInt64)] = []
   /// How long a majority needs, smoothed.
   private var usualMicroseconds: UInt64 = 0
   private var stall: (microseconds: UInt64, at: UInt64) = (0, 0)
@@ -40,7 +42,25 @@ struct LagWatch: Sendable {
     round = Round(sequence: sequence, stamp: stamp, backlog: backlog, awaited: members)
   }
 
-  mutating func end() { round = nil }
+  /// Finality waits for nobody in this round any more.
+  mutating func finish() {
+    guard let round = round.take() else { return }
+    for member in round.awaited where !overdue.contains(where: { $0.member == member }) {
+      overdue.append((member, round.sequence, round.elapsedMicroseconds))
+    }
+  }
+
+  /// Forgets what was being timed.
+  mutating func end() {
+    round = nil
+    overdue.removeAll()
+  }
+
+  /// - Parameter acked: how much of the own log a member has acked.
+  mutating func note(acked: (OriginIndex) -> UInt64) { overdue.removeAll { acked($0.member) >= $0.sequence } }
+
+  /// For how long a member has owed an ack.
+  func overdueMicroseconds(_ member: OriginIndex) -> UInt64 { overdue.first { $0.member == member }?.microseconds ?? 0 }
 
   /// Lets time pass; at least with every tick.
   mutating func advance(nowMicroseconds now: UInt64) {
@@ -48,6 +68,7 @@ struct LagWatch: Sendable {
     lookedMicroseconds = now
     if gap <= Self.lookMicrosecondsMax {
       round?.elapsedMicroseconds += gap
+      for place in overdue.indices { overdue[place].microseconds += gap }
     } else if gap > recentStall {
       stall = (gap, now)
     }
@@ -66,6 +87,12 @@ struct LagWatch: Sendable {
     guard let round, let majority = round.majorityMicroseconds else { return nil }
     let measured = Self.factor * max(majority, usualMicroseconds) + round.backlog * Self.backlogMicrosecondsPerEntry
     return max(least, measured, Self.stallFactor * recentStall)
+  }
+
+  /// After how long a writer that promises but does not ack is late. It hears nothing, and makes finality wait for its
+  /// clock: that costs little, so it gets longer.
+  func ackPatience(atLeast least: UInt64) -> UInt64 {
+    Self.factor * max(least, Self.factor * usualMicroseconds, Self.stallFactor * recentStall)
   }
 
   private var recentStall: UInt64 {

@@ -120,7 +120,7 @@ extension Replica {
       let awaited = round.awaited.filter { !hasAnswered($0, round, of: me) }
       writers.lag.note(awaited: awaited, spare: view.members.count - view.majority)
       guard isRoundOver() else { return }
-      writers.lag.end()
+      writers.lag.finish()
     }
     guard orderedLog[me].final < orderedLog[me].held.sequence else { return }
     let (sequence, stamp) = (orderedLog[me].held.sequence, orderedLog[me].heldStamp)
@@ -263,6 +263,7 @@ extension Replica {
       view.writers.filter { writer in !writers.closed.contains { $0.writer == writer } }.firstIndex(of: me) ?? 0
     let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }
     let disbelieved = unbelieved(rank: rank)
+    writers.lag.note { frontier.acked(by: $0)[me] }
     return view.writers.compactMap { writer in
       guard writer != me else { return nil }
       if isFirst, writers.closed.contains(where: { $0.writer == writer }) { return (writer, .linkClosed) }
@@ -272,6 +273,10 @@ extension Replica {
       }
       if membership.silent.contains(where: { $0.member == writer }) { return (writer, .silent) }
       if disbelieved.contains(writer) { return (writer, .unbelieved) }
+      let overdue = writers.lag.overdueMicroseconds(writer)
+      if overdue >= writers.lag.ackPatience(atLeast: configuration.writers.dropAfterMicroseconds) {
+        return (writer, .late(microseconds: overdue))
+      }
       guard let round = writers.lag.round, let patience, !hasPromised(round.stamp, writer),
         round.elapsedMicroseconds >= (gossip.isRelayed(writer) ? 2 : 1) * patience
       else { return nil }
