@@ -51,6 +51,15 @@ import Testing
     #expect(last.isArchived(OriginIndex(1)) && !last.isArchived(OriginIndex(0)) && !last.isArchived(OriginIndex(5_003)))
   }
 
+  @Test func aMemberStandsForItsNode() throws {
+    let first = try views(0)[0]
+    let value = ViewValue(
+      number: 1, members: first.members, origins: Array(first.origins) + [first.origins[1]],
+      base: Array(first.base) + [first.base[1]], floor: .zero, checkpoint: nil)
+    #expect(value.register.index(of: first.origins[1].publicKey) == OriginIndex(1))
+    #expect(value.register.newest == first.register.newest)
+  }
+
   @Test func theFirstRulesHaveNoArchive() throws {
     let last = try views(20, rules: .first)[20]
     #expect(last.archivePages == 0 && last.listedOrigins.count == 43)

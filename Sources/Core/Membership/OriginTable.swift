@@ -140,6 +140,13 @@ struct OriginTable: Sendable {
     base.append(head)
   }
 
+  /// Lets each member stand for its node, in whatever order the origins are listed.
+  mutating func prefer(_ members: [ViewMember]) {
+    for member in members.map(\.origin) {
+      if let key = register[member]?.publicKey, register.index(of: key) != member { register.makeNewest(member) }
+    }
+  }
+
   /// - Precondition: the origin is listed.
   mutating func setBase(of origin: OriginIndex, to head: Head) {
     guard let position = position(of: origin) else { preconditionFailure("an archived base never changes") }

@@ -17,7 +17,7 @@ public struct RegisteredOrigin: Hashable, Sendable {
 /// id) and never again, so an `OriginIndex` means the same on every replica.
 public struct Register: Hashable, Sendable {
   public private(set) var origins: PagedList<RegisteredOrigin> = []
-  /// The newest origin of each node, ascending.
+  /// The newest origin of each node, ascending. A member counts as newer than the sealed origins of its node.
   public private(set) var newest: [OriginIndex] = []
   /// The same by key. Looked up only, never walked.
   private var places: [PublicKey: OriginIndex] = [:]
@@ -27,12 +27,16 @@ public struct Register: Hashable, Sendable {
   init(origins: some Sequence<RegisteredOrigin>) { for origin in origins { append(origin) } }
 
   mutating func append(_ origin: RegisteredOrigin) {
-    let place = OriginIndex(UInt32(count))
-    if let earlier = places.updateValue(place, forKey: origin.publicKey) {
-      newest.remove(at: newest.leadingCount { $0 < earlier })
-    }
-    newest.append(place)
     origins.append(origin)
+    makeNewest(OriginIndex(UInt32(count - 1)))
+  }
+
+  /// Lets an origin stand for its node.
+  mutating func makeNewest(_ place: OriginIndex) {
+    if let other = places.updateValue(place, forKey: origins[place.int].publicKey) {
+      newest.remove(at: newest.leadingCount { $0 < other })
+    }
+    newest.insert(place, at: newest.leadingCount { $0 < place })
   }
 
   public var count: Int { origins.count }

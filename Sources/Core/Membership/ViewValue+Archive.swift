@@ -34,6 +34,7 @@ extension ViewValue {
     else { return nil }
     var value = self
     value.table = whole
+    value.table.prefer(members)
     return value
   }
 

@@ -216,6 +216,7 @@ public struct ViewValue: Hashable, Sendable {
     self.writers = writers ?? members.map(\.origin)
     self.rules = rules
     self.table = table
+    self.table.prefer(members)
     self.floor = floor
     self.checkpoint = checkpoint
   }
