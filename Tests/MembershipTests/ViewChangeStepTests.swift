@@ -306,6 +306,23 @@ import Testing
     }
   }
 
+  /// Each attempt would be a view change that admits nobody.
+  @Test func aJoinerStopsAskingWhenNoOriginIsLeft() {
+    let world = ViewWorld(WorldSettings(members: 3, spares: 1))
+    var machine = world.nodes[3].machine
+    var effects: [ViewEffect] = []
+    machine.step(.join(name: "new", token: StoreToken(9)), nowMicroseconds: 0, &effects)
+    #expect(!effects.isEmpty)
+    let (first, sealed) = (machine.value, ViewLimits.firstAdmissionsMax - 3)
+    let full = ViewValue(
+      number: 0, members: first.members, origins: Array(first.origins) + repeatElement(first.origins[0], count: sealed),
+      base: Array(first.base) + repeatElement(first.base[0], count: sealed), floor: .zero, checkpoint: nil)
+    machine.records.view = machine.records.view.replacing(full)
+    effects = []
+    for now in 1...500 as ClosedRange<UInt64> { machine.step(.tick, nowMicroseconds: now * 10_000, &effects) }
+    #expect(effects.isEmpty)
+  }
+
   /// A request or its answer may be lost: who has not answered is asked again, and nobody else.
   @Test func whoIsSilentIsAskedForItsVoteAgain() {
     let world = ViewWorld(WorldSettings(members: 3, spares: 1))

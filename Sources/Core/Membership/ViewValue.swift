@@ -244,6 +244,8 @@ public struct ViewValue: Hashable, Sendable {
   /// How many origins the cluster may have under these rules.
   public var originsMax: Int { rules == .first ? ViewLimits.firstAdmissionsMax : ViewLimits.admissionsMax }
 
+  var hasOriginsLeft: Bool { origins.count < originsMax }
+
   /// How many members view 0 had.
   public var founders: Int { origins.prefix { $0.origin.incarnation == 0 }.count }
 
