@@ -121,7 +121,7 @@ struct PinnedPeerFormatTests {
       let sender: ViewPeer = index % 2 == 0 ? .origin(one) : .node(key.publicKey)
       return PeerMessage.view(SignedViewMessage(sender: sender, message, cluster: Self.hash(9), signatures: key))
     }
-    try check(signed, "bytes de480264cab3, verdicts ef099a12a3af")
+    try check(signed, "bytes de480264cab3, verdicts 89cdd2ec2342")
   }
 
   @Test func storedRecords() throws {
@@ -137,6 +137,6 @@ struct PinnedPeerFormatTests {
       #expect(try ViewRecord(key: record.key, stored: record.bytes) == record)
       digest.add(record.bytes, alteredBytesMax: 600) { try ViewRecord(key: record.key, stored: $0) }
     }
-    #expect(digest.text == "bytes 495eb56302f2, verdicts b0e66cf8c6eb")
+    #expect(digest.text == "bytes 495eb56302f2, verdicts f9309b2c6c8e")
   }
 }
