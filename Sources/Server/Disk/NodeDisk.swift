@@ -85,6 +85,8 @@ package final class NodeDisk {
 
   /// Gives up on a commit that is stalled: nothing in it was acknowledged.
   func close() {
+    // The loop may be gone when it ends.
+    syncer.onLateEnd = {}
     _ = finishCommit(waiting: Int(SyncThread.stalledMilliseconds))
     closeStores(waiting: syncer.isBusy ? 0 : Self.closeMilliseconds)
     syncer.thread.end()
