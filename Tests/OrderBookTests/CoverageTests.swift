@@ -30,7 +30,7 @@ import Testing
   ]
   private static let required =
     events
-    + RejectReason.allCases.filter { $0 != .sealed && $0 != .unsupported }.map { "rejected: \($0)" }
+    + RejectReason.allCases.filter { $0 != .unsupported }.map { "rejected: \($0)" }
     + [
       RejectReason.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
       .notionalOverflow,

@@ -78,8 +78,10 @@ public struct ArrivalHistory: Sendable {
     rollbacks.append(Rollback(first: first, last: last, depth: UInt64(depth), milliseconds: milliseconds))
   }
 
-  /// A view has ended the log of one who is no member any more; the first that did counts.
-  mutating func noteEnd(of origin: OriginIndex, view: UInt64) { ends[origin] = ends[origin] ?? view }
+  /// A view has closed or sealed a log. The first such view after `openIn` counts.
+  mutating func noteEnd(of origin: OriginIndex, view: UInt64, openIn: UInt64) {
+    if ends[origin] ?? 0 <= openIn { ends[origin] = view }
+  }
 
   private func isOld(_ then: UInt64, _ now: UInt64) -> Bool { now > then && now - then > Self.keptMilliseconds }
 

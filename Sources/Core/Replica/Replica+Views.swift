@@ -231,7 +231,9 @@ extension Replica {
     if membership.former != nil || standby.isClosing { storeSealed() }
     for origin in activeOrigins(of: value) {
       let place = origin.int
-      if end(ofSealed: origin) == nil, value.isSealed(origin) { arrivals.noteEnd(of: origin, view: value.number) }
+      if view.isWriter(origin), value.cut(of: origin) != nil {
+        arrivals.noteEnd(of: origin, view: value.number, openIn: view.number)
+      }
       noteCut(origin, value)
       guard value.cut(of: origin) != nil, orderedLog.logs[place].held.sequence > value.base[place].sequence else {
         continue
