@@ -28,14 +28,14 @@ struct ResubmissionChecker: Checker {
   private var endedUnderFirstRules: Set<OriginIndex> = []
   private var newest = Stamp.zero
   /// As clients know them. `knownBy` counts how many acknowledged entries of each machine are in it.
-  private var sent: [Dot: Acknowledged] = [:]
+  private var sentByDot: [Dot: Acknowledged] = [:]
   private var knownBy: [Int]
 
   init(nodes: Int) { knownBy = Array(repeating: 0, count: nodes) }
 
   private mutating func learn(_ world: Simulation) {
     for machine in knownBy.indices {
-      for entry in world.acknowledged[machine][knownBy[machine]...] { sent[entry.dot] = entry }
+      for entry in world.acknowledged[machine][knownBy[machine]...] { sentByDot[entry.dot] = entry }
       knownBy[machine] = world.acknowledged[machine].count
     }
   }
@@ -104,7 +104,7 @@ struct ResubmissionChecker: Checker {
   /// Why the copy of a void order must not take effect, although no cancel of it is final.
   private func escape(_ order: Order, _ names: [OrderReference], _ world: Simulation) -> String? {
     guard order.isResubmittable else { return "although it was meant for the moment" }
-    guard let void = sent[order.firstDot], let machine = world.machine(of: void.dot.origin) else { return nil }
+    guard let void = sentByDot[order.firstDot], let machine = world.machine(of: void.dot.origin) else { return nil }
     func isCovered(by all: CancelAll) -> Bool {
       order.voidAge != 0 && all.account == order.account
         && (all.instrument.isNone || all.instrument == order.instrument)
@@ -131,7 +131,7 @@ struct ResubmissionChecker: Checker {
     guard order.voidAge != 0 || world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {
       return "\(dot) resubmits \(order.firstDot) of another node"
     }
-    guard let void = sent[order.firstDot], case .order(var original) = void.command else { return nil }
+    guard let void = sentByDot[order.firstDot], case .order(var original) = void.command else { return nil }
     // A copy under the first rules has no age, so that of its own copy starts there.
     if order.voidAge != 0, order.voidAge != Order.voidAgeMax, order.firstStamp(at: stamp) != void.stamp,
       !endedUnderFirstRules.contains(void.dot.origin)

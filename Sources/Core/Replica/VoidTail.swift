@@ -41,7 +41,7 @@ struct VoidTail: Sendable {
   /// In log order.
   private(set) var items: [Item] = []
   /// Places in `items`. Looked up only, like the two below.
-  private var places: [Key: [Int]] = [:]
+  private var placesByKey: [Key: [Int]] = [:]
   /// By sequence, for orders that are copies themselves.
   private var firstDots: [UInt64: Dot] = [:]
   private var clientOrderIDs: Set<Key> = []
@@ -80,7 +80,7 @@ struct VoidTail: Sendable {
       guard isLeft else { continue }
       if command.isResubmittable { again += 1 } else { told += 1 }
       guard let copy, let key = Key(copy.command) else { continue }
-      places[key, default: []].append(items.count)
+      placesByKey[key, default: []].append(items.count)
       items.append(Item(dot: dot, copy: copy))
     }
     skipDone()
@@ -137,7 +137,8 @@ struct VoidTail: Sendable {
   /// - Parameter wasSent: whether a writer was asked for copies since the start.
   /// - Returns: the void entry, if there was one.
   mutating func finish(copiedAs command: Command, at stamp: Stamp, wasSent: Bool) -> Dot? {
-    guard let key = Key(command), let left = places[key]?.filter({ !items[$0].isDone }), let first = left.first else {
+    guard let key = Key(command), let left = placesByKey[key]?.filter({ !items[$0].isDone }), let first = left.first
+    else {
       return nil
     }
     guard case .cancel = command else {
