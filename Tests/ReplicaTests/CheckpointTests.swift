@@ -181,7 +181,13 @@ struct CheckpointTests {
     cluster.run(milliseconds: 2_000)
     for node in cluster.nodes {
       #expect(node.replica.status.vector == entries, "nothing was written")
-      #expect(node.replica.checkpoints == before[0] && node.notices.isEmpty)
+      #expect(node.replica.checkpoints == before[0])
+      for notice in node.notices {
+        switch notice {
+        case .dropping(_, .linkClosed), .dropped, .wedged, .entered: break
+        default: Issue.record("\(notice)")
+        }
+      }
       let isAttested = node.replica.attesters(of: node.replica.newestAttestedNumber) == node.replica.view.members
       #expect(isAttested)
     }
@@ -210,7 +216,7 @@ struct CheckpointTests {
 
   /// Entries that are rolled back for the hash are reapplied before anybody is told anything.
   @Test func clientsHearNothingOfIt() throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 7)
+    let cluster = try VirtualCluster(nodes: 3, seed: 7, dropsLateWriters: false)
     let instrument = cluster.defineInstrument()
     let node = cluster.nodes[0]
     func order(_ side: Side, _ account: UInt64) -> Command {

@@ -20,7 +20,7 @@ struct ReplicaTests {
   }
 
   @Test func entriesFromAClockFarAheadWaitAndAreNeverLost() throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 1, defect: .ownClockAlone)
+    let cluster = try VirtualCluster(nodes: 3, seed: 1, defect: .ownClockAlone, dropsLateWriters: false)
     let instrument = cluster.defineInstrument()
     cluster.nodes[0].clockSkewMilliseconds = 1_300
     cluster.submit([limit(instrument, .buy, price: 100, quantity: 5)], to: 0)

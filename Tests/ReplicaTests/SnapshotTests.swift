@@ -181,7 +181,7 @@ struct SnapshotTests {
     #expect(!isCovered(), "another log under the same name is not what it vouched for")
   }
 
-  /// What a member lacks stays in the logs of the others, until it has it or is sealed.
+  /// What a member lacks stays in the logs of the others, until it has it or is away.
   @Test func entriesAreKeptForWhoLacksThem() throws {
     let cluster = try cluster(12)
     #expect(cluster.rest())
@@ -203,7 +203,7 @@ struct SnapshotTests {
     // Nor is it heard.
     cluster.cut.formUnion([2_000, 2_001])
     cluster.run(milliseconds: 5_000)
-    #expect(!cluster.nodes[0].replica.viewValue.contains(cluster.origin(2)))
+    #expect(!cluster.nodes[0].replica.viewValue.isWriter(cluster.origin(2)))
     let left = common(0, 1)
     #expect(unneeded() == [left[0], left[1], .max])
   }

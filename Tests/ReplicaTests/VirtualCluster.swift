@@ -126,11 +126,13 @@ final class VirtualCluster {
   init(
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
-    liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16
+    liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16,
+    dropsLateWriters: Bool = true
   ) throws {
     let count = members + observers
     self.defect = defect
     self.liars = liars
+    self.dropsLateWriters = dropsLateWriters
     self.scrubMicroseconds = scrubMicroseconds
     self.retainedBatchesMax = retainedBatchesMax
     self.tentativeEntriesMax = tentativeEntriesMax
@@ -164,6 +166,8 @@ final class VirtualCluster {
   let defect: Defect?
   /// Nodes that attest what was not.
   let liars: [Int]
+  /// False keeps a writer that holds finality up, until failure detection gives it up.
+  let dropsLateWriters: Bool
   let scrubMicroseconds: UInt64
   /// Few, so that disks serve, too.
   let retainedBatchesMax: Int
@@ -185,6 +189,7 @@ final class VirtualCluster {
       cluster: genesis.clusterID, records: records, name: "n\(index + 1)",
       listenAddress: "node\(index):1", seeds: [], bootMilliseconds: 1, seed: generator.next())
     configuration.gossip.fanout = fanout
+    if !dropsLateWriters { configuration.writers.dropAfterMicroseconds = 60_000_000 }
     configuration.tentativeEntriesMax = tentativeEntriesMax
     configuration.snapshotSeconds = snapshotSeconds
     configuration.wantsMembership = isMember

@@ -147,12 +147,13 @@ extension Replica {
   /// batch, one of its own if that is full, and one that nobody else needs only now and then.
   mutating func publish() {
     let count = unpublished
-    // The next view may close this log, and an entry past its base would cost an origin.
-    guard count > 0, isReady, !views.isWedged, !views.isBehind else { return }
+    // The next view, or one that was missed, may close this log: an entry past its base would cost an origin.
+    guard count > 0, isReady, views.mayVote, !views.isWedged, !views.isBehind else { return }
     let isDue =
       count >= Publisher.restEntriesMax
       || now.monotonicMicroseconds >= audit.publisher.restsUntilMicroseconds && isTurnToPublish()
-    guard isDue || !own.open.isEmpty else { return }
+    // A home's publisher may have changed with the view, and what the last one published is known once it is final.
+    guard isDue || !own.open.isEmpty, isBaseFinal else { return }
     // So many get a batch of their own: with what clients write there would not be room for all, turn after turn.
     if count >= Limits.publishedPerTurnMax, own.openCount > 0 { sealOpenBatch() }
     var left = min(Limits.publishedPerTurnMax, tentativeRoom - own.openCount)

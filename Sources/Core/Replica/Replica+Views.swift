@@ -197,6 +197,11 @@ extension Replica {
     activeOrigins(of: views.value).allSatisfy { orderedLog[$0].applied >= views.value.base[$0.int].sequence }
   }
 
+  /// Whether every entry up to the base of the present view is final here.
+  var isBaseFinal: Bool {
+    activeOrigins(of: views.value).allSatisfy { orderedLog[$0].final >= views.value.base[$0.int].sequence }
+  }
+
   /// Looks whether something that was asked for is here now.
   mutating func checkBases() {
     if !membership.holdsBase {
