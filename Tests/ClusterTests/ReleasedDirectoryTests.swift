@@ -32,6 +32,7 @@ import Wire
     if isKilled { try await killStarts(directory) }
     let server = try await start(directory)
     try await attempt {
+      if release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
       for question in try Self.lines("\(recorded)/answers.json") {
         let arguments = try #require(question["arguments"] as? [String])
         let answer = try await rialto(arguments + ["--json", "--to", server.address.description])
@@ -81,11 +82,23 @@ import Wire
     return try await NodeServer.start(configuration)
   }
 
-  /// An order that trades with one of the released version's.
-  private func trade(with server: NodeServer) async throws {
-    let client = try await RialtoClient.connect(
+  private func connect(to server: NodeServer) async throws -> RialtoClient {
+    try await RialtoClient.connect(
       to: server.address, account: AccountID(5), timeoutMilliseconds: Patience.milliseconds,
       requestTimeoutMilliseconds: Patience.milliseconds)
+  }
+
+  /// A node that was killed does not know that its newest entries were final.
+  private func waitUntilAllIsFinal(at server: NodeServer) async throws {
+    let client = try await connect(to: server)
+    let now = Stamp(milliseconds: nowMilliseconds())
+    _ = try await client.finalStamp(level: .atLeast(now, waitMilliseconds: ClientLimits.waitMillisecondsMax))
+    _ = try await [client].quiet()
+  }
+
+  /// An order that trades with one of the released version's.
+  private func trade(with server: NodeServer) async throws {
+    let client = try await connect(to: server)
     let symbol = Symbol("BTC-USD")!
     let instruments = try await client.instruments()
     let instrument = try #require(instruments.first { $0.instrument.symbol == symbol }).dot
