@@ -47,8 +47,8 @@ extension ClusterCommand {
       commandName: "heal", abstract: "End the partition of a background cluster.",
       discussion: """
         Waits up to \(HealProgress.secondsMax) seconds until the running nodes are connected and new entries become \
-        final. Meanwhile, a node that the others had dropped catches up and resubmits its orders. A paused node learns of \
-        the change at `rialto cluster resume`.
+        final. Meanwhile, a node that the others had dropped catches up and resubmits its orders. A paused node \
+        learns of the change at `rialto cluster resume`.
 
         Exit codes: 0 every running node has ended the partition, or will once resumed; 2 error.
         """)
