@@ -131,6 +131,8 @@ struct ResubmissionChecker: Checker {
     guard order.voidAge != 0 || world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {
       return "\(dot) resubmits \(order.firstDot) of another node"
     }
+    // An author that signs two logs alters an order in one of them, which may be a copy.
+    if world.isForked(dot.origin) { return nil }
     guard let void = sentByDot[order.firstDot], case .order(var original) = void.command else { return nil }
     // A copy under the first rules has no age, so that of its own copy starts there.
     if order.voidAge != 0, order.voidAge != Order.voidAgeMax, order.firstStamp(at: stamp) != void.stamp,
