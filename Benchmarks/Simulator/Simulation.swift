@@ -135,15 +135,35 @@ package final class Simulation {
   private func awaitAgreement(_ since: String) {
     guard violation == nil else { return }
     let begin = now
-    let limit = Self.livenessMicrosecondsMax + (nodes.map(longestProbation).max() ?? 0)
-    while violation == nil, now < begin + limit {
-      advance(until: now + 50_000)
-      if violation == nil, isAgreed {
-        agreedAfterMicroseconds = now - begin
-        return
-      }
+    var isDone = waitForAgreement(Self.livenessMicrosecondsMax)
+    if !isDone, violation == nil, awaitsOnlyProbation {
+      // A member that loses frames does not keep up, and may never finish a long probation.
+      (profile.lossPerMille, profile.tailPerMille) = (0, 0)
+      isDone = waitForAgreement(Self.livenessMicrosecondsMax + (nodes.map(longestProbation).max() ?? 0))
     }
-    fail("liveness", "no agreement \(limit / 1_000_000) s after \(since): \(standing)")
+    guard isDone else {
+      return fail("liveness", "no agreement \((now - begin) / 1_000_000) s after \(since): \(standing)")
+    }
+    agreedAfterMicroseconds = now - begin
+  }
+
+  private func waitForAgreement(_ microseconds: UInt64) -> Bool {
+    let end = now + microseconds
+    while violation == nil, now < end {
+      advance(until: now + 50_000)
+      if violation == nil, isAgreed { return true }
+    }
+    return false
+  }
+
+  /// Whether all hold the same final entries in one view, and some of its members do not write yet.
+  private var awaitsOnlyProbation: Bool {
+    let all = nodes.filter(\.isWanted).map { $0.process?.replica.status }
+    return nodes.contains { $0.process?.replica.isWriter == false }
+      && all.allSatisfy { status in
+        status?.view == views.newest.number && status?.me != nil && status?.tentative == 0
+          && status?.vector == all[0]?.vector
+      }
   }
 
   /// Handles everything up to a time, or until something is wrong.
