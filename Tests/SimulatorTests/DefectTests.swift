@@ -1,3 +1,4 @@
+import Membership
 import Simulator
 import Testing
 
@@ -10,6 +11,8 @@ import Testing
     var profile = SimulationProfile.Name.swarm
     /// Where the search begins: at one of 200 seeds that shows it soon, for the test's time.
     var first: UInt64 = 1
+    /// Nil for what the seed draws.
+    var rules: Rules?
     /// From one burst of the clients' orders to the next; nil for what the seed draws.
     var burstMicroseconds: UInt64?
     /// Checkers that may see it.
@@ -45,7 +48,7 @@ import Testing
       testDescription: "nobody's word is passed on", defect: .noRelay, profile: .links, first: 6,
       checkers: ["finality", "majority"]),
     Known(
-      testDescription: "each by its own clock", defect: .ownClockAlone, profile: .clocks, first: 85,
+      testDescription: "each by its own clock", defect: .ownClockAlone, profile: .clocks, first: 91,
       // Who stamps too far ahead is sealed away before finality suffers, but lets orders expire before their time.
       checkers: ["finality", "majority", "resubmission"]),
     Known(
@@ -62,7 +65,7 @@ import Testing
       testDescription: "a beat that counts before its prefix is held", defect: .beatBeforePrefix, profile: .network,
       first: 2, checkers: final),
     Known(
-      testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 24, checkers: final),
+      testDescription: "untagged beats", defect: .untaggedBeats, profile: .membership, first: 26, checkers: final),
     Known(testDescription: "no wedge", defect: .noWedge, profile: .membership, first: 8, checkers: ["word"]),
     Known(
       testDescription: "no floor", defect: .noFloor, profile: .membership, first: 60,
@@ -76,7 +79,7 @@ import Testing
       testDescription: "a wedge that times out", defect: .wedgeTimesOut, profile: .membership, first: 10,
       checkers: ["word"]),
     Known(
-      testDescription: "an abandoned wedge", defect: .noTakeover, profile: .membership, first: 13,
+      testDescription: "an abandoned wedge", defect: .noTakeover, profile: .membership, first: 32,
       checkers: ["liveness", "majority"]),
   ]
 
@@ -110,13 +113,13 @@ import Testing
       profile: .membership, first: 10, checkers: ["resubmission", "reports"]),
     Known(
       testDescription: "a void tail that a restart forgets", defect: .forgetsVoidTail, profile: .membership,
-      first: 29, checkers: ["resubmission"]),
+      first: 19, rules: .first, checkers: ["resubmission"]),
   ]
 
   /// Of the way back from a disk.
   static let recovering = [
     Known(
-      testDescription: "a term that outlasts a crash", defect: .continuesTerm, profile: .crashes, first: 46,
+      testDescription: "a term that outlasts a crash", defect: .continuesTerm, profile: .crashes, first: 48,
       checkers: ["own-log", "writers"]),
     Known(
       testDescription: "a start that believes the history", defect: .believesHistory, profile: .disks, first: 2,
@@ -132,7 +135,7 @@ import Testing
   /// Of what a node does about a damaged book.
   static let healing = [
     Known(
-      testDescription: "no scrubber", defect: .noScrub, profile: .damage, first: 102,
+      testDescription: "no scrubber", defect: .noScrub, profile: .damage, first: 20,
       checkers: ["damage", "liveness"]),
     Known(
       testDescription: "orders while the book is rebuilt", defect: .servesWhileRebuilding, profile: .damage,
@@ -166,6 +169,7 @@ import Testing
   private static func simulation(_ seed: UInt64, _ known: Known, isWhole: Bool = false) -> Simulation {
     var profile = SimulationProfile.draw(
       seed: seed, name: known.profile, nodes: nil, seconds: known.profile == .swarm ? seconds : 20)
+    if let rules = known.rules { profile.rules = rules }
     if let burst = known.burstMicroseconds { profile.burstMicroseconds = burst }
     return Simulation(seed: seed, profile: profile, defect: isWhole ? nil : known.defect)
   }

@@ -25,6 +25,9 @@ import Testing
       seed: 2, seconds: 4, profile: .damage, nodes: nil,
       testDescription: "a hole that was called repaired when the log's beginning had moved into it"),
     Run(
+      seed: 29, seconds: 20, profile: .membership, nodes: nil,
+      testDescription: "a node that skipped views and removed a paused member as a silent newcomer"),
+    Run(
       seed: 35, seconds: 20, profile: .liars, nodes: nil,
       testDescription: "a branch that was set aside and went on being reported"),
   ]

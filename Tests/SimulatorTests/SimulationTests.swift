@@ -23,7 +23,8 @@ import Testing
 
   /// One seed each, for a debug build's time; `.ci/run` has more.
   @Test(arguments: SimulationProfile.Name.allCases) func nothingIsViolated(name: SimulationProfile.Name) {
-    let simulation = run(2, name, seconds: 4)
+    // In that profile the cluster is down for most of the first four seconds.
+    let simulation = run(2, name, seconds: name == .majority ? 10 : 4)
     #expect(simulation.violation == nil, "\(simulation.report)")
     #expect(simulation.agreedAfterMicroseconds != nil)
     #expect(simulation.acknowledged.reduce(0) { $0 + $1.count } > 200, "hardly anything was accepted")
