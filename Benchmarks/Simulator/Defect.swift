@@ -231,7 +231,7 @@ package enum Defect: Sendable {
     case .noPatience: return [.patience: always(UInt64(0))]
     case .neverDrops: return [.drop: no]
     case .neverOffers: return [.offer: no]
-    case .raisesRulesEarly: return [.rise: hook { (_: Bool, known: Rules) in known > .first }]
+    case .raisesRulesEarly: return [.rise: hook { (_: Bool, rules: Rules) in rules > .first }]
 
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]

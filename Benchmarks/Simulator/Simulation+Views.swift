@@ -48,7 +48,10 @@ struct WorldViews {
 
   /// Frees the values of all but the newest views, once there are twice as many.
   mutating func forgetValues(keeping count: Int) {
-    if values.count > 2 * count { values = values.filter { $0.key + UInt64(count) > newest.number } }
+    guard values.count > 2 * count else { return }
+    // The numbers that are kept have no gap.
+    let end = newest.number + 1
+    for number in end - UInt64(values.count)..<end - UInt64(count) { values[number] = nil }
   }
 
   private mutating func grow() {
