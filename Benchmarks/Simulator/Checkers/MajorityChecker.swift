@@ -12,6 +12,8 @@ struct MajorityChecker: Checker {
   /// Since when two machines have run well with a link between them; the diagonal is for one alone.
   private var since: [[UInt64]]
   private var clocksOffset: Int64 = 0
+  /// The largest majority of late, and when it last held: those whom a removal makes a majority were none before.
+  private var needed: (count: Int, at: UInt64) = (0, 0)
 
   init(nodes: Int) { since = Array(repeating: Array(repeating: 0, count: nodes), count: nodes) }
 
@@ -20,6 +22,8 @@ struct MajorityChecker: Checker {
     let applies =
       world.views.newest.rules > .first && world.isLossless && clocksOffset == world.clocksOffsetMilliseconds
     clocksOffset = world.clocksOffsetMilliseconds
+    let majority = world.views.newest.view.majority
+    if majority >= needed.count || world.now >= needed.at + Self.togetherMicroseconds { needed = (majority, world.now) }
     var isWell = Array(repeating: false, count: since.count)
     for member in world.views.newest.members where applies {
       let node = world.node(of: member)
@@ -37,7 +41,7 @@ struct MajorityChecker: Checker {
       for other in since.indices where other != node.index && group.allSatisfy({ areTogether($0, other, world) }) {
         group.append(other)
       }
-      guard group.count >= world.views.newest.view.majority else { continue }
+      guard group.count >= needed.count else { continue }
       return "\(group.sorted().map { world.nodes[$0].name }.joined(separator: " ")) are a healthy majority, but \(text)"
     }
     return nil
