@@ -1,6 +1,6 @@
-import Membership
-import Simulator
 import Testing
+
+@testable import Simulator
 
 /// A simulator that finds nothing proves nothing: each fault that is built in on purpose is found, and the same run
 /// without it is clean as long.
@@ -11,8 +11,8 @@ import Testing
     var profile = SimulationProfile.Name.swarm
     /// Where the search begins: at one of 200 seeds that shows it soon, for the test's time.
     var first: UInt64 = 1
-    /// Nil for what the seed draws.
-    var rules: Rules?
+    /// Nil for those that the seed draws.
+    var faults: [Fault]?
     /// From one burst of the clients' orders to the next; nil for what the seed draws.
     var burstMicroseconds: UInt64?
     /// Checkers that may see it.
@@ -112,8 +112,12 @@ import Testing
       testDescription: "an order that comes again without its first dot", defect: .forgetsFirstDot,
       profile: .membership, first: 10, checkers: ["resubmission", "reports"]),
     Known(
-      testDescription: "a void tail that a restart forgets", defect: .forgetsVoidTail, profile: .membership,
-      first: 19, rules: .first, checkers: ["resubmission"]),
+      testDescription: "a void tail that a restart forgets", defect: .forgetsVoidTail, profile: .calm,
+      // It hears that it was dropped, and is killed before any writer hears it again.
+      faults: [
+        Fault(kind: .oneWayPartition, at: 1_000_000, microseconds: 3_000_000, node: 0, detail: 1),
+        Fault(kind: .crash, at: 2_800_000, microseconds: 100_000, node: 0, detail: 0),
+      ], checkers: ["resubmission"]),
   ]
 
   /// Of the way back from a disk.
@@ -135,8 +139,9 @@ import Testing
   /// Of what a node does about a damaged book.
   static let healing = [
     Known(
-      testDescription: "no scrubber", defect: .noScrub, profile: .damage, first: 20,
-      checkers: ["damage", "liveness"]),
+      testDescription: "no scrubber", defect: .noScrub, profile: .damage, first: 3,
+      // In a busy book an attestation finds the damage first.
+      burstMicroseconds: 2_000_000, checkers: ["damage", "liveness"]),
     Known(
       testDescription: "orders while the book is rebuilt", defect: .servesWhileRebuilding, profile: .damage,
       first: 2, checkers: ["damage"]),
@@ -169,7 +174,7 @@ import Testing
   private static func simulation(_ seed: UInt64, _ known: Known, isWhole: Bool = false) -> Simulation {
     var profile = SimulationProfile.draw(
       seed: seed, name: known.profile, nodes: nil, seconds: known.profile == .swarm ? seconds : 20)
-    if let rules = known.rules { profile.rules = rules }
+    if let faults = known.faults { profile.faults = faults }
     if let burst = known.burstMicroseconds { profile.burstMicroseconds = burst }
     return Simulation(seed: seed, profile: profile, defect: isWhole ? nil : known.defect)
   }
