@@ -122,6 +122,17 @@ struct WriterTests {
     #expect(cluster.nodes[2].replica.views.mayVote && status(2).vector.covers(acked))
   }
 
+  @Test func aMemberThatStartsKeepsTheAnswerOfANodeThatItDoesNotKnowYet() throws {
+    let cluster = try VirtualCluster(nodes: 3, observers: 1, seed: 37)
+    cluster.link(2, 3)
+    cluster.link(3, 2)
+    cluster.cut = [2, 1_002]
+    cluster.restart(2)
+    cluster.run(milliseconds: 20)
+    let answered = cluster.nodes[2].replica.ackCheck.recalls.map(\.node)
+    #expect(answered == [cluster.keys[3].publicKey])
+  }
+
   @Test func theFramesOfWritersReadBack() throws {
     let acks = [Recall.Acked(origin: OriginIndex(4), sequence: 300)]
     let messages: [PeerMessage] = [

@@ -12,7 +12,8 @@ struct AckCheck: Sendable {
   /// only.
   static let patienceMicroseconds: UInt64 = 2_000_000
 
-  /// The answer of each member's node.
+  /// The answer of each node that is registered or linked. A link asks once, and a view that was missed may make a
+  /// member of a stranger.
   var recalls: [(node: PublicKey, recall: Recall, atMicroseconds: UInt64)] = []
   var isDone = false
 }
@@ -21,8 +22,10 @@ extension Replica {
   mutating func receive(_ recall: Recall, from peer: PeerIndex) {
     guard configuration.rulesMax > .first else { return }
     peers.hear(peer, knows: recall.rules, isAnswer: true)
-    guard !ackCheck.isDone, peers.origin(of: peer) != nil, let node = peers.key(of: peer) else { return }
-    ackCheck.recalls.removeAll { $0.node == node }
+    guard !ackCheck.isDone, let node = peers.key(of: peer) else { return }
+    ackCheck.recalls = ackCheck.recalls.filter {
+      $0.node != node && (register.index(of: $0.node) != nil || peers.peer(with: $0.node) != nil)
+    }
     ackCheck.recalls.append((node, recall, now.monotonicMicroseconds))
     checkAcks()
   }
