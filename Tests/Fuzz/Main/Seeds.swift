@@ -53,7 +53,7 @@ struct Seeds {
     switch target.name {
     case "batch": golden
     case "command": commands.map(Self.encode)
-    case "peer": peerMessages.map { [$0.frameType] + $0.body }
+    case "peer": (peerMessages + writerMessages).map { [$0.frameType] + $0.body } + archiveFrames
     case "snapshot": snapshotParts
     // A batch of one byte, the end of a log, and a record.
     case "journal": [[1, 0, 1, 1, 0] + [UInt8](repeating: 3, count: 112) + [1, 9, 1, 2, 5, 1, 1, 97, 1, 98, 0]]
@@ -126,6 +126,40 @@ extension Seeds {
       .snapshot(
         .offer([SnapshotInfo(number: 9, checkpointHash: Self.hash, entries: 5, byteCount: 7, hash: Self.hash)])),
     ]
+  }
+
+  private var writerMessages: [PeerMessage] {
+    let acked = Recall.Acked(origin: OriginIndex(4), sequence: 300)
+    var order = Order(
+      instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1), side: .buy, priceTicks: 100,
+      quantityLots: 5)
+    order.firstDot = Dot(origin: OriginIndex(9), sequence: 5)
+    let cancel = Cancel(account: AccountID(1), target: .dot(order.firstDot))
+    let voids = VoidCommands([
+      VoidCommands.Item(stamp: Stamp(1 << 40), command: .cancel(cancel)),
+      VoidCommands.Item(stamp: Stamp(1 << 40), command: .order(order)),
+    ])
+    return [
+      .version(.writers), .recall(Recall(rules: .writers, view: 7, acks: [acked])),
+      .offer(OfferToWrite(view: 7, token: StoreToken(5), probationMicroseconds: 1_000_000)), .voids(voids),
+    ]
+  }
+
+  /// A page of the archive of origins, and an `accept` of a view that names writers and an archive.
+  private var archiveFrames: [[UInt8]] {
+    let hash = [UInt8](repeating: 3, count: 32)
+    // Key, incarnation, name, base.
+    let origin: [UInt8] = hash + [0, 1, 97, 0]
+    let page: [[UInt8]] = [[0x36, 0, 1], [0], origin, [1], origin, [2], origin, [3], origin]
+    let accept: [[UInt8]] = [
+      // Type, sender, signature, view, ballot.
+      [0x23, 0, 4], hash, hash, [1], [1, 0],
+      // Number, one member with its token, one listed origin, floor, flags.
+      [2], [1, 4], [1, 0, 0, 0, 0, 0, 0, 0], [1], origin, [0], [6],
+      // Rules, one writer, one page with its hash, the place of the listed origin.
+      [2], [1, 4], [1], hash, [4],
+    ]
+    return [Array(page.joined()), Array(accept.joined())]
   }
 }
 
