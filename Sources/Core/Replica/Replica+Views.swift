@@ -324,8 +324,8 @@ extension Replica {
     checkAcks()
     acknowledgeAll()
     acceptStrangers()
-    // The view is durable, so everything may be told at once.
-    sendHeartbeats(force: true, isIdle: false)
+    // The view is durable, so everything may be told at once. Finality waits for the first promise.
+    heartbeat(force: true)
   }
 
   /// This node writes as `me` from here on.
