@@ -225,9 +225,13 @@ extension Replica {
       let state = try SnapshotContents(
         snapshot.info, snapshot.bytes, cluster: configuration.cluster, origins: newest.value.origins.count)
       for (place, base) in state.bases.enumerated() {
-        if let cut = newest.value.cut(of: OriginIndex(UInt32(place))), base.head.sequence > cut {
-          throw .invalid(field: "log (beyond its end)")
-        }
+        let origin = OriginIndex(UInt32(place))
+        guard let cut = newest.value.cut(of: origin), base.head.sequence > cut else { continue }
+        if newest.value.isSealed(origin) { throw .invalid(field: "log (beyond its end)") }
+        // A view that is not known here yet has opened that log again.
+        snapshots.offers.removeAll()
+        snapshots.fetch = nil
+        return
       }
       snapshot = Snapshot(info: info, bases: state.bases, pieces: pieces)
     } catch {
