@@ -65,6 +65,16 @@ struct WriterTests {
     #expect(cluster.nodes[0].replica.viewValue.origins.count == 3)
   }
 
+  @Test func onlyTheEndOfALongProbationHasToBeFlawless() {
+    var standby = Standby(WriterConfiguration())
+    for _ in 0..<20 {
+      standby.returned(nowMicroseconds: 0)
+      standby.dropped(nowMicroseconds: 0)
+    }
+    #expect(standby.proofMicroseconds(nowMicroseconds: 595_000_000) == nil)
+    #expect(standby.proofMicroseconds(nowMicroseconds: 596_000_000) == 4_000_000)
+  }
+
   @Test func aVoidEntryEndsItsOriginAlsoAfterARestart() throws {
     muteThird(true)
     cluster.submit([order], to: 2)

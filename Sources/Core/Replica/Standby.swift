@@ -8,13 +8,16 @@ struct Standby: Sendable {
   static let offerMicroseconds: UInt64 = 100_000
   /// A writer that is dropped within this, or within its probation, was dropped again soon.
   static let soonMicroseconds: UInt64 = 30_000_000
+  /// A member has to keep up without a break for at most so many times its first probation.
+  static let proofFactorMax: UInt64 = 4
   /// A node that stops waits this long for its entries to become final, and twice as long in all.
   static let handOverMicroseconds: UInt64 = 500_000
 
   /// A view that closes this member's log is decided, and not entered yet.
   var isClosing = false
   /// How long it has to keep up before it writes again.
-  private(set) var probationMicroseconds: UInt64
+  private var probationMicroseconds: UInt64
+  private var droppedMicroseconds: UInt64 = 0
   private let firstProbationMicroseconds: UInt64
   /// When it last returned after it was dropped in this run.
   private var returnedMicroseconds: UInt64?
@@ -35,6 +38,15 @@ struct Standby: Sendable {
     probationMicroseconds =
       isSoon ? min(2 * probationMicroseconds, OfferToWrite.probationMicrosecondsMax) : firstProbationMicroseconds
     wasDropped = true
+    droppedMicroseconds = now
+  }
+
+  /// For how long the writers should have seen it keep up; nil while it is too early.
+  ///
+  /// Only the end of a long probation has to be flawless: on a real machine ten minutes never are.
+  func proofMicroseconds(nowMicroseconds now: UInt64) -> UInt64? {
+    let proof = min(probationMicroseconds, Self.proofFactorMax * firstProbationMicroseconds)
+    return now + proof >= droppedMicroseconds + probationMicroseconds ? proof : nil
   }
 
   mutating func returned(nowMicroseconds now: UInt64) { if wasDropped { returnedMicroseconds = now } }
@@ -88,7 +100,8 @@ extension Replica {
       health.state.serves && !snapshots.isNeeded && (token != nil || clock.isPastCeiling)
       && missingEntries + orderedLog.unapplied <= Self.joinMissingMax
     let offer = OfferToWrite(
-      view: view.number, token: token, probationMicroseconds: isFit ? standby.probationMicroseconds : nil)
+      view: view.number, token: token,
+      probationMicroseconds: isFit ? standby.proofMicroseconds(nowMicroseconds: micros) : nil)
     if let last = standby.offered, last.offer == offer, micros < last.atMicroseconds + Standby.offerMicroseconds {
       return
     }
