@@ -51,6 +51,8 @@ struct LostRowTests {
     var isStored = false
     var lostBatch: UInt64 = 0
     var lostFill: UInt64 = 0
+    var firstFill: UInt64 = 1
+    var logBegins = Stamp.zero
 
     func ask(_ question: Question) async throws -> Answer {
       switch question {
@@ -59,7 +61,7 @@ struct LostRowTests {
           Overview(
             name: label, node: NodeID(.zero), cluster: cluster, isRunning: !isStored, view: 1, members: 2,
             finalStamp: stamp(entries), finalEntries: entries, finalVector: .zero,
-            checkpoint: checkpoint(newestCheckpoint), attestedByMajority: 0, logBegins: .zero,
+            checkpoint: checkpoint(newestCheckpoint), attestedByMajority: 0, logBegins: logBegins,
             fills: LostRowTests.fills, snapshots: [], tables: OrderKey(stamp: stamp(entries), origin: origin),
             health: ""))
       case .checkpoints(let after, let through):
@@ -77,11 +79,11 @@ struct LostRowTests {
       case .fillHashes(let after, let numbers):
         .fillHashes(
           numbers.map { number in
-            let held = (after + 1...number).filter { $0 != lostFill }
+            let held = (after + 1...number).filter { $0 != lostFill && $0 >= firstFill }
             return number == lostFill ? nil : sha.hash(held.map { UInt8($0) })
           })
       case .fills(let first, let count):
-        .fills((first...LostRowTests.fills).filter { $0 != lostFill }.prefix(count).map { fill($0) })
+        .fills((max(first, firstFill)...LostRowTests.fills).filter { $0 != lostFill }.prefix(count).map { fill($0) })
       default: .unavailable("not told")
       }
     }
@@ -118,6 +120,17 @@ struct LostRowTests {
     // The checkpoints are alike beyond it: they say what was applied.
     let number = Checkpoint.number(closing: Self.stamp(lost))
     #expect(found.checkpoint == number && found.agreed?.number == number - 1)
+  }
+
+  /// The snapshot covers 20 fills. Only a later one counts as lost.
+  @Test func aTableMayBeginAtASnapshot() async throws {
+    var joiner = Holder(label: "n2", isStored: true, firstFill: 21, logBegins: Self.fill(20).stamp)
+    let whole = try await Self.search(joiner)
+    #expect(whole.verdict != .divergent && whole.fill == nil)
+    joiner.lostFill = 40
+    #expect(try await Self.search(joiner).fill?.number == 40)
+    (joiner.lostFill, joiner.firstFill) = (0, 22)
+    #expect(try await Self.search(joiner).verdict == .divergent)
   }
 
   /// The rows after it have kept their numbers.

@@ -22,7 +22,8 @@ extension DivergenceSearch {
       // Equal checkpoints say that the fills before are the same.
       if range.fillsAfter >= end { return false }
     }
-    var low = isDeep ? 0 : range.fillsAfter
+    let skipped = try await fillsBeforeSnapshots()
+    var low = max(skipped, isDeep ? 0 : range.fillsAfter)
     var high = end
     var hasDifference = false
     while low < high {
@@ -43,7 +44,8 @@ extension DivergenceSearch {
     if !hasDifference {
       // One has fills beyond the end of the other, and both have taken the same entries into account.
       guard isCertain, divergence.left.fills != divergence.right.fills else { return false }
-      high = min(divergence.left.fills, divergence.right.fills) + 1
+      guard max(divergence.left.fills, divergence.right.fills) > skipped else { return false }
+      high = max(skipped, min(divergence.left.fills, divergence.right.fills)) + 1
     }
     let (mine, theirs) = try await ask(.fills(from: high, count: Question.partsMax))
     guard case .fills(let one) = mine, case .fills(let other) = theirs else {
@@ -52,6 +54,27 @@ extension DivergenceSearch {
     }
     try await note(high, one, other)
     return true
+  }
+
+  /// How many of the oldest fills cannot be compared: the table of a node that started from a snapshot begins there.
+  private mutating func fillsBeforeSnapshots() async throws -> UInt64 {
+    var skipped: UInt64 = 0
+    let sides = [(left, divergence.left, right, divergence.right), (right, divergence.right, left, divergence.left)]
+    for (source, mine, other, theirs) in sides where mine.logBegins > .zero {
+      guard case .fills(let oldest) = try await ask(source, .fills(from: 1, count: 1)) else { continue }
+      // A file with an empty table does not say how many fills came before.
+      let last = oldest.first.map { max($0.number, 1) - 1 } ?? (mine.fills > 0 ? mine.fills : theirs.fills)
+      guard last > skipped, case .fills(let known) = try await ask(other, .fills(from: last, count: 1)) else {
+        continue
+      }
+      // No snapshot explains the loss of a fill whose entry is still in the log.
+      if let fill = known.first, fill.number == last, fill.stamp > mine.logBegins { continue }
+      skipped = last
+    }
+    if skipped > 0 {
+      divergence.remarks.append("fills up to number \(skipped) are not compared: a table begins at a snapshot")
+    }
+    return skipped
   }
 
   /// - Parameters:
