@@ -248,7 +248,7 @@ final class ViewWorld {
   /// What a replica does between view changes.
   private func work(_ node: WorldNode) {
     // Writing, also while wedged. In every second run most are quiet, and so keep their origins when they are dropped.
-    let isQuiet = settings.hasFaults && settings.seed % 2 == 0 && node.index > 0
+    let isQuiet = settings.hasFaults && settings.seed % 2 == 1 && node.index > 0
     if !isCalm, !isQuiet, let me = node.machine.me, node.machine.view.isWriter(me), node.machine.entering == nil,
       generator.chance(1, of: 4)
     {

@@ -64,7 +64,7 @@ import enum Simulator.Defect
     .ignoresToken,
   ]
 
-  static let defectSeeds: ClosedRange<UInt64> = 1...200
+  static let defectSeeds: ClosedRange<UInt64> = 1...600
 
   /// What is wrong without the defect as well was not found because of it.
   @Test(arguments: caught) func defectIsSeen(_ defect: Defect) {

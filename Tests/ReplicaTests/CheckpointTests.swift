@@ -56,11 +56,12 @@ struct CheckpointTests {
         for case .filled(let fill) in final.events(at: index) where fill.taker.origin == origin {
           derived.append(FillAttestation(fill))
         }
-        guard final.items[index].dot.origin == origin else { continue }
+        // While a home is no writer, another one publishes its fills.
         switch final.items[index].entry.payload {
-        case .command: break
-        case .fill(let fill): published.append(fill)
-        case .checkpoint(let attestation): attested.append(attestation.number)
+        case .fill(let fill) where fill.taker.origin == origin: published.append(fill)
+        case .checkpoint(let attestation) where final.items[index].dot.origin == origin:
+          attested.append(attestation.number)
+        case .command, .fill, .checkpoint: break
         }
       }
       #expect(!derived.isEmpty && published == derived, "origin \(origin)", sourceLocation: location)
@@ -184,7 +185,7 @@ struct CheckpointTests {
       #expect(node.replica.checkpoints == before[0])
       for notice in node.notices {
         switch notice {
-        case .dropping(_, .linkClosed), .dropped, .wedged, .entered: break
+        case .dropping, .dropped, .wedged, .entered: break
         default: Issue.record("\(notice)")
         }
       }

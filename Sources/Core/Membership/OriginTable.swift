@@ -123,8 +123,8 @@ struct OriginTable: Sendable {
   }
 
   func page(_ number: Int) -> ArchivePage {
-    let places = archived[(number * ArchivePage.originCount)...].prefix(ArchivePage.originCount)
-    return ArchivePage(places.map { ListedOrigin(place: $0, registered: register.origins[$0.int], base: base[$0.int]) })
+    let paged = archived[(number * ArchivePage.originCount)...].prefix(ArchivePage.originCount)
+    return ArchivePage(paged.map { ListedOrigin(place: $0, registered: register.origins[$0.int], base: base[$0.int]) })
   }
 
   /// Whether this archive begins with that of `earlier`.
