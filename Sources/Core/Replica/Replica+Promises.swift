@@ -10,7 +10,7 @@ extension Replica {
   mutating func heartbeat(force: Bool) {
     // Promises from another view no longer count: a new member needs a fresh one to make entries final.
     let isIdle =
-      orderedLog.tentative == 0 && !force && (!isWriter || own.lastBeat != nil) && !awaitsExpiry()
+      orderedLog.tentative == 0 && !force && (!isWriter || hasPromisedFinal) && !awaitsExpiry()
       && !awaitsCheckpoint() && !awaitsPromise()
     // An idle node repeats its last promise: a link may have lost it.
     if !isIdle, let beat = promise() { own.lastBeat = beat }
@@ -19,6 +19,10 @@ extension Replica {
     let needed = orderedLog.tentative > 0 ? newest : own.lastBeat?.promise ?? newest
     sendHeartbeats(force: force, needed: needed, isIdle: isIdle)
   }
+
+  /// Whether this writer's promise in this view reaches as far as is final here. The first one after its return is held
+  /// back by its old ceiling, and others may still wait for what became final here while it did not write.
+  private var hasPromisedFinal: Bool { own.lastBeat.map { $0.promise >= gossip.frontier.final } ?? false }
 
   /// A member that has promised to change the view says no more than that it is there; so does one that is none.
   mutating func sendHeartbeats(force: Bool, needed: Stamp = .zero, isIdle: Bool) {
