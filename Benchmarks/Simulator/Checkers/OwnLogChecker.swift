@@ -12,7 +12,8 @@ struct OwnLogChecker: Checker {
     for member in world.views.newest.members {
       let author = world.node(of: member)
       if author.hasLostData { continue }
-      let held = node.disk.end(of: member.origin)
+      // A node that is behind may still hold what a view has voided, and the author has cut off.
+      let held = min(node.disk.end(of: member.origin), world.views.newest.cut(of: member.origin) ?? .max)
       let own = author.disk.end(of: member.origin)
       if held > own, author.ahead != member.origin {
         return "\(node.name) has \(held) entries of \(member.origin) on disk, \(author.name) itself has \(own)"
