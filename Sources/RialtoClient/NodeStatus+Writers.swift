@@ -61,7 +61,7 @@ package struct WriterSummary: Sendable {
       + (writers == members ? all : "writers: \(writers.joined(separator: ", "))")
   }
 
-  /// What follows when a member is down; nil unless the others have dropped it.
+  /// Tells the operator that a missing member can return; nil unless the others have dropped it.
   package func outlook(ofMissing name: String) -> String? {
     guard members.contains(name), !writers.contains(name) else { return nil }
     return "\(name) stays a member, and writes again when it is back"

@@ -14,7 +14,7 @@ struct DiskQueue {
     case effect(Effect)
   }
 
-  /// What becomes true when a commit is durable.
+  /// The bytes and the final entries that a commit makes durable.
   private struct Milestone {
     let commit: CommitNumber
     var bytes = 0

@@ -6,8 +6,7 @@ import Primitives
 // then has a vote besides the members: the tie-breaker. Source: `docs/internals/views.md`, rule 27.
 
 extension ViewValue {
-  /// The node with the casting vote: of those that have no member, the one that was admitted last. Nil where the number
-  /// of members is odd, or every node is a member.
+  /// The former member that was admitted last. Nil if the view has an odd size, or if no node is outside it.
   /// - Parameter origins: those that had been admitted when these were the members.
   static func tieBreaker(of members: [OriginIndex], among origins: Slice<PagedList<RegisteredOrigin>>) -> OriginIndex? {
     guard members.count.isMultiple(of: 2) else { return nil }
@@ -21,7 +20,7 @@ extension ViewValue {
 }
 
 extension Decision {
-  /// Who may have voted for this besides the electors, as far as a node in the view `known` can tell.
+  /// The tie-breaker whose vote may be in the certificate, as far as a node in the view `known` can tell.
   func tieBreaker(after known: ViewValue) -> OriginIndex? {
     guard known.rules == .first || known.number == 0 else { return nil }
     return ViewValue.tieBreaker(of: electors, among: value.origins.prefix { UInt64($0.origin.incarnation) < number })

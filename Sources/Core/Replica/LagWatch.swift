@@ -10,8 +10,8 @@ struct LagWatch: Sendable {
   static let factor: UInt64 = 10
   /// A longer time between two looks means that this node itself stood still. It does not count against others.
   static let lookMicrosecondsMax: UInt64 = 30_000
-  /// What has happened here may happen to others: they get so many times the longest recent stall, which counts half
-  /// as much after each `stallHalfLifeMicroseconds`.
+  /// Other nodes may stall as this one has. They get this many times its longest recent stall, which halves after each
+  /// `stallHalfLifeMicroseconds`.
   static let stallFactor: UInt64 = 4
   static let stallHalfLifeMicroseconds: UInt64 = 1_000_000
   /// And time for each entry that was waiting before the batch.

@@ -8,7 +8,7 @@ import Primitives
 /// Cancels and cancel-alls come first, so that no order can trade before its own cancel. Orders follow in log order.
 struct VoidTail: Sendable {
   struct Item: Sendable {
-    /// Of the void entry.
+    /// The dot of the void entry.
     let dot: Dot
     let copy: VoidCommands.Item
     fileprivate var isDone = false
