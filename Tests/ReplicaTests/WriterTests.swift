@@ -144,7 +144,7 @@ struct WriterTests {
   }
 
   @Test func theFramesOfWritersReadBack() throws {
-    let acks = [Recall.Acked(origin: OriginIndex(4), sequence: 300)]
+    let acks = [Dot(origin: OriginIndex(4), sequence: 300)]
     let messages: [PeerMessage] = [
       .version(.writers), .version(Rules(rawValue: 200)), .served(origin: OriginIndex(65_535), through: 9),
       .recall(Recall(rules: .writers, view: 7, acks: acks)),

@@ -5,25 +5,12 @@ import Primitives
 ///
 /// A member that has just started compares that with its disk before it votes.
 public struct Recall: Hashable, Sendable, ByteRecord {
-  public struct Acked: Hashable, Sendable, ByteRecord {
-    public var origin: OriginIndex
-    public var sequence: UInt64
-
-    public init(origin: OriginIndex, sequence: UInt64) {
-      self.origin = origin
-      self.sequence = sequence
-    }
-
-    public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-      try self.init(origin: field(\.origin), sequence: field(\.sequence))
-    }
-  }
-
   public var rules: Rules
   public var view: UInt64
-  public var acks: [Acked]
+  /// The last such entry of each log.
+  public var acks: [Dot]
 
-  public init(rules: Rules, view: UInt64, acks: [Acked]) {
+  public init(rules: Rules, view: UInt64, acks: [Dot]) {
     self.rules = rules
     self.view = view
     self.acks = acks

@@ -35,7 +35,7 @@ extension Replica {
   func recall(of peer: PeerIndex) -> Recall {
     let acked = peers.origin(of: peer).map(gossip.frontier.acked(by:))
     let acks = view.writers.map {
-      Recall.Acked(origin: $0, sequence: max(acked?[$0] ?? 0, orderedLog[$0].acked.sequence))
+      Dot(origin: $0, sequence: max(acked?[$0] ?? 0, orderedLog[$0].acked.sequence))
     }
     return Recall(rules: configuration.rulesMax, view: view.number, acks: acks.filter { $0.sequence > 0 })
   }

@@ -129,7 +129,7 @@ extension Seeds {
   }
 
   private var writerMessages: [PeerMessage] {
-    let acked = Recall.Acked(origin: OriginIndex(4), sequence: 300)
+    let acked = Dot(origin: OriginIndex(4), sequence: 300)
     var order = Order(
       instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1), side: .buy, priceTicks: 100,
       quantityLots: 5)
