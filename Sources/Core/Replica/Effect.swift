@@ -185,8 +185,8 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
   /// Beats and acks of this view have stopped: its successor is being decided.
   case wedged(view: UInt64)
   case entered(View, me: OriginIndex?)
-  /// This node proposes a view in which these members do not write.
-  case dropping([OriginIndex], DropReason)
+  /// This node proposes a view in which this member does not write.
+  case dropping(OriginIndex, DropReason)
   /// This node is no writer any more; it stays a member.
   case dropped(OriginIndex)
   /// This node proposes a view without a member that has been silent for too long.
@@ -262,8 +262,8 @@ public enum Notice: Equatable, Sendable, CustomStringConvertible {
       "view \(view.number): members \(view.members.map(names.short).joined(separator: " "))"
         + (view.writers == view.members ? "" : ", writers \(view.writers.map(names.short).joined(separator: " "))")
         + (me.map { ", this node is \(names.short($0))" } ?? ", this node follows")
-    case .dropping(let writers, let reason):
-      "proposing to drop \(writers.map(names.member).joined(separator: ", ")) from the writers: \(reason)"
+    case .dropping(let writer, let reason):
+      "proposing to drop \(names.member(writer)) from the writers: \(reason)"
     case .dropped: "this node was dropped from the writers; it writes again once it has kept up for a while"
     case .removing(let member): "\(names.member(member)) has been silent for too long; proposing a view without it"
     case .olderProgram(let peer):

@@ -227,9 +227,9 @@ extension Replica {
     }
     guard !request.isEmpty else { return }
     for laggard in laggards where request.drops.contains(laggard.writer) {
-      notify(.dropping([laggard.writer], laggard.reason))
+      notify(.dropping(laggard.writer, laggard.reason))
     }
-    if request.drops.contains(me) { notify(.dropping([me], .stopping)) }
+    if request.drops.contains(me) { notify(.dropping(me, .stopping)) }
     if let silent, request.removals.contains(silent) { notify(.removing(silent)) }
     membership.nextProposalMicroseconds = micros + Self.proposalPauseMicroseconds
     change(.propose(request))
