@@ -229,34 +229,6 @@ extension Replica {
     change(.heardView(from: name, view: number, isBeat: isBeat))
   }
 
-  // MARK: Names
-
-  /// A member that nobody hears is sealed before this, if anybody can decide that.
-  static let namesakeMicroseconds: UInt64 = 5_000_000
-
-  /// Whether this node may join under its name. While another member has it, it waits: that one may be gone for good,
-  /// and this node its successor. If it is not, this node stops.
-  mutating func mayUseName() -> Bool {
-    guard me == nil, configuration.wantsMembership else { return true }
-    let value = views.newestKnown.value
-    guard let namesake = value.namesake(of: membership.name, key: signatures.publicKey) else {
-      membership.namesakeSince = nil
-      return true
-    }
-    let since = membership.namesakeSince ?? now.monotonicMicroseconds
-    membership.namesakeSince = since
-    let isThere = peers.peer(with: value.origins[namesake.int].publicKey) != nil
-    if isThere || now.monotonicMicroseconds >= since + Self.namesakeMicroseconds {
-      if let other = configuration.otherName, membership.name != other {
-        membership.name = other
-        return false
-      }
-      let place = address(of: namesake).map { " (\($0))" } ?? ""
-      halt("a member named '\(membership.name)' already exists\(place): give this node another name with --name")
-    }
-    return false
-  }
-
   // MARK: Nodes that are waited for
 
   /// Nil while enough of those who decide on the next view are heard, and enough members have said after a start that

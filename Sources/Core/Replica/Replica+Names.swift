@@ -1,7 +1,34 @@
 import Membership
 import Primitives
 
+/// A joiner whose name another member has.
 extension Replica {
+  /// A member that nobody hears is removed before this, if a majority can decide that.
+  static let namesakeMicroseconds: UInt64 = 5_000_000
+
+  /// Whether this node may join under its name. While another member has it, it waits: that one may be gone for good,
+  /// and this node its successor. If it is not, this node stops.
+  mutating func mayUseName() -> Bool {
+    guard me == nil, configuration.wantsMembership else { return true }
+    let value = views.newestKnown.value
+    guard let namesake = value.namesake(of: membership.name, key: signatures.publicKey) else {
+      membership.namesakeSince = nil
+      return true
+    }
+    let since = membership.namesakeSince ?? now.monotonicMicroseconds
+    membership.namesakeSince = since
+    let isThere = peers.peer(with: value.origins[namesake.int].publicKey) != nil
+    if isThere || now.monotonicMicroseconds >= since + Self.namesakeMicroseconds {
+      if let other = configuration.otherName, membership.name != other {
+        membership.name = other
+        return false
+      }
+      let place = address(of: namesake).map { " (\($0))" } ?? ""
+      halt("a member named '\(membership.name)' already exists\(place): give this node another name with --name")
+    }
+    return false
+  }
+
   /// A joiner has dialled every member by then.
   static let absentNamesakeMicroseconds: UInt64 = 1_500_000
 

@@ -2,20 +2,6 @@ import Gossip
 import Membership
 import Primitives
 
-/// When writers are dropped, and members removed. Safety rests on none of these.
-public struct WriterConfiguration: Hashable, Sendable {
-  /// The least time for which a writer has held finality up when it is dropped.
-  public var dropAfterMicroseconds: UInt64 = 50_000
-  /// A member that is silent for this long is removed.
-  public var removeAfterMicroseconds: UInt64 = 3_600_000_000
-  /// Unless fewer would remain; nil for the number of founders, and at least three.
-  public var membersMin: Int?
-  /// How long a dropped member keeps up before it writes again. A tenth of it after a start.
-  public var probationMicroseconds: UInt64 = 1_000_000
-
-  public init() {}
-}
-
 /// Why a writer is proposed for dropping.
 public enum DropReason: Hashable, Sendable, CustomStringConvertible {
   /// It has not answered a batch for so long, although a majority has.
@@ -35,71 +21,6 @@ public enum DropReason: Hashable, Sendable, CustomStringConvertible {
     case .unbelieved: "its stamps are too far ahead"
     case .stopping: "it is stopping"
     }
-  }
-}
-
-/// A writer's knowledge of the other members: who holds finality up, and who could write instead.
-struct WriterWatch: Sendable {
-  /// Nodes start at different times. From when a majority is heard, the rest have this long.
-  static let startMicroseconds: UInt64 = 3_000_000
-  /// And this long from their link to their first beat.
-  static let firstBeatMicroseconds: UInt64 = 1_000_000
-  /// A link that closes sooner may have given way to one that both sides dialled at the same time.
-  static let settledLinkMicroseconds: UInt64 = 200_000
-  /// An offer that is not repeated for this long has lapsed.
-  static let offerMicroseconds: UInt64 = 3 * Standby.offerMicroseconds
-
-  struct Candidate: Sendable {
-    let member: OriginIndex
-    var offer: OfferToWrite
-    var heardMicroseconds: UInt64
-    /// Since when it has kept up.
-    var sinceMicroseconds: UInt64
-  }
-
-  var lag = LagWatch()
-  /// Writers that have not beaten since this node started, and until when that is excused.
-  var starting: [(writer: OriginIndex, untilMicroseconds: UInt64?)]
-  /// Writers whose links have closed, and when.
-  var closed: [(writer: OriginIndex, atMicroseconds: UInt64)] = []
-  var candidates: [Candidate] = []
-  /// Writers that the views entered in this run have dropped.
-  private(set) var dropped: UInt64 = 0
-
-  init(_ view: View, me: OriginIndex?) { starting = view.writers.filter { $0 != me }.map { ($0, nil) } }
-
-  mutating func enter(_ view: View, after before: View, wasWriter: Bool) {
-    dropped += UInt64(before.writers.count { view.contains($0) && !view.isWriter($0) })
-    lag.end()
-    starting.removeAll { !view.isWriter($0.writer) }
-    // A node that did not write meanwhile has not seen whether finality needs that link.
-    closed.removeAll { !view.isWriter($0.writer) || !wasWriter }
-    candidates.removeAll { !view.contains($0.member) || view.isWriter($0.member) }
-  }
-
-  mutating func linkUp(_ member: OriginIndex, nowMicroseconds now: UInt64) {
-    closed.removeAll { $0.writer == member }
-    guard let place = starting.firstIndex(where: { $0.writer == member }) else { return }
-    starting[place].untilMicroseconds = now + Self.firstBeatMicroseconds
-  }
-
-  mutating func hear(_ offer: OfferToWrite, of member: OriginIndex, nowMicroseconds now: UInt64) {
-    let known = candidates.first { $0.member == member && now < $0.heardMicroseconds + Self.offerMicroseconds }
-    let since = known?.offer.probationMicroseconds == nil ? nil : known?.sinceMicroseconds
-    candidates.removeAll { $0.member == member }
-    candidates.append(Candidate(member: member, offer: offer, heardMicroseconds: now, sinceMicroseconds: since ?? now))
-  }
-
-  /// The offers that hold now.
-  /// - Parameter isProven: only of members that have kept up for long enough.
-  func offers(in view: View, isProven: Bool = false, nowMicroseconds now: UInt64) -> [WriterOffer] {
-    candidates.filter { candidate in
-      guard candidate.offer.view == view.number, now < candidate.heardMicroseconds + Self.offerMicroseconds else {
-        return false
-      }
-      return !isProven || candidate.offer.probationMicroseconds.map { now >= candidate.sinceMicroseconds + $0 } ?? false
-    }
-    .map { WriterOffer(member: $0.member, token: $0.offer.token) }
   }
 }
 
