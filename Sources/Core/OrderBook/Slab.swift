@@ -169,19 +169,6 @@ struct Pool<Element>: ~Copyable {
   mutating func remove(_ place: UInt32) { free.append(place) }
 }
 
-extension Range where Bound: FixedWidthInteger {
-  /// The first number for which something is true that stays true from there on; the end if there is none.
-  /// - Complexity: O(log count).
-  package func firstInOrder(where isTrue: (Bound) -> Bool) -> Bound {
-    var (low, high) = (lowerBound, upperBound)
-    while low < high {
-      let middle = low + (high - low) / 2
-      if isTrue(middle) { high = middle } else { low = middle + 1 }
-    }
-    return low
-  }
-}
-
 extension Dot {
   /// A mix of both numbers. Part of format 1.
   @inline(__always) var mix: UInt64 { mixed(sequence &+ UInt64(origin.value) &* 0x9E37_79B9_7F4A_7C15) }

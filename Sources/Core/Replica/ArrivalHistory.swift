@@ -99,12 +99,7 @@ public struct ArrivalHistory: Sendable {
   /// When this stamp had become final here, 10 ms late at most; nil if that is not known any more, or not yet.
   /// - Complexity: O(log finals).
   public func finalMilliseconds(of stamp: Stamp) -> UInt64? {
-    var low = 0
-    var high = finals.count
-    while low < high {
-      let middle = (low + high) / 2
-      if finals[middle].stamp < stamp { low = middle + 1 } else { high = middle }
-    }
+    let low = finals.indices.firstInOrder { finals[$0].stamp >= stamp }
     // Below the oldest that is kept it may have been any time.
     guard low < finals.count, low > 0 || finals[0].stamp == stamp else { return nil }
     return finals[low].milliseconds

@@ -81,11 +81,6 @@ struct AuditBacklog: Sendable {
 extension AppliedRun {
   /// Place of the first item with a later key.
   fileprivate func first(after position: OrderKey) -> Int {
-    var (low, high) = (0, items.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if items[middle].key <= position { low = middle + 1 } else { high = middle }
-    }
-    return low
+    items.indices.firstInOrder { items[$0].key > position }
   }
 }
