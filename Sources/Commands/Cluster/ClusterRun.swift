@@ -57,9 +57,7 @@ struct ClusterRun {
     for account in try NodeConnector.checked(source.accounts(besides: Self.account)) {
       let clients = try await cluster.connectAll(account: account)
       nodes += zip(clients, cluster.names).map { client, name in
-        var node = FlowNode(name: name, account: account, client: client)
-        if options.chaos != nil { node.reconnect = { try await cluster.connect(name, account: account) } }
-        return node
+        FlowNode(name: name, account: account, client: client) { try await cluster.connect(name, account: account) }
       }
     }
     let record = try await Instruments.findOrDefine(instrument, at: nodes.prefix(cluster.names.count).map(\.client))
