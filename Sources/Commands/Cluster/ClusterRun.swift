@@ -89,8 +89,7 @@ struct ClusterRun {
     try Task.checkCancellation()
     // A node that was killed has another address by now.
     let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
-    let judges = areThere ? watchers : try await cluster.connectAll(account: Self.account)
-    var summary = try await agree(judges, report, table)
+    var summary = try await agree(cluster, connected: areThere ? watchers : nil, report, table)
     summary.report = await driver.verdicts(on: summary.report)
     summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
     summary.seed = seed
@@ -153,6 +152,26 @@ struct ClusterRun {
   }
 
   // MARK: Agreement
+
+  /// A node that repairs itself from a peer's snapshot ends its connections. The comparison then begins again, at most
+  /// once for each node.
+  private func agree(
+    _ cluster: LocalCluster, connected: [RialtoClient]?, _ report: FlowReport, _ table: ClusterTable
+  ) async throws -> ClusterSummary {
+    var connected = connected
+    var repeats = 0
+    while true {
+      var clients = connected ?? []
+      do {
+        if connected == nil { clients = try await cluster.connectAll(account: Self.account) }
+        return try await agree(clients, report, table)
+      } catch ClientError.goodbye where repeats < cluster.names.count {
+        for client in clients { await client.close() }
+        connected = nil
+        repeats += 1
+      }
+    }
+  }
 
   private func agree(
     _ clients: [RialtoClient], _ report: FlowReport, _ table: ClusterTable
