@@ -23,6 +23,10 @@ public struct BookDamage: Hashable, Sendable {
     case names = 9
     /// Tombstones are not those whose hash is kept.
     case tombstones = 10
+    /// A balance is not the one whose hash is kept.
+    case balances = 11
+    /// Transfers are not those whose hash is kept.
+    case transfers = 12
   }
 
   public var kind: Kind
@@ -49,7 +53,7 @@ public struct BookDamage: Hashable, Sendable {
 /// The position and progress of a scrub.
 public struct ScrubCursor: Hashable, Sendable {
   enum Phase: UInt8, Hashable, Sendable {
-    case levels, stops, nodes, books, names, tombstones
+    case levels, stops, nodes, books, names, balances, transfers, tombstones
   }
   var phase = Phase.levels
   /// Level, node or book; of names the ordinal of a record, of tombstones the one that comes next.

@@ -16,6 +16,10 @@ enum HashTag {
   static let stoneBlock: UInt8 = 9
   static let stones: UInt8 = 10
   static let root: UInt8 = 11
+  static let balance: UInt8 = 12
+  static let balances: UInt8 = 13
+  static let transfers: UInt8 = 14
+  static let deadlines: UInt8 = 15
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -55,7 +59,8 @@ extension MatchingEngine {
       tombstones.isDirty = false
     }
     let hashes = (0..<books.count).map { books[$0].hash }
-    return hasher.rootHash(hashes, ids: idsHash, stones: hasher.stonesHash)
+    let ledgerHashes = ledgerHashes()
+    return hasher.rootHash(hashes, ids: idsHash, stones: hasher.stonesHash, ledger: ledgerHashes)
   }
 
   /// `bookHash` from the raw fields of every order, with nothing cached: the same value, unless memory was damaged.
@@ -76,6 +81,6 @@ extension MatchingEngine {
     }
     let idsHash = hasher.idsHash(ids, second: second)
     let stonesHash = hasher.hash(tombstones)
-    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash)
+    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes())
   }
 }

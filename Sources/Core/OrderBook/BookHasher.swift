@@ -81,6 +81,14 @@ struct BookHasher: ~Copyable {
     }
     input.put(book.lastTradeTicks)
     for side in sides { input.put(side) }
+    if book.listing.hasRules { input.put(book.status.rawValue) }
+    if let funding = book.instrument.funding {
+      input.put(funding.base)
+      input.put(funding.quote)
+      input.put(funding.makerFee.billionths)
+      input.put(funding.takerFee.billionths)
+      input.put(funding.minNotional.units)
+    }
     return input.hash(with: sha)
   }
 
@@ -93,10 +101,13 @@ struct BookHasher: ~Copyable {
     return input.hash(with: sha)
   }
 
-  mutating func rootHash(_ books: [Hash256], ids: Hash256, stones: Hash256) -> Hash256 {
+  mutating func rootHash(_ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?) -> Hash256 {
     input.put(HashTag.root)
     input.put(UInt32(books.count))
     for hash in books + [ids, stones] { input.put(hash) }
+    if let ledger {
+      for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { input.put(hash) }
+    }
     return input.hash(with: sha)
   }
 

@@ -4,6 +4,10 @@ import Primitives
 struct Book {
   var dot = Dot.none
   var instrument: Instrument
+  var status = InstrumentStatus.trading
+  /// It is funded or not trading, so its orders must be admitted.
+  var hasRules = false
+  var money = BookMoney()
   /// Price of the last trade, or 0.
   var lastTradeTicks: Int64 = 0
   /// The kept price tries, by `BookQueue`.
@@ -11,6 +15,8 @@ struct Book {
   /// The hash of this book as of the last `bookHash`, unless dirty.
   var hash = Hash256.zero
   var isDirty = true
+
+  var listing: Listing { Listing(dot: dot, instrument: instrument, status: status) }
 
   static var noTries: InlineArray<4, TrieRoot> { InlineArray(repeating: TrieRoot()) }
 }
@@ -30,6 +36,7 @@ struct BookTable: ~Copyable {
   /// Caches the last lookup: consecutive orders mostly name the same instrument.
   private var recentDot = Dot.none
   private(set) var recentBook: UInt32 = 0
+  private(set) var recentHasRules = false
 
   init() {
     books = Slab(capacity: 4)
@@ -53,6 +60,7 @@ struct BookTable: ~Copyable {
     guard let book = search(dot) else { return nil }
     recentDot = dot
     recentBook = book
+    recentHasRules = books[book].hasRules
     return book
   }
 
@@ -66,8 +74,24 @@ struct BookTable: ~Copyable {
     return nil
   }
 
+  /// The book that has this symbol and is not delisted.
   /// - Complexity: O(books). Only a definition asks.
-  func find(_ symbol: Symbol) -> UInt32? { (0..<count).first { books[$0].instrument.symbol == symbol } }
+  func find(_ symbol: Symbol) -> UInt32? {
+    (0..<count).first { books[$0].instrument.symbol == symbol && books[$0].status != .delisted }
+  }
+
+  /// Sets a book's status, fees and minimum.
+  mutating func relist(_ book: UInt32, as listing: Listing) {
+    books[book].instrument = listing.instrument
+    books[book].status = listing.status
+    books[book].hasRules = listing.hasRules
+    books[book].isDirty = true
+    recentDot = .none
+    guard let funding = listing.instrument.funding else { return }
+    let (whole, rest) = funding.minNotional.units.quotientAndRemainder(dividingBy: books[book].money.valueUnits)
+    books[book].money.valueMin = whole + min(rest, 1)
+    books[book].money.fees = FillFees(maker: funding.makerFee, taker: funding.takerFee)
+  }
 
   /// - Precondition: neither dot nor symbol is in the table.
   mutating func append(_ dot: Dot, _ instrument: Instrument) -> UInt32 {

@@ -312,6 +312,7 @@ extension Order {
       take(UInt64(bitPattern: displayLots))
       take(expiry.value)
     }
+    if quoteValue != 0 { take(UInt64(bitPattern: quoteValue)) }
     return bits
   }
 }

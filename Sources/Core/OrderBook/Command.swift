@@ -9,15 +9,32 @@ public enum Command: Hashable, Sendable {
   case cancel(Cancel)
   case amend(Amend)
   case cancelAll(CancelAll)
+  case transfer(Transfer)
+  case change(InstrumentChange)
+  case cancelAfter(CancelAfter)
+  /// Nothing but its stamp. A node logs one when something is due in an idle book; clients cannot.
+  case tick
 
-  /// Nil for an instrument, which belongs to nobody.
+  /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
     switch self {
-    case .instrument: nil
+    case .instrument, .change, .tick: nil
     case .order(let order): order.account
     case .cancel(let cancel): cancel.account
     case .amend(let amend): amend.account
     case .cancelAll(let all): all.account
+    case .transfer(let transfer): transfer.account
+    case .cancelAfter(let after): after.account
+    }
+  }
+
+  /// Whether version 0.1.0 can read it.
+  package var isOfFirstRules: Bool {
+    switch self {
+    case .instrument(let instrument): instrument.funding == nil
+    case .order(let order): order.quoteValue == 0
+    case .cancel, .amend, .cancelAll: true
+    case .transfer, .change, .cancelAfter, .tick: false
     }
   }
 }
@@ -29,6 +46,14 @@ public struct Instrument: Hashable, Sendable {
   public var tick: Increment
   /// Size of one quantity lot, in units of the base currency.
   public var lot: Increment
+  /// Nil for an instrument that trades without money. The type's own bytes leave it out: `Listing` has it.
+  public var funding: Funding?
+
+  public init(symbol: Symbol, tick: Increment, lot: Increment, funding: Funding?) {
+    self.init(symbol: symbol, tick: tick, lot: lot)
+    self.funding = funding
+  }
+
   public init(symbol: Symbol, tick: Increment = .one, lot: Increment = .one) {
     self.symbol = symbol
     self.tick = tick
@@ -61,8 +86,10 @@ public struct Order: Hashable, Sendable {
   @usableFromInline var ageLow: UInt16 = 0
   /// When the client made the order, milliseconds since 1970; given with a client order id, else 0.
   public var clientTimeMilliseconds: UInt64
-  /// `firstDot` in one word, so that an order takes no more than two cache lines: 20 bits of origin, 44 of sequence.
+  /// `firstDot` in one word: 20 bits of origin, 44 of sequence.
   @usableFromInline var firstWord: UInt64 = 0
+  /// For a market order without a quantity: the most that it pays or receives, in ticks × lots. Otherwise 0.
+  public var quoteValue: Int64 = 0
 
   @inlinable public init(
     instrument: Dot, account: AccountID, side: Side, type: OrderType = .limit,
@@ -86,6 +113,13 @@ public struct Order: Hashable, Sendable {
     self.clientOrderID = clientOrderID
     self.clientTimeMilliseconds = clientTimeMilliseconds
     if !firstDot.isNone { self.firstDot = firstDot }
+  }
+
+  /// A market order for an amount of the quote asset. The book works out its quantity.
+  /// - Parameter quoteValue: from `Instrument.quoteValue(of:)`.
+  public init(instrument: Dot, account: AccountID, side: Side, quoteValue: Int64) {
+    self.init(instrument: instrument, account: account, side: side, type: .market, priceTicks: 0, quantityLots: 0)
+    self.quoteValue = quoteValue
   }
 
   /// For an order that its node resubmits because the first one is void: the order's original dot, by which its client
@@ -202,5 +236,18 @@ public struct CancelAll: Hashable, Sendable {
   public init(account: AccountID, instrument: Dot = .none) {
     self.account = account
     self.instrument = instrument
+  }
+}
+
+/// Cancels all orders of an account after a time, unless another such command comes first.
+public struct CancelAfter: Hashable, Sendable, ByteRecord {
+  public var account: AccountID
+  /// From its entry's stamp; at most `Limits.cancelAfterMillisecondsMax`. 0 turns it off.
+  public var milliseconds: UInt64
+
+  public init(account: AccountID, milliseconds: UInt64) { (self.account, self.milliseconds) = (account, milliseconds) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(account: field(\.account), milliseconds: field(\.milliseconds))
   }
 }

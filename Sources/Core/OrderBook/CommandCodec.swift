@@ -9,6 +9,10 @@ public enum PayloadKind: UInt8, Sendable, CaseIterable {
   case cancelAll = 5
   case fill = 6
   case checkpoint = 7
+  case transfer = 8
+  case change = 9
+  case cancelAfter = 10
+  case tick = 11
 }
 
 /// The state after the last payload of a run; the next payload encodes only the differences.
@@ -31,14 +35,14 @@ public struct CommandContext: Sendable {
 }
 
 extension Order {
-  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age: what two
-  /// orders of one client usually share.
+  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age, quote value:
+  /// what two orders of one client usually share.
   @usableFromInline var shape: UInt16 {
     let low =
       UInt16(type.rawValue) | UInt16(timeInForce.rawValue) << 2 | UInt16(selfTradePrevention.rawValue) << 4
       | (postOnly ? 1 << 7 : 0)
     return low | UInt16(clientOrderID.kind.rawValue) << 8 | (displayLots != 0 ? 1 << 10 : 0)
-      | (firstWord == 0 ? 0 : voidAge == 0 ? 1 << 11 : 3 << 11)
+      | (firstWord == 0 ? 0 : voidAge == 0 ? 1 << 11 : 3 << 11) | (quoteValue != 0 ? 1 << 13 : 0)
   }
 }
 
@@ -48,7 +52,7 @@ extension Command {
   /// A writer MUST continue with this form after logging a command, or its book differs from all others.
   public var canonical: Command {
     switch self {
-    case .instrument: return self
+    case .instrument, .transfer, .change, .cancelAfter, .tick: return self
     case .order(var order):
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
@@ -116,8 +120,13 @@ extension ByteWriter {
   public mutating func write(command: Command, _ context: inout CommandContext) {
     switch command {
     case .instrument(let instrument):
-      write(PayloadKind.instrument.rawValue << 4)
+      write(PayloadKind.instrument.rawValue << 4 | (instrument.funding == nil ? 0 : 1))
       write(instrument)
+      instrument.funding?.write(to: &self)
+    case .transfer(let transfer): writeKind(PayloadKind.transfer.rawValue << 4, transfer)
+    case .change(let change): writeKind(PayloadKind.change.rawValue << 4, change)
+    case .cancelAfter(let after): writeKind(PayloadKind.cancelAfter.rawValue << 4, after)
+    case .tick: write(PayloadKind.tick.rawValue << 4)
     case .order(let order): write(order, &context)
     case .cancel(let cancel):
       write(.cancel, cancel.target, cancel.targetStamp, cancel.account, &context)
@@ -171,6 +180,7 @@ extension ByteWriter {
     }
     if order.type == .stop || order.type == .stopLimit { writeSigned(order.stopPriceTicks &- order.priceTicks) }
     if order.displayLots != 0 { writeSigned(order.displayLots) }
+    if order.quoteValue != 0 { writeSigned(order.quoteValue) }
     if order.timeInForce == .goodTillDate { writeVarint(order.expiry.value) }
     write(order.clientOrderID, &context)
     if !order.clientOrderID.isNone {
@@ -229,8 +239,16 @@ extension ByteReader {
     }
     switch kind {
     case .instrument:
-      guard head & 15 == 0 else { throw .invalid(field: "instrument flags") }
-      return .instrument(try readInstrument())
+      guard head & 14 == 0 else { throw .invalid(field: "instrument flags") }
+      var instrument = try readInstrument()
+      if head & 1 != 0 { instrument.funding = try Funding(from: &self) }
+      return .instrument(instrument)
+    case .transfer: return .transfer(try readRecord(head))
+    case .change: return .change(try readRecord(head))
+    case .cancelAfter: return .cancelAfter(try readRecord(head))
+    case .tick:
+      guard head & 15 == 0 else { throw .invalid(field: "command flags") }
+      return .tick
     case .order: return .order(try readOrder(head, &context))
     case .cancel:
       let (target, stamp) = try readTarget(head, &context)
@@ -239,6 +257,12 @@ extension ByteReader {
     case .cancelAll: return .cancelAll(try readCancelAll(head, &context))
     case .fill, .checkpoint: return nil
     }
+  }
+
+  /// A command that has no flags, and shares nothing with the one before.
+  @inline(never) private mutating func readRecord<Record: ByteRecord>(_ head: UInt8) throws(CodecError) -> Record {
+    guard head & 15 == 0 else { throw .invalid(field: "command flags") }
+    return try Record(from: &self)
   }
 
   private mutating func readCancelAll(_ head: UInt8, _ context: inout CommandContext) throws(CodecError) -> CancelAll {
@@ -307,7 +331,7 @@ extension ByteReader {
   ) throws(CodecError) {
     if head & 8 != 0 { return }
     let shape: UInt16 = try readFixed("order shape")
-    guard shape != context.shape, shape >> 12 == 0 || shape >> 11 == 3 else { throw .invalid(field: "order shape") }
+    guard shape != context.shape, shape >> 14 == 0, shape >> 11 & 3 != 2 else { throw .invalid(field: "order shape") }
     context.shape = shape
   }
 
@@ -341,6 +365,10 @@ extension ByteReader {
     if shape & (1 << 10) != 0 {
       order.displayLots = try readSigned("display quantity")
       guard order.displayLots != 0 else { throw .invalid(field: "display quantity") }
+    }
+    if shape & (1 << 13) != 0 {
+      order.quoteValue = try readSigned("quote value")
+      guard order.quoteValue != 0 else { throw .invalid(field: "quote value") }
     }
     if timeInForce == .goodTillDate { order.expiry = Stamp(try readVarint("expiry")) }
     order.clientOrderID = try readClientOrderID(idKind, &context)

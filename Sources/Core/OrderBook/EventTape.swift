@@ -3,7 +3,7 @@ import Primitives
 /// The book's events, in order, as packed words in raw memory.
 ///
 /// An engine writes two or three events an entry, millions a second: an `OrderEvent` takes 88 bytes and its tape 16 to
-/// 72. Positions count from the tape's beginning and stay valid while earlier events are let go.
+/// 80. Positions count from the tape's beginning and stay valid while earlier events are let go.
 public struct EventTape: ~Copyable {
   @usableFromInline var words: UnsafeMutablePointer<UInt64>
   private var capacity: Int
@@ -11,7 +11,7 @@ public struct EventTape: ~Copyable {
   /// Position of the oldest event that is kept.
   public internal(set) var start: UInt64 = 0
 
-  /// Words of the longest that is written at once: an order's amending and resting.
+  /// Words of the longest that is written at once: a fill, or an order's amending and resting.
   @inline(__always) private static var longest: Int { 10 }
 
   public init() {
@@ -50,6 +50,8 @@ public struct EventTape: ~Copyable {
     case .cancelled(let order, let reason, let open): used &+= Self.put(at, .cancelled, order, open, reason.rawValue)
     case .expired(let order, let open): used &+= Self.put(at, .expired, order, open)
     case .instrumentDefined(let entry): used &+= Self.put(at, .instrumentDefined, entry)
+    case .sized(let order, let lots): used &+= Self.put(at, .sized, order, lots)
+    case .done(let entry): used &+= Self.put(at, .done, entry)
     case .reduced(let order, let lots, let open):
       at[3] = UInt64(bitPattern: open)
       used &+= Self.put(at, .reduced, order, lots) &+ 1
@@ -72,7 +74,8 @@ public struct EventTape: ~Copyable {
       at[6] = UInt64(bitPattern: fill.quantityLots)
       at[7] = UInt64(bitPattern: fill.makerOpenLots)
       at[8] = UInt64(bitPattern: fill.takerOpenLots)
-      used &+= Self.put(at, .filled, fill.maker, fill.takerSide.rawValue) &+ 7
+      at[9] = UInt64(fill.fees.maker.billionths) | UInt64(fill.fees.taker.billionths) &<< 32
+      used &+= Self.put(at, .filled, fill.maker, fill.takerSide.rawValue) &+ 8
     }
   }
 
@@ -172,6 +175,8 @@ public enum EntryOutcome: UInt8, Sendable {
   case amended = 9
   case rejected = 10
   case instrumentDefined = 11
+  case sized = 12
+  case done = 13
 }
 
 /// A stretch of an `EventTape`, for immediate use.
@@ -211,12 +216,14 @@ public struct EventRun: Sequence, IteratorProtocol {
       .rejected(
         entry: dot, reason: Self.known(RejectReason(rawValue: detail)), order: Self.dot(at[2], at[3]))
     case .instrumentDefined: .instrumentDefined(entry: dot)
+    case .sized: .sized(order: dot, quantityLots: lots(2))
+    case .done: .done(entry: dot)
     }
   }
 
   /// Words of each kind, four bits apiece.
   @inlinable static func length(of kind: UInt8) -> Int {
-    Int(truncatingIfNeeded: 0x2474_3393_3232 &>> (4 &* UInt64(kind)) & 15 as UInt64)
+    Int(truncatingIfNeeded: 0x23_2474_33A3_3232 &>> (4 &* UInt64(kind)) & 15 as UInt64)
   }
 
   /// The next fill; what comes before it is passed over.
@@ -224,7 +231,7 @@ public struct EventRun: Sequence, IteratorProtocol {
     while next_ < end {
       let at = next_
       let kind = UInt8(truncatingIfNeeded: at[0])
-      precondition(kind <= 11, "the tape is damaged")
+      precondition(kind <= 13, "the tape is damaged")
       next_ = at + Self.length(of: kind)
       guard kind == EventKind.filled.rawValue else { continue }
       let dot = Dot(origin: OriginIndex(UInt32(truncatingIfNeeded: at[0] &>> 32)), sequence: at[1])
@@ -238,11 +245,15 @@ public struct EventRun: Sequence, IteratorProtocol {
   }
 
   @inlinable static func fill(_ at: UnsafePointer<UInt64>, maker: Dot, _ side: UInt8) -> Fill {
-    Fill(
+    var fill = Fill(
       instrument: dot(at[4], at[3] &>> 32), maker: maker, taker: dot(at[2], at[3]),
       takerSide: known(Side(rawValue: side)), priceTicks: Int64(bitPattern: at[5]),
       quantityLots: Int64(bitPattern: at[6]), makerOpenLots: Int64(bitPattern: at[7]),
       takerOpenLots: Int64(bitPattern: at[8]))
+    fill.fees = FillFees(
+      maker: FeeRate(unchecked: UInt32(truncatingIfNeeded: at[9])),
+      taker: FeeRate(unchecked: UInt32(truncatingIfNeeded: at[9] &>> 32)))
+    return fill
   }
 
   @inlinable static func known<T>(_ value: T?) -> T {

@@ -11,6 +11,8 @@ public struct Fill: Hashable, Sendable {
   public var quantityLots: Int64
   public var makerOpenLots: Int64
   public var takerOpenLots: Int64
+  public var fees = FillFees.none
+
   public init(
     instrument: Dot, maker: Dot, taker: Dot, takerSide: Side, priceTicks: Int64, quantityLots: Int64,
     makerOpenLots: Int64, takerOpenLots: Int64
@@ -61,6 +63,8 @@ public struct StoredFill: Hashable, Sendable {
   public var takerSide: Side
   /// The stamp of the entry that was being applied.
   public var stamp: Stamp
+  /// The type's own bytes leave them out.
+  public var fees = FillFees.none
 
   public init(
     number: UInt64, instrument: Dot, maker: Dot, taker: Dot, priceTicks: Int64, quantityLots: Int64, takerSide: Side,
@@ -80,5 +84,6 @@ public struct StoredFill: Hashable, Sendable {
     self.init(
       number: number, instrument: fill.instrument, maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks,
       quantityLots: fill.quantityLots, takerSide: fill.takerSide, stamp: stamp)
+    fees = fill.fees
   }
 }

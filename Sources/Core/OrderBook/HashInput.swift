@@ -24,6 +24,11 @@ struct HashInput: ~Copyable {
     put(hash.word3.byteSwapped)
   }
 
+  mutating func put(_ asset: Asset) {
+    put(asset.name.low)
+    put(asset.name.high)
+  }
+
   /// Kind, length and bytes of a client order id: 1 byte if it is none, 9 if an integer, else 2 and its text; or a dot
   /// that is a name, 13.
   mutating func put(_ id: ClientOrderID) {

@@ -27,6 +27,9 @@ extension MatchingEngine {
     let keepsPlace = ticks == ticksBefore && open <= order.openLots && !amend.forfeitsPriority
     let display = order.terms == noSlot ? 0 : orders.terms[order.terms].displayLots
     if hasTooManySlices(open, display) { return tape.refuse(dot, .invalidDisplay, order.dot) }
+    if !keepsPlace, let reason = refusal(ofReplacing: slot, ticks: ticks, open: open) {
+      return tape.refuse(dot, reason, order.dot)
+    }
     if order.flags.isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {
       return tape.refuse(dot, .wouldTrade, order.dot)
     }
@@ -52,7 +55,7 @@ extension MatchingEngine {
     var incoming = Incoming(
       dot: order.dot, account: order.account, openLots: open, filledLots: order.filledLots,
       limitTicks: ticks, book: book, clientRecord: order.clientRecord, flags: order.flags,
-      displayLots: terms.displayLots, expiry: terms.expiry)
+      displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance)
     if order.isWaiting {
       wait(incoming, stop: terms.stopPriceTicks, limit: ticks, since: since)
       tape.append(.waiting(order: order.dot, openLots: open))

@@ -7,7 +7,7 @@ extension MatchingEngine {
     let slot = put(
       incoming.dot, account: incoming.account, book: incoming.book, ticks: incoming.limitTicks,
       openLots: incoming.openLots, filledLots: incoming.filledLots, flags: incoming.flags,
-      clientRecord: incoming.clientRecord)
+      clientRecord: incoming.clientRecord, balance: incoming.balance)
     index.set(incoming.dot, to: slot)
     undoLog.push(UndoRecord(.inserted, slot: slot))
     if UInt64(bitPattern: incoming.displayLots) | incoming.expiry != 0 {
@@ -18,17 +18,18 @@ extension MatchingEngine {
   /// Puts an order at the tail of a level. Index and undo record are the caller's.
   @inline(__always) mutating func put(
     _ dot: Dot, account: UInt64, book: UInt32, ticks: Int64, openLots: Int64, filledLots: Int64, flags: OrderFlags,
-    clientRecord: UInt32
+    clientRecord: UInt32, balance: UInt32
   ) -> UInt32 {
     let slot = orders.allocate()
     let level = ladder.open(book, ticks)
     let order = orders.address(slot)
     order.pointee = OrderSlot(
       openLots: openLots, filledLots: filledLots, sequence: dot.sequence, account: account,
-      packed: OrderSlot.pack(dot.origin, flags), level: level, clientRecord: clientRecord)
+      packed: OrderSlot.pack(dot.origin, flags), level: level, clientRecord: clientRecord, balance: balance)
     ladder.append(slot, order, flags.side, orders, row: book, ticks: ticks)
     if clientRecord != noSlot { ids.retain(clientRecord) }
     if accounts.isKept { accounts.add(slot, account) }
+    if balance != noSlot { lock(order, lots: openLots) }
     restingOrders &+= 1
     return slot
   }
@@ -92,6 +93,7 @@ extension MatchingEngine {
     let isUnfinished = ladder.leave(slot, order, order.pointee.side, orders)
     // Whatever calls comes last, so that nothing has to be kept for what follows.
     if order.pointee.block != noSlot { hasher.blocks.leave(slot, orders) }
+    if order.pointee.balance != noSlot { unlock(order, lots: order.pointee.openLots) }
     if isUnfinished { ladder.finishVacating(order.pointee.level, order.pointee.side) }
   }
 
@@ -99,6 +101,7 @@ extension MatchingEngine {
     let order = orders[slot]
     if orders.terms[order.terms].expiryPlace != 0 { expiries.remove(slot, &orders) }
     if order.block != noSlot { hasher.blocks.leave(slot, orders) }
+    if order.balance != noSlot { unlock(orders.address(slot), lots: order.openLots) }
     stops.unlink(slot, orders.address(slot), order.side.opposite, orders)
     index.clear(cell, order.dot, from: slot)
     waitingStops -= 1
@@ -108,6 +111,7 @@ extension MatchingEngine {
   @inline(__always) mutating func lower(_ slot: UInt32, _ lots: Int64) {
     let order = orders.address(slot)
     if order.pointee.block != noSlot { hasher.blocks.touch(order.pointee.block) }
+    if order.pointee.balance != noSlot { unlock(order, lots: lots) }
     if order.pointee.terms != noSlot {
       if order.pointee.isWaiting { return lowerWaiting(slot, lots) }
       if order.pointee.flags.isIceberg { ladder.pages.unhide(order.pointee.level, lots) }
@@ -196,6 +200,7 @@ extension MatchingEngine {
       restingOrders += 1
       if order.terms != noSlot { enterTerms(slot) }
     }
+    if order.balance != noSlot { lock(orders.address(slot), lots: order.openLots) }
     hasher.blocks.join(slot, orders)
     index.set(order.dot, to: slot)
     if accounts.isKept { accounts.add(slot, order.account) }
@@ -206,6 +211,7 @@ extension MatchingEngine {
     let order = orders[slot]
     orders[slot].openLots += lots
     orders[slot].filledLots -= filled
+    if order.balance != noSlot { lock(orders.address(slot), lots: lots) }
     if order.block != noSlot { hasher.blocks.touch(order.block) }
     if order.isWaiting {
       stops.pages[order.level].add(lots)

@@ -27,27 +27,35 @@ extension MatchingEngine {
       record = takeNames(order, dot, stamp, false, &tape)
       if record == noSlot { return }
     }
+    var balance = noSlot
+    if books.recentHasRules {
+      switch admit(book, order.account.value, order.side, order.priceTicks, order.quantityLots) {
+      case .granted(let slot): balance = slot
+      case .refused(let reason): return tape.refuse(dot, reason)
+      }
+    }
     if order.timeInForce == .goodTillCancel && !crosses(book, order.side, order.priceTicks) {
       let slot = put(
         dot, account: order.account.value, book: book, ticks: order.priceTicks, openLots: order.quantityLots,
-        filledLots: 0, flags: OrderFlags(bits: UInt32(order.side.rawValue)), clientRecord: record)
+        filledLots: 0, flags: OrderFlags(bits: UInt32(order.side.rawValue)), clientRecord: record, balance: balance)
       index.set(dot, to: slot)
       undoLog.push(UndoRecord(.inserted, slot: slot))
       tape.append(.accepted(order: dot))
       tape.append(.rested(order: dot, openLots: order.quantityLots))
       return
     }
-    enterPlain(order, dot, book, record, &tape)
+    enterPlain(order, dot, book, record, balance, &tape)
   }
 
   @inline(never) mutating func enterPlain(
-    _ order: Order, _ dot: Dot, _ book: UInt32, _ record: UInt32, _ tape: inout EventTape
+    _ order: Order, _ dot: Dot, _ book: UInt32, _ record: UInt32, _ balance: UInt32, _ tape: inout EventTape
   ) {
     tape.append(.accepted(order: dot))
     var incoming = Incoming(
       dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.priceTicks, book: book,
       clientRecord: record,
-      flags: OrderFlags(bits: UInt32(order.side.rawValue) | UInt32(order.timeInForce.rawValue) &<< 2))
+      flags: OrderFlags(bits: UInt32(order.side.rawValue) | UInt32(order.timeInForce.rawValue) &<< 2),
+      balance: balance)
     enter(&incoming, order.timeInForce, &tape)
     if triggered.count != 0 { enterTriggered(&tape) }
   }
@@ -75,8 +83,10 @@ extension MatchingEngine {
     var incoming = Incoming(
       dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.limitTicks, book: book,
       clientRecord: record, flags: OrderFlags(order), displayLots: order.displayLots, expiry: order.expiry.value)
-    if order.postOnly && crosses(book, order.side, incoming.limitTicks) { return tape.refuse(dot, .wouldTrade) }
+    if let reason = refusal(of: order, &incoming) { return tape.refuse(dot, reason) }
+    if order.quoteValue != 0 { tape.append(.sized(order: dot, quantityLots: incoming.openLots)) }
     tape.append(.accepted(order: dot))
+    if incoming.openLots == 0 { return tape.append(.cancelled(order: dot, reason: .market, openLots: 0)) }
     if order.stopPriceTicks != 0 {
       guard isReached(order.stopPriceTicks, order.side, book) else {
         wait(incoming, stop: order.stopPriceTicks, limit: order.priceTicks, since: lastKey)
@@ -89,6 +99,22 @@ extension MatchingEngine {
     if triggered.count != 0 { enterTriggered(&tape) }
   }
 
+  /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
+  @inline(__always) private func refusal(of order: Order, _ incoming: inout Incoming) -> RejectReason? {
+    guard books[incoming.book].status == .trading else { return .notTrading }
+    if order.quoteValue != 0 {
+      guard let lots = quantity(for: order.quoteValue, incoming) else { return .belowMinimum }
+      incoming.openLots = lots
+    }
+    if books[incoming.book].hasRules {
+      switch admit(order, incoming.book, lots: incoming.openLots) {
+      case .granted(let balance): incoming.balance = balance
+      case .refused(let reason): return reason
+      }
+    }
+    return order.postOnly && crosses(incoming.book, order.side, incoming.limitTicks) ? .wouldTrade : nil
+  }
+
   @inline(__always) func crosses(_ book: UInt32, _ side: Side, _ limit: Int64) -> Bool {
     ladder.reaches(book, side.opposite, limit)
   }
@@ -98,11 +124,11 @@ extension MatchingEngine {
     _ incoming: inout Incoming, _ timeInForce: TimeInForce, _ tape: inout EventTape
   ) {
     if crosses(incoming.book, incoming.side, incoming.limitTicks) {
-      if timeInForce == .fillOrKill, !canFill(incoming) { return kill(incoming, &tape) }
+      if timeInForce == .fillOrKill, let reason = obstacle(toFilling: incoming) { return kill(incoming, reason, &tape) }
       trade(&incoming, &tape)
       if incoming.openLots == 0 { return }
     } else if timeInForce == .fillOrKill {
-      return kill(incoming, &tape)
+      return kill(incoming, .fillOrKill, &tape)
     }
     if timeInForce == .immediateOrCancel || timeInForce == .fillOrKill || incoming.isMarket {
       let reason: CancelReason = incoming.isMarket ? .market : .immediateOrCancel
@@ -113,8 +139,15 @@ extension MatchingEngine {
     tape.append(.rested(order: incoming.dot, openLots: incoming.openLots))
   }
 
-  private mutating func kill(_ incoming: borrowing Incoming, _ tape: inout EventTape) {
-    tape.append(.cancelled(order: incoming.dot, reason: .fillOrKill, openLots: incoming.openLots))
+  /// Why a fill-or-kill order cannot trade whole; nil if it can.
+  private mutating func obstacle(toFilling incoming: borrowing Incoming) -> CancelReason? {
+    guard canFill(incoming) else { return .fillOrKill }
+    guard spendsFreely(incoming) else { return nil }
+    return lots(for: freeValue(incoming), incoming).lots < UInt128(incoming.openLots) ? .insufficientFunds : nil
+  }
+
+  private mutating func kill(_ incoming: borrowing Incoming, _ reason: CancelReason, _ tape: inout EventTape) {
+    tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
   }
 }
 
@@ -122,13 +155,13 @@ extension Order {
   /// Nothing but a limit, a price and a quantity, and perhaps a client order id.
   @inline(__always) var isPlain: Bool {
     let marks = type.rawValue | selfTradePrevention.rawValue | (postOnly ? 1 : 0) | timeInForce.rawValue / 3
-    return UInt64(marks) | UInt64(bitPattern: stopPriceTicks | displayLots) | expiry.value | firstWord == 0
+    return UInt64(marks) | UInt64(bitPattern: stopPriceTicks | displayLots | quoteValue) | expiry.value | firstWord == 0
   }
 
   /// Plain, without a client order id, and not fill or kill.
   @inline(__always) var isUsual: Bool {
     let marks = type.rawValue | selfTradePrevention.rawValue | (postOnly ? 1 : 0) | timeInForce.rawValue &>> 1
-    let rest = UInt64(bitPattern: stopPriceTicks | displayLots) | expiry.value | firstWord
+    let rest = UInt64(bitPattern: stopPriceTicks | displayLots | quoteValue) | expiry.value | firstWord
     return UInt64(marks | clientOrderID.kind.rawValue) | rest == 0
   }
 
@@ -140,7 +173,12 @@ extension Order {
 
   /// Why the order could never be taken, whatever the book holds; nil if it could.
   @inline(never) func flaw(_ bounds: Bounds) -> RejectReason? {
-    if quantityLots < 1 || quantityLots > bounds.quantityLotsMax { return .invalidQuantity }
+    if quoteValue != 0 {
+      if type != .market || quantityLots != 0 { return .invalidCombination }
+      if quoteValue < 0 || quoteValue > Limits.quoteValueMax { return .invalidQuantity }
+    } else if quantityLots < 1 || quantityLots > bounds.quantityLotsMax {
+      return .invalidQuantity
+    }
     let hasLimit = type == .limit || type == .stopLimit
     if hasLimit ? priceTicks < 1 || priceTicks > bounds.priceTicksMax : priceTicks != 0 { return .invalidPrice }
     let hasStop = type == .stop || type == .stopLimit

@@ -80,9 +80,9 @@ public struct RestingOrder: Hashable, Sendable {
 }
 
 extension MatchingEngine {
-  /// Every instrument, in order of definition.
+  /// Every instrument that is not delisted, in order of definition.
   public var instruments: [(dot: Dot, instrument: Instrument)] {
-    (0..<books.count).map { (books[$0].dot, books[$0].instrument) }
+    listings.filter { $0.status != .delisted }.map { ($0.dot, $0.instrument) }
   }
 
   /// Price of the instrument's last trade in ticks; nil before the first, or if there is no such instrument.

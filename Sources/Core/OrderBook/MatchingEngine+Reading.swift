@@ -18,7 +18,10 @@ extension MatchingEngine {
   /// - Precondition: nothing was applied.
   mutating func read(_ reader: inout ByteReader) throws(CodecError) {
     let version = try reader.readByte("book version")
-    guard version == EngineFormat.version else { throw .unknown(field: "book version", value: UInt64(version)) }
+    let withMoney = version == EngineFormat.versionWithMoney
+    guard withMoney || version == EngineFormat.version else {
+      throw .unknown(field: "book version", value: UInt64(version))
+    }
     let stamp = Stamp(try reader.readVarint("newest stamp"))
     lastKey = OrderKey(stamp: stamp, origin: try reader.readPlace())
     setClock(try reader.readVarint("clock", max: stamp.second))
@@ -31,8 +34,10 @@ extension MatchingEngine {
     }
     try readNames(&reader)
     try readTombstones(&reader)
+    if withMoney { try readLedger(&reader) }
     let books = try reader.readVarint("books", max: UInt64(Limits.instrumentsMax))
-    for _ in 0..<books { try readBook(&reader) }
+    for _ in 0..<books { try readBook(&reader, withMoney: withMoney) }
+    guard hasMoney == withMoney else { throw .invalid(field: "book version") }
     try checkNames()
     settledSecond = second
     settledRecords = ids.total
@@ -103,11 +108,16 @@ extension MatchingEngine {
     }
   }
 
-  private mutating func readBook(_ reader: inout ByteReader) throws(CodecError) {
+  private mutating func readBook(_ reader: inout ByteReader, withMoney: Bool) throws(CodecError) {
     let dot = try readAppliedDot(&reader)
-    let instrument = try reader.readInstrument()
-    guard books.find(instrument.symbol) == nil, books.find(dot) == nil else { throw .invalid(field: "symbol") }
-    let book = addBook(dot, instrument)
+    var listing = Listing(dot: dot, instrument: try reader.readInstrument())
+    if withMoney { (listing.status, listing.instrument.funding) = try (reader.readField(), reader.readField()) }
+    guard books.find(listing.instrument.symbol) == nil, books.find(dot) == nil else { throw .invalid(field: "symbol") }
+    if let funding = listing.instrument.funding {
+      guard listing.instrument.isValid, ledger.place(of: funding.base) != nil, ledger.place(of: funding.quote) != nil
+      else { throw .invalid(field: "funding") }
+    }
+    let book = addBook(listing)
     books[book].lastTradeTicks = Int64(
       try reader.readVarint("last trade price", max: UInt64(Limits.priceTicksMax)))
     for side in Side.allCases { try readSide(book, side, waits: false, &reader) }
@@ -183,7 +193,8 @@ extension MatchingEngine {
     flags.bits &= ~OrderFlags.waits
     let incoming = Incoming(
       dot: dot, account: account, openLots: open, filledLots: filled, limitTicks: ticks, book: book,
-      clientRecord: record, flags: flags, displayLots: terms.displayLots, expiry: terms.expiry)
+      clientRecord: record, flags: flags, displayLots: terms.displayLots, expiry: terms.expiry,
+      balance: try balance(ofRestored: book, account, side, price, open))
     if waits {
       wait(incoming, stop: ticks, limit: terms.limitTicks, since: terms.since)
     } else {
@@ -191,6 +202,17 @@ extension MatchingEngine {
       if terms.visibleLots > 0 { show(index.slot(of: dot), terms.visibleLots) }
     }
     undoLog.settle(through: undoLog.end)
+  }
+
+  /// The balance in which an order locks its money again, or none.
+  /// - Parameter ticks: 0 for a stop without a limit.
+  private func balance(
+    ofRestored book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
+  ) throws(CodecError) -> UInt32 {
+    guard books[book].status != .delisted else { throw .invalid(field: "order of a delisted instrument") }
+    guard books[book].money.isFunded, side == .sell || ticks != 0 else { return noSlot }
+    guard case .granted(let balance) = cover(book, account, side, ticks, lots) else { throw .invalid(field: "balance") }
+    return balance
   }
 
   /// - Returns: the record of the first name of the order `dot`, with the others hanging on it.

@@ -4,8 +4,8 @@ import Primitives
 ///
 /// The book hash is kept incrementally, which hides a flipped bit until somebody touches its level. A scrub hashes
 /// blocks of orders again from their raw fields and compares each with the cached hash; likewise sums, links, the index
-/// of dots, terms, the inner nodes of the kept tree, instruments, client order ids and tombstones. A block that has
-/// changed since it was last hashed is left for the next pass, but its sums and links are still checked.
+/// of dots, terms, the inner nodes of the kept tree, instruments, client order ids, the ledger and tombstones. A
+/// block that has changed since it was last hashed is left for the next pass, but its sums and links are still checked.
 ///
 /// No link is followed before it was looked at: damage must not stop the process that is to find it.
 extension MatchingEngine {
@@ -18,7 +18,7 @@ extension MatchingEngine {
     let ordersAndLevels = 2 * (restingOrders + waitingStops)
     let pages = Int(ladder.pages.end + stops.pages.end) - 2
     return ordersAndLevels + pages + Int(hasher.trie.end - 1) + Int(ids.total - ids.first) + tombstones.count
-      + Int(books.count)
+      + Int(books.count) + Int(ledger.end - 1) + transfers.count
   }
 
   /// Does about `unitsMax` units of work, one for each order. The next call continues from there.
@@ -39,6 +39,8 @@ extension MatchingEngine {
       case .nodes: scrubNodes(&cursor, &left, &damages)
       case .books: scrubBooks(&cursor, &left, &damages)
       case .names: scrubNames(&cursor, &left, &damages)
+      case .balances: scrubBalances(&cursor, &left, &damages)
+      case .transfers: scrubTransfers(&cursor, &left, &damages)
       case .tombstones: scrubTombstones(&cursor, &left, &damages)
       }
       cursor.units += before - left
@@ -56,7 +58,7 @@ extension MatchingEngine {
         guard let (kind, _) = structureDamage(level, isStops) else { continue }
         switch kind {
         case .links, .index, .terms: return damages.append(damage(kind, level, isStops))
-        case .orders, .sum, .level, .node, .book, .names, .tombstones: break
+        case .orders, .sum, .level, .node, .book, .names, .tombstones, .balances, .transfers: break
         }
       }
     }
@@ -222,7 +224,9 @@ extension MatchingEngine {
   /// Whether everything that an order names may be read.
   private func areExtrasSound(_ slot: UInt32) -> Bool {
     let order = orders[slot]
-    guard order.terms < orders.terms.end else { return false }
+    guard order.terms < orders.terms.end, order.balance < ledger.end,
+      order.balance == noSlot || ledger[order.balance].account == order.account
+    else { return false }
     guard order.clientRecord != noSlot else { return true }
     var record = order.clientRecord
     for _ in 0...Limits.namesPerOrderMax {
@@ -348,14 +352,14 @@ extension MatchingEngine {
     }
     while left > 0, damages.count < Self.damagesMax {
       let place = hasher.firstBlock(after: UInt64(cursor.place))
-      guard cursor.place < cursor.inner, place < hasher.idBlocks.count else { return cursor.enter(.tombstones) }
+      guard cursor.place < cursor.inner, place < hasher.idBlocks.count else { return cursor.enter(.balances) }
       let block = hasher.idBlocks[place]
       // Blocks follow each other without a gap, but that older ones may have gone.
       guard block.start <= cursor.place || place == 0, block.end > block.start,
         block.end - block.start <= HashTag.blockMax
       else {
         damages.append(BookDamage(.names))
-        return cursor.enter(.tombstones)
+        return cursor.enter(.balances)
       }
       cursor.place = Int(clamping: block.end)
       // A block may have ended where it does because of the record after it.

@@ -27,7 +27,8 @@ extension MatchingEngine {
       openLots: incoming.openLots, filledLots: incoming.filledLots, sequence: incoming.dot.sequence,
       account: incoming.account,
       packed: OrderSlot.pack(incoming.dot.origin, OrderFlags(bits: incoming.flags.bits | OrderFlags.waits)),
-      level: level, clientRecord: incoming.clientRecord, terms: terms)
+      level: level, clientRecord: incoming.clientRecord, terms: terms, balance: incoming.balance)
+    if incoming.balance != noSlot { lock(orders.address(slot), lots: incoming.openLots) }
     if incoming.clientRecord != noSlot { ids.retain(incoming.clientRecord) }
     stops.append(
       slot, orders.address(slot), incoming.side.opposite, orders, row: Self.stopRow(incoming.book, incoming.side),
@@ -55,6 +56,7 @@ extension MatchingEngine {
   private mutating func takeTriggered(_ level: UInt32) {
     let slot = stops.pages[level].head
     remove(slot)
+    reserve(forTriggered: slot, true)
     triggered.append(slot)
   }
 
@@ -62,6 +64,7 @@ extension MatchingEngine {
   @inline(never) mutating func enterTriggered(_ tape: inout EventTape) {
     var place = 0
     while place < triggered.count {
+      reserve(forTriggered: triggered[place], false)
       let order = orders[triggered[place]]
       let terms = orders.terms[order.terms]
       let flags = OrderFlags(bits: order.flags.bits & ~OrderFlags.waits)
@@ -70,7 +73,7 @@ extension MatchingEngine {
         dot: order.dot, account: order.account, openLots: order.openLots,
         filledLots: order.filledLots, limitTicks: terms.limitTicks == 0 ? any : terms.limitTicks,
         book: stops.pages.row(of: order.level) / 2, clientRecord: order.clientRecord, flags: flags,
-        displayLots: terms.displayLots, expiry: terms.expiry)
+        displayLots: terms.displayLots, expiry: terms.expiry, balance: order.balance)
       tape.append(.triggered(order: order.dot))
       enter(&incoming, flags.timeInForce, &tape)
       place += 1

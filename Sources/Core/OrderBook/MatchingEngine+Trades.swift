@@ -31,13 +31,13 @@ extension MatchingEngine {
     _ level: UInt32, _ ticks: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {
     let instrument = books[incoming.book].dot
-    let prevents = incoming.flags.preventsSelfTrade
+    let isSpecial = incoming.flags.preventsSelfTrade || books[incoming.book].hasRules
     while true {
       let slot = ladder.pages.address(level).pointee.head
       if slot == noSlot { return }
       let maker = orders.address(slot)
       orders.prefetch(maker.pointee.next)
-      if prevents || maker.pointee.terms != noSlot {
+      if isSpecial || maker.pointee.terms != noSlot {
         meet(slot, ticks, &incoming, &tape)
         if incoming.openLots == 0 { return }
         continue
@@ -66,28 +66,38 @@ extension MatchingEngine {
     undoLog.push(UndoRecord(.filled, slot: slot, old: UInt64(bitPattern: lots)))
   }
 
-  /// Meets one order that may be the incoming one's own account's, an iceberg, or of limited time.
+  /// Meets one order that may be the incoming one's own account's, an iceberg, of limited time, or funded.
   @inline(never) private mutating func meet(
     _ slot: UInt32, _ ticks: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {
     let maker = orders[slot]
     let visible = orders.visibleLots(slot)
-    let lots = min(visible, incoming.openLots)
+    var lots = min(visible, incoming.openLots)
     if incoming.flags.preventsSelfTrade, maker.account == incoming.account {
       return preventSelfTrade(slot, lots, &incoming, &tape)
     }
+    if spendsFreely(incoming) {
+      lots = min(lots, Int64(clamping: freeValue(incoming) / UInt128(ticks)))
+      guard lots > 0 else {
+        tape.append(.cancelled(order: incoming.dot, reason: .insufficientFunds, openLots: incoming.openLots))
+        return incoming.openLots = 0
+      }
+    }
     incoming.openLots &-= lots
     incoming.filledLots &+= lots
-    tape.append(
-      .filled(
-        Fill(
-          instrument: books[incoming.book].dot, maker: maker.dot, taker: incoming.dot, takerSide: incoming.side,
-          priceTicks: ticks, quantityLots: lots, makerOpenLots: maker.openLots - lots,
-          takerOpenLots: incoming.openLots)))
-    if lots == maker.openLots { return remove(slot) }
-    if maker.flags.isIceberg { show(slot, visible - lots) }
-    fill(slot, lots)
-    if lots == visible { refresh(slot, &tape) }
+    var trade = Fill(
+      instrument: books[incoming.book].dot, maker: maker.dot, taker: incoming.dot, takerSide: incoming.side,
+      priceTicks: ticks, quantityLots: lots, makerOpenLots: maker.openLots - lots, takerOpenLots: incoming.openLots)
+    trade.fees = books[incoming.book].money.fees
+    tape.append(.filled(trade))
+    if lots == maker.openLots {
+      remove(slot)
+    } else {
+      if maker.flags.isIceberg { show(slot, visible - lots) }
+      fill(slot, lots)
+      if lots == visible { refresh(slot, &tape) }
+    }
+    if maker.balance != noSlot { settle(lots, at: ticks, maker: orders.address(slot), taker: incoming) }
   }
 
   private mutating func preventSelfTrade(

@@ -46,8 +46,10 @@ extension MatchingEngine {
       case .identified: settledRecords += 1
       case .clock: settledSecond = record.old
       case .tombstoneLifted: tombstones.release(record.slot)
+      case .relisted: formerListings.remove(record.slot)
+      case .disarmed: deadlines.release(record.slot)
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid,
-        .defined, .shown, .requeued:
+        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed:
         break
       }
     }
@@ -83,6 +85,17 @@ extension MatchingEngine {
     case .tombstoneLaid: tombstones.unlay(record.slot)
     case .tombstoneLifted: tombstones.restore(record.slot)
     case .defined: undoDefinition(record.slot)
+    case .freeLow: undoCredit(record.slot, word: record.old, isHigh: false)
+    case .freeHigh: undoCredit(record.slot, word: record.old, isHigh: true)
+    case .transferred: undoTransfer()
+    case .assetAdded: hasher.trie.removeAll(root: ledger.removeLastAsset().trie.node)
+    case .relisted:
+      books.relist(UInt32(record.old), as: formerListings[record.slot])
+      formerListings.remove(record.slot)
+    case .armed:
+      deadlines.leave(record.slot)
+      deadlines.release(record.slot)
+    case .disarmed: deadlines.enter(record.slot)
     }
   }
 

@@ -31,7 +31,12 @@ extension MatchingEngine {
     guard isQuiet(entry, tape), books.isRecent(entry.pointee.namedDot), isPlausible(ticks, lots),
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
-    if PriceLadder.reaches(book, side.opposite, ticks) { return trade(entry, row, &tape) }
+    var balance = noSlot
+    if books.recentHasRules {
+      balance = backingBalance(entry)
+      if balance == noSlot { return applyUnusual(entry, &tape) }
+    }
+    if PriceLadder.reaches(book, side.opposite, ticks) { return trade(entry, row, balance, &tape) }
     if entry.pointee.kind == .immediate {
       row.pointee.applied = entry.pointee.sequence
       finishUsually(.applied, noSlot, entry)
@@ -49,7 +54,9 @@ extension MatchingEngine {
     let order = orders.allocate(inPlace: slot)
     order.pointee = OrderSlot(
       openLots: entry.pointee.lots, sequence: entry.pointee.sequence, account: entry.pointee.account,
-      packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), OrderFlags(entry.pointee.side)), level: level)
+      packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), OrderFlags(entry.pointee.side)), level: level,
+      balance: balance)
+    if balance != noSlot { lock(order, lots: lots) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account) }
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)
@@ -60,13 +67,22 @@ extension MatchingEngine {
     return .plain
   }
 
+  /// The balance that covers an order in the recent book; none if the book refuses the order.
+  @inline(never) private mutating func backingBalance(_ entry: UnsafePointer<PackedEntry>) -> UInt32 {
+    let admission = admit(
+      books.recentBook, entry.pointee.account, entry.pointee.side, entry.pointee.priceTicks, entry.pointee.lots)
+    guard case .granted(let balance) = admission else { return noSlot }
+    return balance
+  }
+
   /// Applies one entry, which is such an order, but trades: what was asked about it need not be asked again.
   @inline(never) private mutating func trade(
-    _ entry: UnsafePointer<PackedEntry>, _ row: UnsafeMutablePointer<DotIndex.Row>, _ tape: inout EventTape
+    _ entry: UnsafePointer<PackedEntry>, _ row: UnsafeMutablePointer<DotIndex.Row>, _ balance: UInt32,
+    _ tape: inout EventTape
   ) -> EntryOutcome {
     row.pointee.applied = entry.pointee.sequence
     finishUsually(.applied, noSlot, entry)
-    enterPlain(entry.pointee.order, entry.pointee.dot, books.recentBook, noSlot, &tape)
+    enterPlain(entry.pointee.order, entry.pointee.dot, books.recentBook, noSlot, balance, &tape)
     finish()
     return .more
   }
@@ -142,6 +158,7 @@ extension MatchingEngine {
       entry.pointee.forfeits || open > openBefore || ticks != ladder.pages.price(of: order.pointee.level)
     let book = ladder.pages.row(of: order.pointee.level)
     guard open > 0, movesOn, !crosses(book, order.pointee.side, ticks),
+      !books[book].hasRules || refusal(ofReplacing: slot, ticks: ticks, open: open) == nil,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
 
@@ -151,11 +168,11 @@ extension MatchingEngine {
       .amended(
         order: target, by: entry.pointee.dot, priceTicks: ticks, openLots: open, reducedLots: openBefore &- open))
     tape.put(.rested(order: target, openLots: open))
-    let (flags, record) = (order.pointee.flags, order.pointee.clientRecord)
+    let (flags, record, balance) = (order.pointee.flags, order.pointee.clientRecord, order.pointee.balance)
     take(slot, order)
     let moved = put(
       target, account: entry.pointee.account, book: book, ticks: ticks, openLots: open, filledLots: filled,
-      flags: flags, clientRecord: record)
+      flags: flags, clientRecord: record, balance: balance)
     index.replace(cell, from: slot, to: moved)
     return .plain
   }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The engine's state in canonical bytes, format 2: everything that a later result can depend on, and nothing else.
+/// The engine's state in canonical bytes: everything that a later result can depend on, and nothing else.
 ///
 /// Two engines that applied the same entries give the same bytes, whatever was undone on the way and whatever either
 /// was restored from. `MatchingEngine.init(from:…)` reads them, and refuses any others.
@@ -8,6 +8,8 @@ import Primitives
 /// `docs/internals/formats.md` says every byte.
 enum EngineFormat {
   static let version: UInt8 = 2
+  /// With a ledger, and with each book's status and funding. Only a state that needs them has this version.
+  static let versionWithMoney: UInt8 = 3
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
   static let namedOriginMax: UInt64 = 1 << 20 - 1
@@ -16,9 +18,10 @@ enum EngineFormat {
 extension MatchingEngine {
   /// Writes the state.
   ///
-  /// - Complexity: O(orders + remembered names + tombstones).
+  /// - Complexity: O(orders + remembered names + tombstones + transfers), and O(n log n) for n balances.
   public func write(to out: inout PieceWriter) {
-    out.open.write(EngineFormat.version)
+    let hasMoney = hasMoney
+    out.open.write(hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version)
     out.open.writeVarint(lastKey.stamp.value)
     out.open.writeVarint(UInt64(lastKey.origin.value))
     out.open.writeVarint(second)
@@ -33,10 +36,12 @@ extension MatchingEngine {
     let windowStart = ids.windowStart(at: second)
     writeNames(from: windowStart, &out)
     writeTombstones(&out)
+    if hasMoney { writeLedger(to: &out) }
     out.open.writeVarint(UInt64(books.count))
     for book in 0..<books.count {
       out.open.write(books[book].dot)
       out.open.write(books[book].instrument)
+      if hasMoney { out.open.writeFields(books[book].status, books[book].instrument.funding) }
       out.open.writeVarint(UInt64(bitPattern: books[book].lastTradeTicks))
       out.cut()
       writeSide(ladder, book, .buy, windowStart, &out)
@@ -45,6 +50,8 @@ extension MatchingEngine {
       writeSide(stops, Self.stopRow(book, .sell), .buy, windowStart, &out)
     }
   }
+
+  var hasMoney: Bool { hasLedger || (0..<books.count).contains { books[$0].hasRules } }
 
   private func writeNames(from start: UInt64, _ out: inout PieceWriter) {
     out.open.writeVarint(ids.total)

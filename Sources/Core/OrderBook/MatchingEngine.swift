@@ -49,7 +49,7 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   let bounds = Bounds()
-  /// Entries stamped before this find neither an order to expire nor a clock to advance nor a tombstone.
+  /// Entries stamped before this find no order to expire, no deadline, no clock to advance and no tombstone.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -57,6 +57,11 @@ public struct MatchingEngine: ~Copyable {
   var awaited = Slab<Int>(capacity: Self.lookaheadRun)
   /// Orders that a fill-or-kill order looks at one by one before it asks for sums. Time depends on it, and no answer.
   var nearbyMax = 32
+  var ledger = Ledger()
+  var transfers = TransferLog()
+  var deadlines = Deadlines()
+  /// Listings from before the changes that may still be undone.
+  var formerListings = Pool<Listing>(capacity: 1)
   /// Scratch space for listing an account's orders.
   var owned = SlabList<UInt32>(capacity: 64)
 
@@ -159,12 +164,15 @@ public struct MatchingEngine: ~Copyable {
     var isEntombed = false
     if tombstones.count != 0 { isEntombed = liftTombstones(of: dot, command) }
     switch command {
-    case nil: break
+    case nil, .tick: break
     case .order(let order): place(order, dot, stamp, isEntombed, &tape)
     case .cancel(let cancel): applyCancel(cancel, dot, &tape)
     case .amend(let amend): applyAmend(amend, OrderKey(stamp: stamp, origin: dot.origin), dot, &tape)
     case .cancelAll(let all): applyCancelAll(all, dot, &tape)
     case .instrument(let instrument): applyInstrument(instrument, dot, &tape)
+    case .transfer(let transfer): applyTransfer(transfer, dot, &tape)
+    case .change(let change): applyChange(change, dot, &tape)
+    case .cancelAfter(let after): applyCancelAfter(after, dot, &tape)
     }
     finish()
     return tape.outcome(since: start)
@@ -187,6 +195,11 @@ public struct MatchingEngine: ~Copyable {
       stamp.value > before.stamp.value || stamp.value == before.stamp.value && dot.origin.value > before.origin.value
     precondition(isInOrder || seam(.keyOrder, isInOrder), "entries are applied in the order of their keys")
     if expiries.next <= stamp.value { expire(through: stamp.value, &tape) }
+    if deadlines.next <= stamp.value {
+      // The book must remember this for a whole window, even if the entry is no command.
+      keepTime(stamp)
+      cancelOverdue(through: stamp, &tape)
+    }
     undoLog.push(
       UndoRecord(.applied, slot: noSlot, old: before.stamp.value, payload: before.origin.value))
     lastKey = OrderKey(stamp: stamp, origin: dot.origin)
@@ -196,7 +209,7 @@ public struct MatchingEngine: ~Copyable {
   /// After every entry, and after a rollback.
   @inline(__always) mutating func finish() {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
-    quietEnd = tombstones.count != 0 || isLast ? 0 : min(expiries.next, secondEnd)
+    quietEnd = tombstones.count != 0 || isLast ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// The orders whose time is up leave, in the order of (expiry, dot).
@@ -207,20 +220,6 @@ public struct MatchingEngine: ~Copyable {
       remove(slot)
       tape.append(.expired(order: dot, openLots: open))
     }
-  }
-
-  private mutating func applyInstrument(_ instrument: Instrument, _ dot: Dot, _ tape: inout EventTape) {
-    if books.find(instrument.symbol) != nil { return tape.refuse(dot, .instrumentExists) }
-    if books.count >= Limits.instrumentsMax { return tape.refuse(dot, .tooManyInstruments) }
-    undoLog.push(UndoRecord(.defined, slot: addBook(dot, instrument)))
-    tape.append(.instrumentDefined(entry: dot))
-  }
-
-  mutating func addBook(_ dot: Dot, _ instrument: Instrument) -> UInt32 {
-    ladder.append()
-    stops.append()
-    stops.append()
-    return books.append(dot, instrument)
   }
 
   @inline(__always) private mutating func keepTime(_ stamp: Stamp) {
@@ -265,6 +264,8 @@ struct Incoming: ~Copyable {
   var displayLots: Int64 = 0
   /// Stamp at which it leaves, or 0.
   var expiry: UInt64 = 0
+  /// The balance that it pays from, or none.
+  var balance: UInt32 = noSlot
 
   @inline(__always) var side: Side { flags.side }
   @inline(__always) var isMarket: Bool { limitTicks == Self.anyAsk || limitTicks == Self.anyBid }

@@ -32,6 +32,23 @@ public enum RejectReason: UInt8, Hashable, Sendable, CaseIterable {
   case clientTimeAhead = 19
   /// Price × quantity is 2^96 or more: sums of such values over a book's life might not fit 128 bits.
   case notionalOverflow = 20
+  /// The account's free balance does not cover the order, amend or transfer.
+  case insufficientFunds = 21
+  /// The order is worth less than the instrument's minimum, or its quote value buys no lot.
+  case belowMinimum = 22
+  /// The instrument is cancel-only or delisted.
+  case notTrading = 23
+  /// An amount is 0 or above `Amount.max`, or a deposit would take all balances together above that.
+  case invalidAmount = 24
+  /// A transfer has no id, or pays its own account.
+  case invalidTransfer = 25
+  /// See `Instrument.isValid`.
+  case invalidInstrument = 26
+  /// Only a funded instrument has fees and a minimum.
+  case notFunded = 27
+  case tooManyAssets = 28
+  case tooManyTransfers = 29
+  case tooManyCancelAfters = 30
 }
 
 /// Why an order left the book without being filled.
@@ -47,6 +64,11 @@ public enum CancelReason: UInt8, Hashable, Sendable, CaseIterable {
   case cancelAll = 6
   /// A cancel came first.
   case tombstone = 7
+  /// Remainder of a market buy that has spent all that was free.
+  case insufficientFunds = 8
+  case delisted = 9
+  /// The account did not renew its cancel-after in time.
+  case cancelAfter = 10
 }
 
 public enum OrderStatus: UInt8, Hashable, Sendable, CaseIterable {
@@ -74,7 +96,7 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case cancelled = 4
   case expired = 5
   case rejected = 6
-  /// A cancel, amend, cancel-all or instrument that took effect.
+  /// An entry that is no order, and took effect.
   case done = 7
 
   public init(_ status: OrderStatus) {
@@ -118,4 +140,8 @@ public enum OrderEvent: Hashable, Sendable {
   /// `entry` had no effect; `order` is the order concerned, if one is known (the first one, for `repeated`).
   case rejected(entry: Dot, reason: RejectReason, order: Dot)
   case instrumentDefined(entry: Dot)
+  /// The book has worked out the quantity of an order that names a quote value. `accepted` follows.
+  case sized(order: Dot, quantityLots: Int64)
+  /// The entry's transfer, change of an instrument or cancel-after took effect.
+  case done(entry: Dot)
 }

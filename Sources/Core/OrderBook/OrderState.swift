@@ -85,6 +85,7 @@ package struct OrderState: Hashable, Sendable {
   package mutating func apply(_ event: OrderEvent, by cause: Cause) {
     switch event {
     case .accepted: keepOpen(openLots)
+    case .sized(_, let lots): (order.quantityLots, openLots) = (lots, lots)
     case .rested(_, let lots), .waiting(_, let lots): keepOpen(lots)
     case .triggered: triggeredStamp = cause.stamp
     case .filled(let fill):
@@ -108,7 +109,7 @@ package struct OrderState: Hashable, Sendable {
       end(.rejected, unfilledLots: openLots)
       rejectReason = reason
       refersTo = other == dot ? .none : other
-    case .refreshed, .instrumentDefined: return
+    case .refreshed, .instrumentDefined, .done: return
     }
     (changedBy, changedStamp) = (cause.entry, cause.stamp)
   }
@@ -142,12 +143,13 @@ extension OrderEvent {
   package var subjects: (first: Dot?, second: Dot?) {
     switch self {
     case .accepted(let order), .waiting(let order, _), .triggered(let order), .rested(let order, _),
-      .cancelled(let order, _, _), .expired(let order, _), .reduced(let order, _, _), .amended(let order, _, _, _, _):
+      .cancelled(let order, _, _), .expired(let order, _), .reduced(let order, _, _), .amended(let order, _, _, _, _),
+      .sized(let order, _):
       (order, nil)
     // Only the order's place in its queue changes.
     case .refreshed: (nil, nil)
     case .filled(let fill): (fill.maker, fill.taker)
-    case .rejected(let entry, _, _), .instrumentDefined(let entry): (entry, nil)
+    case .rejected(let entry, _, _), .instrumentDefined(let entry), .done(let entry): (entry, nil)
     }
   }
 }

@@ -24,6 +24,8 @@ struct OrderSlot {
   var terms: UInt32 = noSlot
   /// Block of its level whose hash is kept, or none.
   var block: UInt32 = noSlot
+  /// The balance in which it locks money, or none.
+  var balance: UInt32 = noSlot
 
   @inline(__always) var dot: Dot { Dot(origin: OriginIndex(packed & 0xF_FFFF), sequence: sequence) }
   @inline(__always) var flags: OrderFlags { OrderFlags(bits: packed &>> 20) }

@@ -35,6 +35,18 @@ enum UndoKind: UInt8 {
   case shown = 14
   /// An order went from the head of its level's queue to the tail. slot: the order.
   case requeued = 15
+  /// The low or high word of a free balance changed. slot: the balance; old: the word before.
+  case freeLow = 16
+  case freeHigh = 17
+  /// The newest transfer was recorded.
+  case transferred = 18
+  /// The newest asset was named.
+  case assetAdded = 19
+  /// An instrument changed. slot: its listing before, among the former ones; old: the book.
+  case relisted = 20
+  /// A cancel-after was set, or taken out. slot: its deadline.
+  case armed = 21
+  case disarmed = 22
 }
 
 /// Sixteen bytes that take one change back.
@@ -64,8 +76,10 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .tombstoneLifted: other
-    case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid, .defined, .shown, .requeued: 0
+    case .clock, .identified, .tombstoneLifted, .relisted, .disarmed: other
+    case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid, .defined, .shown, .requeued,
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed:
+      0
     }
   }
 

@@ -3,6 +3,8 @@ public enum Limits {
   // Values
   public static let priceTicksMax: Int64 = 1 << 62
   public static let quantityLotsMax: Int64 = 1 << 62
+  /// Ticks × lots that a market order may name instead of a quantity.
+  public static let quoteValueMax: Int64 = 1 << 62
   /// Slices in which an iceberg may show its quantity. An order that meets many icebergs goes through all of them.
   public static let icebergSlicesMax: Int64 = 1_000
   public static let symbolBytesMax = 16
@@ -11,6 +13,14 @@ public enum Limits {
   /// Numbers that an origin can have wherever one is written.
   public static let originsMax = 65_536
   public static let membersMax = 128
+
+  // Ledger
+  public static let assetsMax = 8_192
+  /// Transfer ids are kept for ever, in memory and in every snapshot. So many take at most 730 MB of one.
+  public static let transfersMax = 6_000_000
+  /// Accounts that have a cancel-after at one time.
+  public static let cancelAftersMax = 65_536
+  public static let cancelAfterMillisecondsMax: UInt64 = 86_400_000
 
   // Log
   public static let batchEntriesMax = 4_096

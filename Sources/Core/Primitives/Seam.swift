@@ -20,6 +20,8 @@
     case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
     // Void orders
     case forgottenCancel, laterCancelAll
+    // Money
+    case funds, fee, transferID, triggeredLock, deadline
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

@@ -1,0 +1,157 @@
+import Primitives
+
+/// The name of a currency or commodity: 1 to 16 of `A-Z 0-9 - . _ /`.
+public struct Asset: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
+  let name: Symbol
+
+  /// - Returns: nil if `text` is empty, too long, or holds another character.
+  public init?(_ text: some StringProtocol) {
+    guard let name = Symbol(text) else { return nil }
+    self.name = name
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) { name = try field(\.name) }
+
+  public var description: String { name.description }
+
+  /// Alphabetical.
+  public static func < (left: Asset, right: Asset) -> Bool {
+    (left.name.low.byteSwapped, left.name.high.byteSwapped) < (right.name.low.byteSwapped, right.name.high.byteSwapped)
+  }
+}
+
+/// Why a text is no amount or fee rate.
+public enum DecimalError: Error, Hashable, Sendable, CustomStringConvertible {
+  case notANumber
+  case negative
+  /// It has more decimals than these.
+  case tooPrecise(decimalsMax: Int)
+  case tooLarge(max: String)
+
+  /// Continues a sentence whose subject is the text.
+  public var description: String {
+    switch self {
+    case .notANumber: "is not a decimal number, such as 12.5"
+    case .negative: "is negative"
+    case .tooPrecise(let decimals): "has more than \(decimals) decimals"
+    case .tooLarge(let max): "is above the limit of \(max)"
+    }
+  }
+}
+
+/// A quantity of an asset, exactly: an integer of 128 bits, in units of 10^-18.
+public struct Amount: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
+  public static let decimals = 18
+  @inlinable public static var zero: Amount { Amount(units: 0) }
+  /// 10^20: the most that all accounts together can hold of one asset. So no balance overflows.
+  @inlinable public static var max: Amount { Amount(units: 100_000_000_000_000_000_000_000_000_000_000_000_000) }
+
+  // Two words: a `UInt128` would align every command to 16 bytes.
+  @usableFromInline let low, high: UInt64
+
+  @inlinable public init(units: UInt128) {
+    low = UInt64(truncatingIfNeeded: units)
+    high = UInt64(truncatingIfNeeded: units &>> 64)
+  }
+
+  /// Reads digits with at most one point, exactly. Nothing is rounded.
+  public init(decimal text: some StringProtocol) throws(DecimalError) {
+    self.init(units: try parseDecimal(text, decimals: Self.decimals, max: Self.max.units))
+  }
+
+  /// So many lots of a base asset; nil if that is above `max`.
+  public init?(lots: UInt128, of lot: Increment) {
+    let (units, overflow) = lots.multipliedReportingOverflow(by: lot.units)
+    guard !overflow, units <= Self.max.units else { return nil }
+    self.init(units: units)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) { self.init(units: try field(\.units)) }
+
+  @inlinable public var units: UInt128 { UInt128(high) &<< 64 | UInt128(low) }
+
+  /// Without trailing zeros: `12.5`, `1000`.
+  public var description: String { trimmedDecimal(units, decimals: Self.decimals) }
+
+  @inlinable public static func < (left: Amount, right: Amount) -> Bool { left.units < right.units }
+  /// - Precondition: the sum fits 128 bits, as three amounts up to `max` do.
+  @inlinable public static func + (left: Amount, right: Amount) -> Amount { Amount(units: left.units + right.units) }
+  /// - Precondition: `left >= right`.
+  @inlinable public static func - (left: Amount, right: Amount) -> Amount { Amount(units: left.units - right.units) }
+}
+
+/// The share of a fill's proceeds that goes to the venue: 0 to 1, in billionths.
+public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
+  public static let decimals = 9
+  @inlinable public static var billionthsMax: UInt32 { 1_000_000_000 }
+  @inlinable public static var zero: FeeRate { FeeRate(unchecked: 0) }
+
+  public let billionths: UInt32
+
+  @inlinable init(unchecked billionths: UInt32) { self.billionths = billionths }
+
+  /// - Returns: nil above 1.
+  public init?(billionths: UInt32) {
+    guard billionths <= Self.billionthsMax else { return nil }
+    self.billionths = billionths
+  }
+
+  /// `0.001` is a tenth of a percent.
+  public init(decimal text: some StringProtocol) throws(DecimalError) {
+    billionths = UInt32(try parseDecimal(text, decimals: Self.decimals, max: UInt128(Self.billionthsMax)))
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    billionths = try field.varint(\.billionths, "fee rate", in: 0...Self.billionthsMax)
+  }
+
+  /// The fee on so many steps, rounded up to a step. It never exceeds them.
+  /// - Precondition: `steps` is below 2^98.
+  @inline(__always) public func fee(on steps: UInt128) -> UInt128 {
+    let scaled = steps &* UInt128(billionths) &+ UInt128(Self.billionthsMax - 1)
+    // A division of 64 bits by a constant is a multiplication.
+    if let small = UInt64(exactly: scaled) { return UInt128(small / UInt64(Self.billionthsMax)) }
+    return scaled / UInt128(Self.billionthsMax)
+  }
+
+  public var description: String { trimmedDecimal(UInt128(billionths), decimals: Self.decimals) }
+
+  public static func < (left: FeeRate, right: FeeRate) -> Bool { left.billionths < right.billionths }
+}
+
+extension Increment {
+  /// Its size in units of 10^-18.
+  package var units: UInt128 { UInt128(mantissa) * powerOfTen(Amount.decimals - Int(scale)) }
+}
+
+func powerOfTen(_ exponent: Int) -> UInt128 { (0..<exponent).reduce(1) { power, _ in power * 10 } }
+
+private func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
+  var text = Increment.decimal(count, times: 1, decimals: decimals)
+  while text.last == "0" { text.removeLast() }
+  if text.last == "." { text.removeLast() }
+  return text
+}
+
+/// - Returns: the number times 10^`decimals`.
+private func parseDecimal(_ text: some StringProtocol, decimals: Int, max: UInt128) throws(DecimalError) -> UInt128 {
+  let isNegative = text.utf8.first == UInt8(ascii: "-")
+  let parts = Array(text.utf8.dropFirst(isNegative ? 1 : 0))
+    .split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+  let zero = UInt8(ascii: "0")
+  guard parts.count <= 2, !parts.joined().isEmpty, parts.joined().allSatisfy({ $0 &- zero < 10 }) else {
+    throw .notANumber
+  }
+  if isNegative { throw .negative }
+  var fraction = parts.count == 2 ? parts[1] : []
+  while fraction.last == zero { fraction.removeLast() }
+  guard fraction.count <= decimals else { throw .tooPrecise(decimalsMax: decimals) }
+  var count: UInt128 = 0
+  for digit in parts[0] + fraction + repeatElement(zero, count: decimals - fraction.count) {
+    guard count <= max / 10, count * 10 + UInt128(digit - zero) <= max else {
+      throw .tooLarge(max: trimmedDecimal(max, decimals: decimals))
+    }
+    count = count * 10 + UInt128(digit - zero)
+  }
+  return count
+}

@@ -1,0 +1,60 @@
+import Primitives
+
+/// The time at which an account's cancel-after runs out.
+public struct Deadline: Hashable, Sendable, ByteRecord {
+  public var account: AccountID
+  public var stamp: Stamp
+  /// The cancel-after that set it.
+  public var entry: Dot
+
+  public init(account: AccountID, stamp: Stamp, entry: Dot) {
+    (self.account, self.stamp, self.entry) = (account, stamp, entry)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(account: field(\.account), stamp: field(\.stamp), entry: field(\.entry))
+  }
+
+  func isBefore(_ other: Deadline) -> Bool { (stamp, account) < (other.stamp, other.account) }
+}
+
+/// The deadlines of all accounts, earliest first. One that is taken out keeps its slot until that is settled.
+struct Deadlines: ~Copyable {
+  private var slots = Pool<Deadline>(capacity: 1)
+  private var queue: ContiguousArray<UInt32> = []
+  /// Looked up, never iterated.
+  private var byAccount: [AccountID: UInt32] = [:]
+  /// The earliest stamp; nothing is that late if there is none.
+  private(set) var next = UInt64.max
+
+  var count: Int { queue.count }
+  var all: [Deadline] { queue.map { slots[$0] } }
+  var last: Deadline? { queue.last.map { slots[$0] } }
+  /// - Precondition: there is one.
+  var first: UInt32 { queue[0] }
+
+  subscript(slot: UInt32) -> Deadline { slots[slot] }
+
+  func slot(of account: AccountID) -> UInt32? { byAccount[account] }
+
+  mutating func allocate(_ deadline: Deadline) -> UInt32 { slots.insert(deadline) }
+  mutating func release(_ slot: UInt32) { slots.remove(slot) }
+
+  /// - Precondition: its account has none in the queue.
+  /// - Complexity: O(log n), and one move of up to 4n bytes; `leave` too.
+  mutating func enter(_ slot: UInt32) {
+    queue.insert(slot, at: place(of: slot))
+    byAccount[slots[slot].account] = slot
+    next = slots[first].stamp.value
+  }
+
+  mutating func leave(_ slot: UInt32) {
+    queue.remove(at: place(of: slot))
+    byAccount[slots[slot].account] = nil
+    next = queue.isEmpty ? .max : slots[first].stamp.value
+  }
+
+  private func place(of slot: UInt32) -> Int {
+    queue.indices.firstInOrder { !slots[queue[$0]].isBefore(slots[slot]) }
+  }
+}

@@ -1,0 +1,147 @@
+import Primitives
+
+/// The assets, fees and minimum of a funded instrument, whose orders the ledger must cover.
+public struct Funding: Hashable, Sendable, ByteRecord {
+  /// The asset that is bought and sold.
+  public var base: Asset
+  /// The asset that pays for it.
+  public var quote: Asset
+  public var makerFee: FeeRate
+  public var takerFee: FeeRate
+  /// The least price × quantity of an order, in the quote asset.
+  public var minNotional: Amount
+
+  public init(
+    base: Asset, quote: Asset, makerFee: FeeRate = .zero, takerFee: FeeRate = .zero, minNotional: Amount = .zero
+  ) {
+    (self.base, self.quote) = (base, quote)
+    (self.makerFee, self.takerFee, self.minNotional) = (makerFee, takerFee, minNotional)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      base: field(\.base), quote: field(\.quote), makerFee: field(\.makerFee), takerFee: field(\.takerFee),
+      minNotional: field(\.minNotional))
+  }
+}
+
+/// The raw value is part of wires and files.
+public enum InstrumentStatus: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
+  case trading = 0
+  /// Orders can be cancelled or reduced, and nothing trades.
+  case cancelOnly = 1
+  /// For good: its orders are cancelled, and its symbol is free.
+  case delisted = 2
+}
+
+/// Changes an instrument's status, fees or minimum. Nil keeps a value. Only funded instruments have the last three.
+public struct InstrumentChange: Hashable, Sendable, ByteRecord {
+  /// Dot of the entry that defined the instrument.
+  public var instrument: Dot
+  public var status: InstrumentStatus?
+  public var makerFee: FeeRate?
+  public var takerFee: FeeRate?
+  public var minNotional: Amount?
+
+  public init(
+    instrument: Dot, status: InstrumentStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
+    minNotional: Amount? = nil
+  ) {
+    (self.instrument, self.status) = (instrument, status)
+    (self.makerFee, self.takerFee, self.minNotional) = (makerFee, takerFee, minNotional)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      instrument: field(\.instrument), status: field(\.status), makerFee: field(\.makerFee),
+      takerFee: field(\.takerFee), minNotional: field(\.minNotional))
+  }
+}
+
+/// An instrument as it is now: with its status, and with the fees and minimum of its last change.
+public struct Listing: Hashable, Sendable, ByteRecord {
+  public var dot: Dot
+  public var instrument: Instrument
+  public var status: InstrumentStatus
+
+  public init(dot: Dot, instrument: Instrument, status: InstrumentStatus = .trading) {
+    (self.dot, self.instrument, self.status) = (dot, instrument, status)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(dot: field(\.dot), instrument: field(\.instrument), status: field(\.status))
+    instrument.funding = try field(\.instrument.funding)
+  }
+
+  var hasRules: Bool { instrument.funding != nil || status != .trading }
+
+  /// Takes the values that a change names.
+  package mutating func apply(_ change: InstrumentChange) {
+    status = change.status ?? status
+    if let fee = change.makerFee { instrument.funding?.makerFee = fee }
+    if let fee = change.takerFee { instrument.funding?.takerFee = fee }
+    if let minimum = change.minNotional { instrument.funding?.minNotional = minimum }
+  }
+}
+
+extension Instrument {
+  /// The value of one tick times one lot, in units of 10^-18; nil if that is no whole number, or above `Amount.max`.
+  package var valueUnits: UInt128? {
+    let product = UInt128(tick.mantissa) * UInt128(lot.mantissa)
+    let excess = Int(tick.scale) + Int(lot.scale) - Amount.decimals
+    if excess > 0 { return product.isMultiple(of: powerOfTen(excess)) ? product / powerOfTen(excess) : nil }
+    let (units, overflow) = product.multipliedReportingOverflow(by: powerOfTen(-excess))
+    return overflow || units > Amount.max.units ? nil : units
+  }
+
+  /// Whether the book can keep its accounts exactly. Otherwise the definition is rejected as `invalidInstrument`.
+  public var isValid: Bool {
+    guard let funding else { return true }
+    return funding.base != funding.quote && funding.minNotional <= .max && valueUnits != nil
+  }
+
+  /// A value in ticks × lots as an amount of the quote asset; nil if no amount is exactly that.
+  public func amount(ofValue value: UInt128) -> Amount? {
+    guard let (units, overflow) = valueUnits?.multipliedReportingOverflow(by: value), !overflow,
+      units <= Amount.max.units
+    else { return nil }
+    return Amount(units: units)
+  }
+
+  /// The greatest value in ticks × lots that an amount of the quote asset pays for, as `Order.quoteValue` needs it.
+  /// - Returns: nil if that is above `Limits.quoteValueMax`.
+  public func quoteValue(of amount: Amount) -> Int64? {
+    let product = UInt128(tick.mantissa) * UInt128(lot.mantissa)
+    let excess = Int(tick.scale) + Int(lot.scale) - Amount.decimals
+    let scaled = (amount.units / powerOfTen(max(0, -excess))).multipliedFullWidth(by: powerOfTen(max(0, excess)))
+    guard scaled.high < product else { return nil }
+    let value = product.dividingFullWidth(scaled).quotient
+    return value <= UInt128(Limits.quoteValueMax) ? Int64(value) : nil
+  }
+}
+
+/// The fee rates that held for a fill; zero in an instrument that is not funded.
+public struct FillFees: Hashable, Sendable {
+  public var maker: FeeRate
+  public var taker: FeeRate
+
+  @inlinable public init(maker: FeeRate, taker: FeeRate) { (self.maker, self.taker) = (maker, taker) }
+  @inlinable public static var none: FillFees { FillFees(maker: .zero, taker: .zero) }
+}
+
+extension FeeRate {
+  /// The fee that one side of a fill pays from what it receives: a buyer in lots, a seller in ticks × lots.
+  @inline(__always) public func steps(for side: Side, priceTicks: Int64, quantityLots: Int64) -> UInt128 {
+    fee(on: UInt128(quantityLots.magnitude) &* UInt128(side == .buy ? 1 : priceTicks.magnitude))
+  }
+
+  /// As `steps`, with its asset; nil if the instrument is not funded.
+  public func commission(
+    for side: Side, priceTicks: Int64, quantityLots: Int64, in instrument: Instrument
+  ) -> (asset: Asset, amount: Amount)? {
+    guard let funding = instrument.funding else { return nil }
+    let steps = steps(for: side, priceTicks: priceTicks, quantityLots: quantityLots)
+    let amount = side == .buy ? Amount(lots: steps, of: instrument.lot) : instrument.amount(ofValue: steps)
+    return amount.map { (side == .buy ? funding.base : funding.quote, $0) }
+  }
+}

@@ -1,0 +1,231 @@
+import Primitives
+
+/// The sizes and places that a funded book needs for every order. They follow from its instrument and the ledger.
+struct BookMoney {
+  /// Units of the base asset in one lot.
+  var lotUnits: UInt128 = 0
+  /// Units of the quote asset in one tick times one lot.
+  var valueUnits: UInt128 = 0
+  /// The minimum, in ticks × lots.
+  var valueMin: UInt128 = 0
+  /// Places of the assets.
+  var base: UInt32 = 0
+  var quote: UInt32 = 0
+  /// Slots of the balances that receive fees.
+  var baseFees = noSlot
+  var quoteFees = noSlot
+  var fees = FillFees.none
+
+  @inline(__always) var isFunded: Bool { baseFees != noSlot }
+
+  /// The asset that an order of this side pays with.
+  @inline(__always) func asset(paidBy side: Side) -> UInt32 { side == .buy ? quote : base }
+
+  /// The most that an order can cost. An overflow is more than anybody has.
+  @inline(__always) func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> (units: UInt128, overflow: Bool) {
+    let steps = value(side == .buy ? ticks : 1, lots)
+    let unit = side == .buy ? valueUnits : lotUnits
+    if (steps | unit) &>> 64 == 0 {
+      return (UInt128(UInt64(truncatingIfNeeded: steps)) &* UInt128(UInt64(truncatingIfNeeded: unit)), false)
+    }
+    let (units, overflow) = steps.multipliedReportingOverflow(by: unit)
+    return (units, overflow)
+  }
+
+  /// Ticks × lots.
+  @inline(__always) func value(_ ticks: Int64, _ lots: Int64) -> UInt128 {
+    UInt128(UInt64(bitPattern: ticks)) &* UInt128(UInt64(bitPattern: lots))
+  }
+}
+
+extension AccountID {
+  /// Receives all fees.
+  @inlinable public static var fees: AccountID { AccountID(0) }
+}
+
+/// Money for orders: checks, locks and the settlement of fills.
+///
+/// An open order locks what it may cost. The changes that open, reduce and end orders lock and unlock as they go, and
+/// so does their undo. An incoming order locks nothing: it is checked first and pays from the free balance, which
+/// nothing else can spend within its entry.
+/// - Source: `docs/money.md`.
+extension MatchingEngine {
+  /// Whether a book takes an order.
+  enum Admission {
+    /// With the balance that backs it; none if it locks nothing.
+    case granted(balance: UInt32)
+    case refused(RejectReason)
+  }
+
+  // MARK: Checks
+
+  /// Judges an order with a limit price.
+  @inline(__always) func admit(
+    _ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
+  ) -> Admission {
+    guard books[book].status == .trading else { return .refused(.notTrading) }
+    guard books[book].money.isFunded else { return .granted(balance: noSlot) }
+    guard books[book].money.value(ticks, lots) >= books[book].money.valueMin else { return .refused(.belowMinimum) }
+    return cover(book, account, side, ticks, lots)
+  }
+
+  /// Checks that the free balance covers an order.
+  @inline(__always) func cover(
+    _ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
+  ) -> Admission {
+    let balance = ledger.find(account, books[book].money.asset(paidBy: side))
+    let (units, overflow) = books[book].money.cost(side, ticks, lots)
+    guard !overflow, units <= ledger[balance].free || !seam(.funds, true) else { return .refused(.insufficientFunds) }
+    return .granted(balance: balance)
+  }
+
+  /// Judges an order of any type in a funded book that is trading.
+  /// - Parameter lots: its quantity, or the one that its quote value gives.
+  @inline(never) func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
+    let (account, side, money) = (order.account.value, order.side, books[book].money)
+    if order.priceTicks != 0 { return admit(book, account, side, order.priceTicks, lots) }
+    let best = ladder.best(book, side.opposite)
+    let ticks = order.type == .stop ? order.stopPriceTicks : best == noSlot ? 0 : ladder.pages.price(of: best)
+    let value = order.quoteValue != 0 ? UInt128(order.quoteValue) : money.value(ticks, lots)
+    guard value == 0 || value >= money.valueMin else { return .refused(.belowMinimum) }
+    if side == .sell { return cover(book, account, .sell, 0, lots) }
+    // A stop is judged when it triggers. A market buy needs the value that it names, or else one lot at the best price.
+    if order.type == .stop { return .granted(balance: noSlot) }
+    return cover(book, account, .buy, order.quoteValue != 0 ? order.quoteValue : ticks, 1)
+  }
+
+  /// Judges an amend that enters an order again. The order's own lock counts as free.
+  /// - Parameter ticks: 0 for a stop without a limit.
+  @inline(never) func refusal(ofReplacing slot: UInt32, ticks: Int64, open: Int64) -> RejectReason? {
+    let (order, book) = (orders.address(slot), book(of: slot))
+    guard books[book].status == .trading else { return .notTrading }
+    guard books[book].money.isFunded else { return nil }
+    let value = books[book].money.value(ticks, open &+ order.pointee.filledLots)
+    guard ticks == 0 || value >= books[book].money.valueMin else { return .belowMinimum }
+    let (units, overflow) = books[book].money.cost(order.pointee.side, ticks, open)
+    let available = ledger[order.pointee.balance].free &+ cost(of: order, lots: order.pointee.openLots)
+    return overflow || units > available ? .insufficientFunds : nil
+  }
+
+  // MARK: Market orders
+
+  /// The lots that a value in ticks × lots trades against the book as it is, hidden quantities included.
+  /// - Returns: also the last price met (0 if none), and the value left over if the book ran out.
+  /// - Complexity: O(levels met); O(orders met) if the order would cancel those of its own account.
+  func lots(for value: UInt128, _ incoming: borrowing Incoming) -> (lots: UInt128, ticks: Int64, unspent: UInt128) {
+    let makers = incoming.side.opposite
+    var (lots, left, last): (UInt128, UInt128, Int64) = (0, value, 0)
+    var level = ladder.best(incoming.book, makers)
+    while level != noSlot {
+      let ticks = ladder.pages.price(of: level)
+      var available = ladder.pages[level].total
+      var slot = incoming.flags.selfTradePrevention == .cancelOldest ? ladder.pages[level].head : noSlot
+      while slot != noSlot {
+        if orders[slot].account == incoming.account { available &-= UInt128(orders[slot].openLots.magnitude) }
+        slot = orders[slot].next
+      }
+      if available > 0 {
+        let taken = min(available, left / UInt128(ticks))
+        (lots, left, last) = (lots + taken, left - taken * UInt128(ticks), ticks)
+        if taken < available { return (lots, last, 0) }
+      }
+      level = ladder.worse(incoming.book, makers, than: ticks)
+    }
+    return (lots, last, left)
+  }
+
+  /// The quantity of an order that names a quote value. If the book is too thin, the rest counts at the last price: it
+  /// stays unfilled, which tells the client that the value was not used up.
+  /// - Returns: 0 if the book is empty; nil if the value is less than one lot at the best price.
+  @inline(never) func quantity(for value: Int64, _ incoming: borrowing Incoming) -> Int64? {
+    let (lots, ticks, unspent) = lots(for: UInt128(value), incoming)
+    if ticks == 0 { return 0 }
+    return lots == 0 ? nil : Int64(lots + unspent / UInt128(ticks))
+  }
+
+  /// Whether the order is a market buy in a funded book: only the free balance limits what it spends.
+  @inline(__always) func spendsFreely(_ incoming: borrowing Incoming) -> Bool {
+    incoming.limitTicks == Incoming.anyAsk && books[incoming.book].money.isFunded
+  }
+
+  /// The free balance of a market buy's account, in ticks × lots.
+  @inline(never) func freeValue(_ incoming: borrowing Incoming) -> UInt128 {
+    let money = books[incoming.book].money
+    return ledger[ledger.find(incoming.account, money.quote)].free / money.valueUnits
+  }
+
+  // MARK: Locks
+
+  /// What so many lots of an open order lock.
+  @inline(__always) func cost(of order: UnsafeMutablePointer<OrderSlot>, lots: Int64) -> UInt128 {
+    let level = order.pointee.level
+    if order.pointee.isWaiting {
+      let ticks = orders.terms[order.pointee.terms].limitTicks
+      return books[stops.pages.row(of: level) / 2].money.cost(order.pointee.side, ticks, lots).units
+    }
+    return books[ladder.pages.row(of: level)].money.cost(order.pointee.side, ladder.pages.price(of: level), lots).units
+  }
+
+  /// - Precondition: a balance backs the order, here and below.
+  @inline(never) mutating func lock(_ order: UnsafeMutablePointer<OrderSlot>, lots: Int64) {
+    ledger.lock(order.pointee.balance, cost(of: order, lots: lots))
+  }
+
+  @inline(never) mutating func unlock(_ order: UnsafeMutablePointer<OrderSlot>, lots: Int64) {
+    ledger.lock(order.pointee.balance, 0 &- cost(of: order, lots: lots))
+  }
+
+  /// Keeps a triggered stop's money out of reach until the stop enters, or gives it back then. The stop has left the
+  /// book, which unlocked the money, and a market buy of its account may come first.
+  mutating func reserve(forTriggered slot: UInt32, _ isReserved: Bool) {
+    let order = orders.address(slot)
+    guard order.pointee.balance != noSlot, seam(.triggeredLock, true) else { return }
+    let units = cost(of: order, lots: order.pointee.openLots)
+    credit(order.pointee.balance, isReserved ? 0 &- units : units)
+  }
+
+  // MARK: Moving money
+
+  /// Adds to a free balance, or subtracts if `units` is negated. Each word that changes leaves an undo record.
+  @inline(__always) mutating func credit(_ slot: UInt32, _ units: UInt128) {
+    let balance = ledger.change(slot)
+    let before = balance.pointee.free
+    let after = before &+ units
+    balance.pointee.free = after
+    undoLog.push(UndoRecord(.freeLow, slot: slot, old: UInt64(truncatingIfNeeded: before)))
+    if (before ^ after) &>> 64 != 0 {
+      undoLog.push(UndoRecord(.freeHigh, slot: slot, old: UInt64(truncatingIfNeeded: before &>> 64)))
+    }
+  }
+
+  mutating func undoCredit(_ slot: UInt32, word: UInt64, isHigh: Bool) {
+    let balance = ledger.change(slot)
+    let shift: UInt128 = isHigh ? 64 : 0
+    balance.pointee.free = balance.pointee.free & ~(UInt128(UInt64.max) &<< shift) | UInt128(word) &<< shift
+  }
+
+  /// Moves both assets of a fill, and its fees.
+  /// - Precondition: the maker's lots are unlocked.
+  @inline(never) mutating func settle(
+    _ lots: Int64, at ticks: Int64, maker: UnsafeMutablePointer<OrderSlot>, taker: borrowing Incoming
+  ) {
+    let money = books[taker.book].money
+    let takerPays =
+      taker.balance != noSlot ? taker.balance : ledger.open(taker.account, money.asset(paidBy: taker.side))
+    pay(maker.pointee.account, maker.pointee.side, from: takerPays, money.fees.maker, ticks, lots, money)
+    pay(taker.account, taker.side, from: maker.pointee.balance, money.fees.taker, ticks, lots, money)
+  }
+
+  /// Gives one side of a fill what it receives, less its fee.
+  @inline(__always) private mutating func pay(
+    _ account: UInt64, _ side: Side, from payer: UInt32, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64,
+    _ money: BookMoney
+  ) {
+    let units = money.cost(side.opposite, ticks, lots).units
+    let fee =
+      rate.steps(for: side, priceTicks: ticks, quantityLots: lots) &* (side == .buy ? money.lotUnits : money.valueUnits)
+    credit(payer, 0 &- units)
+    credit(ledger.open(account, money.asset(paidBy: side.opposite)), units &- fee)
+    if fee != 0 { credit(side == .buy ? money.baseFees : money.quoteFees, seam(.fee, fee)) }
+  }
+}

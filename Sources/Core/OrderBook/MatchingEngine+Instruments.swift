@@ -1,0 +1,73 @@
+import Primitives
+
+/// Defining and changing instruments.
+extension MatchingEngine {
+  mutating func applyInstrument(_ instrument: Instrument, _ dot: Dot, _ tape: inout EventTape) {
+    if books.find(instrument.symbol) != nil { return tape.refuse(dot, .instrumentExists) }
+    if books.count >= Limits.instrumentsMax { return tape.refuse(dot, .tooManyInstruments) }
+    guard instrument.isValid else { return tape.refuse(dot, .invalidInstrument) }
+    if let funding = instrument.funding {
+      let new = [funding.base, funding.quote].filter { ledger.place(of: $0) == nil }
+      guard ledger.assets.count + new.count <= Limits.assetsMax else { return tape.refuse(dot, .tooManyAssets) }
+      for asset in new { _ = addAsset(asset) }
+    }
+    undoLog.push(UndoRecord(.defined, slot: addBook(Listing(dot: dot, instrument: instrument))))
+    tape.append(.instrumentDefined(entry: dot))
+  }
+
+  /// - Precondition: the instrument is valid, and the ledger knows its assets.
+  mutating func addBook(_ listing: Listing) -> UInt32 {
+    ladder.append()
+    stops.append()
+    stops.append()
+    let book = books.append(listing.dot, listing.instrument)
+    if let funding = listing.instrument.funding {
+      guard let base = ledger.place(of: funding.base), let quote = ledger.place(of: funding.quote),
+        let valueUnits = listing.instrument.valueUnits
+      else { preconditionFailure("a funded instrument needs its assets") }
+      books[book].money = BookMoney(
+        lotUnits: listing.instrument.lot.units, valueUnits: valueUnits, base: base, quote: quote,
+        baseFees: ledger.open(AccountID.fees.value, base), quoteFees: ledger.open(AccountID.fees.value, quote))
+    }
+    books.relist(book, as: listing)
+    return book
+  }
+
+  @inline(never) mutating func applyChange(_ change: InstrumentChange, _ dot: Dot, _ tape: inout EventTape) {
+    guard let book = books.search(change.instrument) else { return tape.refuse(dot, .unknownInstrument) }
+    var listing = books[book].listing
+    guard listing.status != .delisted else { return tape.refuse(dot, .notTrading) }
+    let needsFunding = change.makerFee != nil || change.takerFee != nil || change.minNotional != nil
+    if needsFunding, listing.instrument.funding == nil { return tape.refuse(dot, .notFunded) }
+    guard change.minNotional ?? .zero <= .max else { return tape.refuse(dot, .invalidAmount) }
+    undoLog.push(UndoRecord(.relisted, slot: formerListings.insert(listing), old: UInt64(book)))
+    listing.apply(change)
+    books.relist(book, as: listing)
+    tape.append(.done(entry: dot))
+    guard listing.status == .delisted else { return }
+    var open: [(dot: Dot, slot: UInt32)] = []
+    forEachOrder(of: book) { open.append((orders[$0].dot, $0)) }
+    for (_, slot) in open.sorted(by: { $0.dot < $1.dot }) { cancel(slot, .delisted, &tape) }
+  }
+
+  /// Visits the slot of each open order of a book, stops included.
+  func forEachOrder(of book: UInt32, _ visit: (UInt32) -> Void) {
+    for queue in BookQueue.allCases {
+      let (ofStops, (row, side)) = (queue.isOfStops, place(of: queue, of: book))
+      var level = self[ofStops: ofStops].worse(row, side, than: nil)
+      while level != noSlot {
+        var slot = self[ofStops: ofStops].pages[level].head
+        while slot != noSlot {
+          visit(slot)
+          slot = orders[slot].next
+        }
+        level = self[ofStops: ofStops].worse(row, side, than: self[ofStops: ofStops].pages.price(of: level))
+      }
+    }
+  }
+
+  /// Every instrument that was ever defined, in that order. Delisted ones may share a symbol with a later one.
+  public var listings: [Listing] { (0..<books.count).map { books[$0].listing } }
+
+  public func listing(_ instrument: Dot) -> Listing? { books.search(instrument).map { books[$0].listing } }
+}

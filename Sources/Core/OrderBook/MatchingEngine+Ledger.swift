@@ -1,0 +1,115 @@
+import Primitives
+
+/// Transfers, and questions about the ledger.
+extension MatchingEngine {
+  @inline(never) mutating func applyTransfer(_ transfer: Transfer, _ dot: Dot, _ tape: inout EventTape) {
+    guard !transfer.id.isNone else { return tape.refuse(dot, .invalidTransfer) }
+    if let first = transfers.find(transfer.id, owner: transfer.idOwner), seam(.transferID, true) {
+      return tape.refuse(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
+    }
+    guard transfers.count < Limits.transfersMax else { return tape.refuse(dot, .tooManyTransfers) }
+    let rejection = refusal(of: transfer)
+    if rejection == nil {
+      let (asset, units) = (ledger.place(of: transfer.asset) ?? addAsset(transfer.asset), transfer.amount.units)
+      if let from = transfer.from { credit(ledger.open(from.value, asset), 0 &- units) }
+      if let to = transfer.to { credit(ledger.open(to.value, asset), units) }
+      ledger.assets[Int(asset)].supply &+= transfer.inflow
+    }
+    transfers.append(TransferRecord(transfer, entry: dot, stamp: lastKey.stamp, rejection: rejection))
+    undoLog.push(UndoRecord(.transferred, slot: 0))
+    if let rejection { tape.refuse(dot, rejection) } else { tape.append(.done(entry: dot)) }
+  }
+
+  private func refusal(of transfer: Transfer) -> RejectReason? {
+    guard transfer.from != transfer.to else { return .invalidTransfer }
+    guard transfer.amount > .zero, transfer.amount <= .max else { return .invalidAmount }
+    guard let asset = ledger.place(of: transfer.asset) else {
+      if transfer.from != nil { return .insufficientFunds }
+      return ledger.assets.count < Limits.assetsMax ? nil : .tooManyAssets
+    }
+    guard let from = transfer.from else {
+      return ledger.assets[Int(asset)].supply <= Amount.max.units - transfer.amount.units ? nil : .invalidAmount
+    }
+    let isCovered = transfer.amount.units <= ledger[ledger.find(from.value, asset)].free
+    return isCovered || !seam(.funds, true) ? nil : .insufficientFunds
+  }
+
+  mutating func addAsset(_ asset: Asset) -> UInt32 {
+    undoLog.push(UndoRecord(.assetAdded, slot: 0))
+    return ledger.add(asset)
+  }
+
+  /// Its balances have undo records of their own.
+  mutating func undoTransfer() {
+    guard let record = transfers.removeLast(), record.rejection == nil,
+      let asset = ledger.place(of: record.transfer.asset)
+    else { return }
+    ledger.assets[Int(asset)].supply &-= record.transfer.inflow
+  }
+
+  // MARK: Asking
+
+  /// Every asset that an instrument or a deposit has named, alphabetically.
+  public var assets: [Asset] { ledger.assets.map(\.name).sorted() }
+
+  /// The account's balances that are not empty, by asset.
+  /// - Complexity: O(assets).
+  public func balances(of account: AccountID) -> [Balance] {
+    let slots = ledger.assets.indices.map { ledger.find(account.value, UInt32($0)) }
+    return slots.filter { !ledger[$0].isEmpty }.map { ledger.balance($0) }.sorted { $0.asset < $1.asset }
+  }
+
+  /// All balances that are not empty, by asset and then account.
+  /// - Complexity: O(n log n) for n balances.
+  public var allBalances: [Balance] {
+    let lists = ledger.sortedSlots
+    return assets.compactMap { ledger.place(of: $0) }.flatMap { lists[Int($0)] }.map { ledger.balance($0) }
+  }
+
+  /// How many transfer ids are taken.
+  public var transferCount: Int { transfers.count }
+
+  /// The first transfer of an id.
+  /// - Parameter owner: as `Transfer.idOwner`.
+  public func transfer(_ id: TransferID, owner: AccountID?) -> TransferRecord? { transfers.find(id, owner: owner) }
+
+  /// A transfer by its place in the order of entries, from 0; nil if there is none.
+  public func transfer(number: Int) -> TransferRecord? {
+    (0..<transfers.count).contains(number) ? transfers[number] : nil
+  }
+
+  /// Adds up transfers, balances and open orders, for each asset, alphabetically.
+  /// - Complexity: O(transfers + balances + open orders).
+  public func auditFunds() -> [AssetAudit] {
+    func add(_ units: UInt128, to sum: inout Amount) { sum = Amount(units: sum.units &+ units) }
+    var audits = ledger.assets.map { AssetAudit(asset: $0.name) }
+    for number in 0..<transfers.count {
+      guard let record = transfers[number], record.rejection == nil, let asset = ledger.place(of: record.transfer.asset)
+      else { continue }
+      add(record.transfer.inflow, to: &audits[Int(asset)].supply)
+    }
+    var needs = [UInt128](repeating: 0, count: Int(ledger.end))
+    for book in 0..<books.count where books[book].money.isFunded {
+      forEachOrder(of: book) { slot in
+        let order = orders.address(slot)
+        let asset = books[book].money.asset(paidBy: order.pointee.side)
+        let units = cost(of: order, lots: order.pointee.openLots)
+        add(units, to: &audits[Int(asset)].needed)
+        needs[Int(ledger.find(order.pointee.account, asset))] &+= units
+      }
+    }
+    for slot in 1..<ledger.end where ledger[slot].asset < audits.count {
+      let (balance, asset) = (ledger[slot], Int(ledger[slot].asset))
+      add(balance.free, to: &audits[asset].free)
+      add(balance.locked, to: &audits[asset].locked)
+      if !balance.isEmpty { audits[asset].accounts += 1 }
+      if balance.locked != needs[Int(slot)] || balance.free > Amount.max.units { audits[asset].wrongAccounts += 1 }
+    }
+    return audits.sorted { $0.asset < $1.asset }
+  }
+}
+
+extension Transfer {
+  /// Units that enter the venue; negated for a withdrawal.
+  var inflow: UInt128 { from == nil ? amount.units : to == nil ? 0 &- amount.units : 0 }
+}

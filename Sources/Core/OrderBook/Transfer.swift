@@ -1,0 +1,111 @@
+import Primitives
+
+/// A transfer's name: an integer, or 1 to 36 bytes of UTF-8.
+public typealias TransferID = ClientOrderID
+
+/// Moves free money between two accounts, or between one and the outside.
+///
+/// Its id takes effect once, for ever: the first outcome stands, a refusal too. Deposits and withdrawals share one set
+/// of ids. Each account has its own set for its payments, so no account can use up another's id.
+public struct Transfer: Hashable, Sendable, ByteRecord {
+  public enum Kind: Hashable, Sendable {
+    case deposit
+    case withdrawal
+    case payment(to: AccountID)
+  }
+
+  public var id: TransferID
+  public var kind: Kind
+  /// The account that receives a deposit, or pays anything else.
+  public var account: AccountID
+  public var asset: Asset
+  public var amount: Amount
+
+  public init(_ kind: Kind, _ amount: Amount, _ asset: Asset, account: AccountID, id: TransferID) {
+    (self.id, self.kind, self.account, self.asset, self.amount) = (id, kind, account, asset, amount)
+  }
+
+  /// Nil for the outside.
+  public var from: AccountID? { kind == .deposit ? nil : account }
+
+  /// Nil for the outside.
+  public var to: AccountID? {
+    switch kind {
+    case .deposit: account
+    case .withdrawal: nil
+    case .payment(let to): to
+    }
+  }
+
+  /// The account whose set of ids it belongs to; nil for deposits and withdrawals.
+  public var idOwner: AccountID? { from == nil || to == nil ? nil : account }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    let id = try field(\.id)
+    let (from, to) = try (field(\.from), field(\.to))
+    guard let account = from ?? to else { throw .invalid(field: "transfer accounts") }
+    let kind: Kind = from == nil ? .deposit : to.map { .payment(to: $0) } ?? .withdrawal
+    try self.init(kind, field(\.amount), field(\.asset), account: account, id: id)
+  }
+}
+
+/// The first transfer of an id, and its outcome.
+public struct TransferRecord: Hashable, Sendable, ByteRecord {
+  public var transfer: Transfer
+  public var entry: Dot
+  public var stamp: Stamp
+  /// Nil if the money moved.
+  public var rejection: RejectReason?
+
+  public init(_ transfer: Transfer, entry: Dot, stamp: Stamp, rejection: RejectReason?) {
+    (self.transfer, self.entry, self.stamp, self.rejection) = (transfer, entry, stamp, rejection)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(field(\.transfer), entry: field(\.entry), stamp: field(\.stamp), rejection: field(\.rejection))
+  }
+}
+
+/// An account's money in one asset.
+public struct Balance: Hashable, Sendable, ByteRecord {
+  public var account: AccountID
+  public var asset: Asset
+  public var free: Amount
+  /// The most that the account's open orders may cost.
+  public var locked: Amount
+
+  public init(account: AccountID, asset: Asset, free: Amount, locked: Amount) {
+    (self.account, self.asset, self.free, self.locked) = (account, asset, free, locked)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(account: field(\.account), asset: field(\.asset), free: field(\.free), locked: field(\.locked))
+  }
+}
+
+/// The sums of one asset, each added up from its own source.
+public struct AssetAudit: Hashable, Sendable, ByteRecord {
+  public var asset: Asset
+  /// Deposits less withdrawals, from the records of all transfers.
+  public var supply = Amount.zero
+  /// From the balances of all accounts.
+  public var free = Amount.zero
+  public var locked = Amount.zero
+  /// From the open orders.
+  public var needed = Amount.zero
+  /// Accounts that hold some.
+  public var accounts: UInt64 = 0
+  /// Accounts whose locked amount is not what their orders need, or whose balance has fallen below 0.
+  public var wrongAccounts: UInt64 = 0
+
+  public init(asset: Asset) { self.asset = asset }
+
+  /// Whether no money was made or lost.
+  public var isConserved: Bool { free.units &+ locked.units == supply.units && locked == needed && wrongAccounts == 0 }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    asset = try field(\.asset)
+    (supply, free, locked, needed) = try (field(\.supply), field(\.free), field(\.locked), field(\.needed))
+    (accounts, wrongAccounts) = try (field(\.accounts), field(\.wrongAccounts))
+  }
+}

@@ -1,0 +1,127 @@
+import Primitives
+
+/// The first transfer of every id, in the order of entries, for ever.
+///
+/// It keeps the records as their bytes, which take a third of the memory of their values and are hashed and written to
+/// snapshots as they lie.
+struct TransferLog: ~Copyable {
+  private struct Place {
+    /// Offset after the record's bytes.
+    var end: UInt32
+    /// A mix of its id and the id's owner.
+    var key: UInt32
+  }
+
+  private var bytes = Slab<UInt8>(capacity: 1)
+  private var places = SlabList<Place>(capacity: 1)
+  /// Open addressing: a record's number plus one.
+  private var cells = Slab<UInt32>(capacity: 4)
+  private var mask = 3
+  /// The chain's hash after each full block of records, as far as it was computed.
+  private var links = SlabList<Hash256>(capacity: 1)
+
+  var count: Int { places.count }
+  var hashedBlocks: Int { links.count }
+
+  /// Nil if its memory is damaged.
+  subscript(number: Int) -> TransferRecord? {
+    var reader = ByteReader(raw(number..<number + 1))
+    return try? TransferRecord(from: &reader)
+  }
+
+  /// The bytes of some records. Good until the log changes.
+  func raw(_ numbers: Range<Int>) -> UnsafeRawBufferPointer {
+    func offset(_ number: Int) -> Int { number == 0 ? 0 : min(Int(places[number - 1].end), bytes.capacity) }
+    let start = offset(numbers.lowerBound)
+    return UnsafeRawBufferPointer(
+      start: bytes.address(covered: start), count: max(0, offset(numbers.upperBound) - start))
+  }
+
+  func find(_ id: TransferID, owner: AccountID?) -> TransferRecord? {
+    let key = Self.key(id, owner)
+    var cell = Int(key) & mask
+    while cells[cell] != 0 {
+      let number = Int(cells[cell]) - 1
+      if places[number].key == key, let record = self[number], record.transfer.id == id,
+        record.transfer.idOwner == owner
+      {
+        return record
+      }
+      cell = (cell + 1) & mask
+    }
+    return nil
+  }
+
+  /// - Precondition: its id is not in the log.
+  mutating func append(_ record: TransferRecord) {
+    var writer = ByteWriter(reserving: 128)
+    record.write(to: &writer)
+    let start = raw(0..<count).count
+    bytes.reserve(start + writer.count)
+    bytes.address(start).update(from: writer.bytes, count: writer.count)
+    if 2 * count >= mask {
+      mask = 2 * mask + 1
+      cells = Slab(capacity: mask + 1)
+      for number in 0..<count { cells[cell(holding: 0, for: number)] = UInt32(number + 1) }
+    }
+    places.append(Place(end: UInt32(start + writer.count), key: Self.key(record.transfer.id, record.transfer.idOwner)))
+    cells[cell(holding: 0, for: count - 1)] = UInt32(count)
+  }
+
+  /// Nothing entered after the newest record, so its cell can simply be cleared.
+  mutating func removeLast() -> TransferRecord? {
+    let record = self[count - 1]
+    cells[cell(holding: UInt32(count), for: count - 1)] = 0
+    _ = places.removeLast()
+    links.removeAll(after: min(links.count, count / HashTag.blockMax))
+    return record
+  }
+
+  /// The first cell on a record's path that has this value, or is empty.
+  private func cell(holding value: UInt32, for number: Int) -> Int {
+    var cell = Int(places[number].key) & mask
+    while cells[cell] != value && cells[cell] != 0 { cell = (cell + 1) & mask }
+    return cell
+  }
+
+  private static func key(_ id: TransferID, _ owner: AccountID?) -> UInt32 {
+    UInt32(truncatingIfNeeded: mixed(id.mixed(with: mixed(owner?.value ?? .max))))
+  }
+
+  // MARK: Hashing
+
+  /// - Complexity: O(records since the last call).
+  mutating func hash(_ sha: SHA256) -> Hash256 {
+    while links.count < count / HashTag.blockMax { links.append(link(links.count, after: before(links.count), sha)) }
+    return link(links.count, after: before(links.count), sha)
+  }
+
+  /// As `hash`, with nothing cached.
+  func recomputedHash(_ sha: SHA256) -> Hash256 {
+    (0...count / HashTag.blockMax).reduce(.zero) { link($1, after: $0, sha) }
+  }
+
+  /// Whether a hashed block still gives its hash, and its records can be found.
+  func isSound(block: Int, _ sha: SHA256) -> Bool {
+    link(block, after: before(block), sha) == links[block]
+      && numbers(of: block).allSatisfy { number in
+        guard let transfer = self[number]?.transfer else { return false }
+        return places[number].key == Self.key(transfer.id, transfer.idOwner)
+          && cells[cell(holding: UInt32(number + 1), for: number)] != 0
+      }
+  }
+
+  private func numbers(of block: Int) -> Range<Int> {
+    block * HashTag.blockMax..<min(count, (block + 1) * HashTag.blockMax)
+  }
+
+  private func before(_ block: Int) -> Hash256 { block == 0 ? .zero : links[block - 1] }
+
+  private func link(_ block: Int, after previous: Hash256, _ sha: SHA256) -> Hash256 {
+    sha.begin()
+    sha.update([HashTag.transfers])
+    sha.update(previous)
+    sha.update(raw(numbers(of: block)))
+    return sha.finish()
+  }
+}
