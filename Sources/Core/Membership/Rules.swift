@@ -11,7 +11,7 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
 
   /// Every member is a writer, so a silent one is removed. A former member breaks ties.
   public static let first = Rules(rawValue: 1)
-  /// Members vote and ack; finality waits for the writers among them only.
+  /// Members vote and ack; finality waits for the writers among them only. Logs may hold money.
   public static let writers = Rules(rawValue: 2)
   public static let newest = writers
 

@@ -128,7 +128,8 @@ package struct PresentState: Sendable {
         let place = news.changes[news.entryStart...].firstIndex(where: { $0.account == command.account })
       else { return }
       news.changes[place].rejection = (reason, name(of: other))
-    case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected:
+    case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
+      .sized, .done:
       guard let dot = event.subjects.first, let slot = orders.slot(of: dot) else { return }
       apply(event, to: slot, cause, trade: nil, &news)
     }

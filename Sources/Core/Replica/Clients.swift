@@ -64,6 +64,9 @@ extension Replica {
     guard orderedLog.tentative + UInt64(own.openCount + count) <= UInt64(configuration.tentativeEntriesMax) else {
       return refuse(.tailFull)
     }
+    if !mayLogMoney, !submission.commands.allSatisfy(\.isOfFirstRules) {
+      return refuse(view.rules == .first ? .olderProgram : .notReady)
+    }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
@@ -95,6 +98,30 @@ extension Replica {
     effects.append(
       .accepted(
         submission.session, firstRequest: submission.firstRequest, first: first, stamps: stamps, after: commits.next))
+  }
+
+  /// Whether every member's program can read the entries of money. The founders' first view claims the newest rules
+  /// before all of them have named their versions.
+  private var mayLogMoney: Bool {
+    guard view.rules >= .writers else { return false }
+    return view.number > 0
+      || view.members.allSatisfy { $0 == me || peer(of: $0).flatMap { rules(of: $0) } ?? .first >= .writers }
+  }
+
+  /// Each writer waits this much longer than the one before it, so that one tick is usually enough.
+  private static let tickStaggerMilliseconds: UInt64 = 100
+
+  /// Logs a tick if a deadline or a funded order's date has passed and no entry has come since. The book is a function
+  /// of entries alone, so only an entry cancels those orders and frees their money.
+  mutating func logTickIfDue() {
+    guard !health.isStopped, let due = orderedLog.engine.nextDueStamp, let me, orderedLog[me].heldStamp < due,
+      own.open.isEmpty, let rank = view.writers.firstIndex(of: me)
+    else { return }
+    let stagger = Stamp(milliseconds: UInt64(rank) * Self.tickStaggerMilliseconds).value
+    guard clock.reaches(Stamp(due.value + min(stagger, .max - due.value))), orderedLog.unapplied == 0, isReady,
+      views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > 0
+    else { return }
+    _ = log(.tick, at: clock.proposal())
   }
 
   /// Hashes and signs the open batch; it is appended and offered when the turn ends.
@@ -242,7 +269,7 @@ extension Command {
   var isOrder: Bool {
     switch self {
     case .order: true
-    case .instrument, .cancel, .amend, .cancelAll: false
+    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick: false
     }
   }
 
@@ -251,7 +278,7 @@ extension Command {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
-    case .order, .instrument, .cancelAll: .zero
+    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick: .zero
     }
   }
 }

@@ -109,6 +109,8 @@ public enum RefusalReason: UInt8, Hashable, Sendable {
   case stampAhead = 3
   /// Its book disagrees with its log or with the attestations. It serves nothing until it has rebuilt the book.
   case rebuilding = 4
+  /// A member still runs a program that could not read one of the commands.
+  case olderProgram = 5
 }
 
 /// Actions that the runtime must carry out, in order.

@@ -177,7 +177,8 @@ struct FollowedOrders: Sendable {
         if fill.takerOpenLots == 0 { retiring.append(fill.taker) }
       case .cancelled(let order, _, _), .expired(let order, _): retiring.append(order)
       case .rejected(let entry, _, _): retiring.append(entry)
-      case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined: break
+      case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined, .sized, .done:
+        break
       }
     }
   }
@@ -267,6 +268,7 @@ extension OrderReport {
   /// - Parameter isNew: whether a fill is news to the client.
   package mutating func apply(_ event: OrderEvent, of dot: Dot, isNew: Bool) {
     if case .instrumentDefined = event { return state = .done }
+    if case .done = event { return state = .done }
     if case .triggered = event { return }
     var order = OrderState(blank: dot, openLots: openLots, filledLots: filledLots)
     order.apply(event, by: OrderState.Cause(entry: dot, stamp: .zero))

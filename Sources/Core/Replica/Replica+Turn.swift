@@ -192,6 +192,7 @@ extension Replica {
     tickSnapshots()
     noticeMissingFills()
     tickHealth()
+    logTickIfDue()
     flush()
     lookForSilence()
     heartbeat(force: false)

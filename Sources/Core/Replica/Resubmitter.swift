@@ -267,7 +267,8 @@ extension Replica {
     return (.order(order), stamp)
   }
 
-  private mutating func log(_ command: Command, at stamp: Stamp) -> Dot {
+  /// Puts a command of this node's own into the open batch.
+  mutating func log(_ command: Command, at stamp: Stamp) -> Dot {
     guard let me else { preconditionFailure("only a member writes") }
     clock.merge(stamp)
     if !own.open.canTake(stamp: stamp) { sealOpenBatch() }

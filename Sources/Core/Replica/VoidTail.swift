@@ -25,7 +25,7 @@ struct VoidTail: Sendable {
       case .order(let order) where !order.firstDot.isNone: self = .order(order.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
-      case .order, .instrument, .amend: return nil
+      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick: return nil
       }
     }
   }
@@ -72,8 +72,8 @@ struct VoidTail: Sendable {
       let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
       let isLeft = dot.sequence >= record.next
       if isLeft { missing -= 1 }
-      // Fills and attestations are published again anyway.
-      guard case .command(let command) = entry.payload else { continue }
+      // Fills, attestations and ticks are written again anyway.
+      guard case .command(let command) = entry.payload, command != .tick else { continue }
       // Another node's order is that node's to send again: only it knows whether a copy is final already.
       if case .order(let order) = command, !order.firstDot.isNone, !isOwn(order.firstDot.origin) { continue }
       let copy = copy(of: command, dot, entry.stamp)
@@ -107,7 +107,7 @@ struct VoidTail: Sendable {
     case .cancelAll(var all):
       if all.firstStamp == .zero { all.firstStamp = stamp }
       return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
-    case .instrument, .amend: return nil
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick: return nil
     }
   }
 
@@ -180,7 +180,7 @@ extension Command {
     switch self {
     case .order(let order): order.isResubmittable
     case .cancel: true
-    case .instrument, .amend, .cancelAll: false
+    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick: false
     }
   }
 }
