@@ -238,7 +238,8 @@ extension ScenarioRecorder: Checker {
 
   private func effect(_ event: OrderEvent, of dot: Dot) -> String? {
     switch event {
-    case .accepted, .waiting, .rested, .refreshed, .instrumentDefined: nil
+    case .accepted, .waiting, .rested, .refreshed, .instrumentDefined, .done: nil
+    case .sized(_, let lots): "sized to \(lots)"
     case .triggered(let order): "triggers \(name(order))"
     case .filled(let fill):
       "trade \(fill.quantityLots) @ \(fill.priceTicks)" + (fill.taker == dot ? "" : " of \(name(fill.taker))")
