@@ -29,7 +29,7 @@ struct FlowOrders {
     case .amend(var amend):
       amend.target = .dot(entry)
       return .amend(amend)
-    case .order, .cancelAll, .instrument: return command
+    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick: return command
     }
   }
 }

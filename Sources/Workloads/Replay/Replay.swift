@@ -58,7 +58,7 @@ package struct ReplayCounts: Equatable {
     case .refreshed: refreshed += 1
     case .reduced(_, let lots, _): reducedLots += UInt128(lots)
     case .rejected(_, let reason, _): rejected.add(reason)
-    case .waiting, .rested, .amended, .instrumentDefined: break
+    case .waiting, .rested, .amended, .instrumentDefined, .sized, .done: break
     }
   }
 }

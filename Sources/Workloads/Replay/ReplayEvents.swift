@@ -52,6 +52,8 @@ enum ReplayEvents {
       set("rejected", entry, reason: "\(reason)")
       if !order.isNone { fields[7] = name(order) }
     case .instrumentDefined(let entry): set("instrumentDefined", entry)
+    case .sized(let order, let lots): set("sized", order, quantity: lots)
+    case .done(let entry): set("done", entry)
     }
     return fields.joined(separator: ",")
   }

@@ -54,7 +54,9 @@ package struct ReplayRejections {
       return "stop \(operation.stopPriceTicks) is out of range: it is 1 to \(Limits.priceTicksMax) ticks"
     case .invalidCombination: return "tif, stop, display and post_only of this row do not go together"
     case .unknownInstrument, .stale, .unknownOrder, .notOwner, .notOpen, .wouldTrade, .instrumentExists,
-      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead:
+      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead, .insufficientFunds, .belowMinimum, .notTrading,
+      .invalidAmount, .invalidTransfer, .invalidInstrument, .notFunded, .tooManyAssets, .tooManyTransfers,
+      .tooManyCancelAfters:
       return nil
     }
   }
