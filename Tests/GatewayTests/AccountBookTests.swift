@@ -88,11 +88,11 @@ struct AccountBookTests {
   }
 
   @Test func amountsHave256Bits() {
-    let credit = Amount(1_000_000, exponent: 36)
+    let credit = SignedAmount(1_000_000, exponent: 36)
     #expect(credit.text(decimals: 36) == "1000000." + String(repeating: "0", count: 36))
     #expect((credit - credit) == .zero)
-    #expect((Amount(1) - credit).text(decimals: 36) == "-999999." + String(repeating: "9", count: 36))
-    #expect(Amount(25, times: 4).text(decimals: 0) == "100")
-    #expect((-Amount(5)).text(decimals: 2) == "-0.05")
+    #expect((SignedAmount(1) - credit).text(decimals: 36) == "-999999." + String(repeating: "9", count: 36))
+    #expect(SignedAmount(25, times: 4).text(decimals: 0) == "100")
+    #expect((-SignedAmount(5)).text(decimals: 2) == "-0.05")
   }
 }

@@ -70,7 +70,7 @@ struct AccountReportTests {
   }
 
   @Test func balancesAreTold() {
-    let balance = Balance(asset: "BTC", decimals: 8, total: Amount(150), locked: Amount(50))
+    let balance = AssetBalance(asset: "BTC", decimals: 8, total: SignedAmount(150), locked: SignedAmount(50))
     #expect(
       JSON.position([balance], changed: Stamp(milliseconds: 5), sentMilliseconds: 6).text == """
         {"e":"outboundAccountPosition","E":6,"u":5,"B":[{"a":"BTC","f":"0.00000100","l":"0.00000050"}]}

@@ -79,7 +79,20 @@ extension RejectReason {
     case .wouldTrade: .wouldTrade
     case .unknownOrder, .notOwner, .notOpen: .unknownToCancel
     case .sealed: .unavailable("The node was cut off before it had replicated the order.")
-    case .instrumentExists, .tooManyInstruments, .unsupported: .unavailable("The book rejected it: \(self).")
+    case .insufficientFunds: .funds
+    case .belowMinimum: .notional
+    case .notTrading: .marketClosed
+    case .instrumentExists: .rejected("An instrument with this symbol and other terms exists. Delist it first.")
+    case .invalidInstrument:
+      .rejected("Base and quote must differ, and tick times lot must be at most 10^20 with at most 18 decimals.")
+    case .notFunded: .rejected("Only a funded instrument has fees and a minimum.")
+    case .invalidAmount: .rejected("The amount is 0, or takes the asset's supply above \(Amount.max).")
+    case .invalidTransfer: .rejected("An account cannot pay itself.")
+    case .tooManyInstruments: .rejected("The cluster has reached its limit of instruments.")
+    case .tooManyAssets: .rejected("The cluster has reached its limit of assets.")
+    case .tooManyTransfers: .rejected("The cluster has reached its limit of transfers.")
+    case .tooManyCancelAfters: .rejected("Too many accounts have a cancel-after. Retry later.")
+    case .unsupported: .unavailable("The book rejected it: \(self).")
     }
   }
 }

@@ -71,7 +71,9 @@ extension AccountOrder {
       case .fillOrKill: ("EXPIRED", "UNFILLED_FOK_ORDER_EXPIRED")
       case .market: ("EXPIRED", "INSUFFICIENT_LIQUIDITY")
       case .selfTrade: ("EXPIRED_IN_MATCH", nil)
-      case .requested, .cancelAll, .tombstone, nil: ("CANCELED", nil)
+      case .insufficientFunds: ("EXPIRED", RejectReason.insufficientFunds.word)
+      case .delisted: ("EXPIRED", "EXCHANGE_CANCELED")
+      case .requested, .cancelAll, .tombstone, .cancelAfter, nil: ("CANCELED", nil)
       }
     }
   }

@@ -1,15 +1,15 @@
 import RialtoClient
 
 /// An account's balance in one asset. Rialto keeps no money: this is bookkeeping over final trades.
-struct Balance: Sendable {
+struct AssetBalance: Sendable {
   let asset: String
   let decimals: Int
   /// The initial credit, plus purchases, minus sales.
-  var total: Amount
+  var total: SignedAmount
   /// The amount that open orders reserve.
-  var locked = Amount.zero
+  var locked = SignedAmount.zero
 
-  var free: Amount { total - locked }
+  var free: SignedAmount { total - locked }
 
   /// Writes the members under the given names: requests and events use different ones.
   func write(_ assetName: StaticString, _ freeName: StaticString, _ lockedName: StaticString, to json: inout JSON) {
@@ -40,10 +40,10 @@ struct Assets: Sendable {
 extension AccountBook {
   /// Balances of these assets, in this order.
   /// - Parameter credit: the account's initial balance in each asset.
-  func balances(_ names: [String], _ assets: Assets, _ markets: Markets, credit: UInt64) -> [Balance] {
+  func balances(_ names: [String], _ assets: Assets, _ markets: Markets, credit: UInt64) -> [AssetBalance] {
     var balances = names.map { name in
       let decimals = assets.decimals[name] ?? 0
-      return Balance(asset: name, decimals: decimals, total: Amount(UInt128(credit), exponent: decimals))
+      return AssetBalance(asset: name, decimals: decimals, total: SignedAmount(UInt128(credit), exponent: decimals))
     }
     let places = Dictionary(names.enumerated().map { ($1, $0) }) { first, _ in first }
     for (symbol, position) in positions {
@@ -51,8 +51,8 @@ extension AccountBook {
       let traded = position.traded
       if let place = places[market.base] {
         let exponent = balances[place].decimals - market.quantityDecimals
-        func amount(_ lots: UInt128) -> Amount {
-          Amount(lots, times: UInt128(market.instrument.lot.mantissa), exponent: exponent)
+        func amount(_ lots: UInt128) -> SignedAmount {
+          SignedAmount(lots, times: UInt128(market.instrument.lot.mantissa), exponent: exponent)
         }
         balances[place].total += amount(traded.boughtLots) - amount(traded.soldLots)
         balances[place].locked += amount(position.lockedLots)
@@ -60,7 +60,7 @@ extension AccountBook {
       if let place = places[market.quote] {
         let exponent = balances[place].decimals - market.moneyDecimals
         let unit = UInt128(market.instrument.tick.mantissa) * UInt128(market.instrument.lot.mantissa)
-        func amount(_ value: UInt128) -> Amount { Amount(value, times: unit, exponent: exponent) }
+        func amount(_ value: UInt128) -> SignedAmount { SignedAmount(value, times: unit, exponent: exponent) }
         balances[place].total += amount(traded.soldValue) - amount(traded.boughtValue)
         balances[place].locked += amount(position.lockedValue)
       }

@@ -82,6 +82,7 @@ extension RejectReason {
   /// The reason in capitals: `INVALID_PRICE`.
   var word: String {
     if self == .wouldTrade { return "WOULD_MATCH_IMMEDIATELY" }
+    if self == .insufficientFunds { return "INSUFFICIENT_BALANCES" }
     var word = ""
     var wasLower = false
     for character in "\(self)" {

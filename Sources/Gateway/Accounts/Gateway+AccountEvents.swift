@@ -43,7 +43,7 @@ extension Gateway {
 
 extension JSON {
   /// `outboundAccountPosition`: balances that may have changed.
-  static func position(_ balances: [Balance], changed: Stamp, sentMilliseconds: UInt64) -> JSON {
+  static func position(_ balances: [AssetBalance], changed: Stamp, sentMilliseconds: UInt64) -> JSON {
     JSON.event("outboundAccountPosition", at: sentMilliseconds) { json in
       json[time: "u"] = changed.milliseconds
       json.array("B") { for balance in balances { $0.element { balance.write("a", "f", "l", to: &$0) } } }

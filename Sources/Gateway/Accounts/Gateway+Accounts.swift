@@ -34,7 +34,7 @@ extension Gateway {
   }
 
   /// - Parameter names: nil for all assets.
-  func balances(in session: AccountSession, _ names: [String]?) -> [Balance] {
+  func balances(in session: AccountSession, _ names: [String]?) -> [AssetBalance] {
     let assets = accounts.assets(of: market.markets)
     return session.book.balances(names ?? assets.names, assets, market.markets, credit: configuration.credit)
   }

@@ -55,6 +55,7 @@ extension APIError {
   static let wouldTrade = APIError(400, -2010, "Order would immediately match and take.")
   static let icebergQuantity = APIError(400, -2010, "IcebergQty exceeds QTY.")
   static let funds = APIError(400, -2010, "Account has insufficient balance for requested action.")
+  static let marketClosed = APIError(400, -2010, "Market is closed.")
   static let unknownToCancel = APIError(400, -2011, "Unknown order sent.")
   static let cancelRestricted = APIError(400, -2011, "Order was not canceled due to cancel restrictions.")
   static let unknownOrder = APIError(400, -2013, "Order does not exist.")
@@ -85,12 +86,17 @@ extension APIError {
     APIError(400, -1100, "Illegal characters found in parameter '\(name)'; legal range is '\(range)'.")
   }
   static func overflow(_ name: String) -> APIError { APIError(400, -1108, "Parameter '\(name)' overflowed.") }
+  static func tooPrecise(_ name: String) -> APIError {
+    APIError(400, -1111, "Parameter '\(name)' has too much precision.")
+  }
   static func superfluous(_ name: String) -> APIError {
     APIError(400, -1106, "Parameter '\(name)' sent when not required.")
   }
   static func invalid(_ name: String) -> APIError {
     APIError(400, -1130, "Data sent for parameter '\(name)' is not valid.")
   }
+  /// The book has rejected a command that only Rialto has.
+  static func rejected(_ reason: String) -> APIError { APIError(400, -1130, reason) }
   static func noStream(_ name: String) -> APIError {
     APIError(400, -1130, "Data sent for parameter 'streams' is not valid. No such stream: \(name)")
   }

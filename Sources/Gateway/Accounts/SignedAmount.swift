@@ -3,11 +3,11 @@ import OrderBook
 /// How much of an asset: a whole number of its smallest parts, of either sign.
 ///
 /// It has 256 bits, since money has the decimals of prices and quantities together. Beyond them it wraps.
-struct Amount: Hashable, Sendable {
+struct SignedAmount: Hashable, Sendable {
   private var high: UInt128
   private var low: UInt128
 
-  static let zero = Amount(0)
+  static let zero = SignedAmount(0)
 
   /// `count × factor × 10^exponent`.
   init(_ count: UInt128, times factor: UInt128 = 1, exponent: Int = 0) {
@@ -20,7 +20,7 @@ struct Amount: Hashable, Sendable {
 
   var isNegative: Bool { high >> 127 != 0 }
 
-  static func + (left: Amount, right: Amount) -> Amount {
+  static func + (left: SignedAmount, right: SignedAmount) -> SignedAmount {
     var sum = left
     let (low, overflow) = left.low.addingReportingOverflow(right.low)
     sum.low = low
@@ -28,15 +28,15 @@ struct Amount: Hashable, Sendable {
     return sum
   }
 
-  static prefix func - (value: Amount) -> Amount {
+  static prefix func - (value: SignedAmount) -> SignedAmount {
     var inverse = value
     inverse.high = ~value.high
     inverse.low = ~value.low
-    return inverse + Amount(1)
+    return inverse + SignedAmount(1)
   }
 
-  static func - (left: Amount, right: Amount) -> Amount { left + -right }
-  static func += (left: inout Amount, right: Amount) { left = left + right }
+  static func - (left: SignedAmount, right: SignedAmount) -> SignedAmount { left + -right }
+  static func += (left: inout SignedAmount, right: SignedAmount) { left = left + right }
 
   func text(decimals: Int) -> String {
     let magnitude = isNegative ? -self : self
