@@ -107,6 +107,15 @@ package struct Ledger: Sendable {
 
   private mutating func follow(_ event: OrderEvent, _ entry: Entry, _ place: Place) throws(Mistake) {
     switch event {
+    case .sized(let dot, let lots):
+      let order = try account(dot, event)
+      let namesValue = order.order.quoteValue != 0 && order.lots.placed == 0
+      try expect(dot == entry.dot && order.status == .pending && namesValue, "\(event) at \(entry)")
+      try change(dot, event) {
+        $0.order.quantityLots = lots
+        $0.lots.placed = Int128(lots)
+        $0.open = lots
+      }
     case .accepted(let dot):
       let order = try account(dot, event)
       try expect(dot == entry.dot && order.status == .pending, "\(event) at \(entry)")
@@ -177,7 +186,7 @@ package struct Ledger: Sendable {
     case .rejected(let by, _, let order):
       try expect(by == entry.dot && (order.isNone || order != entry.dot), "\(event) at \(entry)")
       if case .order = entry.command { try reject(by, event) }
-    case .instrumentDefined(let by): try expect(by == entry.dot, "\(event) at \(entry)")
+    case .instrumentDefined(let by), .done(let by): try expect(by == entry.dot, "\(event) at \(entry)")
     }
   }
 

@@ -95,9 +95,14 @@ extension Oracle {
       remember(all, dot)
       if all.firstStamp != stamp { return reject(dot, .sealed) }
     }
-    for order in orders(of: all.account) where all.instrument.isNone || order.instrument == all.instrument {
+    cancel(orders(of: all.account).filter { all.instrument.isNone || $0.instrument == all.instrument }, .cancelAll)
+  }
+
+  /// Cancels open orders, by dot.
+  mutating func cancel(_ orders: [RestingOrder], _ reason: CancelReason) {
+    for order in orders.sorted(by: { $0.dot < $1.dot }) {
       if let place = place(of: order.dot) { remove(place) }
-      events.append(.cancelled(order: order.dot, reason: .cancelAll, openLots: order.openLots))
+      events.append(.cancelled(order: order.dot, reason: reason, openLots: order.openLots))
     }
   }
 
@@ -127,6 +132,9 @@ extension Oracle {
     let openBefore = order.openLots
     order.priceTicks = price
     order.openLots = open
+    if !keepsPlace, let reason = refusal(of: order, replacing: self[place], place.book) {
+      return reject(dot, reason, order.dot)
+    }
     if order.postOnly && !keepsPlace && wouldTrade(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
     events.append(
       .amended(order: order.dot, by: dot, priceTicks: price, openLots: open, reducedLots: openBefore - open))

@@ -11,14 +11,16 @@ extension Oracle {
     for book in books { root.writer.write(node(book)) }
     root.writer.write(idsNode)
     root.writer.write(stonesNode)
+    if let ledger = ledgerHashes() {
+      for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
+    }
     return root.hash
   }
 
   private func node(_ book: Book) -> Hash256 {
     var node = Node(5)
-    let symbol = book.instrument.symbol.utf8
     node.put(book.dot)
-    node.writer.write(symbol + [UInt8](repeating: 0, count: 16 - symbol.count))
+    node.put(padded: book.instrument.symbol.description)
     for increment in [book.instrument.tick, book.instrument.lot] {
       node.writer.writeFixed(increment.mantissa)
       node.writer.write(increment.scale)
@@ -30,6 +32,12 @@ extension Oracle {
     for side in Side.allCases {
       let stops = book.stops[side.int].map { ($0.order, $0.order.stopPriceTicks, $0.key as OrderKey?) }
       node.writer.write(stops.isEmpty ? .zero : sideNode(side.rawValue + 2, stops))
+    }
+    if book.status != .trading || book.instrument.funding != nil { node.writer.write(book.status.rawValue) }
+    if let funding = book.instrument.funding {
+      for asset in [funding.base, funding.quote] { node.put(padded: asset.description) }
+      for fee in [funding.makerFee, funding.takerFee] { node.writer.writeFixed(fee.billionths) }
+      node.writer.writeFixed(funding.minNotional.units)
     }
     return node.hash
   }
@@ -136,6 +144,7 @@ extension Oracle {
       fields.append(UInt64(bitPattern: order.displayLots))
       fields.append(order.expiry.value)
     }
+    if order.quoteValue != 0 { fields.append(UInt64(bitPattern: order.quoteValue)) }
     return fields.reduce(0) { mix($0 &* 0x9E37_79B9_7F4A_7C15 &+ $1 &+ 1) }
   }
 
@@ -228,6 +237,57 @@ extension Oracle {
   }
 }
 
+/// The ledger's part of the hash.
+extension Oracle {
+  /// What `MatchingEngine.ledgerHashes` must give.
+  package func ledgerHashes() -> LedgerHashes? {
+    if vaults.isEmpty && transfers.isEmpty && deadlines.isEmpty { return nil }
+    return LedgerHashes(balances: balancesNode, transfers: transfersNode, deadlines: deadlinesNode)
+  }
+
+  private var balancesNode: Hash256 {
+    var node = Node(13)
+    node.writer.writeFixed(UInt32(vaults.count))
+    for vault in vaults {
+      let leaves = balances(in: vault.asset).map { balance in
+        var leaf = Node(12)
+        leaf.writer.writeFixed(balance.account.value)
+        leaf.writer.writeFixed(balance.free.units)
+        leaf.writer.writeFixed(balance.locked.units)
+        return (price: balance.account.value, hash: leaf.hash)
+      }
+      node.put(padded: vault.asset.description)
+      node.writer.writeFixed(vault.supply.narrow)
+      node.writer.writeFixed(UInt64(leaves.count))
+      node.writer.write(Self.trieNode(leaves, tier: 31) ?? .zero)
+    }
+    return node.hash
+  }
+
+  /// A chain with one link for each 64 records, and a last one for the rest, even if that is none.
+  private var transfersNode: Hash256 {
+    var chain = Hash256.zero
+    for start in stride(from: 0, through: transfers.count, by: 64) {
+      var link = Node(14)
+      link.writer.write(chain)
+      for record in transfers[start...].prefix(64) { link.put(record) }
+      chain = link.hash
+    }
+    return chain
+  }
+
+  private var deadlinesNode: Hash256 {
+    var node = Node(15)
+    node.writer.writeFixed(UInt32(deadlines.count))
+    for deadline in deadlines {
+      node.writer.writeFixed(deadline.account.value)
+      node.writer.writeFixed(deadline.stamp.value)
+      node.put(deadline.entry)
+    }
+    return node.hash
+  }
+}
+
 private struct Node {
   var writer = ByteWriter()
   init(_ tag: UInt8) { writer.write(tag) }
@@ -240,6 +300,28 @@ private struct Node {
   mutating func put(_ hashes: [Hash256]) {
     writer.writeFixed(UInt32(hashes.count))
     for hash in hashes { writer.write(hash) }
+  }
+
+  /// A symbol or an asset.
+  mutating func put(padded name: String) {
+    writer.write(Array(name.utf8) + [UInt8](repeating: 0, count: 16 - name.utf8.count))
+  }
+
+  /// As a snapshot has it.
+  mutating func put(_ record: TransferRecord) {
+    let transfer = record.transfer
+    writer.writePrefixed(transfer.id.utf8)
+    for account in [transfer.ends.from, transfer.ends.to] {
+      writer.write(UInt8(account == nil ? 0 : 1))
+      if let account { writer.writeVarint(account.value) }
+    }
+    writer.writeVarint(UInt64(transfer.amount.units % (1 << 64)))
+    writer.writeVarint(UInt64(transfer.amount.units / (1 << 64)))
+    writer.writePrefixed(Array(transfer.asset.description.utf8))
+    writer.writeVarint(UInt64(record.entry.origin.value))
+    writer.writeVarint(record.entry.sequence)
+    writer.writeVarint(record.stamp.value)
+    writer.write(record.rejection.map { [1, $0.rawValue] } ?? [0])
   }
 
   /// A name of an order.

@@ -23,8 +23,16 @@ extension Oracle {
       timeInForce: order.timeInForce, selfTradePrevention: order.selfTradePrevention, postOnly: order.postOnly,
       priceTicks: order.priceTicks, openLots: order.quantityLots, filledLots: 0, displayLots: order.displayLots,
       stopPriceTicks: order.stopPriceTicks, expiry: order.expiry, clientOrderID: order.clientOrderID)
+    if books[book].status != .trading { return reject(dot, .notTrading) }
+    if order.quoteValue != 0 {
+      guard let lots = quantity(of: order, book) else { return reject(dot, .belowMinimum) }
+      open.openLots = lots
+    }
+    if let reason = refusal(of: open, quoteValue: order.quoteValue, book) { return reject(dot, reason) }
     if order.postOnly && wouldTrade(open, book) { return reject(dot, .wouldTrade) }
+    if order.quoteValue != 0 { events.append(.sized(order: dot, quantityLots: open.openLots)) }
     events.append(.accepted(order: dot))
+    if open.openLots == 0 { return events.append(.cancelled(order: dot, reason: .market, openLots: 0)) }
     if open.isWaiting {
       guard let last = books[book].lastTrade, Self.isReached(open, at: last) else { return wait(open, book, key) }
       events.append(.triggered(order: dot))
@@ -46,7 +54,8 @@ extension Oracle {
     let hasLimit = order.type == .limit || order.type == .stopLimit
     let isStop = order.type == .stop || order.type == .stopLimit
     let canRest = order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate
-    if !isPlausible(order.quantityLots) { return .invalidQuantity }
+    if order.quoteValue != 0 && (order.type != .market || order.quantityLots != 0) { return .invalidCombination }
+    if !isPlausible(order.quoteValue != 0 ? order.quoteValue : order.quantityLots) { return .invalidQuantity }
     if hasLimit ? !isPlausible(order.priceTicks) : order.priceTicks != 0 { return .invalidPrice }
     if isStop ? !isPlausible(order.stopPriceTicks) : order.stopPriceTicks != 0 { return .invalidStop }
     if hasLimit && overflows(order.priceTicks, order.quantityLots) { return .notionalOverflow }
@@ -98,6 +107,12 @@ extension Oracle {
       events.append(.cancelled(order: order.dot, reason: .fillOrKill, openLots: order.openLots))
       return
     }
+    if order.timeInForce == .fillOrKill, let budget = budget(of: order, book) {
+      let instrument = books[book].instrument
+      if budget < fills(order, book).reduce(.zero, { $0 + instrument.worth($1.priceTicks, $1.quantityLots) }) {
+        return events.append(.cancelled(order: order.dot, reason: .insufficientFunds, openLots: order.openLots))
+      }
+    }
     let isEnded = match(&order, book, depth: depth)
     if isEnded || order.openLots == 0 { return }
     if order.type == .market || order.type == .stop {
@@ -124,12 +139,19 @@ extension Oracle {
     if trial.wouldFill(order, book) { tally.killedByTurn += 1 }
   }
 
-  /// Would all of it trade? Tried out on a copy.
+  /// Would all of it trade, if it had the money?
   private func wouldFill(_ order: RestingOrder, _ book: Int) -> Bool {
+    fills(order, book).reduce(0) { $0 + $1.quantityLots } == order.openLots
+  }
+
+  /// The trades that the order would make. Tried out on a copy, in which they cost nothing.
+  private func fills(_ order: RestingOrder, _ book: Int) -> [Fill] {
     var trial = self
+    trial.events = []
+    trial.books[book].instrument.funding = nil
     var taker = order
     _ = trial.match(&taker, book, depth: 0)
-    return taker.filledLots == order.filledLots + order.openLots
+    return trial.events.compactMap { if case .filled(let fill) = $0 { fill } else { nil } }
   }
 
   /// What the book shows of an order that has just come to its place.
@@ -149,7 +171,7 @@ extension Oracle {
   // MARK: Matching
 
   /// Trades `taker` against the other side while prices allow.
-  /// - Returns: true if self-trade prevention ended it.
+  /// - Returns: true if self-trade prevention or a lack of money ended it.
   private mutating func match(_ taker: inout RestingOrder, _ book: Int, depth: Int) -> Bool {
     let side = taker.side.opposite.int
     var refreshes: [Dot] = []
@@ -170,30 +192,38 @@ extension Oracle {
         books[book].resting[side][0] = maker
       }
       if isEnded {
-        events.append(.cancelled(order: taker.dot, reason: .selfTrade, openLots: taker.openLots))
+        let reason: CancelReason = isSelfTrade ? .selfTrade : .insufficientFunds
+        events.append(.cancelled(order: taker.dot, reason: reason, openLots: taker.openLots))
         return true
       }
     }
     return false
   }
 
-  /// - Returns: false; a trade ends nobody before its quantity does.
+  /// - Returns: true if the taker cannot pay for one lot.
   private mutating func trade(
     _ taker: inout RestingOrder, _ maker: inout RestingOrder, _ book: Int, depth: Int
   ) -> Bool {
-    let lots = min(taker.openLots, maker.visibleLots)
+    let lots = affordable(min(taker.openLots, maker.visibleLots), at: maker.priceTicks, by: taker, book)
+    if lots == 0 {
+      let holders = triggered.map(\.stop.order).filter { $0.side == .buy && $0.type == .stopLimit }.map(\.account)
+      if holders.contains(taker.account) { tally.starvedByTriggered += 1 }
+      return true
+    }
     taker.openLots -= lots
     taker.filledLots += lots
     maker.openLots -= lots
     maker.visibleLots -= lots
     maker.filledLots += lots
     books[book].lastTrade = maker.priceTicks
-    events.append(
-      .filled(
-        Fill(
-          instrument: taker.instrument, maker: maker.dot, taker: taker.dot, takerSide: taker.side,
-          priceTicks: maker.priceTicks, quantityLots: lots, makerOpenLots: maker.openLots,
-          takerOpenLots: taker.openLots)))
+    var fill = Fill(
+      instrument: taker.instrument, maker: maker.dot, taker: taker.dot, takerSide: taker.side,
+      priceTicks: maker.priceTicks, quantityLots: lots, makerOpenLots: maker.openLots, takerOpenLots: taker.openLots)
+    if let funding = books[book].instrument.funding {
+      fill.fees = FillFees(maker: funding.makerFee, taker: funding.takerFee)
+    }
+    events.append(.filled(fill))
+    settle(fill, maker: maker.account, taker: taker.account, book)
     trigger(book, at: maker.priceTicks, depth: depth + 1)
     return false
   }

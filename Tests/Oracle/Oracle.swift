@@ -16,6 +16,7 @@ package struct Oracle: Sendable {
   package struct Book: Sendable {
     package var dot: Dot
     package var instrument: Instrument
+    package var status = InstrumentStatus.trading
     package var lastTrade: Int64?
     /// By side. The order in which they trade: best price first, then the one that came first.
     package var resting: [[RestingOrder]] = [[], []]
@@ -52,6 +53,14 @@ package struct Oracle: Sendable {
   /// Where in `taken` a name was taken last.
   var lastTaken: [Name: Int] = [:]
   package internal(set) var stones: [Stone] = []
+  /// In the order in which they were first named.
+  var vaults: [Vault] = []
+  /// The first transfer of every id, in the order of entries.
+  package internal(set) var transfers: [TransferRecord] = []
+  /// Where in `transfers` an id is.
+  var transferNumbers: [TransferName: Int] = [:]
+  /// Earliest first.
+  package internal(set) var deadlines: [Deadline] = []
   var applied: [OriginIndex: UInt64] = [:]
   var second: UInt64 = 0
   /// Stops whose price was reached and that have not entered yet, each with its depth in the cascade.
@@ -70,6 +79,7 @@ package struct Oracle: Sendable {
   package mutating func apply(_ command: Command?, at dot: Dot, stamp: Stamp) -> [OrderEvent] {
     events = []
     expire(at: stamp)
+    fireDeadlines(at: stamp)
     applied[dot.origin] = dot.sequence
     if command != nil { second = stamp.second }
     stones.removeAll { $0.second + 600 < second }
@@ -77,12 +87,15 @@ package struct Oracle: Sendable {
     stones.removeAll { $0.target == .dot(dot) }
     let key = OrderKey(stamp: stamp, origin: dot.origin)
     switch command {
-    case nil: break
+    case nil, .tick: break
     case .instrument(let instrument): define(instrument, dot)
     case .order(let order): place(order, dot, key, isEntombed: entombers.contains(order.account))
     case .cancel(let cancel): apply(cancel, dot)
     case .amend(let amend): apply(amend, dot, key)
     case .cancelAll(let all): apply(all, dot, stamp)
+    case .transfer(let transfer): apply(transfer, dot, stamp)
+    case .change(let change): apply(change, dot)
+    case .cancelAfter(let after): apply(after, dot, stamp)
     }
     enterTriggered()
     bookLots(of: command, dot)
@@ -92,15 +105,6 @@ package struct Oracle: Sendable {
   mutating func reject(_ entry: Dot, _ reason: RejectReason, _ order: Dot = .none) {
     events.append(.rejected(entry: entry, reason: reason, order: order))
   }
-
-  private mutating func define(_ instrument: Instrument, _ dot: Dot) {
-    if books.contains(where: { $0.instrument.symbol == instrument.symbol }) { return reject(dot, .instrumentExists) }
-    if books.count == 4096 { return reject(dot, .tooManyInstruments) }
-    books.append(Book(dot: dot, instrument: instrument))
-    events.append(.instrumentDefined(entry: dot))
-  }
-
-  func book(_ instrument: Dot) -> Int? { books.firstIndex { $0.dot == instrument } }
 
   // MARK: Client order ids
 
@@ -221,6 +225,8 @@ extension Oracle {
     package var deepestCascade = 0
     /// How often one incoming order made one iceberg show more.
     package var mostRefreshes = 0
+    /// Market buys that ran out of money while a triggered stop of their account held some.
+    package var starvedByTriggered = 0
 
     package init() {}
   }

@@ -42,6 +42,7 @@ extension Oracle {
     if case .order(let order) = command { lots[entry] = OrderLots(placed: Int128(order.quantityLots)) }
     for event in events {
       switch event {
+      case .sized(let dot, let lots): change(dot) { $0.placed = Int128(lots) }
       case .accepted(let dot): change(dot) { $0.open = $0.placed }
       case .rejected(let dot, _, _):
         // Nobody's, if it was no order.
@@ -73,7 +74,7 @@ extension Oracle {
           $0.open = Int128(open)
           if less > 0 { $0.reduced += Int128(less) } else { $0.placed -= Int128(less) }
         }
-      case .waiting, .triggered, .rested, .refreshed, .instrumentDefined: break
+      case .waiting, .triggered, .rested, .refreshed, .instrumentDefined, .done: break
       }
     }
   }

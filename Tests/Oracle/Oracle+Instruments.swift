@@ -1,0 +1,47 @@
+import OrderBook
+import Primitives
+
+/// Defining and changing instruments.
+extension Oracle {
+  mutating func define(_ instrument: Instrument, _ dot: Dot) {
+    if books.contains(where: { $0.instrument.symbol == instrument.symbol && $0.status != .delisted }) {
+      return reject(dot, .instrumentExists)
+    }
+    if books.count == 4096 { return reject(dot, .tooManyInstruments) }
+    if let funding = instrument.funding {
+      let (step, rest) = instrument.step
+      if funding.base == funding.quote || Wide(funding.minNotional) > Self.amountMax || rest != 0
+        || step > Self.amountMax
+      {
+        return reject(dot, .invalidInstrument)
+      }
+      let new = [funding.base, funding.quote].filter { vault($0) == nil }
+      if vaults.count + new.count > Self.assetsMax { return reject(dot, .tooManyAssets) }
+      vaults += new.map { Vault(asset: $0) }
+    }
+    books.append(Book(dot: dot, instrument: instrument))
+    events.append(.instrumentDefined(entry: dot))
+  }
+
+  mutating func apply(_ change: InstrumentChange, _ dot: Dot) {
+    guard let book = book(change.instrument) else { return reject(dot, .unknownInstrument) }
+    if books[book].status == .delisted { return reject(dot, .notTrading) }
+    if var funding = books[book].instrument.funding {
+      funding.makerFee = change.makerFee ?? funding.makerFee
+      funding.takerFee = change.takerFee ?? funding.takerFee
+      funding.minNotional = change.minNotional ?? funding.minNotional
+      if Wide(funding.minNotional) > Self.amountMax { return reject(dot, .invalidAmount) }
+      books[book].instrument.funding = funding
+    } else if change != InstrumentChange(instrument: change.instrument, status: change.status) {
+      return reject(dot, .notFunded)
+    }
+    books[book].status = change.status ?? books[book].status
+    events.append(.done(entry: dot))
+    if change.status == .delisted { cancel(open.filter { $0.instrument == change.instrument }, .delisted) }
+  }
+
+  func book(_ instrument: Dot) -> Int? { books.firstIndex { $0.dot == instrument } }
+
+  /// Delisted ones too, in the order of their definitions.
+  package var listings: [Listing] { books.map { Listing(dot: $0.dot, instrument: $0.instrument, status: $0.status) } }
+}
