@@ -200,16 +200,17 @@ extension Oracle {
     return false
   }
 
-  /// - Returns: true if the taker cannot pay for one lot.
+  /// - Returns: true if the taker cannot pay for all that the maker shows. It buys what it can, and ends.
   private mutating func trade(
     _ taker: inout RestingOrder, _ maker: inout RestingOrder, _ book: Int, depth: Int
   ) -> Bool {
-    let lots = affordable(min(taker.openLots, maker.visibleLots), at: maker.priceTicks, by: taker, book)
-    if lots == 0 {
+    let wanted = min(taker.openLots, maker.visibleLots)
+    let lots = affordable(wanted, at: maker.priceTicks, by: taker, book)
+    if lots < wanted {
       let holders = triggered.map(\.stop.order).filter { $0.side == .buy && $0.type == .stopLimit }.map(\.account)
       if holders.contains(taker.account) { tally.starvedByTriggered += 1 }
-      return true
     }
+    if lots == 0 { return true }
     taker.openLots -= lots
     taker.filledLots += lots
     maker.openLots -= lots
@@ -225,7 +226,7 @@ extension Oracle {
     events.append(.filled(fill))
     settle(fill, maker: maker.account, taker: taker.account, book)
     trigger(book, at: maker.priceTicks, depth: depth + 1)
-    return false
+    return lots < wanted
   }
 
   /// Both belong to one account, and the incoming order says what then.

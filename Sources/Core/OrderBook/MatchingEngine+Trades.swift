@@ -76,13 +76,17 @@ extension MatchingEngine {
     if incoming.flags.preventsSelfTrade, maker.account == incoming.account {
       return preventSelfTrade(slot, lots, &incoming, &tape)
     }
-    if spendsFreely(incoming) {
-      lots = min(lots, Int64(clamping: freeValue(incoming) / UInt128(ticks)))
-      guard lots > 0 else {
+    let affordable = spendsFreely(incoming) ? Int64(clamping: freeValue(incoming) / UInt128(ticks)) : lots
+    let isLast = affordable < lots
+    // The order ends even if this fill pays its own account. It would otherwise buy its own ask lot by lot.
+    defer {
+      if isLast {
         tape.append(.cancelled(order: incoming.dot, reason: .insufficientFunds, openLots: incoming.openLots))
-        return incoming.openLots = 0
+        incoming.openLots = 0
       }
     }
+    lots = min(lots, affordable)
+    if lots == 0 { return }
     incoming.openLots &-= lots
     incoming.filledLots &+= lots
     var trade = Fill(
