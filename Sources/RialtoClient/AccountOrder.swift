@@ -33,6 +33,8 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   }
 
   public var dot: Dot { detail.dot }
+  public var instrument: Dot { detail.instrument }
+  public var quoteValue: Int64 { detail.quoteValue }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
@@ -43,7 +45,11 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
 }
 
 /// A final trade as one of its two orders sees it:
-/// `number · stamp · order · counterparty · u8 side | maker << 1 · price signed · quantity`.
+///
+/// ```
+/// number · stamp · order · counterparty · u8 side | maker << 1 | has a fee << 2 · price signed · quantity
+/// · [fee rate, not 0]
+/// ```
 public struct AccountTrade: Hashable, Sendable, ByteRecord {
   /// Its place in the cluster's order of execution, from 1.
   public var number: UInt64
@@ -57,6 +63,8 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
   public var isMaker: Bool
   public var priceTicks: Int64
   public var quantityLots: Int64
+  /// The rate that this side paid. `FeeRate.commission` gives the asset and the amount.
+  public var feeRate = FeeRate.zero
 
   public init(
     number: UInt64, stamp: Stamp, order: Dot, counterparty: Dot, side: Side, isMaker: Bool, priceTicks: Int64,
@@ -77,11 +85,17 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
     stamp = try field(\.stamp)
     order = try field.entry(\.order, "order")
     counterparty = try field.entry(\.counterparty, "counterparty")
-    let shape = try field.flags("trade shape", known: 3) { $0.side.rawValue | ($0.isMaker ? 2 : 0) }
+    let shape = try field.flags("trade shape", known: 7) {
+      $0.side.rawValue | ($0.isMaker ? 2 : 0) | ($0.feeRate != .zero ? 4 : 0)
+    }
     side = Side(rawValue: shape & 1) ?? .buy
     isMaker = shape & 2 != 0
     priceTicks = try field(\.priceTicks)
     quantityLots = try field.varint(\.quantityLots, "trade quantity")
+    if shape & 4 != 0 {
+      feeRate = try field(\.feeRate)
+      try field.require(feeRate != .zero, "fee rate")
+    }
   }
 }
 

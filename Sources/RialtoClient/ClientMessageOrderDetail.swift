@@ -2,9 +2,10 @@
 ///
 /// ```
 /// dot · stamp · client order id (length, bytes) · symbol · account
-/// · u8 side | type << 1 | time-in-force << 3 | post-only << 5 | final << 6 · u8 self-trade prevention | waits << 3
+/// · u8 side | type << 1 | time-in-force << 3 | post-only << 5 | final << 6
+/// · u8 self-trade prevention | waits << 3 | has a quote value << 4 | has an instrument << 5
 /// · price signed · quantity · stop price signed · display · expiry · open · filled
-/// · status u8 · reason u8 · fills not told here
+/// · status u8 · reason u8 · fills not told here · [quote value signed, not 0] · [instrument]
 /// ```
 public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var dot: Dot
@@ -37,6 +38,10 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var fills: [OrderFill]
   /// How many fills there are besides `fills`.
   public var fillsOmitted: UInt64
+  /// As `Order.quoteValue`. If it is not 0, the book has worked out `quantityLots`.
+  public var quoteValue: Int64 = 0
+  /// Its instrument, since a delisted one may share `symbol`. None from a node that keeps no money, or if undefined.
+  public var instrument = Dot.none
 
   public init(
     dot: Dot, stamp: Stamp, clientOrderID: ClientOrderID = .none, symbol: Symbol, account: AccountID, side: Side,
@@ -92,7 +97,10 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     symbol = try field(\.symbol)
     account = try field(\.account)
     let shape = try field.flags("order shape", known: 127, \.shape)
-    let more = try field.flags("order shape", known: 15) { $0.selfTradePrevention.rawValue | ($0.isWaiting ? 8 : 0) }
+    let more = try field.flags("order shape", known: 63) {
+      $0.selfTradePrevention.rawValue | ($0.isWaiting ? 8 : 0) | ($0.quoteValue != 0 ? 16 : 0)
+        | ($0.instrument.isNone ? 0 : 32)
+    }
     guard let side = Side(rawValue: shape & 1), let type = OrderType(rawValue: shape >> 1 & 3),
       let timeInForce = TimeInForce(rawValue: shape >> 3 & 3), let prevention = SelfTradePrevention(rawValue: more & 7)
     else { throw .invalid(field: "order shape") }
@@ -111,5 +119,10 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     reason = try field.isReading ? field.reader.readReason(EntryState(status)) : field.write(\.reason)
     fillsOmitted = try field(\.fillsOmitted)
     fills = []
+    if more & 16 != 0 {
+      quoteValue = try field(\.quoteValue)
+      try field.require(quoteValue != 0, "quote value")
+    }
+    if more & 32 != 0 { instrument = try field.entry(\.instrument, "instrument") }
   }
 }

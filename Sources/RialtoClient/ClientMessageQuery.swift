@@ -48,6 +48,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 11 | a fault, of a demo cluster's node | `InjectedFault` | 11; 15 if there is something to tell |
 /// | 12 | something about its history, to compare it with another one's | bytes of a question of `Inspect` | 12 |
 /// | 12 | what is final of the account, or has been traded | bytes of a `HistoryQuestion` | 12 |
+/// | 12 | listings, balances or transfers | bytes of a `MoneyQuestion` | 12 |
 /// | 12 | the node to leave its cluster; it ends when it has | the byte 0 | 11 |
 /// | 12 | damage to neighbours in its log, of a demo cluster's node | `LogFault` | 15 |
 /// | 12 | a slow disk, of a demo cluster's node | `SyncFault` | 11 |
@@ -84,7 +85,8 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
     case .book(_, _, let level), .order(_, let level), .openOrders(_, let level), .trades(_, _, let level),
       .finality(let level):
       level
-    case .status, .instruments, .peers, .fault, .inspect, .log, .findings: nil
+    case .inspect(let bytes): TunnelledProtocol(of: bytes) == .money ? (try? MoneyQuestion(bytes: bytes))?.level : nil
+    case .status, .instruments, .peers, .fault, .log, .findings: nil
     }
   }
 
@@ -142,8 +144,8 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
 /// `MarketSnapshot` for each instrument (with `all`, also for each that is defined later), then `MarketChange`s.
 /// Refused with `unknownSymbol` or `tooMany`.
 ///
-/// `ownRejections`, `accountOrders` and `tape` stand alone and without a symbol. Each is answered by a `subscribed`
-/// answer: `ownRejections` then by `OrderUpdate`s, the other two by `inspection` answers to the same request number.
+/// All bits but `levels` and `trades` stand alone and without a symbol. Each is answered by a `subscribed` answer:
+/// `ownRejections` then by `OrderUpdate`s, the others by `inspection` answers to the same request number.
 public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
   public struct Content: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
@@ -159,6 +161,10 @@ public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
     /// All trades as they become final, with their numbers: see `TapeUpdate`. Only for nodes whose
     /// `NodeStatus.tellsAccounts` says so; others end the connection.
     public static let tape = Content(rawValue: 16)
+    /// The account's final balances and transfers: see `FundsUpdate`. Only for nodes that keep money, as is the next.
+    public static let funds = Content(rawValue: 32)
+    /// Final instruments and assets: see `RialtoClient.catalogUpdates`.
+    public static let catalog = Content(rawValue: 64)
   }
   public var request: UInt64
   /// Nil: every instrument.
@@ -175,9 +181,9 @@ public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
     request = try field.varint(\.request, "request number")
     symbol =
       try field.isReading ? field.reader.readSymbolIfAny() : field.write(\.symbol) { $0.writePrefixed($1?.utf8 ?? []) }
-    content = Content(rawValue: try field.flags("subscription bits", known: 31, \.content.rawValue))
-    let isAlone = (content == .ownRejections || content == .tape) && symbol == nil
-    try field.require(
-      !content.isEmpty && (isAlone || content.isDisjoint(with: [.ownRejections, .tape])), "subscription bits")
+    content = Content(rawValue: try field.flags("subscription bits", known: 127, \.content.rawValue))
+    let isAlone = content.rawValue.nonzeroBitCount == 1 && symbol == nil
+    let isMixable = content.isSubset(of: [.levels, .trades, .accountOrders])
+    try field.require(!content.isEmpty && (isAlone || isMixable), "subscription bits")
   }
 }

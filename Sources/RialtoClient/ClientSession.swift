@@ -78,6 +78,12 @@ final class ClientSession {
   private var subscriptions: [UInt64: Subscription] = [:]
   private var subscriptionByNumber: [UInt64: Subscription] = [:]
   private var feeds: [UInt64: Feed] = [:]
+  private let executions = Executions()
+  /// Whether the caller wants its own updates, or at least final rejections.
+  private var wantsUpdates = true
+  private var wantsRejections = false
+  /// Whether the node sends own updates. Executions need them, whatever the caller wants.
+  private var getsUpdates = true
   private var lastHeardMilliseconds: UInt64
   private var lastAskedMilliseconds: UInt64
 
@@ -108,6 +114,11 @@ extension ClientSession {
       case .submit(let commands, let after, let sink):
         waiting.append(
           .batch(SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)))
+      case .execute(let command, let timeout, let reply):
+        let sink = executions.add(reply, timeoutMilliseconds: timeout, nowMilliseconds: now)
+        adjustUpdates()
+        waiting.append(
+          .batch(SubmitBatch(commands: [command], after: .zero, deadlineMilliseconds: deadline, sink: sink)))
       case .query(let query, let reply):
         // One that waits at the node has that long more.
         var patience: UInt64 = 0
@@ -144,15 +155,24 @@ extension ClientSession {
         released += 1
         pings[nextNonce] = Question(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
         ask()
-      case .ownUpdates(let isOn): write(.ownUpdates(isOn))
+      case .ownUpdates(let isOn):
+        wantsUpdates = isOn
+        adjustUpdates()
       case .ownRejections(let reply):
         released += 1
-        write(.ownUpdates(false))
+        (wantsUpdates, wantsRejections) = (false, true)
+        adjustUpdates()
         let number = takeNumber()
         questions[number] = Question(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
         write(.subscribe(SubscribeRequest(request: number, symbol: nil, content: .ownRejections)))
       }
     }
+  }
+
+  private func adjustUpdates() {
+    guard getsUpdates != (wantsUpdates || !executions.isEmpty) else { return }
+    getsUpdates.toggle()
+    write(.ownUpdates(getsUpdates))
   }
 
   private func ask() {
@@ -222,7 +242,7 @@ extension ClientSession {
       }
       let isFresh = submits.answer(firstRequest: run.firstRequest, count: run.count) { _ in .refused(run.refusal) }
       guard isFresh else { throw .protocolViolation("request \(run.firstRequest) was answered twice") }
-    case .updates(let updates): onUpdates(updates)
+    case .updates(let updates): receive(updates)
     case .answer(let number, let answer):
       try checkAnswered(number, 1)
       if let question = questions.removeValue(forKey: number) {
@@ -243,6 +263,14 @@ extension ClientSession {
     case .pong(let nonce): pings.removeValue(forKey: nonce)?.answer(.success(.done))
     case .goodbye(let text): throw .goodbye(text)
     }
+  }
+
+  private func receive(_ updates: [OrderUpdate]) {
+    executions.take(updates)
+    if wantsUpdates { return onUpdates(updates) }
+    adjustUpdates()
+    let rejections = updates.filter { wantsRejections && $0.state == .rejected && $0.flags.contains(.final) }
+    if !rejections.isEmpty { onUpdates(rejections) }
   }
 
   /// An answer names requests that were sent; whether they still wait is another matter.
@@ -316,6 +344,8 @@ extension ClientSession {
     }
     expire(\.questions, now, late)
     expire(\.pings, now, late)
+    executions.expire(nowMilliseconds: now)
+    adjustUpdates()
     let silence = now - min(now, lastHeardMilliseconds)
     if silence >= Self.silenceMillisecondsLost {
       throw .connectionLost(reason: "nothing was heard from the node for \(silence) ms")
@@ -338,6 +368,7 @@ extension ClientSession {
   /// Ends every call and every subscription.
   func failAll(_ error: ClientError) {
     submits.failAll(error)
+    executions.failAll(error)
     while let next = waiting.popFirst() { released += next.fail(error) }
     expire(\.questions, .max, error)
     expire(\.pings, .max, error)

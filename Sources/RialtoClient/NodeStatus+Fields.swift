@@ -94,7 +94,7 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
-    ] + writerFields
+    ] + writerFields + moneyFields
   }
 
   /// An earlier version tells none of these, and follows rules 1.
@@ -112,6 +112,19 @@ extension NodeStatus {
       Row("origins", originCounts.used, gauge: "rialto_origins", "Origins that the cluster has used."),
       Row("origins_max", originCounts.max, gauge: "rialto_origins_max", "Origins that the cluster may use."),
       Row("sync_ms", condition.syncMilliseconds ?? 0),
+    ]
+  }
+
+  /// A node that keeps no money tells none of these.
+  private var moneyFields: [StatusField] {
+    let limits = history.transfersMax.map { _ in (assets: Limits.assetsMax, cancelAfters: Limits.cancelAftersMax) }
+    return [
+      Row("transfer_ids", history.transfers, gauge: "rialto_transfer_ids", "Transfer ids that are taken."),
+      Row("transfer_ids_max", history.transfersMax, gauge: "rialto_transfer_ids_max", "Transfer ids that fit."),
+      Row("assets", history.assets, gauge: "rialto_assets", "Assets in the ledger."),
+      Row(nil, limits?.assets, gauge: "rialto_assets_max", "Assets that fit into the ledger."),
+      Row("cancel_afters", history.cancelAfters, gauge: "rialto_cancel_afters", "Accounts with a cancel-after."),
+      Row(nil, limits?.cancelAfters, gauge: "rialto_cancel_afters_max", "Accounts that may have a cancel-after."),
     ]
   }
 

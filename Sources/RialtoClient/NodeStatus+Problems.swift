@@ -57,7 +57,14 @@ extension NodeStatus {
 
   /// Lasting problems that need attention, although orders still become final.
   package var warnings: [String] {
-    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader].compactMap(\.self)
+    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, transfersWarning].compactMap(\.self)
+  }
+
+  /// Set once nine tenths of all transfer ids are taken.
+  package var transfersWarning: String? {
+    guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 10 else { return nil }
+    return "the ledger holds \(count.grouped) of at most \(limit.grouped) transfers, and refuses all after that, "
+      + "withdrawals too; plan a move to a new cluster"
   }
 
   /// Whether one sync has lasted so long that the node cannot follow the others.

@@ -147,6 +147,14 @@ extension NodeStatus {
     public var logBase: [UInt64] = []
     /// The sum of these over all origins; nil if `logBase` covers all.
     public var compactedEntries: UInt64?
+    /// How many transfer ids the ledger holds, and how many it can hold. Nil from a node that keeps no money, as are
+    /// the next three.
+    public var transfers: Int?
+    public var transfersMax: Int?
+    /// How many assets instruments and deposits have named.
+    public var assets: Int?
+    /// How many accounts have a cancel-after running.
+    public var cancelAfters: Int?
   }
 
   /// The cluster as it sees it.

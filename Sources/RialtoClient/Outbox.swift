@@ -4,6 +4,7 @@ import Synchronization
 /// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [Command], after: Stamp, sink: SubmitBatch.Sink)
+  case execute(Command, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
   case query(ClientQuery, Reply<ClientAnswer>)
   case subscribe(id: UInt64, symbol: Symbol?, content: SubscribeRequest.Content, mailbox: MarketMailbox, Reply<Void>)
   /// The reader of this subscription was too slow, and is back.
@@ -21,7 +22,7 @@ enum ClientCall: Sendable {
   var weight: Int {
     switch self {
     case .submit(let commands, _, _): commands.count
-    case .query, .subscribe, .follow, .ping, .ownRejections: 1
+    case .execute, .query, .subscribe, .follow, .ping, .ownRejections: 1
     // Not refused for lack of room: their number is bounded by that of the subscriptions, or they replace each other.
     case .restart, .unsubscribe, .unfollow, .ownUpdates: 0
     }

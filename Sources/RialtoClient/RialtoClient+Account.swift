@@ -16,12 +16,13 @@ extension RialtoClient {
     try await stream(.accountOrders)
   }
 
-  /// Follows all trades of the cluster as they become final, with their numbers. As `accountUpdates` otherwise.
+  /// Follows all trades of the cluster as they become final, with their numbers and without their fees. As
+  /// `accountUpdates` otherwise.
   public func tape() async throws(ClientError) -> AsyncThrowingStream<TapeUpdate, any Error> {
     try await stream(.tape)
   }
 
-  private func stream<Update: ByteMessage & Sendable>(
+  func stream<Update: ByteMessage & Sendable>(
     _ content: SubscribeRequest.Content
   ) async throws(ClientError) -> AsyncThrowingStream<Update, any Error> {
     let (stream, reader) = AsyncThrowingStream.makeStream(
@@ -71,14 +72,15 @@ extension RialtoClient {
     }
   }
 
-  /// Trades of everybody in an instrument, ascending by number.
+  /// Trades of everybody in an instrument, ascending by number, without their fees.
   public func tradeHistory(
     of instrument: Dot, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [StoredFill] {
     try await ask(.trades(instrument: instrument, window)) { if case .trades(let trades) = $0 { trades } else { nil } }
   }
 
-  /// This account's totals bought and sold, and the number of the last trade that they include.
+  /// This account's totals bought and sold in instruments that are not funded, and the number of the last trade that
+  /// they include.
   public func holdings() async throws(ClientError) -> (holdings: [AccountHolding], through: UInt64) {
     try await ask(.holdings) { if case .holdings(let holdings, let through) = $0 { (holdings, through) } else { nil } }
   }

@@ -28,6 +28,9 @@ public final class RialtoClient: Sendable {
   public let nodeKey: PublicKey
   public let clusterID: Hash256
   public let account: AccountID
+  /// Whether the node's version knows balances, funded instruments, instrument changes, quote orders and cancel-after.
+  /// If not, this library refuses them as `unsupported`.
+  public let keepsMoney: Bool
   /// Updates of this connection's own entries, in order, for one reader.
   ///
   /// At most `ClientLimits.updatesBufferedMax` wait for the reader; then the oldest are dropped and `updatesDropped`
@@ -49,6 +52,7 @@ public final class RialtoClient: Sendable {
     nodeKey = key
     clusterID = established.clusterID
     self.account = account
+    keepsMoney = established.knowsMoney
     self.updates = updates
     self.link = link
     self.dropped = dropped
@@ -177,12 +181,11 @@ extension RialtoClient {
   }
 
   private static func handshake(_ clusterID: Hash256?, _ account: AccountID, _ name: String) throws -> Handshake {
-    /// 32 bytes that nobody can foretell.
-    func random() -> [UInt8] { (0..<32).map { _ in UInt8.random(in: 0...255) } }
+    let seed = (0..<32).map { _ in UInt8.random(in: 0...255) }
     // The key signs nothing here; the library needs one to check the node's signature with.
-    guard let signatures = Ed25519(seed: random()) else { throw ClientError.protocolViolation("cannot generate a key") }
+    guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
     return .client(
-      clusterID: clusterID, account: account.value, name: name, nonce: random(), signatures: signatures)
+      clusterID: clusterID, account: account.value, name: name, nonce: Hello.newNonce(), signatures: signatures)
   }
 
   /// Closes the connection. Calls that wait for an answer fail with `ClientError.closed`.
@@ -214,6 +217,7 @@ extension RialtoClient {
   ///   `tooManyWaiting`: none has.
   public func submit(_ commands: [Command], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
     if commands.isEmpty { return [] }
+    guard isKnownToNode(commands) else { return commands.map { _ in .refused(.keepsNoMoney) } }
     return try await call { .submit(commands: commands, after: after, sink: .reply($0)) }
   }
 
@@ -224,12 +228,33 @@ extension RialtoClient {
     _ commands: [Command], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
     if commands.isEmpty { return }
+    guard isKnownToNode(commands) else {
+      for position in commands.indices { onOutcome(position, .refused(.keepsNoMoney)) }
+      return
+    }
     let call = ClientCall.submit(commands: commands, after: after, sink: .callback(onOutcome))
     guard let refusal = link.outbox.put(call) else { return }
     let outcome: Outcome =
       refusal == .tooManyWaiting ? .refused(RequestRefusal(.busy, "\(refusal)")) : .unknown(refusal)
     for position in commands.indices { onOutcome(position, outcome) }
   }
+
+  /// Submits a command that is no order, and waits until its outcome is final.
+  /// - Throws: `requestRefused` with `timedOut` if it is not final in time: it may still take effect; with any other
+  ///   code it has none. `void` if its node was dropped before enough others had it: it has no effect, and may be sent
+  ///   again. Otherwise as `submit`.
+  public func execute(
+    _ command: Command, timeoutMilliseconds: UInt64 = 10_000
+  ) async throws(ClientError) -> FinalOutcome {
+    if case .order = command {
+      throw .requestRefused(RequestRefusal(.malformed, "an order has no single outcome; use `submit`"))
+    }
+    guard isKnownToNode([command]) else { throw .requestRefused(.keepsNoMoney) }
+    return try await call { .execute(command, timeoutMilliseconds: timeoutMilliseconds, $0) }
+  }
+
+  /// A node ends the connection if it cannot decode a command.
+  private func isKnownToNode(_ commands: [Command]) -> Bool { keepsMoney || commands.allSatisfy(\.isOfFirstRules) }
 
   /// Turns the updates of this connection's own entries on (as they are at first) or off.
   public func setUpdates(_ isOn: Bool) { _ = link.outbox.put(.ownUpdates(isOn)) }
@@ -305,9 +330,13 @@ extension RialtoClient {
     try ClientAnswer.parse(try await ask(.status) { if case .status(let json) = $0 { json } else { nil } })
   }
 
-  /// All instruments, ascending by dot.
+  /// All instruments that are not delisted, at the tentative level, ascending by dot.
   public func instruments() async throws(ClientError) -> [InstrumentRecord] {
-    try await ask(.instruments) { if case .instruments(let records) = $0 { records } else { nil } }
+    guard keepsMoney else {
+      return try await ask(.instruments) { if case .instruments(let records) = $0 { records } else { nil } }
+    }
+    let live = try await listings(level: .tentative).filter { $0.status != .delisted }
+    return live.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }
   }
 
   public func peers() async throws(ClientError) -> [PeerStatus] {
@@ -448,6 +477,7 @@ extension RialtoClient {
   package func follow(
     _ content: SubscribeRequest.Content, _ tell: @escaping @Sendable (Result<[UInt8], ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {
+    guard keepsMoney || content.isDisjoint(with: [.funds, .catalog]) else { throw .requestRefused(.keepsNoMoney) }
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
     try await call { .follow(id: id, content, tell, $0) }
     return id

@@ -45,6 +45,8 @@ public struct Handshake: Sendable {
     public var isInitiator: Bool
     /// The responder's welcome; nil at the responder.
     public var welcome: Welcome?
+    /// Whether the peer can decode the commands, reasons and fields of money.
+    package var knowsMoney = false
 
     public init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
       self.peer = peer
@@ -285,7 +287,8 @@ extension Handshake {
     }
     welcome.write(responder.welcome.body)
     state = .established
-    let established = Established(peer: hello.sender, clusterID: own.clusterID, isInitiator: false, welcome: nil)
+    var established = Established(peer: hello.sender, clusterID: own.clusterID, isInitiator: false, welcome: nil)
+    established.knowsMoney = hello.nonce.starts(with: Hello.moneyMark)
     return [.send(type: HandshakeFrame.welcome.rawValue, body: welcome.bytes), .established(established)]
   }
 
@@ -302,8 +305,9 @@ extension Handshake {
     do throws(Refusal) { try gate?.confirm(reply, of: peer, binding: binding) } catch { return refuse(error) }
     guard peer.sender.role == .member else { return refuse(.malformed, "only a node may send a welcome") }
     state = .established
-    let established = Established(
+    var established = Established(
       peer: peer.sender, clusterID: agreedCluster(peer), isInitiator: true, welcome: welcome)
+    established.knowsMoney = peer.nonce.starts(with: Hello.moneyMark)
     return [.established(established)]
   }
 

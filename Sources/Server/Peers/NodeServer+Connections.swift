@@ -13,8 +13,6 @@ import Wire
 extension NodeServer: ConnectionOwner {
   private static let dialMilliseconds: Int64 = 2_000
 
-  private var nonce: [UInt8] { (0..<Hello.nonceByteCount).map { _ in UInt8.random(in: .min ... .max) } }
-
   func name(of peer: PeerIndex) -> String {
     replica.origin(of: peer).flatMap { replica.registered($0)?.name } ?? "a node that follows"
   }
@@ -53,7 +51,7 @@ extension NodeServer: ConnectionOwner {
       let connection = Connection(dialedAddress: text, owner: server) { connection in
         Handshake.member(
           clusterID: server.cluster, boot: server.boot, listenAddress: server.addresses.advertised(over: connection),
-          nonce: server.nonce, signatures: server.configuration.key,
+          nonce: Hello.newNonce(), signatures: server.configuration.key,
           admits: { !here.value.links.isCut(from: $0) })
       }
       connection.isOneOfSeveral = places.count > 1
@@ -75,7 +73,7 @@ extension NodeServer: ConnectionOwner {
     let connection = Connection(dialedAddress: nil, owner: self) { [self] connection in
       Handshake.responder(
         clusterID: cluster, boot: boot, listenAddress: addresses.advertised(over: connection),
-        welcome: Welcome(nodeName: name, origin: replica.member, stamp: replica.clockStamp), nonce: nonce,
+        welcome: Welcome(nodeName: name, origin: replica.member, stamp: replica.clockStamp), nonce: Hello.newNonce(),
         signatures: configuration.key, admits: { _ in true }, admission: { here.value.refusal(of: $0) })
     }
     add(connection, to: channel, mayUseTLS: true)

@@ -1,0 +1,132 @@
+/// An account's money, from the ledger.
+public struct AccountFunds: Hashable, Sendable, ByteRecord {
+  public var account: AccountID
+  /// At a final level, the stamp up to which everything is final; else the newest stamp that the node has seen.
+  public var stamp: Stamp
+  /// Those that are not empty, by asset.
+  public var balances: [Balance]
+  /// When its cancel-after fires; nil if it has none.
+  public var deadline: Stamp?
+
+  public init(account: AccountID, stamp: Stamp, balances: [Balance], deadline: Stamp? = nil) {
+    (self.account, self.stamp, self.balances, self.deadline) = (account, stamp, balances, deadline)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      account: field(\.account), stamp: field(\.stamp),
+      balances: field.list(\.balances, "balances", max: MoneyAnswer.rowsMax), deadline: field(\.deadline))
+  }
+}
+
+/// The sums of every asset in the final ledger.
+public struct FundsAudit: Hashable, Sendable, ByteRecord {
+  /// Everything up to this stamp is counted.
+  public var stamp: Stamp
+  /// Alphabetically.
+  public var assets: [AssetAudit]
+
+  public init(stamp: Stamp, assets: [AssetAudit]) { (self.stamp, self.assets) = (stamp, assets) }
+
+  /// Whether no money was made or lost in any asset.
+  public var isConserved: Bool { assets.allSatisfy(\.isConserved) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(stamp: field(\.stamp), assets: field.list(\.assets, "assets", max: MoneyAnswer.rowsMax))
+  }
+}
+
+/// The final outcome of a command that is no order.
+public struct FinalOutcome: Hashable, Sendable {
+  public var acceptance: Acceptance
+  /// Nil if it took effect.
+  public var rejection: RejectReason?
+
+  public init(acceptance: Acceptance, rejection: RejectReason?) {
+    (self.acceptance, self.rejection) = (acceptance, rejection)
+  }
+}
+
+/// The final outcome of a transfer.
+public struct TransferOutcome: Hashable, Sendable {
+  /// The first transfer of the id. Nil if none is recorded: it has no id, or the ledger holds no more transfers.
+  public var record: TransferRecord?
+  /// The same transfer was made before, so this call changed nothing.
+  public var isRepeat: Bool
+  /// Nil if the money has moved, now or the first time. `duplicateID` if the id belongs to another transfer.
+  public var rejection: RejectReason?
+
+  public init(record: TransferRecord?, isRepeat: Bool, rejection: RejectReason?) {
+    (self.record, self.isRepeat, self.rejection) = (record, isRepeat, rejection)
+  }
+}
+
+/// Consecutive final transfers of an account.
+public struct TransferPage: Hashable, Sendable, ByteRecord {
+  public static let countMax = 1_000
+
+  /// Newest first.
+  public var records: [TransferRecord]
+  /// Pass it as `before` to get the older ones, of which there may be none. Nil if the history begins here.
+  public var next: UInt64?
+
+  public init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(records: field.list(\.records, "transfers", max: Self.countMax), next: field(\.next))
+  }
+}
+
+/// Final changes of an account's money: `stamp · list of Balance · list of TransferRecord · u8 1 = more follows`.
+///
+/// The first update has every balance that is not empty. A later one may cover several entries.
+public struct FundsUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
+  /// Balances in one update, and transfers, at most.
+  package static let rowsMax = 512
+
+  /// Everything up to this stamp is in it.
+  public var stamp: Stamp
+  /// Those that have changed, as they are now, by asset. One that has become empty is zero.
+  public var balances: [Balance]
+  /// Oldest first: those that the account made, also refused ones, and the payments that it received.
+  public var transfers: [TransferRecord]
+  /// The rest comes as another update with the same stamp.
+  public var isTruncated: Bool
+
+  public init(stamp: Stamp, balances: [Balance], transfers: [TransferRecord] = [], isTruncated: Bool = false) {
+    (self.stamp, self.balances, self.transfers, self.isTruncated) = (stamp, balances, transfers, isTruncated)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      stamp: field(\.stamp), balances: field.list(\.balances, "balances", max: Self.rowsMax),
+      transfers: field.list(\.transfers, "transfers", max: Self.rowsMax), isTruncated: field(\.isTruncated))
+  }
+}
+
+/// The final instruments and assets of a cluster.
+public struct Catalog: Hashable, Sendable {
+  /// Delisted ones too, ascending by dot.
+  public var listings: [Listing]
+  /// Every asset that a funded instrument or a deposit has named, alphabetically.
+  public var assets: [Asset]
+
+  public init(listings: [Listing] = [], assets: [Asset] = []) { (self.listings, self.assets) = (listings, assets) }
+}
+
+/// New or changed listings, and new assets; at first all of them: `list of Listing · list of Asset · u8 1 = more`.
+package struct CatalogUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
+  package var listings: [Listing]
+  package var assets: [Asset]
+  package var isTruncated: Bool
+
+  package init(listings: [Listing], assets: [Asset], isTruncated: Bool) {
+    (self.listings, self.assets, self.isTruncated) = (listings, assets, isTruncated)
+  }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      listings: field.list(\.listings, "listings", max: MoneyAnswer.rowsMax),
+      assets: field.list(\.assets, "assets", max: MoneyAnswer.rowsMax), isTruncated: field(\.isTruncated))
+  }
+}

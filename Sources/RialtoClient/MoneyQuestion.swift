@@ -1,0 +1,83 @@
+/// A question about the ledger or the listings, in the bytes of an `inspect` query: `251 · kind u8 · fields`.
+///
+/// | kind | asks | fields |
+/// |---|---|---|
+/// | 1 | listings, ascending by dot | dot to start after, none at first · `ReadLevel` |
+/// | 2 | an account's balances | account · [asset to start after] · `ReadLevel` |
+/// | 3 | the first transfer of an id | id · [owner] |
+/// | 4 | an account's transfers, newest first | account · [number to end before] · count |
+/// | 5 | the audit | [asset to start after] |
+package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
+  case listings(after: Dot, ReadLevel)
+  case funds(AccountID, after: Asset?, ReadLevel)
+  case transfer(TransferID, owner: AccountID?)
+  case transfers(AccountID, before: UInt64?, count: Int)
+  case audit(after: Asset?)
+
+  package var level: ReadLevel {
+    switch self {
+    case .listings(_, let level), .funds(_, _, let level): level
+    case .transfer, .transfers, .audit: .final
+    }
+  }
+
+  package func write(to writer: inout ByteWriter) {
+    writer.write(TunnelledProtocol.money.rawValue)
+    switch self {
+    case .listings(let after, let level): writer.writeKind(1, after, level)
+    case .funds(let account, let after, let level): writer.writeKind(2, account, after, level)
+    case .transfer(let id, let owner): writer.writeKind(3, id, owner)
+    case .transfers(let account, let before, let count): writer.writeKind(4, account, before, count)
+    case .audit(let after): writer.writeKind(5, after)
+    }
+  }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    guard try reader.readByte("mark") == TunnelledProtocol.money.rawValue else { throw .invalid(field: "mark") }
+    switch try reader.readByte("money question") {
+    case 1: self = try .listings(after: reader.readEntry("instrument"), reader.readField())
+    case 2: self = try .funds(reader.readField(), after: reader.readField(), reader.readField())
+    case 3: self = try .transfer(reader.readField(), owner: reader.readField())
+    case 4:
+      self = try .transfers(
+        reader.readField(), before: reader.readField(),
+        count: reader.readVarint("count", in: 1...TransferPage.countMax))
+    case 5: self = .audit(after: try reader.readField())
+    case let kind: throw .unknown(field: "money question", value: UInt64(kind))
+    }
+  }
+}
+
+/// The answer to a `MoneyQuestion`, in the bytes of an `inspection` answer: `kind u8 · body`.
+package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
+  /// So many listings, balances or assets fit a frame. A shorter list is the last one.
+  package static let rowsMax = 1_536
+
+  case listings([Listing])
+  case funds(AccountFunds)
+  case transfer(TransferRecord?)
+  /// A node searches only part of all transfers for one answer, so a page may be short and have a `next`.
+  case transfers(TransferPage)
+  case audit(FundsAudit)
+
+  package func write(to writer: inout ByteWriter) {
+    switch self {
+    case .listings(let listings): writer.writeKind(1, listings)
+    case .funds(let funds): writer.writeKind(2, funds)
+    case .transfer(let record): writer.writeKind(3, record)
+    case .transfers(let page): writer.writeKind(4, page)
+    case .audit(let audit): writer.writeKind(5, audit)
+    }
+  }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("money answer") {
+    case 1: self = .listings(try reader.readList("listings", max: Self.rowsMax))
+    case 2: self = .funds(try reader.readField())
+    case 3: self = .transfer(try reader.readField())
+    case 4: self = .transfers(try reader.readField())
+    case 5: self = .audit(try reader.readField())
+    case let kind: throw .unknown(field: "money answer", value: UInt64(kind))
+    }
+  }
+}

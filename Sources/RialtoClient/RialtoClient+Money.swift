@@ -1,0 +1,173 @@
+import Synchronization
+
+/// Listings, balances and transfers. Every answer comes from the node's book, so a node that joined late has it too.
+///
+/// If the node does not keep money (`keepsMoney`), only `listings` works. The others are refused as `unsupported`.
+extension RialtoClient {
+  /// All instruments with their status and present terms, delisted ones too, ascending by dot.
+  ///
+  /// A node that keeps no money answers with its instruments, at the tentative level.
+  public func listings(level: ReadLevel = .final) async throws(ClientError) -> [Listing] {
+    guard keepsMoney else { return try await instruments().map { Listing(dot: $0.dot, instrument: $0.instrument) } }
+    var all: [Listing] = []
+    while true {
+      let page = try await ask(.listings(after: all.last?.dot ?? .none, level)) {
+        if case .listings(let page) = $0 { page } else { nil }
+      }
+      all += page
+      if try isLast(page, of: all, limit: Limits.instrumentsMax) { return all }
+    }
+  }
+
+  /// An account's balances and its cancel-after.
+  ///
+  /// More than 1,536 balances come in several answers, and the later ones may be newer than `stamp`.
+  /// - Parameter account: nil for this connection's. Another one needs the scope `admin`.
+  public func funds(
+    of account: AccountID? = nil, level: ReadLevel = .final
+  ) async throws(ClientError) -> AccountFunds {
+    var whole: AccountFunds?
+    while true {
+      let page = try await ask(.funds(account ?? self.account, after: whole?.balances.last?.asset, level)) {
+        if case .funds(let funds) = $0 { funds } else { nil }
+      }
+      whole?.balances += page.balances
+      let funds = whole ?? page
+      if try isLast(page.balances, of: funds.balances, limit: Limits.assetsMax) { return funds }
+      whole = funds
+    }
+  }
+
+  /// Adds up the final ledger, for each asset. It needs the scope `admin`.
+  public func auditFunds() async throws(ClientError) -> FundsAudit {
+    var whole: FundsAudit?
+    while true {
+      let page = try await ask(.audit(after: whole?.assets.last?.asset)) {
+        if case .audit(let audit) = $0 { audit } else { nil }
+      }
+      whole?.assets += page.assets
+      let audit = whole ?? page
+      if try isLast(page.assets, of: audit.assets, limit: Limits.assetsMax) { return audit }
+      whole = audit
+    }
+  }
+
+  // MARK: Transfers
+
+  /// Moves money, and waits until the outcome is final.
+  ///
+  /// After any error it is safe to send the same transfer again, to any node, at any time: its id counts once.
+  /// Deposits and withdrawals need the scope `admin`. A payment needs the right to trade for its account.
+  /// - Throws: as `execute`.
+  public func transfer(
+    _ transfer: Transfer, timeoutMilliseconds: UInt64 = 10_000
+  ) async throws(ClientError) -> TransferOutcome {
+    let outcome = try await execute(.transfer(transfer), timeoutMilliseconds: timeoutMilliseconds)
+    let (entry, rejection) = (outcome.acceptance, outcome.rejection)
+    if transfer.id.isNone || rejection == .tooManyTransfers {
+      return TransferOutcome(record: nil, isRepeat: false, rejection: rejection)
+    }
+    guard rejection == .repeated || rejection == .duplicateID else {
+      let record = TransferRecord(transfer, entry: entry.dot, stamp: entry.stamp, rejection: rejection)
+      return TransferOutcome(record: record, isRepeat: false, rejection: rejection)
+    }
+    guard let first = try await self.transfer(id: transfer.id, owner: transfer.idOwner) else {
+      throw .protocolViolation("the node does not know the first transfer of an id that is taken")
+    }
+    let isRepeat = rejection == .repeated
+    return TransferOutcome(record: first, isRepeat: isRepeat, rejection: isRepeat ? first.rejection : rejection)
+  }
+
+  /// The first transfer of an id; nil if none is final.
+  /// - Parameter owner: the paying account of a payment; nil for a deposit or withdrawal. Without the scope `admin`,
+  ///   only this account's transfers are found.
+  public func transfer(id: TransferID, owner: AccountID?) async throws(ClientError) -> TransferRecord? {
+    try await ask(.transfer(id, owner: owner)) { answer -> TransferRecord?? in
+      if case .transfer(let record) = answer { .some(record) } else { nil }
+    }
+  }
+
+  /// An account's final transfers, newest first: those that it made, also refused ones, and payments to it.
+  /// - Parameters:
+  ///   - account: nil for this connection's. Another one needs the scope `admin`.
+  ///   - before: the `next` of an earlier page, from any node; nil begins with the newest transfer.
+  ///   - count: `1...TransferPage.countMax`. A page has fewer only if the history begins there.
+  /// - Complexity: the node searches the transfers of all accounts, as far back as the page reaches.
+  public func transfers(
+    of account: AccountID? = nil, before: UInt64? = nil, count: Int = 100
+  ) async throws(ClientError) -> TransferPage {
+    let count = min(max(count, 1), TransferPage.countMax)
+    var whole = TransferPage(records: [], next: before)
+    repeat {
+      let question = MoneyQuestion.transfers(
+        account ?? self.account, before: whole.next, count: count - whole.records.count)
+      let page = try await ask(question) { if case .transfers(let page) = $0 { page } else { nil } }
+      guard page.next ?? 0 < whole.next ?? .max || page.next == nil else {
+        throw .protocolViolation("a page of transfers does not continue the one before")
+      }
+      whole = TransferPage(records: whole.records + page.records, next: page.next)
+    } while whole.next != nil && whole.records.count < count
+    return whole
+  }
+
+  // MARK: Following
+
+  /// Follows this account's final balances and transfers. As `accountUpdates` otherwise.
+  ///
+  /// An update comes after the `AccountUpdate`s of the entries that it covers.
+  public func fundsUpdates() async throws(ClientError) -> AsyncThrowingStream<FundsUpdate, any Error> {
+    try await stream(.funds)
+  }
+
+  /// Yields the whole catalog at once, and again after each final change. A slow reader gets only the newest one.
+  public func catalogUpdates() async throws(ClientError) -> AsyncThrowingStream<Catalog, any Error> {
+    let (stream, reader) = AsyncThrowingStream.makeStream(of: Catalog.self, bufferingPolicy: .bufferingNewest(1))
+    let id = try await followCatalog { _ = reader.yield(with: $0.mapError { $0 as any Error }) }
+    // The stream keeps the client.
+    reader.onTermination = { _ in self.unfollow(id) }
+    return stream
+  }
+
+  /// As `catalogUpdates`, on the event loop; `tell` must not block.
+  /// - Returns: the id for `unfollow`.
+  package func followCatalog(
+    _ tell: @escaping @Sendable (Result<Catalog, ClientError>) -> Void
+  ) async throws(ClientError) -> UInt64 {
+    let known = Mutex(Catalog())
+    return try await follow(.catalog) { result in
+      do throws(ClientError) {
+        let update = try CatalogUpdate(received: result.get())
+        let catalog = known.withLock { known in
+          let changed = Set(update.listings.map(\.dot))
+          let listings = known.listings.filter { !changed.contains($0.dot) } + update.listings
+          known = Catalog(
+            listings: listings.sorted { $0.dot < $1.dot }, assets: (known.assets + update.assets).sorted())
+          return known
+        }
+        if !update.isTruncated { tell(.success(catalog)) }
+      } catch {
+        tell(.failure(error))
+      }
+    }
+  }
+
+  private func ask<Value>(
+    _ question: MoneyQuestion, _ pick: (MoneyAnswer) -> Value?
+  ) async throws(ClientError) -> Value {
+    guard keepsMoney else { throw .requestRefused(.keepsNoMoney) }
+    guard let value = pick(try await MoneyAnswer(received: inspect(question.bytes))) else { throw .mismatchedAnswer }
+    return value
+  }
+
+  private func isLast<Row>(_ page: [Row], of all: [Row], limit: Int) throws(ClientError) -> Bool {
+    guard all.count <= limit else { throw .protocolViolation("a list of more than \(limit) rows") }
+    return page.count < MoneyAnswer.rowsMax
+  }
+}
+
+extension RequestRefusal {
+  static let keepsNoMoney = RequestRefusal(
+    .unsupported,
+    "this node's version has no balances, funded instruments, instrument changes, quote orders or cancel-after; "
+      + "upgrade every member to 0.2.0")
+}
