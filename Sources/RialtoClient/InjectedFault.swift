@@ -47,6 +47,8 @@ public enum Corruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case equivocate = 5
   /// The next final fill is left out of everything that follows from it.
   case skipFill = 6
+  /// A bit of a free balance in memory flips.
+  case bitflipBalance = 7
 
   /// As a person writes it: `bitflip-book`.
   public var name: String { spelled }

@@ -339,8 +339,9 @@ struct LiveDamage: Hashable, Sendable, CaseIterable {
   let kind: CorruptionKind
   var run: Int?
 
+  /// The benchmark's flow has no money, so there is no balance to flip.
   static let allCases =
-    CorruptionKind.allCases.map { LiveDamage(kind: $0) } + [
+    CorruptionKind.allCases.filter { $0 != .one(.bitflipBalance) }.map { LiveDamage(kind: $0) } + [
       LiveDamage(kind: .one(.bitflipLog), run: 8), LiveDamage(kind: .one(.dropEntry), run: 8),
     ]
 

@@ -33,7 +33,7 @@ struct LiveDiffTruth {
     self.origin = origin
     let text = kind == .skipFill || kind == .equivocate ? log : done
     switch kind {
-    case .bitflipBook:
+    case .bitflipBook, .bitflipBalance:
       // For a sum, only the level can be named.
       let isSum = text.contains("sum of the level")
       if let match = text.firstMatch(of: #/order (\d+-\d+)/#) { flipped = String(match.1) }
@@ -66,7 +66,7 @@ struct LiveDiffTruth {
     let causes =
       switch kind {
       // Where others trade, what comes of it may be noticed before the damage itself.
-      case .bitflipBook: ["book_damage", "contradicted", "replay_differs"]
+      case .bitflipBook, .bitflipBalance: ["book_damage", "contradicted", "replay_differs"]
       case .bitflipLog, .dropEntry, .alterEntry: ["log_damage"]
       case .equivocate: ["equivocation"]
       case .skipFill: ["contradicted", "replay_differs"]
@@ -85,7 +85,7 @@ struct LiveDiffTruth {
     let cause = found.cause?.rawValue ?? "no cause"
     let expected: Divergence.Cause =
       switch kind {
-      case .bitflipBook: .sameLog
+      case .bitflipBook, .bitflipBalance: .sameLog
       case .bitflipLog, .alterEntry: .altered
       case .dropEntry, .skipFill: .missing
       case .equivocate: .equivocation
@@ -112,7 +112,7 @@ struct LiveDiffTruth {
   private func isNamed(by found: Divergence) -> Bool {
     let fill = found.fill?.fills.left ?? found.fill?.fills.right
     switch kind {
-    case .bitflipBook:
+    case .bitflipBook, .bitflipBalance:
       let named = [found.book?.orders.left ?? found.book?.orders.right].compactMap { $0?.resting.dot }
       let filled = [fill?.maker, fill?.taker].compactMap { $0 }
       if let flipped, (named + filled).contains(where: { $0.description == flipped }) { return true }
@@ -129,7 +129,7 @@ struct LiveDiffTruth {
 
   private func isRightPlace(_ finding: NodeFinding, _ report: DiffReport, _ victim: String) -> Bool {
     switch kind {
-    case .bitflipBook:
+    case .bitflipBook, .bitflipBalance:
       let named = finding.orders + finding.differences.map(\.order)
       if dots.contains(where: { named.contains($0) }) { return true }
       return dots.isEmpty && finding.price.filter(\.isNumber) == price.map { "\($0)" }

@@ -11,6 +11,8 @@ extension ClusterCommand {
         Kinds:
           bitflip-book   flip one bit in memory: of an order's open or filled
                          quantity, or of a level's total
+          bitflip-balance
+                         flip one bit in memory: of an account's free balance
           bitflip-log    flip one bit of a stored batch
           drop-entry     delete the row of a stored batch
           alter-entry    change an order's price or quantity in a stored batch

@@ -24,6 +24,12 @@ public struct EntryList: RandomAccessCollection, Sendable {
     }
   }
 
+  /// Whether version 0.1.0 knows every command.
+  /// - Complexity: O(entries that are not packed).
+  package var isOfFirstRules: Bool {
+    others.allSatisfy { if case .command(let command) = $0 { command.isOfFirstRules } else { true } }
+  }
+
   @inlinable public var startIndex: Int { 0 }
   @inlinable public var endIndex: Int { packed.count }
 

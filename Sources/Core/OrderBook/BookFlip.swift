@@ -31,7 +31,38 @@ public struct BookFlip: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
+/// As `BookFlip`, in the free part of a balance.
+public struct BalanceFlip: Hashable, Sendable, CustomStringConvertible {
+  public var bit: UInt8
+  public var before: Balance
+  public var after: Balance
+
+  public var description: String {
+    "bit \(bit) of the free \(before.asset) of account \(before.account): \(before.free) is now \(after.free)"
+  }
+}
+
 extension MatchingEngine {
+  /// Sets one bit of a balance that is not empty, and marks nothing. The balance grows by 0.001 or more.
+  /// - Parameter seed: decides which.
+  /// - Returns: what was done; nil if nobody has money.
+  /// - Complexity: O(balances) at worst.
+  public mutating func flipBalanceBit(seed: UInt64) -> BalanceFlip? {
+    var generator = SeededGenerator(seed: seed)
+    let count = Int(ledger.end) - 1
+    guard count > 0 else { return nil }
+    let start = generator.pick(0...count - 1)
+    for step in 0..<count {
+      let slot = UInt32((start + step) % count + 1)
+      guard let before = soundBalance(slot) else { continue }
+      var bit = UInt8(generator.pick(50...63))
+      while before.free.units >> UInt128(bit) & 1 != 0 { bit += 1 }
+      ledger[slot].free |= 1 << UInt128(bit)
+      return BalanceFlip(bit: bit, before: before, after: ledger.balance(slot))
+    }
+    return nil
+  }
+
   /// Flips one bit of one resting order's open or filled quantity, or of its level's sum, and marks nothing: as memory
   /// does that fails. For demonstrations and the simulator.
   ///

@@ -12,13 +12,34 @@ public struct OrderDifference: Hashable, Sendable {
   }
 }
 
+/// One balance that two books do not hold alike. It is zero on a side that does not have it.
+public struct BalanceDifference: Hashable, Sendable, ByteRecord {
+  public var here: Balance
+  public var other: Balance
+
+  public init(here: Balance, other: Balance) { (self.here, self.other) = (here, other) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(here: field(\.here), other: field(\.other))
+  }
+}
+
 /// The differences between two books: the first few, and their total number.
 public struct BookDifference: Hashable, Sendable {
   /// Orders that are kept; the rest are counted.
   public static let ordersMax = 32
   public var orders: [OrderDifference] = []
   public var total: UInt64 = 0
+  /// Balances that are kept; the rest are counted.
+  public static let balancesMax = 4
+  public var balances: [BalanceDifference] = []
+  public var balancesTotal: UInt64 = 0
   public init() {}
+
+  mutating func add(_ difference: BalanceDifference) {
+    balancesTotal += 1
+    if balances.count < Self.balancesMax { balances.append(difference) }
+  }
 
   mutating func add(_ difference: OrderDifference) {
     total += 1
@@ -29,13 +50,17 @@ public struct BookDifference: Hashable, Sendable {
 extension MatchingEngine {
   /// Slots that a walk over all orders goes through.
   public var orderSlots: Int { Int(orders.slotsEnd) }
+  /// Slots that `compare` needs to see all orders and balances.
+  public var comparedSlots: Int { max(orderSlots, Int(ledger.end)) }
 
-  /// Compares the orders of some slots with another book that has applied the same entries; this one may be damaged.
-  /// - Parameter isMirrored: looks only for orders that the other one lacks, and calls this one the other.
+  /// Compares the orders and balances of some slots with another book that has applied the same entries; this one may
+  /// be damaged.
+  /// - Parameter isMirrored: looks only for those that the other one lacks, and calls this one the other.
   /// - Complexity: O(slots).
   public func compare(
     _ slots: Range<Int>, with other: borrowing MatchingEngine, isMirrored: Bool, _ difference: inout BookDifference
   ) {
+    compareBalances(slots, with: other, isMirrored: isMirrored, &difference)
     for place in slots.clamped(to: 1..<max(1, orderSlots)) {
       let slot = UInt32(place)
       let dot = orders[slot].dot
@@ -46,6 +71,24 @@ extension MatchingEngine {
       } else {
         let mine = soundOrder(dot)
         if mine != theirs { difference.add(OrderDifference(dot: dot, here: mine, other: theirs)) }
+      }
+    }
+  }
+
+  private func compareBalances(
+    _ slots: Range<Int>, with other: borrowing MatchingEngine, isMirrored: Bool, _ difference: inout BookDifference
+  ) {
+    for place in slots.clamped(to: 1..<Int(ledger.end)) {
+      guard let mine = soundBalance(UInt32(place)) else { continue }
+      var theirs: Balance?
+      if let asset = other.ledger.place(of: mine.asset) {
+        theirs = other.soundBalance(other.ledger.find(mine.account.value, asset))
+      }
+      let empty = Balance(account: mine.account, asset: mine.asset, free: .zero, locked: .zero)
+      if isMirrored {
+        if theirs == nil { difference.add(BalanceDifference(here: empty, other: mine)) }
+      } else if mine != theirs {
+        difference.add(BalanceDifference(here: mine, other: theirs ?? empty))
       }
     }
   }

@@ -74,11 +74,16 @@ public struct BookImage: Sendable {
   /// The orders of all levels, or of the requested ones.
   public let orders: [LevelName: [RestingOrder]]
   public let hasAllOrders: Bool
+  /// The kept hashes; nil without a ledger.
+  public let ledgerHashes: LedgerHashes?
+  public let ledger: LedgerImage
+  /// Whether `ledger` has the balances and transfers: if the image is raw, or keeps all orders.
+  public let isLedgerWhole: Bool
 
   /// - Parameters:
   ///   - isRaw: hashes every order again instead of using the cached hashes.
   ///   - levels: whose orders are kept; nil for all.
-  /// - Complexity: O(levels log levels); O(orders) if raw or all are kept.
+  /// - Complexity: O(levels log levels); O(orders + balances + transfers) if raw or all are kept.
   public init(_ engine: inout MatchingEngine, isRaw: Bool = false, levels: [LevelName]? = nil) {
     var queues: [QueueName: [HashedLevel]] = [:]
     var orders: [LevelName: [RestingOrder]] = [:]
@@ -102,6 +107,10 @@ public struct BookImage: Sendable {
     hasAllOrders = levels == nil
     ids = engine.hasher.idsHash(engine.ids, second: engine.second)
     stones = engine.hasher.stonesHash
+    ledgerHashes = engine.ledgerHashes()
+    let isLedgerWhole = isRaw || levels == nil
+    self.isLedgerWhole = isLedgerWhole
+    ledger = LedgerImage(engine, isWhole: isLedgerWhole)
   }
 }
 

@@ -91,6 +91,9 @@ public struct Finding: Hashable, Sendable {
   /// Orders of the damaged book that are not those of the rebuilt one, and how many there are.
   public var differences: [OrderDifference] = []
   public var differencesTotal: UInt64 = 0
+  /// The same for balances.
+  public var balances: [BalanceDifference] = []
+  public var balancesTotal: UInt64 = 0
   /// A fill that had not been derived here and is one, as the rebuilt book shows; nil if none is known.
   public var fill: FillAttestation?
 
@@ -142,7 +145,17 @@ extension Finding: CustomStringConvertible {
       let size = missed ?? "\(fill.quantityLots) lots at \(fill.priceTicks) ticks"
       text += "; missing fill: \(size), maker \(fill.maker), taker \(fill.taker)"
     }
-    return text + stateText
+    return text + balancesText + stateText
+  }
+
+  private var balancesText: String {
+    let more = balancesTotal - min(balancesTotal, UInt64(balances.count))
+    let texts: [String] = balances.map { difference in
+      let (here, rebuilt) = (difference.here, difference.other)
+      return "; \(here.asset) of account \(here.account): free \(here.free) and locked \(here.locked) here, "
+        + "free \(rebuilt.free) and locked \(rebuilt.locked) in the rebuilt book"
+    }
+    return texts.joined() + (more > 0 ? "; and \(more.counted("more balance"))" : "")
   }
 
   private func what(_ who: String) -> String {
@@ -198,15 +211,16 @@ extension Finding: CustomStringConvertible {
 /// The newest findings of a node, on disk as one record.
 ///
 /// ```
-/// findings  version 3 u8, total varint, count varint, each, oldest first
+/// findings  version 4 u8, total varint, count varint, each, oldest first
 /// finding   number, cause u8, state u8, noticed, changed, origin + 1 or 0, checkpoint, mine 32, theirs 32,
 ///           damage u8, instrument dot, side + 1 or 0, price, orders count, each dot, entry dot, attempts, differences,
 ///           differences count, each: dot, flags u8 (1 here, 2 there), then of each side that is there
 ///           instrument dot, account, side u8, price, stop price, open, filled, visible; whether a fill was missing
-///           u8, then maker dot, taker dot, price, quantity; last sequence
+///           u8, then maker dot, taker dot, price, quantity; last sequence; balances, balances count, each: here, there
 /// ```
-/// Numbers are varints, those that may be negative as their 64 bits. A dot is origin, sequence. Versions 1 and 2 are
-/// read as well: neither has a last sequence, and version 1 has no fill.
+/// Numbers are varints, those that may be negative as their 64 bits. A dot is origin, sequence. Version 3 has no
+/// balances, and is written while no finding has any: 0.1.0 reads it. Version 2 also lacks the last sequence, and
+/// version 1 the fill.
 public struct FindingLog: Hashable, Sendable {
   public static let kept = 64
   /// Oldest first.
@@ -236,10 +250,14 @@ public struct FindingLog: Hashable, Sendable {
 
   public var bytes: [UInt8] {
     var writer = ByteWriter()
-    writer.write(3 as UInt8)
+    let version: UInt8 = findings.contains { $0.balancesTotal > 0 } ? 4 : 3
+    writer.write(version)
     writer.writeVarint(total)
     writer.writeVarint(UInt64(findings.count))
-    for finding in findings { finding.write(to: &writer) }
+    for finding in findings {
+      finding.write(to: &writer)
+      if version > 3 { writer.writeFields(finding.balancesTotal, finding.balances) }
+    }
     return writer.bytes
   }
 
@@ -247,7 +265,7 @@ public struct FindingLog: Hashable, Sendable {
   public init(bytes: [UInt8]) throws(CodecError) {
     (total, findings) = try bytes.withReader { (reader) throws(CodecError) in
       let version = try reader.readByte("findings version")
-      guard (1...3).contains(version) else { throw .invalid(field: "findings version") }
+      guard (1...4).contains(version) else { throw .invalid(field: "findings version") }
       let total = try reader.readVarint("findings")
       var findings: [Finding] = []
       for _ in 0..<(try reader.readVarint("findings", max: UInt64(Self.kept))) {
@@ -319,6 +337,9 @@ extension Finding {
     }
     if version > 1 { fill = try Self.readFill(&reader) }
     if version > 2 { lastSequence = try reader.readVarint("finding last sequence") }
+    guard version > 3 else { return }
+    balancesTotal = try reader.readField()
+    balances = try reader.readList("finding balances", max: BookDifference.balancesMax)
   }
 
   private static func readFill(_ reader: inout ByteReader) throws(CodecError) -> FillAttestation? {

@@ -168,13 +168,13 @@ struct Rebuild: ~Copyable {
     nextSlot = slots.upperBound
     if !isMirrored {
       damaged.compare(slots, with: orderedLog.engine, isMirrored: false, &difference)
-      guard nextSlot >= damaged.orderSlots else { return false }
+      guard nextSlot >= damaged.comparedSlots else { return false }
       isMirrored = true
       nextSlot = 0
       return false
     }
     orderedLog.engine.compare(slots, with: damaged, isMirrored: true, &difference)
-    return nextSlot >= orderedLog.engine.orderSlots
+    return nextSlot >= orderedLog.engine.comparedSlots
   }
 
   /// The replica no longer keeps old checkpoints, so they cannot be compared. Assume that they are equal: a later one

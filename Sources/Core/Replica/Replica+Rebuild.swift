@@ -147,6 +147,8 @@ extension Replica {
     changeCurrent {
       $0.differences = difference.orders
       $0.differencesTotal = difference.total
+      $0.balances = difference.balances
+      $0.balancesTotal = difference.balancesTotal
       $0.fill = missed ?? $0.fill
     }
     awaitProof()
@@ -276,6 +278,10 @@ extension Replica {
         now.monotonicMicroseconds + min(milliseconds, InjectedDamage.pauseMillisecondsMax) * 1_000
     }
   }
+
+  /// Flips a bit of a balance in memory, for the scrubber to find.
+  /// - Returns: nil if nobody has money.
+  public mutating func flipBalanceBit(seed: UInt64) -> BalanceFlip? { orderedLog.engine.flipBalanceBit(seed: seed) }
 
   /// Whether a fill that has just become final is left out, as was asked for.
   mutating func leavesOut(_ entry: Dot, _ fill: FillAttestation) -> Bool {

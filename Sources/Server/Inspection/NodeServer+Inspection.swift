@@ -162,6 +162,9 @@ extension NodeServer {
       turn()
       if let flip = health.takeInjectedFlip() { return injected(flip) }
       throw RequestRefusal(.notFound, "no order rests here: there is no bit to flip")
+    case .bitflipBalance:
+      if let flip = replica.flipBalanceBit(seed: seed) { return injected("\(flip)") }
+      throw RequestRefusal(.notFound, "no account has money: there is no bit to flip")
     case .bitflipLog: return try inject(LogFault(.bitflipLog, run: 1, seed: seed))
     case .dropEntry: return try inject(LogFault(.dropEntry, run: 1, seed: seed))
     case .alterEntry: return try inject(LogFault(.alterEntry, run: 1, seed: seed))

@@ -1,0 +1,154 @@
+import Primitives
+
+/// One fact about money that two books may differ in.
+public enum LedgerItem: Hashable, Sendable {
+  case listing(Listing)
+  /// The record is nil if its memory is damaged.
+  case transfer(number: UInt64, TransferRecord?)
+  case balance(Balance)
+  case deadline(Deadline)
+  /// Deposits less withdrawals.
+  case supply(Asset, Amount)
+}
+
+/// A frozen copy of a book's ledger and of its instruments' terms, for comparison with another copy.
+public struct LedgerImage: Sendable {
+  /// Causes come before their effects. The raw value is part of the wire.
+  public enum Part: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
+    case listings = 0
+    case transfers = 1
+    case balances = 2
+    case deadlines = 3
+    case supplies = 4
+  }
+
+  /// An item in two words. Neither is cryptographic: they locate damage, and prove nothing.
+  public struct Mark: Hashable, Sendable {
+    /// The same for the same item in any copy. Transfers' keys ascend; the others' are spread evenly.
+    public let key: UInt64
+    /// A mix of the key and the item's content.
+    public let digest: UInt64
+  }
+
+  private let listings: [Listing]
+  private let balances: [Balance]
+  private let deadlines: [Deadline]
+  private let supplies: [(asset: Asset, amount: Amount)]
+  /// The records' bytes, and the offset after each.
+  private let transferBytes: [UInt8]
+  private let transferEnds: [UInt32]
+
+  /// - Parameter isWhole: false leaves out balances and transfers, of which there may be millions.
+  /// - Complexity: O(balances + transfers) if whole.
+  init(_ engine: borrowing MatchingEngine, isWhole: Bool) {
+    listings = engine.listings
+    deadlines = engine.allDeadlines
+    supplies = engine.ledger.assets.map { ($0.name, Amount(units: $0.supply)) }
+    var balances: [Balance] = []
+    balances.reserveCapacity(isWhole ? Int(engine.ledger.end) : 0)
+    for slot in 1..<(isWhole ? engine.ledger.end : 1) {
+      if let balance = engine.soundBalance(slot) { balances.append(balance) }
+    }
+    self.balances = balances
+    let count = isWhole ? engine.transfers.count : 0
+    transferBytes = Array(engine.transfers.raw(0..<count))
+    var ends: [UInt32] = []
+    ends.reserveCapacity(count)
+    for number in 0..<count { ends.append(UInt32(clamping: engine.transfers.raw(0..<number + 1).count)) }
+    transferEnds = ends
+  }
+
+  /// A ledger as tables have it.
+  /// - Parameter transfers: in the order of their entries.
+  public init(listings: [Listing], balances: [Balance], transfers: [TransferRecord]) {
+    (self.listings, self.balances, deadlines, supplies) = (listings, balances, [], [])
+    var writer = ByteWriter()
+    var ends: [UInt32] = []
+    for record in transfers {
+      record.write(to: &writer)
+      ends.append(UInt32(clamping: writer.count))
+    }
+    (transferBytes, transferEnds) = (writer.bytes, ends)
+  }
+
+  public func count(of part: Part) -> Int {
+    switch part {
+    case .listings: listings.count
+    case .transfers: transferEnds.count
+    case .balances: balances.count
+    case .deadlines: deadlines.count
+    case .supplies: supplies.count
+    }
+  }
+
+  /// - Precondition: `place < count(of: part)`.
+  public func item(of part: Part, at place: Int) -> LedgerItem {
+    switch part {
+    case .listings: return .listing(listings[place])
+    case .transfers:
+      let record = try? Array(bytes(ofTransfer: place)).withReader { (reader) throws(CodecError) in
+        try TransferRecord(from: &reader)
+      }
+      return .transfer(number: UInt64(place), record)
+    case .balances: return .balance(balances[place])
+    case .deadlines: return .deadline(deadlines[place])
+    case .supplies: return .supply(supplies[place].asset, supplies[place].amount)
+    }
+  }
+
+  /// The marks of a part's items, by place.
+  /// - Complexity: O(items).
+  public func marks(of part: Part) -> [Mark] {
+    switch part {
+    case .listings: listings.map { Self.mark(key: $0.dot.mix, record: $0) }
+    // 24 bits hold `Limits.transfersMax`.
+    case .transfers: transferEnds.indices.map { Self.mark(key: UInt64($0) &<< 40, bytes: bytes(ofTransfer: $0)) }
+    case .balances:
+      balances.map { balance in
+        let key = mixed(balance.asset.mix &+ balance.account.value)
+        return Mark(key: key, digest: balance.locked.mix(after: balance.free.mix(after: key)))
+      }
+    case .deadlines: deadlines.map { Self.mark(key: mixed($0.account.value), record: $0) }
+    case .supplies: supplies.map { Mark(key: $0.asset.mix, digest: $0.amount.mix(after: $0.asset.mix)) }
+    }
+  }
+
+  private func bytes(ofTransfer number: Int) -> ArraySlice<UInt8> {
+    let end = min(Int(transferEnds[number]), transferBytes.count)
+    return transferBytes[min(end, number == 0 ? 0 : Int(transferEnds[number - 1]))..<end]
+  }
+
+  private static func mark(key: UInt64, record: some ByteRecord) -> Mark {
+    var writer = ByteWriter()
+    record.write(to: &writer)
+    return mark(key: key, bytes: writer.bytes[...])
+  }
+
+  private static func mark(key: UInt64, bytes: ArraySlice<UInt8>) -> Mark {
+    var (digest, word, count) = (mixed(key &+ UInt64(bytes.count)), UInt64(0), 0)
+    for byte in bytes {
+      (word, count) = (word &<< 8 | UInt64(byte), count &+ 1)
+      if count & 7 == 0 { digest = mixed(digest ^ word) }
+    }
+    return Mark(key: key, digest: mixed(digest &+ word))
+  }
+}
+
+extension Asset {
+  fileprivate var mix: UInt64 { mixed(mixed(name.low) ^ name.high) }
+}
+
+extension Amount {
+  fileprivate func mix(after value: UInt64) -> UInt64 { mixed(mixed(value ^ low) ^ high) }
+}
+
+extension MatchingEngine {
+  /// At least the number of balances and transfers: the work of a whole `LedgerImage`.
+  public var ledgerSize: Int { Int(ledger.end) + transfers.count }
+
+  /// A balance of a book that may be damaged; nil if it is empty or names no asset.
+  func soundBalance(_ slot: UInt32) -> Balance? {
+    guard slot < ledger.end, !ledger[slot].isEmpty, ledger[slot].asset < ledger.assets.count else { return nil }
+    return ledger.balance(slot)
+  }
+}
