@@ -272,7 +272,7 @@ struct History {
         $0.rejectReason = reason
         $0.refersTo = order
       }
-    case .instrumentDefined: break
+    case .instrumentDefined, .sized, .done: break
     }
   }
 

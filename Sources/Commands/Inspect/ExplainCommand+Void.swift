@@ -36,7 +36,9 @@ extension ExplainCommand {
         if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
         return "not sent again yet: its node does that as soon as it reaches a writer"
       case .cancel: return "sent again under another number, as all cancels are"
-      case .instrument, .amend, .cancelAll: return "rejected (sealed): only orders and cancels are sent again"
+      case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
+      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick:
+        return "rejected (sealed): only orders and cancels are sent again"
       }
     }
   }

@@ -270,6 +270,7 @@ private struct LogPrinter {
         "price": text.price(order.priceTicks, of: order.instrument),
         "quantity": text.quantity(order.quantityLots, of: order.instrument), "account": order.account.value,
         "client_order_id": order.clientOrderID.isNone ? nil : order.clientOrderID.description,
+        "quote_quantity": order.quoteValue == 0 ? nil : text.value(order.quoteValue, of: order.instrument),
       ]
     case .fill(let fill):
       return [
@@ -284,8 +285,38 @@ private struct LogPrinter {
     case .command(.cancel(let cancel)): return members(cancel.account, cancel.target)
     case .command(.amend(let amend)): return members(amend.account, amend.target)
     case .command(.cancelAll(let all)): return ["account": all.account.value]
-    case .command(.instrument(let defined)): return ["symbol": defined.symbol.description]
+    case .command(.instrument(let defined)): return members(defined)
+    case .command(.transfer(let transfer)): return members(transfer)
+    case .command(.change(let change)): return members(change)
+    case .command(.cancelAfter(let after)): return ["account": after.account.value, "milliseconds": after.milliseconds]
+    case .command(.tick): return [:]
     }
+  }
+
+  private func members(_ instrument: Instrument) -> KeyValuePairs<String, (any JSONMember)?> {
+    let symbol = instrument.symbol.description
+    guard let funding = instrument.funding else { return ["symbol": symbol] }
+    return [
+      "symbol": symbol, "base": funding.base.description, "quote": funding.quote.description,
+      "maker_fee": funding.makerFee.description, "taker_fee": funding.takerFee.description,
+      "min_notional": funding.minNotional.description,
+    ]
+  }
+
+  private func members(_ transfer: Transfer) -> KeyValuePairs<String, (any JSONMember)?> {
+    [
+      "type": EntryText.word(transfer.kind), "id": transfer.id.description, "account": transfer.account.value,
+      "to_account": transfer.from == nil ? nil : transfer.to?.value, "asset": transfer.asset.description,
+      "amount": transfer.amount.description,
+    ]
+  }
+
+  private func members(_ change: InstrumentChange) -> KeyValuePairs<String, (any JSONMember)?> {
+    let status: String? = change.status.map { EntryText.word($0) }
+    return [
+      "symbol": text.symbol(change.instrument), "status": status, "maker_fee": change.makerFee?.description,
+      "taker_fee": change.takerFee?.description, "min_notional": change.minNotional?.description,
+    ]
   }
 
   private func members(

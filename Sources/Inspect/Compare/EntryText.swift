@@ -36,6 +36,15 @@ public struct EntryText: Sendable {
     instrument.flatMap { instruments[$0] }?.lot.decimal(lots) ?? "\(lots) lots"
   }
 
+  /// A value in ticks × lots, as an amount of the quote asset.
+  public func value(_ value: Int64, of instrument: Dot) -> String {
+    let amount = UInt128(exactly: value).flatMap { instruments[instrument]?.amount(ofValue: $0) }
+    return amount?.description ?? "\(value) ticks × lots"
+  }
+
+  /// Nil if it is not known.
+  public func instrument(_ dot: Dot) -> Instrument? { instruments[dot] }
+
   /// The kind of an entry, in one word.
   public static func kind(_ payload: Payload) -> String {
     switch payload {
@@ -44,6 +53,10 @@ public struct EntryText: Sendable {
     case .command(.cancel): "cancel"
     case .command(.amend): "amend"
     case .command(.cancelAll): "cancel-all"
+    case .command(.transfer): "transfer"
+    case .command(.change): "change"
+    case .command(.cancelAfter): "cancel-after"
+    case .command(.tick): "tick"
     case .fill: "fill"
     case .checkpoint: "checkpoint"
     }
@@ -80,25 +93,68 @@ public struct EntryText: Sendable {
     case .command(.cancelAll(let all)): [stamp, "instrument \(all.instrument)"]
     case .checkpoint(let attestation):
       [stamp, "checkpoint hash \(attestation.checkpointHash)", "book hash \(attestation.bookHash)"]
-    case .command(.instrument), .fill: [stamp]
+    case .command(.change(let change)): [stamp, "instrument \(change.instrument)"]
+    case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .fill: [stamp]
     }
   }
 
   private func describe(_ command: Command, _ instrument: Dot?) -> String {
     switch command {
-    case .instrument(let defined):
-      "instrument \(defined.symbol), tick \(defined.tick.decimal(Int64(1))), lot \(defined.lot.decimal(Int64(1)))"
+    case .instrument(let defined): "instrument " + describe(defined)
     case .order(let order): describe(order)
     case .cancel(let cancel): "cancel \(name(cancel.target)), account \(cancel.account)"
     case .amend(let amend): describe(amend, instrument)
     case .cancelAll(let all):
       "cancel all of account \(all.account)" + (all.instrument.isNone ? "" : " in \(symbol(all.instrument))")
         + (all.firstStamp == .zero ? "" : ", taken at \(all.firstStamp)")
+    case .transfer(let transfer): describe(transfer)
+    case .change(let change): describe(change)
+    case .cancelAfter(let after):
+      (after.milliseconds == 0 ? "cancel-after off" : "cancel-after \(after.milliseconds) ms")
+        + ", account \(after.account)"
+    case .tick: "tick: something is due"
     }
   }
 
+  public func describe(_ instrument: Instrument) -> String {
+    let (tick, lot) = (instrument.tick.decimal(Int64(1)), instrument.lot.decimal(Int64(1)))
+    let text = "\(instrument.symbol), tick \(tick), lot \(lot)"
+    guard let funding = instrument.funding else { return text }
+    return text + ", funded \(funding.base) for \(funding.quote), maker fee \(funding.makerFee), "
+      + "taker fee \(funding.takerFee), minimum \(funding.minNotional)"
+  }
+
+  public func describe(_ transfer: Transfer) -> String {
+    let from = transfer.from.map { " from account \($0)" } ?? ""
+    let to = transfer.to.map { " to account \($0)" } ?? ""
+    return "\(Self.word(transfer.kind)) of \(transfer.amount) \(transfer.asset)\(from)\(to), id \(transfer.id)"
+  }
+
+  public static func word(_ kind: Transfer.Kind) -> String {
+    switch kind {
+    case .deposit: "deposit"
+    case .withdrawal: "withdrawal"
+    case .payment: "payment"
+    }
+  }
+
+  public static func word(_ status: InstrumentStatus) -> String { status == .cancelOnly ? "cancel-only" : "\(status)" }
+
+  private func describe(_ change: InstrumentChange) -> String {
+    let parts: [String?] = [
+      change.status.map(Self.word), change.makerFee.map { "maker fee \($0)" },
+      change.takerFee.map { "taker fee \($0)" },
+      change.minNotional.map { "minimum \($0)" },
+    ]
+    let named = parts.compactMap { $0 }
+    return "change \(symbol(change.instrument)): " + (named.isEmpty ? "nothing" : named.joined(separator: ", "))
+  }
+
   public func describe(_ order: Order) -> String {
-    var words = ["\(order.side.word) \(quantity(order.quantityLots, of: order.instrument)) \(symbol(order.instrument))"]
+    let (size, symbol) = (quantity(order.quantityLots, of: order.instrument), symbol(order.instrument))
+    let wanted =
+      order.quoteValue == 0 ? "\(size) \(symbol)" : "\(symbol) for \(value(order.quoteValue, of: order.instrument))"
+    var words = ["\(order.side.word) \(wanted)"]
     switch order.type {
     case .limit: words.append("limit \(price(order.priceTicks, of: order.instrument))")
     case .market: words.append("market")

@@ -36,11 +36,13 @@ struct AuditTally {
         switch event {
         case .rejected(cause.entry, let reason, let order) where !isOrder: rejections.append((index, reason, order))
         case .instrumentDefined: instruments.append(index)
+        case .done: break
         case .filled(let fill):
           fills.append((fill, cause.stamp))
           try apply(event, to: fill.maker, cause, stored)
           try apply(event, to: fill.taker, cause, stored)
-        case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected:
+        case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
+          .sized:
           if let order = event.subjects.first { try apply(event, to: order, cause, stored) }
         }
       }
