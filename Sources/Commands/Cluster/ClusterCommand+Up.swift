@@ -39,7 +39,7 @@ extension ClusterCommand {
     }
 
     func run() async throws {
-      let directory = place.directory
+      let directory = place.directoryWithoutDemo
       try directory.claim(making: true)
       let idle = Mutex<[String]>([])
       let failed = try await StopSignals.cancelling {

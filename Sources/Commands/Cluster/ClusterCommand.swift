@@ -88,12 +88,20 @@ extension ClusterCommand {
   }
 
   struct DirectoryOption: ParsableArguments {
-    @Option(help: "Directory of the cluster.", transform: Self.plain) var dir = ClusterCommand.directoryDefault
-    var directory: ClusterDirectory { ClusterDirectory(path: dir) }
+    @Option(
+      help: """
+        Directory of the cluster. (default: RIALTO_CLUSTER, or rialto-cluster; without both, a running `rialto demo`, \
+        except for `up` and `down`)
+        """, transform: Self.plain)
+    var dir: String?
+    var directory: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .local }
+    /// For commands that create or stop a whole cluster: they never fall back on a demo.
+    var directoryWithoutDemo: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .usual }
 
     /// The cluster, which no other command changes until this one ends.
     /// - Throws: `CommandError` if there is none, or if it lacks one of these nodes.
     func claimed(_ names: [String] = []) throws -> ClusterDirectory {
+      let directory = directory
       try directory.claim()
       for name in names { try directory.knows(name) }
       return directory
@@ -166,7 +174,8 @@ extension ClusterCommand {
     @Flag(help: "Remove the directory, too.") var remove = false
 
     func run() async throws {
-      let directory = try place.claimed()
+      let directory = place.directoryWithoutDemo
+      try directory.claim()
       let names = remove ? directory.nodesOnDisk() : try directory.settings().names
       let ended = "\(try await directory.stop(names).count.counted("node")) stopped"
       if !remove {

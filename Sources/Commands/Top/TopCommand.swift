@@ -81,10 +81,10 @@ struct TopCommand: AsyncParsableCommand {
     if let to { return ClusterSurvey(seeds: to.addresses, credential: try ClientKey.given()?.credential) }
     guard place.directory.exists(place.directory.settingsPath) else {
       throw CommandError(
-        "there is no cluster in \(place.dir)",
+        "there is no cluster in \(place.directory.path)",
         advice: "Name a node with --to host:port, or start a cluster with `rialto cluster up`.")
     }
-    return ClusterSurvey(seeds: [], demo: ClusterControls(path: place.dir))
+    return ClusterSurvey(seeds: [], demo: ClusterControls(path: place.directory.path))
   }
 
   private static var hasColours: Bool {
