@@ -44,6 +44,8 @@ actor NodeChooser {
   private let home: Node?
   /// The configured nodes; with a home, the writers that may stand in for it.
   private var nodes: [Node]
+  /// The nodes of a local cluster come back on other ports.
+  private let demo: (any DemoCluster)?
   private let credential: Credential?
   private let loop: any EventLoop
   private let logger: Logger
@@ -64,6 +66,7 @@ actor NodeChooser {
     let given = configuration.nodes.map { Node(address: $0) }
     (home, nodes) = configuration.isInNode ? (given[0], []) : (nil, given)
     chosen = given[0]
+    demo = configuration.demo
     self.loop = loop
   }
 
@@ -143,6 +146,8 @@ actor NodeChooser {
     if let home {
       examined[home] = await examine(home)
       if let status = examined[home]?.status { nodes = writers(inPlaceOf: status) }
+    } else if let demo {
+      nodes = demo.nodes().filter { !$0.isPaused }.compactMap(\.address).map { Node(address: $0) }
     }
     let first = nodes.firstIndex(of: chosen).map { $0 + (avoidsChosen ? 1 : 0) } ?? 0
     var best: Node?
