@@ -11,11 +11,12 @@ package struct Rialto: AsyncParsableCommand {
 
       Exit codes: 0 success; 1 the command ran and found a problem; 2 the command could not run.
 
-      Start here:  rialto cluster run --nodes 3 --seconds 20
+      Start here:  rialto demo
       """,
     version: NodeConfiguration.version,
     groupedSubcommands: [
-      CommandGroup(name: "Demo", subcommands: [ClusterCommand.self, FlowCommand.self, ReplayCommand.self]),
+      CommandGroup(
+        name: "Demo", subcommands: [DemoCommand.self, ClusterCommand.self, FlowCommand.self, ReplayCommand.self]),
       CommandGroup(
         name: "Trader", subcommands: [OrderCommand.self, BookCommand.self, TradesCommand.self, InstrumentCommand.self]),
       CommandGroup(

@@ -8,6 +8,10 @@ final class Terminal: Sendable {
   /// Whether a person sits at both ends.
   static var isThere: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
 
+  static var hasColours: Bool {
+    isatty(STDOUT_FILENO) == 1 && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
+  }
+
   /// Nil if stdout is no terminal.
   static var size: (columns: Int, rows: Int)? {
     var size = winsize()

@@ -71,7 +71,7 @@ struct TopCommand: AsyncParsableCommand {
       try await Task.sleep(for: .milliseconds(200))
       let screen = TopScreen(cluster: picture, market: await market.look(at: address, symbol: symbol, steps: 0))
       for line in screen.lines(columns: Terminal.size?.columns ?? 100, rows: picture.nodes.count + 28) {
-        Output.verbatim(line.text(hasColours: Self.hasColours))
+        Output.verbatim(line.text(hasColours: Terminal.hasColours))
       }
     }
     if !picture.isGood { throw ExitCode.notGood }
@@ -85,10 +85,6 @@ struct TopCommand: AsyncParsableCommand {
         advice: "Name a node with --to host:port, or start a cluster with `rialto cluster up`.")
     }
     return ClusterSurvey(seeds: [], demo: ClusterControls(path: place.directory.path))
-  }
-
-  private static var hasColours: Bool {
-    isatty(STDOUT_FILENO) == 1 && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
   }
 
   /// The node whose market is shown: one that keeps up, if there is any.
@@ -131,7 +127,8 @@ struct TopCommand: AsyncParsableCommand {
       let screen = TopScreen(
         cluster: cluster, market: shown, rates: totals.rates(cluster), keys: "q quit   Tab next instrument")
       let size = Terminal.size ?? (80, 24)
-      terminal.show(screen.lines(columns: size.columns, rows: size.rows).map { $0.text(hasColours: hasColours) })
+      terminal.show(
+        screen.lines(columns: size.columns, rows: size.rows).map { $0.text(hasColours: Terminal.hasColours) })
       while .now < next, steps == input.steps.load(ordering: .relaxed), !Task.isCancelled {
         try? await Task.sleep(for: .milliseconds(20))
       }

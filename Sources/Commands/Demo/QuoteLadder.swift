@@ -1,0 +1,67 @@
+import Foundation
+import RialtoClient
+
+/// One side of a market maker's quotes: an order on each rung, further apart and larger away from the price.
+///
+/// It starts from the orders that the book has and remembers nothing, so it needs no recovery after a fault.
+struct QuoteLadder {
+  static let rungs = 24
+  /// The first rung's distance as a share of the price, and its value in the quote asset; and how both grow.
+  private static let distance = (first: 1e-4, growth: 1.28)
+  private static let value = (first: 2_000.0, growth: 1.2)
+
+  let listing: Listing
+  let account: AccountID
+  let side: Side
+  let midTicks: Int64
+
+  /// The commands that put one order on each rung. An order near its rung stays, so most keep their place.
+  /// - Parameter open: the account's orders on this side of this instrument.
+  func commands(for open: [OrderDetail]) -> [Command] {
+    var spare = open.sorted { distance(of: $0) < distance(of: $1) }
+    var vacant: [(priceTicks: Int64, lots: Int64)] = []
+    let edges = edges
+    for rung in 0..<Self.rungs {
+      let distanceTicks = Int64.random(in: edges[rung + 1]..<edges[rung + 2])
+      let price = side == .buy ? midTicks - distanceTicks : midTicks + distanceTicks
+      guard price > 0 else { break }
+      let value = Self.value.first * pow(Self.value.growth, Double(rung))
+      let lots = listing.instrument.lots(worth: value * .random(in: 0.5...1.5), at: price)
+      let lotsMin = listing.instrument.lots(worth: value, at: price) / 5
+      let near = edges[rung]..<edges[rung + 3]
+      if let kept = spare.firstIndex(where: { near.contains(distance(of: $0)) && $0.openLots >= lotsMin }) {
+        spare.remove(at: kept)
+      } else {
+        vacant.append((price, lots))
+      }
+    }
+    let cancels = spare.dropFirst(vacant.count).map {
+      Command.cancel(Cancel(account: account, target: .dot($0.dot), targetStamp: $0.stamp))
+    }
+    let moves = zip(spare, vacant).map { order, quote in
+      Command.amend(
+        Amend(
+          account: account, target: .dot(order.dot), targetStamp: order.stamp, priceTicks: quote.priceTicks,
+          quantityLots: quote.lots, quantityMeaning: .open))
+    }
+    let orders = vacant.dropFirst(spare.count).map {
+      Command.order(
+        Order(
+          instrument: listing.dot, account: account, side: side, priceTicks: $0.priceTicks, quantityLots: $0.lots,
+          selfTradePrevention: .cancelOldest))
+    }
+    return cancels + moves + orders
+  }
+
+  /// Distances in ticks, ascending. Rung `n` lies between edges `n + 1` and `n + 2`.
+  private var edges: [Int64] {
+    (0..<Self.rungs + 2).reduce(into: [1]) { edges, rung in
+      let distance = Double(midTicks) * Self.distance.first * pow(Self.distance.growth, Double(rung))
+      edges.append(max(edges[rung] + 1, Int64(distance)))
+    }
+  }
+
+  private func distance(of order: OrderDetail) -> Int64 {
+    side == .buy ? midTicks - order.priceTicks : order.priceTicks - midTicks
+  }
+}
