@@ -64,6 +64,8 @@ public struct Instrument: Hashable, Sendable {
 public struct Order: Hashable, Sendable {
   /// Dot of the entry that defined the instrument.
   public var instrument: Dot
+  /// Says what `lotsOrValue` is. It lies in what would be padding.
+  @usableFromInline var hasQuoteValue = false
   public var account: AccountID
   public var side: Side
   public var type: OrderType
@@ -78,8 +80,8 @@ public struct Order: Hashable, Sendable {
   public var quantityLots: Int64
   /// Trigger price of `stop` and `stopLimit`; else 0.
   public var stopPriceTicks: Int64
-  /// Largest visible quantity of an iceberg; 0 shows everything.
-  public var displayLots: Int64
+  /// `displayLots` or `quoteValue`. No order has both, and above 128 bytes every copy of a command is a library call.
+  @usableFromInline var lotsOrValue: Int64
   /// With `goodTillDate`, the stamp at which the order leaves; else zero.
   public var expiry: Stamp
   public var clientOrderID: ClientOrderID
@@ -88,8 +90,6 @@ public struct Order: Hashable, Sendable {
   public var clientTimeMilliseconds: UInt64
   /// `firstDot` in one word: 20 bits of origin, 44 of sequence.
   @usableFromInline var firstWord: UInt64 = 0
-  /// For a market order without a quantity: the most that it pays or receives, in ticks × lots. Otherwise 0.
-  public var quoteValue: Int64 = 0
 
   @inlinable public init(
     instrument: Dot, account: AccountID, side: Side, type: OrderType = .limit,
@@ -108,7 +108,7 @@ public struct Order: Hashable, Sendable {
     self.priceTicks = priceTicks
     self.quantityLots = quantityLots
     self.stopPriceTicks = stopPriceTicks
-    self.displayLots = displayLots
+    lotsOrValue = displayLots
     self.expiry = expiry
     self.clientOrderID = clientOrderID
     self.clientTimeMilliseconds = clientTimeMilliseconds
@@ -120,6 +120,19 @@ public struct Order: Hashable, Sendable {
   public init(instrument: Dot, account: AccountID, side: Side, quoteValue: Int64) {
     self.init(instrument: instrument, account: account, side: side, type: .market, priceTicks: 0, quantityLots: 0)
     self.quoteValue = quoteValue
+  }
+
+  /// Largest visible quantity of an iceberg; 0 shows everything. Any other value clears `quoteValue`.
+  @inlinable public var displayLots: Int64 {
+    get { hasQuoteValue ? 0 : lotsOrValue }
+    set { if newValue != 0 || !hasQuoteValue { (lotsOrValue, hasQuoteValue) = (newValue, false) } }
+  }
+
+  /// For a market order without a quantity: the most that it pays or receives, in ticks × lots. Otherwise 0. Any other
+  /// value clears `displayLots`.
+  @inlinable public var quoteValue: Int64 {
+    get { hasQuoteValue ? lotsOrValue : 0 }
+    set { if newValue != 0 || hasQuoteValue { (lotsOrValue, hasQuoteValue) = (newValue, newValue != 0) } }
   }
 
   /// For an order that its node resubmits because the first one is void: the order's original dot, by which its client

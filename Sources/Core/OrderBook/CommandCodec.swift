@@ -368,7 +368,7 @@ extension ByteReader {
     }
     if shape & (1 << 13) != 0 {
       order.quoteValue = try readSigned("quote value")
-      guard order.quoteValue != 0 else { throw .invalid(field: "quote value") }
+      guard order.quoteValue != 0, shape & (1 << 10) == 0 else { throw .invalid(field: "quote value") }
     }
     if timeInForce == .goodTillDate { order.expiry = Stamp(try readVarint("expiry")) }
     order.clientOrderID = try readClientOrderID(idKind, &context)

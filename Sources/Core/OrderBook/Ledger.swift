@@ -88,7 +88,8 @@ struct Ledger: ~Copyable {
   }
 
   @inline(never) private mutating func insert(_ account: UInt64, _ asset: UInt32) -> UInt32 {
-    if 2 * Int(end) > mask {
+    // At most a quarter full: each further cell that an order has to try is a branch that nobody can predict.
+    if 4 * Int(end) > mask {
       mask = 2 * mask + 1
       cells = Slab(capacity: mask + 1)
       for slot in 1..<end { cells[cell(slots[slot].account, slots[slot].asset)] = slot }

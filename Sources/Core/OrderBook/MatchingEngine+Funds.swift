@@ -2,29 +2,26 @@ import Primitives
 
 /// The sizes and places that a funded book needs for every order. They follow from its instrument and the ledger.
 struct BookMoney {
-  /// Units of the base asset in one lot.
-  var lotUnits: UInt128 = 0
-  /// Units of the quote asset in one tick times one lot.
-  var valueUnits: UInt128 = 0
+  /// By the side that pays: units of the quote asset in one tick times one lot, and of the base asset in one lot.
+  var units = InlineArray<2, UInt128>(repeating: 0)
+  /// Likewise the places of the assets, and the slots of the balances that receive their fees.
+  var assets = InlineArray<2, UInt32>(repeating: 0)
+  var feeBalances = InlineArray<2, UInt32>(repeating: noSlot)
   /// The minimum, in ticks × lots.
   var valueMin: UInt128 = 0
-  /// Places of the assets.
-  var base: UInt32 = 0
-  var quote: UInt32 = 0
-  /// Slots of the balances that receive fees.
-  var baseFees = noSlot
-  var quoteFees = noSlot
   var fees = FillFees.none
 
-  @inline(__always) var isFunded: Bool { baseFees != noSlot }
+  @inline(__always) var isFunded: Bool { feeBalances[0] != noSlot }
+  @inline(__always) var valueUnits: UInt128 { units[0] }
 
   /// The asset that an order of this side pays with.
-  @inline(__always) func asset(paidBy side: Side) -> UInt32 { side == .buy ? quote : base }
+  @inline(__always) func asset(paidBy side: Side) -> UInt32 { assets[Int(side.rawValue) & 1] }
 
   /// The most that an order can cost. An overflow is more than anybody has.
   @inline(__always) func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> (units: UInt128, overflow: Bool) {
-    let steps = value(side == .buy ? ticks : 1, lots)
-    let unit = side == .buy ? valueUnits : lotUnits
+    // Without a branch: nobody can predict the side.
+    let steps = value(ticks &- (ticks &- 1) &* Int64(side.rawValue), lots)
+    let unit = units[Int(side.rawValue) & 1]
     if (steps | unit) &>> 64 == 0 {
       return (UInt128(UInt64(truncatingIfNeeded: steps)) &* UInt128(UInt64(truncatingIfNeeded: unit)), false)
     }
@@ -151,7 +148,7 @@ extension MatchingEngine {
   /// The free balance of a market buy's account, in ticks × lots.
   @inline(never) func freeValue(_ incoming: borrowing Incoming) -> UInt128 {
     let money = books[incoming.book].money
-    return ledger[ledger.find(incoming.account, money.quote)].free / money.valueUnits
+    return ledger[ledger.find(incoming.account, money.asset(paidBy: .buy))].free / money.valueUnits
   }
 
   // MARK: Locks
@@ -221,11 +218,12 @@ extension MatchingEngine {
     _ account: UInt64, _ side: Side, from payer: UInt32, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64,
     _ money: BookMoney
   ) {
+    let received = Int(side.opposite.rawValue)
     let units = money.cost(side.opposite, ticks, lots).units
     let fee =
-      rate.steps(for: side, priceTicks: ticks, quantityLots: lots) &* (side == .buy ? money.lotUnits : money.valueUnits)
+      rate.steps(for: side, priceTicks: ticks, quantityLots: lots) &* money.units[received]
     credit(payer, 0 &- units)
     credit(ledger.open(account, money.asset(paidBy: side.opposite)), units &- fee)
-    if fee != 0 { credit(side == .buy ? money.baseFees : money.quoteFees, seam(.fee, fee)) }
+    if fee != 0 { credit(money.feeBalances[received], seam(.fee, fee)) }
   }
 }

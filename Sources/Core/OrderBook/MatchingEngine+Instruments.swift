@@ -26,8 +26,8 @@ extension MatchingEngine {
         let valueUnits = listing.instrument.valueUnits
       else { preconditionFailure("a funded instrument needs its assets") }
       books[book].money = BookMoney(
-        lotUnits: listing.instrument.lot.units, valueUnits: valueUnits, base: base, quote: quote,
-        baseFees: ledger.open(AccountID.fees.value, base), quoteFees: ledger.open(AccountID.fees.value, quote))
+        units: [valueUnits, listing.instrument.lot.units], assets: [quote, base],
+        feeBalances: [ledger.open(AccountID.fees.value, quote), ledger.open(AccountID.fees.value, base)])
     }
     books.relist(book, as: listing)
     return book

@@ -78,16 +78,12 @@ extension MatchingEngine {
     (0..<transfers.count).contains(number) ? transfers[number] : nil
   }
 
-  /// Adds up transfers, balances and open orders, for each asset, alphabetically.
-  /// - Complexity: O(transfers + balances + open orders).
+  /// Adds up balances and open orders, for each asset, alphabetically.
+  /// - Complexity: O(balances + open orders).
   public func auditFunds() -> [AssetAudit] {
     func add(_ units: UInt128, to sum: inout Amount) { sum = Amount(units: sum.units &+ units) }
     var audits = ledger.assets.map { AssetAudit(asset: $0.name) }
-    for number in 0..<transfers.count {
-      guard let record = transfers[number], record.rejection == nil, let asset = ledger.place(of: record.transfer.asset)
-      else { continue }
-      add(record.transfer.inflow, to: &audits[Int(asset)].supply)
-    }
+    for asset in audits.indices { add(ledger.assets[asset].supply, to: &audits[asset].supply) }
     var needs = [UInt128](repeating: 0, count: Int(ledger.end))
     for book in 0..<books.count where books[book].money.isFunded {
       forEachOrder(of: book) { slot in

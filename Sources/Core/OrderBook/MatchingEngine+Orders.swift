@@ -155,13 +155,13 @@ extension Order {
   /// Nothing but a limit, a price and a quantity, and perhaps a client order id.
   @inline(__always) var isPlain: Bool {
     let marks = type.rawValue | selfTradePrevention.rawValue | (postOnly ? 1 : 0) | timeInForce.rawValue / 3
-    return UInt64(marks) | UInt64(bitPattern: stopPriceTicks | displayLots | quoteValue) | expiry.value | firstWord == 0
+    return UInt64(marks) | UInt64(bitPattern: stopPriceTicks | lotsOrValue) | expiry.value | firstWord == 0
   }
 
   /// Plain, without a client order id, and not fill or kill.
   @inline(__always) var isUsual: Bool {
     let marks = type.rawValue | selfTradePrevention.rawValue | (postOnly ? 1 : 0) | timeInForce.rawValue &>> 1
-    let rest = UInt64(bitPattern: stopPriceTicks | displayLots | quoteValue) | expiry.value | firstWord
+    let rest = UInt64(bitPattern: stopPriceTicks | lotsOrValue) | expiry.value | firstWord
     return UInt64(marks | clientOrderID.kind.rawValue) | rest == 0
   }
 

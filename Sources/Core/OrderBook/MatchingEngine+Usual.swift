@@ -18,6 +18,19 @@ extension MatchingEngine {
   @inline(never) public mutating func apply(
     order entry: UnsafePointer<PackedEntry>, into tape: inout EventTape
   ) -> EntryOutcome {
+    books.recentHasRules ? applyAdmitting(entry, &tape) : apply(order: entry, hasRules: false, &tape)
+  }
+
+  @inline(never) private mutating func applyAdmitting(
+    _ entry: UnsafePointer<PackedEntry>, _ tape: inout EventTape
+  ) -> EntryOutcome {
+    apply(order: entry, hasRules: true, &tape)
+  }
+
+  /// - Parameter hasRules: a constant, so that books without money pay nothing for it.
+  @inline(__always) private mutating func apply(
+    order entry: UnsafePointer<PackedEntry>, hasRules: Bool, _ tape: inout EventTape
+  ) -> EntryOutcome {
     let ticks = entry.pointee.priceTicks
     let lots = entry.pointee.lots
     let side = entry.pointee.side
@@ -32,9 +45,11 @@ extension MatchingEngine {
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
     var balance = noSlot
-    if books.recentHasRules {
-      balance = backingBalance(entry)
-      if balance == noSlot { return applyUnusual(entry, &tape) }
+    if hasRules {
+      guard case .granted(let slot) = admit(books.recentBook, entry.pointee.account, side, ticks, lots) else {
+        return applyUnusual(entry, &tape)
+      }
+      balance = slot
     }
     if PriceLadder.reaches(book, side.opposite, ticks) { return trade(entry, row, balance, &tape) }
     if entry.pointee.kind == .immediate {
@@ -56,7 +71,7 @@ extension MatchingEngine {
       openLots: entry.pointee.lots, sequence: entry.pointee.sequence, account: entry.pointee.account,
       packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), OrderFlags(entry.pointee.side)), level: level,
       balance: balance)
-    if balance != noSlot { lock(order, lots: lots) }
+    if balance != noSlot { ledger.lock(balance, books[books.recentBook].money.cost(side, ticks, lots).units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account) }
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)
@@ -65,14 +80,6 @@ extension MatchingEngine {
     // Last, as the level may still be on its way.
     ladder.appendNear(slot, order, entry.pointee.side, orders, book, place, ticks: entry.pointee.priceTicks)
     return .plain
-  }
-
-  /// The balance that covers an order in the recent book; none if the book refuses the order.
-  @inline(never) private mutating func backingBalance(_ entry: UnsafePointer<PackedEntry>) -> UInt32 {
-    let admission = admit(
-      books.recentBook, entry.pointee.account, entry.pointee.side, entry.pointee.priceTicks, entry.pointee.lots)
-    guard case .granted(let balance) = admission else { return noSlot }
-    return balance
   }
 
   /// Applies one entry, which is such an order, but trades: what was asked about it need not be asked again.

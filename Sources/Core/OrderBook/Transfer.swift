@@ -86,7 +86,7 @@ public struct Balance: Hashable, Sendable, ByteRecord {
 /// The sums of one asset, each added up from its own source.
 public struct AssetAudit: Hashable, Sendable, ByteRecord {
   public var asset: Asset
-  /// Deposits less withdrawals, from the records of all transfers.
+  /// Deposits less withdrawals, counted as they were applied.
   public var supply = Amount.zero
   /// From the balances of all accounts.
   public var free = Amount.zero

@@ -5,7 +5,8 @@ import Primitives
 /// It keeps the records as their bytes, which take a third of the memory of their values and are hashed and written to
 /// snapshots as they lie.
 struct TransferLog: ~Copyable {
-  private struct Place {
+  // Not private: Swift 6.3 then fails to compile other modules that destroy an engine.
+  struct Place {
     /// Offset after the record's bytes.
     var end: UInt32
     /// A mix of its id and the id's owner.
