@@ -20,9 +20,9 @@ struct EngineLane: ~Copyable {
   /// Sequence of the first entry; the next batch's, once it is applied.
   private(set) var firstSequence: UInt64 = 1
 
-  init() {
+  init(defining definition: Command = FlowLog.definition) {
     engine.tracksChangedLevels = true
-    prepare(FlowLog.definition, stamp: FlowLog.definitionStamp)
+    prepare(definition, stamp: FlowLog.definitionStamp)
     applyBatch()
     takeLevels()
   }

@@ -64,7 +64,7 @@ struct OutcomeReader {
         add(fill.maker.sequence, fill.taker.sequence, fill.priceTicks, fill.quantityLots)
       case .rejected(_, .notOpen, _), .rejected(_, .unknownOrder, _): outcome.refused += 1
       case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-        .instrumentDefined:
+        .instrumentDefined, .sized, .done:
         break
       }
       if hashesEvents {
@@ -151,6 +151,8 @@ extension RunningHash {
       add(10, entry, Int64(reason.rawValue))
       add(order)
     case .instrumentDefined(let entry): add(11, entry)
+    case .sized(let order, let lots): add(12, order, lots)
+    case .done(let entry): add(13, entry)
     }
   }
 

@@ -7,7 +7,7 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench",
     abstract: "Measure parts of Rialto on this machine.",
     subcommands: [
-      All.self, Engine.self, Stages.self, Converge.self, Detect.self, Sick.self, Join.self, Latency.self,
+      All.self, Engine.self, Funds.self, Stages.self, Converge.self, Detect.self, Sick.self, Join.self, Latency.self,
       Replicate.self, HTTP.self, Diff.self, EngineChild.self, ReplicateChild.self,
     ])
 }

@@ -1,0 +1,98 @@
+import ArgumentParser
+import Commands
+import EngineBenchmark
+import Primitives
+import Workloads
+
+extension BenchCommand {
+  struct Funds: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "funds",
+      abstract: "Measure what money costs the matching engine.",
+      discussion: """
+        Three flows of bench engine run in an instrument without money and in a funded one with fees, in turns. \
+        Then ledgers of a tenth of --accounts and of all of them are filled, hashed, audited, written to a snapshot \
+        and restored. Times are CPU time of one thread.
+
+        \(FundsBenchReport.fields.help)
+
+        Examples:
+          rialto bench funds
+          rialto bench funds --accounts 100000 --operations 200000 --json
+
+        Exit codes: 0 done; 1 a result is wrong; 2 could not.
+        """)
+
+    @Option(help: "Accounts of the larger ledger.") var accounts = 1_000_000
+    @Option(help: "Measured operations of each flow. As many again fill the book first.") var operations = 1_000_000
+    @Option(help: "Turns of each flow.") var repetitions = 5
+    @Option(help: "Seed of the flows.") var seed: UInt64 = 1
+    @OptionGroup var output: BenchOutput
+
+    func validate() throws {
+      try require("--accounts", accounts, in: 20...(Limits.transfersMax - FundsMeasurement.payments) / 2)
+      try require("--operations", operations, in: 1...20_000_000)
+      try require("--repetitions", repetitions, in: 1...100)
+    }
+
+    func run() async throws { try await output.report(seed: seed) { measure(progress: Output.note) } }
+
+    func measure(progress: (String) -> Void) -> FundsBenchReport {
+      if !Machine.here().isOptimised { progress("this is a debug build: its figures say nothing") }
+      // The ledgers come first: memory that the flows have freed would hide their growth.
+      let ledgers = [accounts / 10, accounts].map { count in
+        progress("a ledger of \(count.grouped) accounts")
+        return FundsMeasurement.ledger(accounts: count, seed: seed)
+      }
+      let flows = [(FlowShape.normal, false), (.normal, true), (.mixed, false)].map { shape, hasIDs in
+        progress("flow '\(shape.rawValue)'" + (hasIDs ? " with client order ids" : ""))
+        let flow = FlowModel.flow(shape, seed: seed, preludeSteps: operations, measuredSteps: operations)
+        return FundsMeasurement.compare(flow, withClientOrderIDs: hasIDs, repetitions: repetitions)
+      }
+      return FundsBenchReport(flows: flows, ledgers: ledgers)
+    }
+  }
+}
+
+struct FundsBenchReport: BenchReport {
+  let flows: [FundedFlowReport]
+  let ledgers: [LedgerSizeReport]
+
+  var workload: Workload { .engine }
+
+  var failures: [String] {
+    flows.filter { !$0.isCorrect }.map { "flow '\($0.name)' traded differently with money, or did not conserve it" }
+      + ledgers.filter { !$0.isCorrect }.map { "the ledger of \($0.accounts) accounts failed its audit or snapshot" }
+  }
+
+  var goals: [BenchGoal] {
+    flows.map { BenchGoal(name: "percent slower with money, \($0.name)", limit: 30, value: 100 - min(100, $0.percent)) }
+  }
+
+  static func describe(_ fields: inout Fields<Self>) {
+    fields.list("flows", "Operations a second", of: \.flows) { fields in
+      fields.add("flow", "flow", .text) { $0.name }
+      fields.add("unfunded_rate", "without money") { $0.unfundedRate }
+      fields.add("funded_rate", "funded") { $0.fundedRate }
+      fields.add("percent", "%", help: "funded ÷ unfunded, the median of the turns") { $0.percent }
+      fields.add("fills", "fills") { $0.fills }
+      fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
+    }
+    fields.list("ledgers", "Two deposits for each account", of: \.ledgers) { fields in
+      fields.table.isTransposed = true
+      fields.add("accounts", "accounts") { $0.accounts }
+      fields.add("bytes_per_account", "bytes of memory for each") { $0.bytesPerAccount }
+      fields.add("deposit_ns", "a deposit", .ns) { $0.depositNanoseconds }
+      fields.add("first_hash_ns", "hash of everything", .nsAsMs) { $0.firstHashNanoseconds }
+      fields.add("next_hash_ns", "hash after 1,000 payments", .nsAsMs) { $0.nextHashNanoseconds }
+      fields.add("audit_ns", "audit", .nsAsMs) { $0.auditNanoseconds }
+      fields.add("snapshot_ns", "writing a snapshot", .nsAsMs) { $0.writeNanoseconds }
+      fields.add("restore_ns", "reading it", .nsAsMs) { $0.readNanoseconds }
+      fields.add("snapshot_bytes", "its size", .bytesAsMiB) { $0.snapshotBytes }
+      fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
+    }
+    fields.addGoals()
+    fields.addFailures()
+    fields.addGood()
+  }
+}
