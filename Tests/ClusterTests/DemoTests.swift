@@ -1,0 +1,121 @@
+import Foundation
+import RialtoClient
+import TestSupport
+import Testing
+
+/// `rialto demo` as a newcomer uses it, and what it leaves behind.
+@Suite(.endsIfItHangs) struct DemoTests {
+  @Test func itsSuggestionsWorkAndItsMarketsSurviveFaults() async throws {
+    let place = try TemporaryDirectory()
+    let demo = try await Demo(in: place)
+    let client = try await demo.connect("n1", account: 7)
+    for symbol in try demo.start.markets.map({ try #require(Symbol($0)) }) {
+      try await eventually("\(symbol) is deep") {
+        let book = try await client.book(symbol: symbol, depth: 30)
+        return book.bids.count == 30 && book.asks.count == 30
+      }
+    }
+
+    let (depth, order) = (try demo.command("http", 0), try demo.command("http", 1))
+    #expect(try await demo.paste(depth).contains(#""asks":[[""#))
+    #expect(try await demo.paste(order).contains(#""status":"FILLED""#))
+    let dollars = try await eventually("the order is paid") {
+      try await client.funds().balances.first {
+        try $0.asset == Asset("USD") && $0.free < Amount(decimal: "100000")
+      }
+    }
+    #expect(try dollars.free >= Amount(decimal: "99900"))
+    #expect(try await demo.paste(demo.command("funds", 0)).contains("BTC"))
+
+    // The page's node fails. Its maker's quotes go, and come back with it.
+    _ = try await demo.paste("rialto cluster kill n1")
+    let maker = try await demo.connect("n2", account: 101)
+    try await eventually("cancel-after removes the quotes") { try await maker.openOrders().isEmpty }
+    try await eventually("the page trades again") { try await demo.paste(order).contains(#""status":"FILLED""#) }
+    #expect(try await demo.paste("curl -X POST http://\(demo.start.http)/rialto/v1/demo/heal").contains("done"))
+    try await eventually("the maker quotes again") { try await !maker.openOrders().isEmpty }
+    _ = try await demo.paste(demo.command("funds", 1))
+
+    let nodes = try demo.nodes()
+    demo.process.signal(SIGHUP)
+    let end = try await demo.process.outcome()
+    #expect(end.code == 0 && end.errors.contains("n1 is down"), "\(end)")
+    #expect(!nodes.contains(where: isAlive) && !FileManager.default.fileExists(atPath: demo.start.directory))
+  }
+
+  @Test func aSecondDemoKeepsApartAndLeavesNothingWhenKilled() async throws {
+    let place = try TemporaryDirectory()
+    let first = try await Demo(in: place)
+    let leftover = URL(fileURLWithPath: first.start.directory).deletingLastPathComponent().path + "/1"
+    try FileManager.default.createDirectory(atPath: leftover + "/n1", withIntermediateDirectories: true)
+    let second = try await Demo(in: place, port: String(try #require(first.start.http.split(separator: ":").last)))
+    #expect(second.start.http != first.start.http && !FileManager.default.fileExists(atPath: leftover))
+
+    // Without the line that names one, commands take the older demo.
+    let found = try await shell(#"cd "$1" && TMPDIR=$1 "$0" cluster status"#, [place.path])
+    #expect(found.output.contains(try first.node("n1").address), "\(found)")
+
+    // A node that another command has started, and that cannot react.
+    _ = try await second.paste("rialto cluster restart n2 && rialto cluster pause n2")
+    let nodes = try second.nodes()
+    second.process.signal(SIGKILL)
+    try await eventually("nothing is left") {
+      !nodes.contains(where: isAlive) && !FileManager.default.fileExists(atPath: second.start.directory)
+    }
+    #expect(try first.nodes().allSatisfy(isAlive))
+    first.process.signal(SIGTERM)
+    #expect(try await first.process.exitCode() == 0)
+  }
+
+  /// A zombie has no command line.
+  private func isAlive(_ node: Demo.Node) -> Bool {
+    FileManager.default.contents(atPath: "/proc/\(node.pid)/cmdline")?.isEmpty == false
+  }
+}
+
+private struct Demo {
+  struct Node: Decodable {
+    let address: String
+    let pid: Int32
+  }
+
+  struct Start: Decodable {
+    let http, directory: String
+    let markets: [String]
+    let commands: [String: [String]]
+  }
+
+  let process: RialtoProcess
+  let start: Start
+  private let place: TemporaryDirectory
+
+  init(in place: TemporaryDirectory, port: String = "0") async throws {
+    let process = try RialtoProcess([place.path, port], shell: #"TMPDIR=$1 exec "$0" demo --json --port "$2""#)
+    try await eventually("the demo runs") { process.output.hasSuffix("\n") || !process.isRunning }
+    try #require(process.isRunning, "\(process.errors)")
+    start = try JSONDecoder().decode(Start.self, from: Data(process.output.utf8))
+    (self.process, self.place) = (process, place)
+  }
+
+  func command(_ name: String, _ index: Int) throws -> String { try #require(start.commands[name])[index] }
+
+  /// Runs a line in a new shell, after the line that prepares it.
+  func paste(_ line: String) async throws -> String {
+    let outcome = try await shell("cd /; export no_proxy='*'; \(try command("setup", 0)); \(line)")
+    #expect(outcome.code == 0, "\(line): \(outcome)")
+    return outcome.output
+  }
+
+  func node(_ name: String) throws -> Node {
+    try JSONDecoder().decode(
+      Node.self, from: Data(contentsOf: URL(fileURLWithPath: "\(start.directory)/\(name)/running.json")))
+  }
+
+  func nodes() throws -> [Node] { try ["n1", "n2", "n3"].map(node) }
+
+  func connect(_ name: String, account: UInt64) async throws -> RialtoClient {
+    try await RialtoClient.connect(
+      to: try #require(Address(try node(name).address)), account: AccountID(account),
+      timeoutMilliseconds: Patience.milliseconds, requestTimeoutMilliseconds: Patience.milliseconds)
+  }
+}
