@@ -101,11 +101,12 @@ extension Replica {
   }
 
   /// Whether every member's program can read the entries of money. The founders' first view claims the newest rules
-  /// before all of them have named their versions.
+  /// before all of them have named their versions. Money in the book shows that some node has heard them all.
   private var mayLogMoney: Bool {
     guard view.rules >= .writers else { return false }
     return view.number > 0
       || view.members.allSatisfy { $0 == me || peer(of: $0).flatMap { rules(of: $0) } ?? .first >= .writers }
+      || !orderedLog.engine.assets.isEmpty
   }
 
   /// Each writer waits this much longer than the one before it, so that one tick is usually enough.
