@@ -127,8 +127,9 @@ final class VirtualCluster {
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
     liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16,
-    dropsLateWriters: Bool = true
+    dropsLateWriters: Bool = true, olderPrograms: [Int] = []
   ) throws {
+    self.olderPrograms = olderPrograms
     let count = members + observers
     self.defect = defect
     self.liars = liars
@@ -160,6 +161,8 @@ final class VirtualCluster {
     run(milliseconds: 20)
   }
 
+  /// Nodes that know only the first rules at their next start.
+  var olderPrograms: [Int]
   let fanout: Int
   let tentativeEntriesMax: Int
   let snapshotSeconds: UInt64
@@ -182,12 +185,14 @@ final class VirtualCluster {
 
   func configuration(_ index: Int) -> ReplicaConfiguration {
     let isMember = index < genesis.members.count
+    let rules: Rules = olderPrograms.contains(index) ? .first : .newest
     let records = ViewRecords(
       store: isMember ? genesis.members[index].token : StoreToken(1_000 + UInt64(index)),
-      genesis: Decision(genesis: genesis), publicKey: keys[index].publicKey)
+      genesis: Decision(genesis: genesis, rules: rules), publicKey: keys[index].publicKey)
     var configuration = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n\(index + 1)",
       listenAddress: "node\(index):1", seeds: [], bootMilliseconds: 1, seed: generator.next())
+    configuration.rulesMax = rules
     configuration.gossip.fanout = fanout
     if !dropsLateWriters { configuration.writers.dropAfterMicroseconds = 60_000_000 }
     configuration.tentativeEntriesMax = tentativeEntriesMax
