@@ -22,7 +22,17 @@ package struct Acknowledged: Hashable, Sendable {
   package var command: Command
 }
 
-/// The clients: several accounts that trade one instrument through all nodes.
+extension Command {
+  /// Whether only a client may send it again: no node does so from a void tail.
+  var isLoggedOnce: Bool {
+    switch self {
+    case .transfer, .change, .cancelAfter: true
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick: false
+    }
+  }
+}
+
+/// The clients: several accounts that trade through all nodes.
 ///
 /// They place orders of every type, some of them through two nodes at once; cancel and amend their own orders by id,
 /// sometimes before the order itself has arrived anywhere; and send again what was not answered.
@@ -33,7 +43,12 @@ struct Clients {
   private(set) var generator: SeededGenerator
   let accounts: Int
   let nodes: Int
+  /// The unfunded one.
   var instrument = Dot.none
+  /// Nil in a run without money.
+  var funds: ClientFunds?
+  /// How often each command that is logged once has reached a node and was not refused. Looked up only.
+  private(set) var requestsByCommand: [Command: Int] = [:]
   private var nextID: UInt64 = 1
   /// Recent orders with ids.
   private var placed: [Order] = []
@@ -45,8 +60,9 @@ struct Clients {
   var commandsSent = 0
   var ordersSent = 0
 
-  init(seed: UInt64, accounts: Int, nodes: Int) {
+  init(seed: UInt64, accounts: Int, nodes: Int, hasFunds: Bool) {
     generator = SeededGenerator(seed: seed)
+    funds = hasFunds ? ClientFunds(seed: seed, accounts: accounts) : nil
     self.accounts = accounts
     self.nodes = nodes
     newest = Array(repeating: .zero, count: accounts)
@@ -60,6 +76,26 @@ struct Clients {
       taken.append((order.account, entry.dot, entry.stamp))
     }
     if taken.count > 400 { taken.removeFirst(200) }
+  }
+
+  /// Counts a submission that has reached a node, or with -1 one that a node has refused.
+  mutating func countRequest(_ submission: Int, _ change: Int) {
+    for command in submissions[submission].commands where command.isLoggedOnce {
+      requestsByCommand[command, default: 0] += change
+    }
+  }
+
+  /// Gives up the money in a submission that was refused with `olderProgram`.
+  /// - Returns: a new submission of its other commands; nil if it has none.
+  mutating func withoutMoney(_ submission: Int) -> Int? {
+    funds?.heardOfOlderProgram()
+    submissions[submission].isAnswered = true
+    var rest = submissions[submission]
+    rest.commands.removeAll { !$0.isOfFirstRules }
+    guard !rest.commands.isEmpty else { return nil }
+    rest.isAnswered = false
+    submissions.append(rest)
+    return submissions.count - 1
   }
 
   mutating func add(_ commands: [Command], client: Int, node: Int, isRepeatable: Bool) -> Int {
@@ -79,9 +115,20 @@ struct Clients {
     var commands: [Command] = []
     var extras: [Int] = []
     var isRepeatable = true
+    if let upkeep = funds?.upkeep(nowMilliseconds: clientTimeMilliseconds), !upkeep.isEmpty {
+      extras.append(add(upkeep, client: client, node: home, isRepeatable: true))
+    }
     for _ in 0..<profile.burstCommands {
-      let command = next(account: AccountID(UInt64(client) + 1), clientTimeMilliseconds)
+      let account = AccountID(UInt64(client) + 1)
+      let ofMoney = funds?.next(account: account)
+      var command = ofMoney ?? next(account: account, clientTimeMilliseconds)
+      command = funds?.adapt(command) ?? command
       commands.append(command)
+      if let rival = funds?.rival(of: command) {
+        for step in 1...2 {
+          extras.append(add([rival], client: client, node: (home + step) % nodes, isRepeatable: rival.isLoggedOnce))
+        }
+      }
       guard case .order(let order) = command else { continue }
       if order.clientOrderID.isNone {
         isRepeatable = false

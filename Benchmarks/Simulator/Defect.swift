@@ -121,6 +121,18 @@ package enum Defect: Sendable {
   /// Takes a void order although its account has cancelled all its orders since.
   case escapesCancelAll
 
+  // Money
+  /// Takes orders and withdrawals that the free balance does not cover.
+  case overdraws
+  /// Credits the venue with one unit more than the fee that it has taken.
+  case mintsFees
+  /// Forgets the ids of transfers.
+  case repeatsTransfers
+  /// Frees a triggered stop's money until the stop enters.
+  case freesTriggeredStops
+  /// Takes a void order although its account's cancel-after has fired.
+  case outlivesCancelAfter
+
   // Detection and repair of damage
   /// Never scrubs the book in memory.
   case noScrub
@@ -238,6 +250,12 @@ package enum Defect: Sendable {
     case .forgetsVoidTail: return [.voidTail: no]
     case .outlivesCancel: return [.forgottenCancel: no]
     case .escapesCancelAll: return [.laterCancelAll: no]
+
+    case .overdraws: return [.funds: no]
+    case .mintsFees: return [.fee: hook { (units: UInt128, _: Void) in units + 1 }]
+    case .repeatsTransfers: return [.transferID: no]
+    case .freesTriggeredStops: return [.triggeredLock: no]
+    case .outlivesCancelAfter: return [.deadline: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

@@ -19,7 +19,8 @@ import Primitives
 ///
 /// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or `latency 1 ms to
 /// 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`, `duplicates 5
-/// %`, `drop-after 2 s`, `remove-after 5 s`, and `rules 1` for nodes whose program knows only the first rules.
+/// %`, `drop-after 2 s`, `remove-after 5 s`, `rules 1` for nodes whose program knows only the first rules, and
+/// `snapshots 1 s` for a snapshot that often, with no log kept below the older one.
 /// Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
 /// started. **Steps** follow, each `at` a time that is not before the last one's. Time 0 is when all nodes run, know
 /// each other and take orders. Times are whole or decimal: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
@@ -43,6 +44,9 @@ import Primitives
 /// n1 cancel a  [known] [account 2]     `known`: its client has seen that a was accepted
 /// n1 amend a  [price 101] [total 9] [open 3] [requeue] [known] [account 2]
 /// n1 cancel-all  [of BTC-USD] [account 2]
+/// n1 defines BTC-USD funded  [maker-fee 0.001] [taker-fee 0.002]
+/// n1 deposit 100 USD id d  [account 2] also `withdraw`, and `pay 100 USD to 3 id p`; named by its id, like an order
+/// n1 cancel-after 2 s  [account 2]
 /// ```
 /// An order is named by its id (the first order that had it) or by its dot, which transcripts show: `cancel 0-2`. A
 /// cancel or amend is of the account that placed the id, if none is said.
@@ -75,6 +79,7 @@ import Primitives
 /// expect n1 has trades 5 @ 100         all final ones in order, then tentative ones by their takers' age; `no trades`
 /// expect n1 has a open 5               also: pending, partially-filled 5, filled, cancelled, expired,
 ///                                      rejected duplicateID; then `tentative` or `final`, if it matters
+/// expect n1 has balance 400 USD locked 600 account 7      free and locked, tentative entries included
 /// expect n3 lacks a
 /// expect a void                        the first a was cut off with the end of a sealed log; elsewhere a then is what
 ///                                      its node sent again for it
@@ -137,12 +142,14 @@ package struct Scenario: Equatable, Sendable {
 
   /// A client's request to a node. Stamps, times and instruments are filled in when it is sent.
   enum Request: Equatable, Sendable {
-    case define(Symbol)
+    case define(Instrument)
     case order(OrderRequest)
     case repeats(String)
     case cancel(OrderName, account: AccountID, isKnown: Bool)
     case amend(OrderName, Amend, isKnown: Bool)
     case cancelAll(AccountID, of: Symbol?)
+    case transfer(Transfer)
+    case cancelAfter(CancelAfter)
   }
 
   struct OrderRequest: Equatable, Sendable {
@@ -185,6 +192,7 @@ package struct Scenario: Equatable, Sendable {
     case levels(nodes: [Int], Side, [Level])
     case trades(nodes: [Int], [Level])
     case order(nodes: [Int], OrderName, OrderExpectation)
+    case balance(nodes: [Int], Balance)
     case lacks(nodes: [Int], OrderName)
     case condition(nodes: [Int], Condition)
     case view(UInt64?, writers: [Int])

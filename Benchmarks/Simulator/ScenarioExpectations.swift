@@ -30,6 +30,13 @@ extension ScenarioRun {
     case .order(let nodes, let name, let order):
       guard let dot = accepted(name).map({ recorder.present($0.dot) }) else { return "\(name) was not accepted" }
       return first(of: nodes) { node, process in contradiction(to: order, dot, node, process) }
+    case .balance(let nodes, let expected):
+      return first(of: nodes) { node, process in
+        let found = process.replica.withBook { $0.balances(of: expected.account) }.first { $0.asset == expected.asset }
+        let (free, locked) = (found?.free ?? .zero, found?.locked ?? .zero)
+        let isSo = free == expected.free && locked == expected.locked
+        return isSo ? nil : "\(node.name) has \(free) \(expected.asset) free and \(locked) locked"
+      }
     case .lacks(let nodes, let name):
       guard let dot = accepted(name).map({ recorder.present($0.dot) }) else { return "\(name) was not accepted" }
       return first(of: nodes) { node, process in

@@ -32,7 +32,7 @@ extension Scenario {
   private mutating func readSetting(_ words: inout ScenarioWords) throws(ScenarioError) {
     let expected =
       "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, "
-      + "drop-after, remove-after), or a step (at …)"
+      + "drop-after, remove-after, snapshots), or a step (at …)"
     let name = try words.word(expected)
     guard steps.isEmpty else { throw words.errorBefore("a step (at …): settings come first") }
     switch name {
@@ -58,6 +58,9 @@ extension Scenario {
       guard ProfileSetting.removeAfter.allowed.contains(settings.removeAfterMicroseconds) else {
         throw words.errorBefore("a second to a day")
       }
+    case "snapshots":
+      (settings.snapshotSeconds, settings.retainedEntries) = (try words.time() / 1_000_000, 0)
+      guard settings.snapshotSeconds > 0 else { throw words.errorBefore("a second or more") }
     default: throw words.errorBefore(expected)
     }
     guard settings.machines <= Self.nodesMax else {
@@ -96,6 +99,9 @@ extension Scenario {
   private mutating func bindAccounts() throws(ScenarioError) {
     var owners: [(id: String, account: AccountID, step: Int)] = []
     for (index, step) in steps.enumerated() {
+      if case .request(_, .transfer(let transfer)) = step.action {
+        owners.append((transfer.id.description, transfer.account, index))
+      }
       guard case .request(_, .order(let request)) = step.action, !request.order.clientOrderID.isNone else { continue }
       owners.append((request.order.clientOrderID.description, request.order.account, index))
     }
@@ -117,7 +123,7 @@ extension Scenario {
         guard owners.contains(where: { $0.id == id && $0.step < index }) else {
           throw ScenarioError(line: steps[index].line, expected: "the id of an order above", word: id)
         }
-      case .define, .order, .cancelAll: break
+      case .define, .order, .cancelAll, .transfer, .cancelAfter: break
       }
     }
   }
@@ -141,9 +147,9 @@ extension AccountID {
 extension Scenario.Request {
   fileprivate init(_ words: inout ScenarioWords, node: Int) throws(ScenarioError) {
     let own = AccountID(UInt64(node) + 1)
-    let expected = "defines, buy, sell, repeats, cancel, amend or cancel-all"
+    let expected = "defines, buy, sell, repeats, cancel, amend, cancel-all, cancel-after, deposit, withdraw or pay"
     switch try words.word(expected) {
-    case "defines": self = .define(try words.symbol())
+    case "defines": self = .define(try words.instrument())
     case "buy": self = .order(try Scenario.OrderRequest(.buy, own, &words))
     case "sell": self = .order(try Scenario.OrderRequest(.sell, own, &words))
     case "repeats": self = .repeats(try words.word("the id of an order"))
@@ -173,6 +179,10 @@ extension Scenario.Request {
         }
       }
       self = .cancelAll(account, of: symbol)
+    case "cancel-after": self = .cancelAfter(try words.cancelAfter(own: own))
+    case "deposit": self = .transfer(try words.transfer(.deposit, own: own))
+    case "withdraw": self = .transfer(try words.transfer(.withdrawal, own: own))
+    case "pay": self = .transfer(try words.transfer(nil, own: own))
     default: throw words.errorBefore(expected)
     }
   }
@@ -228,9 +238,7 @@ extension Scenario.OrderRequest {
         "cancel-newest": .cancelNewest, "cancel-oldest": .cancelOldest, "cancel-both": .cancelBoth,
         "decrement": .decrement,
       ])
-    case "id":
-      let expected = "an id of at most \(Limits.clientOrderIDBytesMax) bytes that is no dot"
-      order.clientOrderID = try words.value(expected) { Dot($0) == nil ? ClientOrderID($0) : nil }
+    case "id": order.clientOrderID = try words.id()
     case "account": order.account = try words.account()
     case "of": symbol = try words.symbol()
     case "after": after = try words.orderName()
@@ -366,7 +374,7 @@ extension Scenario.Expectation {
 
   private init(has words: inout ScenarioWords, _ nodes: [Int]) throws(ScenarioError) {
     let isNone = words.take("no")
-    let expected = "bids, asks, trades\(isNone ? "" : ", or an order's id or dot")"
+    let expected = "bids, asks, trades\(isNone ? "" : ", balance, or an order's id or dot")"
     let word = try words.word(expected)
     switch word {
     case "bids", "asks", "trades":
@@ -381,6 +389,7 @@ extension Scenario.Expectation {
       self =
         word == "trades"
         ? .trades(nodes: nodes, levels) : .levels(nodes: nodes, word == "bids" ? .buy : .sell, levels)
+    case "balance" where !isNone: self = .balance(nodes: nodes, try words.balance())
     default:
       guard !isNone else { throw words.errorBefore(expected) }
       self = .order(nodes: nodes, Scenario.OrderName(word), try Scenario.OrderExpectation(&words))

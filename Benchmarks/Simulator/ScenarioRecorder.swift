@@ -129,6 +129,7 @@ final class ScenarioRecorder {
     switch payload {
     case .fill: labelByDot[dot] = "fill"
     case .checkpoint: labelByDot[dot] = "checkpoint"
+    case .command(.tick): labelByDot[dot] = "tick"
     case .command(.order(let order)) where !order.firstDot.isNone:
       labelByDot[dot] = labelByDot[order.firstDot]
       presentByDot[order.firstDot] = max(dot, presentByDot[order.firstDot] ?? dot)

@@ -38,8 +38,8 @@ package struct ScenarioRun {
   private var failure: String?
   /// Faults that last, the first to end first.
   private var lasting: [(end: UInt64, text: String, fault: Scenario.ScenarioFault)] = []
-  /// The first order sent under each id.
-  private var sent: [(id: String, order: Order, submission: Int)] = []
+  /// The first order or transfer sent under each id.
+  private var sent: [(id: String, text: String, command: Command, submission: Int)] = []
   private var symbols: [(symbol: Symbol, submission: Int)] = []
 
   /// Runs a script to its end.
@@ -214,19 +214,16 @@ package struct ScenarioRun {
 
   // MARK: Clients
 
-  /// Milliseconds since 1970 by a clock that is right.
-  private var wallMilliseconds: UInt64 { SimulatedClock.wallStartMilliseconds + simulation.now / 1_000 }
-
   private mutating func send(_ request: Scenario.Request, to node: Int, _ step: Scenario.Step) {
     var after = Stamp.zero
     var label: String?
     let text: String
     let command: Command
     switch request {
-    case .define(let symbol):
-      (text, label) = ("defines \(symbol)", "\(symbol)")
-      command = .instrument(Instrument(symbol: symbol))
-      symbols.append((symbol, simulation.clients.submissions.count))
+    case .define(let instrument):
+      (text, label) = ("defines \(instrument.symbol)", "\(instrument.symbol)")
+      command = .instrument(instrument)
+      symbols.append((instrument.symbol, simulation.clients.submissions.count))
     case .order(let request):
       guard let instrument = instrument(request.symbol) else { return fail(step, "no instrument is defined yet") }
       if let name = request.after {
@@ -235,19 +232,25 @@ package struct ScenarioRun {
       }
       var order = request.order
       order.instrument = instrument
-      if let until = request.untilMilliseconds { order.expiry = Stamp(milliseconds: wallMilliseconds + until) }
+      let now = simulation.wallMilliseconds
+      if let until = request.untilMilliseconds { order.expiry = Stamp(milliseconds: now + until) }
       if !order.clientOrderID.isNone {
-        order.clientTimeMilliseconds = wallMilliseconds
-        let id = order.clientOrderID.description
-        if !sent.contains(where: { $0.id == id }) { sent.append((id, order, simulation.clients.submissions.count)) }
-        label = id
+        order.clientTimeMilliseconds = now
+        label = order.clientOrderID.description
       }
       text = order.text + (label.map { " (\($0))" } ?? "")
       command = .order(order)
+      if let label { remember(label, text, command) }
+    case .transfer(let transfer):
+      (text, label) = ("\(transfer.text) (\(transfer.id))", transfer.id.description)
+      command = .transfer(transfer)
+      remember(transfer.id.description, text, command)
+    case .cancelAfter(let cancel):
+      (text, label) = ("cancel-after \(cancel.milliseconds) ms of account \(cancel.account)", "cancel-after")
+      command = .cancelAfter(cancel)
     case .repeats(let id):
       guard let first = sent.first(where: { $0.id == id }) else { return fail(step, "\(id) was not sent yet") }
-      (text, label) = ("\(first.order.text) (\(id))", id)
-      command = .order(first.order)
+      (text, label, command) = (first.text, id, first.command)
     case .cancel(let name, let account, let isKnown):
       guard let target = target(name, isKnown) else { return fail(step, "\(name) was not accepted yet") }
       (text, label) = ("cancel \(name)", "cancel \(name)")
@@ -266,6 +269,10 @@ package struct ScenarioRun {
     recorder.ask(submission, text, label: label)
     if simulation.nodes[node].process == nil { recorder.write(simulation.nodes[node], "does not run: \(text) is lost") }
     simulation.schedule(.request(node: node, submission: submission), after: 0)
+  }
+
+  private mutating func remember(_ id: String, _ text: String, _ command: Command) {
+    if !sent.contains(where: { $0.id == id }) { sent.append((id, text, command, simulation.clients.submissions.count)) }
   }
 
   /// The dot of a symbol's definition, as the client that defined it first was told; of the first symbol if nil.
@@ -325,6 +332,16 @@ extension Order {
       case .stopLimit: "@ \(priceTicks) stop \(stopPriceTicks)"
       }
     return "\(side) \(quantityLots) \(price)"
+  }
+}
+
+extension Transfer {
+  fileprivate var text: String {
+    switch kind {
+    case .deposit: "deposit \(amount) \(asset) to account \(account)"
+    case .withdrawal: "withdraw \(amount) \(asset) from account \(account)"
+    case .payment(let payee): "pay \(amount) \(asset) from account \(account) to \(payee)"
+    }
   }
 }
 

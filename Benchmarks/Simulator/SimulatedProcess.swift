@@ -112,11 +112,7 @@ extension SimulatedProcess: Host {
 
   func refused(_ session: SessionID, firstRequest: UInt64, count: Int, _ reason: RefusalReason) {
     node.timeline.note(.refused("\(reason)"), at: world.now)
-    if let recorder = world.recorder {
-      recorder.refused(firstRequest, reason, node)
-    } else {
-      world.refused(firstRequest)
-    }
+    world.refused(firstRequest, reason, node)
   }
 
   func report(_ reports: [OrderReport], to session: SessionID) { world.reported(reports, node) }

@@ -7,7 +7,6 @@ extension Simulation {
   func burst() {
     guard !isHealing else { return }
     if let most = profile.commandsMax, clients.commandsSent >= most { return }
-    let millis = SimulatedClock.wallStartMilliseconds + now / 1000
     if clients.instrument.isNone {
       // The first thing that happens: the instrument is defined through one node, until it is.
       if clients.submissions.isEmpty {
@@ -16,7 +15,7 @@ extension Simulation {
         post(clients.add([define], client: 0, node: 0, isRepeatable: true))
       }
     } else {
-      for submission in clients.burst(profile, clientTimeMilliseconds: millis) { post(submission) }
+      for submission in clients.burst(profile, clientTimeMilliseconds: wallMilliseconds) { post(submission) }
     }
     schedule(.burst, after: profile.burstMicroseconds / 2 + generator.below(profile.burstMicroseconds))
   }
@@ -32,6 +31,7 @@ extension Simulation {
     whenFree(.request(node: index, submission: submission), index, boot) { node, process in
       let entry = clients.submissions[submission]
       guard entry.node == index, !entry.isAnswered else { return }
+      clients.countRequest(submission, 1)
       let request = UInt64(submission) << 16 | UInt64(entry.attempts) << 8
       node.timeline.note(.submitted(submission: submission, commands: entry.commands.count), at: now)
       give(
@@ -62,9 +62,15 @@ extension Simulation {
     if case .instrument? = commands.first, clients.instrument.isNone { clients.instrument = first }
   }
 
-  func refused(_ request: UInt64) {
+  func refused(_ request: UInt64, _ reason: RefusalReason, _ node: SimulatedNode) {
     let submission = Int(request >> 16)
+    clients.countRequest(submission, -1)
+    if let recorder { return recorder.refused(request, reason, node) }
     guard !clients.submissions[submission].isAnswered else { return }
+    if reason == .olderProgram {
+      if let rest = clients.withoutMoney(submission), !isHealing { post(rest) }
+      return
+    }
     // It had no effect, so it may be sent to another node at once, whatever is in it.
     again(submission, after: 50_000)
   }

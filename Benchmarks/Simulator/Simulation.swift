@@ -21,6 +21,8 @@ package final class Simulation {
   /// After everything is healed, by when all must agree. The largest jump of a clock is in it: what was stamped ahead
   /// is believed only when its time has come.
   static let livenessMicrosecondsMax: UInt64 = 40_000_000
+  /// The end of a run waits for the cancel-afters that are due within this time.
+  static let deadlineMillisecondsMax: UInt64 = 15_000
   static let retransmissionMicroseconds: UInt64 = 200_000
 
   package let seed: UInt64
@@ -76,7 +78,8 @@ package final class Simulation {
     views = WorldViews(genesis: genesis, rules: profile.rules, keys: keys.map(\.publicKey))
     history = FinalHistory(nodes: count)
     network = SimulatedNetwork(count: count)
-    clients = Clients(seed: generator.next(), accounts: profile.clients, nodes: profile.nodes)
+    clients = Clients(
+      seed: generator.next(), accounts: profile.clients, nodes: profile.nodes, hasFunds: profile.hasFunds)
     acknowledged = Array(repeating: [], count: count)
     for index in 0..<count {
       let skew = Int(profile.skewMilliseconds)
@@ -109,6 +112,8 @@ package final class Simulation {
   }
 
   var lastMicrosecond: UInt64 { profile.seconds * 1_000_000 }
+  /// Milliseconds since 1970 by a clock that is right.
+  var wallMilliseconds: UInt64 { SimulatedClock.wallStartMilliseconds + now / 1_000 }
 
   func schedule(_ event: WorldEvent, after delay: UInt64) { queue.schedule(event, at: now + delay) }
 
@@ -126,10 +131,25 @@ package final class Simulation {
       schedule(.start(node: node.index), after: 1_000)
     }
     if !late.isEmpty { awaitAgreement("the last nodes came back") }
+    awaitDeadlines()
     check(nil) { $0.end(self) }
     for node in nodes {
       if let process = node.process { hash.mix(process.replica.bookHash()) }
     }
+  }
+
+  /// Leaves the cluster idle until its cancel-afters have fired, or should have.
+  private func awaitDeadlines() {
+    guard violation == nil, let process = nodes.compactMap(\.process).first else { return }
+    let horizon = wallMilliseconds + Self.deadlineMillisecondsMax
+    func newest() -> UInt64? {
+      process.replica.withBook { $0.allDeadlines }.map(\.stamp.milliseconds).last { $0 <= horizon }
+    }
+    guard let end = newest().map({ $0 + FundsChecker.firingMilliseconds }) else { return }
+    let agreedAfter = agreedAfterMicroseconds
+    while violation == nil, wallMilliseconds < end, newest() != nil { advance(until: now + 50_000) }
+    awaitAgreement("the last deadline")
+    agreedAfterMicroseconds = agreedAfter
   }
 
   private func awaitAgreement(_ since: String) {
@@ -304,7 +324,10 @@ package final class Simulation {
     if run.rewind != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
     let known = history.entries.count
     if let text = history.take(run, from: node) { fail("convergence", text, node: node.index) }
-    for entry in history.entries[known...] { check(node) { $0.finalised(entry, node, self) } }
+    for entry in history.entries[known...] {
+      check(node) { $0.finalised(entry, node, self) }
+      clients.funds?.saw(entry)
+    }
     if violation == nil { recorder?.finalised(run, node) }
   }
 

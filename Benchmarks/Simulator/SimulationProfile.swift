@@ -167,6 +167,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var repeatPerMille: UInt64 = 50
   /// Orders in a thousand, of those with ids, whose cancel is sent to another node at the same time.
   package var chasePerMille: UInt64 = 30
+  /// Clients also move money and trade funded instruments. The faults are the same either way.
+  package var hasFunds = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -390,7 +392,8 @@ package struct SimulationProfile: Hashable, Sendable {
     [
       nodes.counted("node") + (spares > 0 ? " and \(spares) that join" : "")
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
-        + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms",
+        + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
+        + (hasFunds ? ", with funds" : ""),
       "\(transport.rawValue): latency \(latencyMin) to \(latencyMax) µs, \(tailPerMille) ‰ ten times that, loss "
         + "\(lossPerMille) ‰, duplicates \(duplicatePerMille) ‰; sync \(syncMin) to \(syncMax) µs",
       "memory: \(retainedBatches.counted("batch")) an origin, at most "

@@ -16,6 +16,7 @@ package struct SimulationRecipe: Hashable, Sendable {
   /// Nil lets the seed choose.
   package var nodes: Int?
   package var seconds: UInt64
+  package var hasFunds = false
   /// Settings with another value than the seed draws.
   package var overrides: [ProfileSetting: UInt64] = [:]
   /// Indices of the fault plan that are left out.
@@ -36,6 +37,7 @@ package struct SimulationRecipe: Hashable, Sendable {
     for setting in ProfileSetting.allCases {
       if let value = overrides[setting] { profile[setting] = value }
     }
+    profile.hasFunds = hasFunds
     profile.without = without
     profile.commandsMax = commandsMax
     return profile
@@ -63,6 +65,7 @@ package struct SimulationRecipe: Hashable, Sendable {
     var words = ["simulate", "--seed", "\(seed)"]
     if let nodes { words += ["--nodes", "\(nodes)"] }
     words += ["--seconds", "\(seconds)", "--profile", name.rawValue]
+    if hasFunds { words.append("--funds") }
     let left = profile.faults.indices.filter { without.contains($0) }
     if !left.isEmpty { words += ["--without", IndexList.text(left)] }
     if let commandsMax { words += ["--commands", "\(commandsMax)"] }

@@ -122,7 +122,9 @@ import Testing
       ("void-tail-comes-again", .forgetsFirstDot), ("crash-while-the-tail-comes-again", .forgetsVoidTail),
       ("cut-link", .noRelay), ("one-way-link", .noRelay), ("clock-back", .ownClockAlone),
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
-      ("stamped-far-ahead", .digestOfHeld),
+      ("stamped-far-ahead", .digestOfHeld), ("double-spend", .overdraws), ("double-spend", .repeatsTransfers),
+      ("double-spend", .mintsFees), ("cancel-after", .outlivesCancelAfter),
+      ("triggered-stop-keeps-its-money", .freesTriggeredStops),
     ])
   func brokenVariants(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
@@ -155,7 +157,7 @@ import Testing
       (
         "node 3",
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
-          + "rules, drop-after, remove-after), or a step (at …), found ‘node’"
+          + "rules, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
       ("rules 3", "line 1: expected a version of the rules, 1 to 2, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
@@ -171,6 +173,8 @@ import Testing
       ("at 0 s n1 buy 1", "line 1: expected @, market or stop, found the end of the line"),
       ("at 0 s n1 buy ten @ 1", "line 1: expected a quantity, found ‘ten’"),
       ("at 0 s n1 buy 1 @ 1 id 0-1", "line 1: expected an id of at most 36 bytes that is no dot, found ‘0-1’"),
+      ("at 0 s n1 deposit -1 USD id d", "line 1: expected an amount such as 12.5, found ‘-1’"),
+      ("at 0 s n1 pay 1 USD id p", "line 1: expected ‘to’, found ‘id’"),
       ("at 0 s n1 cancel a", "line 1: expected an account, or the id of an order of this script, found ‘a’"),
       ("at 0 s n1 repeats a", "line 1: expected the id of an order above, found ‘a’"),
       ("at 0 s partition n1 | n2", "line 1: expected each node on one side, found ‘n2’"),

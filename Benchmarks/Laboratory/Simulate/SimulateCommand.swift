@@ -35,6 +35,9 @@ struct SimulateCommand: ParsableCommand {
         liars    a member signs two logs
         attestations  a member attests books that it does not have
 
+      With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with too \
+      little money, through several nodes at once. A seed has the same faults with and without it.
+
       A violation is reported with the last steps of all nodes and with a command that replays it. --shrink looks \
       for a smaller run that fails in the same way. --without, --commands and --set change what the seed draws; \
       --verbose prints the plan of faults with the indices that --without takes. --set takes, with commas between \
@@ -45,6 +48,7 @@ struct SimulateCommand: ParsableCommand {
         rialto simulate --seed 7
         rialto simulate --seeds 200 --json
         rialto simulate --seed 7 --nodes 5 --profile crashes --verbose
+        rialto simulate --seeds 200 --funds
         rialto simulate --seed 7 --shrink
         rialto simulate --seed 7 --seconds 5 --without 0-3,6 --set loss=0,skew=0
         rialto simulate \\
@@ -74,6 +78,7 @@ struct SimulateCommand: ParsableCommand {
   @Option(help: "Virtual seconds in which clients trade and faults happen.")
   var seconds = SimulationRecipe.secondsDefault
   @Option(help: "Which faults a seed may draw.") var profile: SimulationProfile.Name = .swarm
+  @Flag(help: "Let clients move money and trade funded instruments.") var funds = false
   @Option(help: ArgumentHelp("Faults of the plan to leave out, by index.", valueName: "i,j-k,…"))
   var without: String?
   @Option(help: "Stop the clients after this many commands.") var commands: Int?
@@ -117,7 +122,7 @@ struct SimulateCommand: ParsableCommand {
     if scenario != nil || origins != nil {
       let isChanged =
         scenario != nil && (seed != 1 || origins != nil) || seconds != SimulationRecipe.secondsDefault
-        || profile != .swarm
+        || profile != .swarm || funds
       let isRestricted = without != nil || commands != nil || nodes != nil || jobs != nil || !changes.isEmpty
       guard seeds == 1, !isChanged, !isRestricted, !shrink, !timeline, !verbose else {
         if scenario == nil { throw ValidationError("--origins defines the whole run: add only --seed or --json.") }
@@ -153,6 +158,7 @@ struct SimulateCommand: ParsableCommand {
   /// The first seed's; the others differ from it in the seed only.
   func firstRecipe() throws -> SimulationRecipe {
     var recipe = SimulationRecipe(seed: seed, name: profile, nodes: nodes, seconds: seconds)
+    recipe.hasFunds = funds
     recipe.commandsMax = commands
     do {
       for text in changes { recipe.overrides.merge(try ProfileSetting.parse(text)) { $1 } }

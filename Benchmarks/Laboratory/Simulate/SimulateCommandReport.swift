@@ -16,6 +16,8 @@ struct SimulateSummary: Sendable {
   private(set) var cpuNanoseconds: UInt64 = 0
   private(set) var steps: UInt64 = 0
   private(set) var faults = 0
+  private var faultCounts: [FaultKind: Int] = [:]
+  private var funds = FundsCounts()
   private(set) var orders = 0
   private(set) var acknowledged = 0
   /// The hash of all runs, in the order of their seeds.
@@ -39,6 +41,8 @@ struct SimulateSummary: Sendable {
     cpuNanoseconds += outcome.cpuNanoseconds
     steps += outcome.steps
     faults += outcome.faults
+    faultCounts.merge(outcome.faultCounts, uniquingKeysWith: +)
+    funds += outcome.funds
     orders += outcome.orders
     acknowledged += outcome.acknowledged
     hash.mix(outcome.recipe.seed)
@@ -62,6 +66,18 @@ struct SimulateSummary: Sendable {
     line.add("orders", orders)
     line.add("acknowledged", acknowledged)
     line.add("cpu_seconds", seconds: cpuTime)
+    var kinds = JSONLine()
+    for kind in FaultKind.allCases {
+      if let count = faultCounts[kind] { kinds.add(kind.rawValue, count) }
+    }
+    line.add("faults_by_kind", kinds)
+    guard plan.first.hasFunds else { return line }
+    var counts = JSONLine()
+    counts.add(present: [
+      "transfers": funds.transfers, "repeated_transfers": funds.repeats, "insufficient_funds": funds.uncovered,
+      "funded_fills": funds.fills, "cancelled_after": funds.overdue, "ticks": funds.ticks,
+    ])
+    line.add("funds", counts)
     return line
   }
 
@@ -99,6 +115,12 @@ struct SimulateSummary: Sendable {
       "\(nodeSecondsPerCPUSecond.grouped) node-seconds a CPU second (\(cpuTime.short) of CPU time)",
       "run hash \(hash)",
     ]
+    if plan.first.hasFunds {
+      lines.append(
+        "final: \(funds.transfers.counted("transfer")) and \(funds.repeats.counted("repeat")), "
+          + "\(funds.fills.counted("funded fill")), \(funds.uncovered.counted("command")) short of funds, "
+          + "\(funds.overdue.counted("order")) cancelled by a cancel-after, \(funds.ticks.counted("tick"))")
+    }
     if isGood {
       let agreed = plan.seeds == 1 ? last?.agreedAfterMicroseconds : nil
       let after = agreed.map { ", \(Duration.microseconds(Int64(clamping: $0)).short) after all was healed" } ?? ""

@@ -38,6 +38,9 @@ struct SeedOutcome: Sendable {
   var acknowledged: Int
   var agreedAfterMicroseconds: UInt64?
   var hash: RunHash
+  /// The faults that happened, by kind. A planned one may find nothing to hit.
+  var faultCounts: [FaultKind: Int] = [:]
+  var funds = FundsCounts()
   /// For a person, if it failed or if it was asked for.
   var report: [String] = []
 }
@@ -177,7 +180,8 @@ private final class SeedQueue: Sendable {
       nodeMicroseconds: simulation.nodeMicroseconds, cpuNanoseconds: Self.threadNanoseconds() - started,
       steps: simulation.steps, faults: profile.plan.count, orders: simulation.ordersSent,
       acknowledged: simulation.acknowledgedCount, agreedAfterMicroseconds: simulation.agreedAfterMicroseconds,
-      hash: simulation.runHash)
+      hash: simulation.runHash, faultCounts: simulation.faultCounts)
+    if profile.hasFunds { outcome.funds = simulation.fundsCounts }
     if outcome.violation != nil {
       outcome.report = simulation.failureReport(recipe, withProfile: plan.seeds > 1, withTimeline: true)
       if plan.isVerbose, plan.seeds > 1 {

@@ -60,9 +60,9 @@ package enum Checkers {
   package static func all(nodes: Int) -> [any Checker] {
     [
       ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(),
-      ConservationChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
+      ConservationChecker(), FundsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
       CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
-      ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes),
+      ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(),
     ]

@@ -8,6 +8,12 @@ package struct FinalEntry {
   var entry: Entry
   var events: [OrderEvent]
   var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
+
+  /// Why the entry had no effect; nil if it had one.
+  var rejection: RejectReason? {
+    for case .rejected(dot, let reason, _) in events { return reason }
+    return nil
+  }
 }
 
 /// All final entries in order, each as the first node to get that far reported it.

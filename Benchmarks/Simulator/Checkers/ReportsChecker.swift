@@ -17,13 +17,15 @@ struct ReportsChecker: Checker {
   }
 
   private var ledger = Ledger()
-  /// For each node's present process: the orders that it follows, and its reports. The dictionary is looked up only.
+  /// For each node's present process: the entries that it follows, and its reports. The dictionary is looked up only.
   private var followed: [[Dot]]
   private var told: [[Dot: Told]]
   /// Orders that were followed through a book that was damaged: what was told of them may be anything.
   private var ignored: [Set<Dot>]
   /// As which final order a void one came again first. Looked up only.
   private var again: [Dot: Dot] = [:]
+  /// The rejection of each final transfer, change and cancel-after, or nil if it took effect. Looked up only.
+  private var outcomeByEntry: [Dot: RejectReason?] = [:]
 
   init(nodes: Int) {
     followed = Array(repeating: [], count: nodes)
@@ -48,7 +50,10 @@ struct ReportsChecker: Checker {
 
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
-      guard case .order = entry.command else { continue }
+      switch entry.command {
+      case .order, .transfer, .change, .cancelAfter: break
+      case .instrument, .cancel, .amend, .cancelAll, .tick: continue
+      }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {
         followed[node.index].append(entry.dot)
       } else {
@@ -85,6 +90,7 @@ struct ReportsChecker: Checker {
     if case .order(let order)? = item.entry.command, !order.firstDot.isNone, again[order.firstDot] == nil {
       again[order.firstDot] = item.dot
     }
+    if item.entry.command?.isLoggedOnce == true { outcomeByEntry.updateValue(item.rejection, forKey: item.dot) }
     // `ConservationChecker` reports mistakes in the events themselves.
     try? ledger.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil
@@ -101,6 +107,12 @@ struct ReportsChecker: Checker {
           let isToldSo = last?.state == .rejected && last?.reason == RejectReason.sealed.rawValue
           if isToldSo || last?.state == .expired || node.hasLostData { continue }
           return "\(dot) is void and was last reported as \(last.map { "\($0.state)" } ?? "nothing")"
+        }
+        if let rejection = outcomeByEntry[dot] {
+          let (state, reason): (EntryState, UInt8) = rejection.map { (.rejected, $0.rawValue) } ?? (.done, 0)
+          if let last, last.isFinal, last.state == state, last.reason == reason { continue }
+          return
+            "\(dot) is \(state) with reason \(reason), and was last reported as \(last.map { "\($0)" } ?? "nothing")"
         }
         guard let account = ledger[again[dot] ?? dot] else { return "\(dot) is final nowhere" }
         guard let last else { return "\(dot) is \(account.status) but was never reported" }

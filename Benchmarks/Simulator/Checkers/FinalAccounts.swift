@@ -1,0 +1,207 @@
+import OrderBook
+import Primitives
+
+/// Balances that follow from final entries and their events alone, in signed units of 10^-18.
+///
+/// It shares no arithmetic with the engine or the oracle. It keeps what each account owns and what its open orders
+/// need; the free balance is the difference.
+struct FinalAccounts {
+  private struct Key: Hashable {
+    var account: AccountID
+    var asset: Asset
+  }
+
+  private struct Holding {
+    let key: Key
+    var owned: Int128 = 0
+    var needed: Int128 = 0
+  }
+
+  private struct Terms {
+    var funding: Funding
+    var lotUnits: Int128
+    /// Of one tick times one lot.
+    var valueUnits: Int128
+  }
+
+  private struct OpenOrder {
+    var account: AccountID
+    var instrument: Dot
+    var side: Side
+    /// 0 without a limit: such a buy locks nothing.
+    var limitTicks: Int64
+    var lots: Int64 = 0
+  }
+
+  private var holdings: [Holding] = []
+  /// Deposits less withdrawals.
+  private var supplies: [(asset: Asset, units: Int128)] = []
+  /// Looked up only, like the three below.
+  private var holdingByKey: [Key: Int] = [:]
+  private var termsByInstrument: [Dot: Terms] = [:]
+  private var openOrderByDot: [Dot: OpenOrder] = [:]
+  private var openCountByAccount: [AccountID: Int] = [:]
+  /// The holdings that have changed since the last look for an overdraft.
+  private var touched: [Int] = []
+
+  var isEmpty: Bool { holdings.isEmpty }
+
+  func owner(ofOpen order: Dot) -> AccountID? { openOrderByDot[order]?.account }
+  func openOrders(of account: AccountID) -> Int { openCountByAccount[account] ?? 0 }
+
+  // MARK: Events
+
+  /// Takes the next event of an entry.
+  /// - Returns: what is wrong with it.
+  mutating func follow(_ event: OrderEvent, of item: FinalEntry) -> String? {
+    switch event {
+    case .sized(let dot, let lots): open(dot, item.entry.command, lots: lots)
+    case .accepted(let dot): if openOrderByDot[dot] == nil { open(dot, item.entry.command, lots: nil) }
+    case .cancelled(let dot, _, _), .expired(let dot, _): set(dot, lots: 0)
+    case .reduced(let dot, _, let lots): set(dot, lots: lots)
+    case .amended(let dot, _, let ticks, let lots, _): set(dot, lots: lots, ticks: ticks)
+    case .filled(let fill): return settle(fill) ?? overdraft()
+    case .instrumentDefined, .done: carryOut(item)
+    case .waiting, .triggered, .rested, .refreshed, .rejected: break
+    }
+    return nil
+  }
+
+  /// Describes a free balance that is below 0. An order that ends at once may need anything until it has ended.
+  mutating func overdraft() -> String? {
+    defer { touched.removeAll(keepingCapacity: true) }
+    guard let index = touched.first(where: { holdings[$0].owned < holdings[$0].needed }) else { return nil }
+    let holding = holdings[index]
+    return "account \(holding.key.account) owns \(Self.text(holding.owned)) \(holding.key.asset), and its open orders "
+      + "need \(Self.text(holding.needed))"
+  }
+
+  private mutating func carryOut(_ item: FinalEntry) {
+    switch item.entry.command {
+    case .instrument(let instrument)?:
+      guard let funding = instrument.funding else { return }
+      let (tick, lot) = (instrument.tick, instrument.lot)
+      termsByInstrument[item.dot] = Terms(
+        funding: funding, lotUnits: Self.units(Int128(lot.mantissa), scale: Int(lot.scale)),
+        valueUnits: Self.units(Int128(tick.mantissa) * Int128(lot.mantissa), scale: Int(tick.scale + lot.scale)))
+    case .change(let change)?:
+      if let fee = change.makerFee { termsByInstrument[change.instrument]?.funding.makerFee = fee }
+      if let fee = change.takerFee { termsByInstrument[change.instrument]?.funding.takerFee = fee }
+    case .transfer(let transfer)?:
+      let units = Int128(transfer.amount.units)
+      switch transfer.kind {
+      case .deposit: move(units, transfer.asset, from: nil, to: transfer.account)
+      case .withdrawal: move(units, transfer.asset, from: transfer.account, to: nil)
+      case .payment(let payee): move(units, transfer.asset, from: transfer.account, to: payee)
+      }
+    default: break
+    }
+  }
+
+  private mutating func settle(_ fill: Fill) -> String? {
+    guard let maker = openOrderByDot[fill.maker], let taker = openOrderByDot[fill.taker] else {
+      return "\(fill) is of an order that is not open"
+    }
+    set(fill.maker, lots: fill.makerOpenLots)
+    set(fill.taker, lots: fill.takerOpenLots)
+    guard let terms = termsByInstrument[fill.instrument] else { return nil }
+    let rates = FillFees(maker: terms.funding.makerFee, taker: terms.funding.takerFee)
+    guard fill.fees == rates else { return "\(fill) has other rates than those in force, \(rates)" }
+    for (order, other, rate) in [(maker, taker, rates.maker), (taker, maker, rates.taker)] {
+      let isBuy = order.side == .buy
+      let steps = Int128(fill.quantityLots) * Int128(isBuy ? 1 : fill.priceTicks)
+      let (asset, step) = isBuy ? (terms.funding.base, terms.lotUnits) : (terms.funding.quote, terms.valueUnits)
+      let fee = (steps * Int128(rate.billionths) + 999_999_999) / 1_000_000_000
+      move(steps * step, asset, from: other.account, to: order.account)
+      move(fee * step, asset, from: order.account, to: .fees)
+    }
+    return nil
+  }
+
+  // MARK: Orders
+
+  /// - Parameter lots: nil for the quantity that the order names.
+  private mutating func open(_ dot: Dot, _ command: Command?, lots: Int64?) {
+    guard case .order(let order)? = command else { return }
+    openOrderByDot[dot] = OpenOrder(
+      account: order.account, instrument: order.instrument, side: order.side, limitTicks: order.priceTicks)
+    openCountByAccount[order.account, default: 0] += 1
+    if lots ?? order.quantityLots > 0 { set(dot, lots: lots ?? order.quantityLots) }
+  }
+
+  /// An order with no lots has ended.
+  private mutating func set(_ dot: Dot, lots: Int64, ticks: Int64? = nil) {
+    guard let before = openOrderByDot[dot] else { return }
+    var order = before
+    order.lots = lots
+    if let ticks, order.limitTicks != 0 { order.limitTicks = ticks }
+    openOrderByDot[dot] = lots == 0 ? nil : order
+    if lots == 0 { openCountByAccount[order.account, default: 0] -= 1 }
+    guard let terms = termsByInstrument[order.instrument] else { return }
+    func need(_ order: OpenOrder) -> Int128 {
+      Int128(order.lots) * (order.side == .buy ? Int128(order.limitTicks) * terms.valueUnits : terms.lotUnits)
+    }
+    let index = touch(order.account, order.side == .buy ? terms.funding.quote : terms.funding.base)
+    holdings[index].needed += need(order) - need(before)
+  }
+
+  // MARK: Money
+
+  /// Nil is the outside.
+  private mutating func move(_ units: Int128, _ asset: Asset, from payer: AccountID?, to payee: AccountID?) {
+    for (account, change) in [(payer, -units), (payee, units)] {
+      if let account {
+        let index = touch(account, asset)
+        holdings[index].owned += change
+      } else if let index = supplies.firstIndex(where: { $0.asset == asset }) {
+        supplies[index].units -= change
+      } else {
+        supplies.append((asset, -change))
+      }
+    }
+  }
+
+  private mutating func touch(_ account: AccountID, _ asset: Asset) -> Int {
+    let key = Key(account: account, asset: asset)
+    let index = holdingByKey[key] ?? holdings.count
+    if index == holdings.count {
+      holdingByKey[key] = index
+      holdings.append(Holding(key: key))
+    }
+    touched.append(index)
+    return index
+  }
+
+  /// Compares with all balances of a book that has applied the same entries.
+  func difference(from balances: [Balance]) -> String? {
+    // A balance that has wrapped around reads as negative.
+    func signed(_ amount: Amount) -> Int128 { Int128(truncatingIfNeeded: amount.units) }
+    for supply in supplies {
+      var sum: Int128 = 0
+      for balance in balances where balance.asset == supply.asset {
+        sum &+= signed(balance.free) &+ signed(balance.locked)
+      }
+      guard sum != supply.units else { continue }
+      return "all accounts hold \(Self.text(sum)) \(supply.asset), but deposits less withdrawals are "
+        + Self.text(supply.units)
+    }
+    for balance in balances {
+      let key = Key(account: balance.account, asset: balance.asset)
+      let holding = holdingByKey[key].map { holdings[$0] } ?? Holding(key: key)
+      let (free, locked) = (signed(balance.free), signed(balance.locked))
+      guard free != holding.owned - holding.needed || locked != holding.needed else { continue }
+      return "account \(key.account) has \(Self.text(free)) \(key.asset) free and \(Self.text(locked)) locked, but it "
+        + "owns \(Self.text(holding.owned)) and its open orders need \(Self.text(holding.needed))"
+    }
+    // No holding is negative, so equal sums leave no room for a balance that the book lacks.
+    return nil
+  }
+
+  private static func units(_ mantissa: Int128, scale: Int) -> Int128 {
+    var units = mantissa
+    for _ in 0..<abs(Amount.decimals - scale) { units = scale < Amount.decimals ? units * 10 : units / 10 }
+    return units
+  }
+
+  private static func text(_ units: Int128) -> String { (units < 0 ? "-" : "") + "\(Amount(units: units.magnitude))" }
+}

@@ -1,0 +1,141 @@
+import OrderBook
+import Primitives
+import Replica
+
+/// Money is conserved: the nodes' final balances are those of `FinalAccounts`, and none is ever below 0.
+///
+/// A transfer's id takes effect once, and only clients send transfers. A cancel-after fires at its stamp, also in an
+/// idle cluster, and no void order of its account takes effect after it.
+struct FundsChecker: Checker {
+  let name = "funds"
+  /// By then an idle cluster without faults has fired a deadline.
+  static let firingMilliseconds: UInt64 = 2_000
+
+  private struct TransferName: Hashable {
+    var owner: AccountID?
+    var id: TransferID
+  }
+
+  private var accounts = FinalAccounts()
+  private var deadlines: [(account: AccountID, stamp: Stamp)] = []
+  /// Looked up only, like the next.
+  private var firstEntryByTransfer: [TransferName: Dot] = [:]
+  private var firedByAccount: [AccountID: Stamp] = [:]
+  private var samples = 0
+
+  // MARK: Final entries
+
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    (follow(item) ?? repeatedTransfer(item) ?? revivedOrder(item)).map { "\(item.dot): \($0)" }
+  }
+
+  private mutating func follow(_ item: FinalEntry) -> String? {
+    let due = deadlines.filter { $0.stamp <= item.entry.stamp }.map(\.account)
+    deadlines.removeAll { $0.stamp <= item.entry.stamp }
+    // Expiries and deadlines come before the entry's own events.
+    let overdue = item.events.prefix { $0.isOverdue }
+    for event in overdue {
+      if case .cancelled(let order, _, _) = event, !due.contains(where: { $0 == accounts.owner(ofOpen: order) }) {
+        return "a cancel-after that is not due cancels \(order)"
+      }
+      if let text = accounts.follow(event, of: item) { return text }
+    }
+    for account in due {
+      firedByAccount[account] = item.entry.stamp
+      if accounts.openOrders(of: account) > 0 { return "account \(account) has open orders after its deadline" }
+    }
+    for event in item.events[overdue.count...] {
+      if let text = accounts.follow(event, of: item) { return text }
+    }
+    if case .cancelAfter(let after)? = item.entry.command, item.rejection == nil {
+      deadlines.removeAll { $0.account == after.account }
+      let stamp = Stamp(item.entry.stamp.value + Stamp(milliseconds: after.milliseconds).value)
+      if after.milliseconds > 0 { deadlines.append((after.account, stamp)) }
+    }
+    return accounts.overdraft()
+  }
+
+  private mutating func repeatedTransfer(_ item: FinalEntry) -> String? {
+    guard case .transfer(let transfer)? = item.entry.command else { return nil }
+    let name = TransferName(owner: transfer.idOwner, id: transfer.id)
+    let isRepeat = item.rejection == .repeated || item.rejection == .duplicateID
+    guard let first = firstEntryByTransfer[name] else {
+      firstEntryByTransfer[name] = item.dot
+      return isRepeat ? "transfer \(transfer.id) is called a repeat, but its id is new" : nil
+    }
+    return isRepeat ? nil : "transfer \(transfer.id) was decided as \(first), and is decided again"
+  }
+
+  private func revivedOrder(_ item: FinalEntry) -> String? {
+    // A copy under the first rules has no age: its node has decided, not the book.
+    guard case .order(let order)? = item.entry.command, order.voidAge != 0, let fired = firedByAccount[order.account],
+      item.entry.stamp.milliseconds <= fired.milliseconds + Limits.clientOrderIDWindowMilliseconds
+    else { return nil }
+    let hasEffect = item.events.contains {
+      switch $0 {
+      case .rested(let dot, _): dot == item.dot
+      case .filled(let fill): fill.taker == item.dot
+      default: false
+      }
+    }
+    return hasEffect ? "the void order \(order.firstDot) takes effect after its account's cancel-after has fired" : nil
+  }
+
+  // MARK: The nodes' balances
+
+  mutating func sample(_ world: Simulation) -> String? {
+    guard !accounts.isEmpty else { return nil }
+    samples += 1
+    // It rolls the tentative entries back: one node each time.
+    for offset in world.nodes.indices {
+      let node = world.nodes[(samples + offset) % world.nodes.count]
+      if let balances = finalBalances(of: node, world) { return difference(balances, node) }
+    }
+    return nil
+  }
+
+  /// Nil unless the node's book is sound and has the newest final entry.
+  private func finalBalances(of node: SimulatedNode, _ world: Simulation) -> [Balance]? {
+    guard let process = node.process, let newest = world.history.entries.last?.key, node.damage == nil, !node.isLiar,
+      process.replica.healthState.serves, process.replica.newestFinalStamp == newest.stamp
+    else { return nil }
+    return process.replica.withFinalBook { $0.newestKey == newest ? $0.allBalances : nil }
+  }
+
+  private func difference(_ balances: [Balance], _ node: SimulatedNode) -> String? {
+    accounts.difference(from: balances).map { "at \(node.name), \($0)" }
+  }
+
+  mutating func end(_ world: Simulation) -> String? {
+    for node in world.nodes {
+      if let balances = finalBalances(of: node, world), let text = difference(balances, node) { return text }
+    }
+    guard world.isEverybodyRunning else { return nil }
+    let now = world.wallMilliseconds
+    if let late = deadlines.first(where: { $0.stamp.milliseconds + Self.firingMilliseconds <= now }) {
+      return "the deadline of account \(late.account) passed \(now - late.stamp.milliseconds) ms ago, and has not fired"
+    }
+    return commandOfNoClient(world)
+  }
+
+  /// Each transfer, change and cancel-after in a log, final or void, needs a client's request of its own.
+  private func commandOfNoClient(_ world: Simulation) -> String? {
+    var unusedByCommand = world.clients.requestsByCommand
+    var logged = world.history.entries.compactMap(\.entry.command)
+    for entries in world.acknowledged { logged += entries.filter { world.views.isVoid($0.dot) }.map(\.command) }
+    for command in logged where command.isLoggedOnce {
+      unusedByCommand[command, default: 0] -= 1
+      if unusedByCommand[command, default: 0] < 0 { return "\(command) was logged more often than clients sent it" }
+    }
+    return nil
+  }
+}
+
+extension OrderEvent {
+  fileprivate var isOverdue: Bool {
+    switch self {
+    case .expired, .cancelled(_, .cancelAfter, _): true
+    default: false
+    }
+  }
+}

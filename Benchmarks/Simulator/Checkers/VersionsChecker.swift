@@ -1,0 +1,27 @@
+import OrderBook
+import Primitives
+import Replica
+
+/// No node logs an entry of money while a member runs a program that could not read it.
+///
+/// All simulated nodes share one decoder, so an older one would not notice such an entry by itself.
+struct VersionsChecker: Checker {
+  let name = "versions"
+  /// The last entry of each machine's own log that was read.
+  private var read: [Dot]
+
+  init(nodes: Int) { read = Array(repeating: .none, count: nodes) }
+
+  mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
+    guard world.profile.rules == .first, let process = node.process, let me = process.replica.member else { return nil }
+    let members = world.views.newest.members.lazy.map(world.node)
+    guard let older = members.first(where: { $0.process?.rulesMax ?? $0.rulesMax == .first }) else { return nil }
+    if read[node.index].origin != me { read[node.index] = Dot(origin: me, sequence: 0) }
+    while read[node.index].sequence < node.disk.end(of: me) {
+      read[node.index].sequence += 1
+      guard let command = process.replica.entry(read[node.index])?.command, !command.isOfFirstRules else { continue }
+      return "\(read[node.index]) is \(command), which the member \(older.name) cannot read"
+    }
+    return nil
+  }
+}
