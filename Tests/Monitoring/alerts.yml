@@ -30,6 +30,30 @@ tests:
         eval_time: 20s
         exp_samples: [{labels: '{alertname="RialtoOriginsUsedUp"}', value: 1}]
 
+  - name: the ledger's limits warn at three quarters, and transfer ids are critical at theirs
+    interval: 10s
+    input_series:
+      - {series: 'rialto_transfer_ids{job="rialto", instance="a"}', values: 74 75 100}
+      - {series: 'rialto_transfer_ids{job="rialto", instance="behind"}', values: 1x2}
+      - {series: 'rialto_transfer_ids_max{job="rialto", instance="a"}', values: 100x2}
+      - {series: 'rialto_transfer_ids_max{job="rialto", instance="behind"}', values: 100x2}
+      - {series: 'rialto_assets{job="rialto", instance="a"}', values: 5 5 6}
+      - {series: 'rialto_assets_max{job="rialto", instance="a"}', values: 8x2}
+      - {series: 'rialto_cancel_afters{job="rialto", instance="a"}', values: 2 4 0}
+      - {series: 'rialto_cancel_afters_max{job="rialto", instance="a"}', values: 4x2}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0s, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10s
+        exp_samples:
+          - {labels: '{alertname="RialtoTransferIDsRunningOut"}', value: 1}
+          - {labels: '{alertname="RialtoCancelAftersRunningOut"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20s
+        exp_samples:
+          - {labels: '{alertname="RialtoTransferIDsUsedUp"}', value: 1}
+          - {labels: '{alertname="RialtoAssetsRunningOut"}', value: 1}
+
   - name: an upgrade may take an hour, and a sync five seconds
     interval: 1m
     input_series:

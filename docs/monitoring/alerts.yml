@@ -113,6 +113,42 @@ groups:
             No node can join, and one that crashes may never write again. If `rialto_rules` is 1, upgrade all nodes.
             Else stop nodes only with SIGTERM, and move to a new cluster.
 
+      - alert: RialtoTransferIDsRunningOut
+        expr: max by (job) (rialto_transfer_ids / rialto_transfer_ids_max) >= 0.75 < 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has used {{ $value | humanizePercentage }} of its transfer ids"
+          action: >-
+            Each transfer keeps its id for ever, a refused one too. Find the client that sends so many, and combine
+            small transfers. Plan the move to a new cluster: at the limit, withdrawals are refused as well.
+
+      - alert: RialtoTransferIDsUsedUp
+        expr: max by (job) (rialto_transfer_ids / rialto_transfer_ids_max) >= 1
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster has used all its transfer ids
+          action: >-
+            Trading continues, but every new deposit, withdrawal and payment is refused. Stop trading, and deposit the
+            balances in a new cluster.
+
+      - alert: RialtoAssetsRunningOut
+        expr: max by (job) (rialto_assets / rialto_assets_max) >= 0.75
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has used {{ $value | humanizePercentage }} of its assets"
+          action: >-
+            A deposit or an instrument that names a new asset adds it for ever. `rialto funds audit` lists them; find
+            the client that names new ones.
+
+      - alert: RialtoCancelAftersRunningOut
+        expr: max by (job) (rialto_cancel_afters / rialto_cancel_afters_max) >= 0.75
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the possible cancel-afters are set"
+          action: >-
+            At the limit, no further account can set one. Turn off those of idle accounts with a timeout of 0, or use
+            shorter timeouts.
+
       - alert: RialtoUpgradeUnfinished
         expr: max by (job, peer) (rialto_upgrade_awaits) == 1
         for: 1h
