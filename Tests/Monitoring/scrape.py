@@ -108,6 +108,16 @@ def check_flow(prometheus, nodes):
             eventually(f"the panel {panel['title']} has data", lambda: prometheus.query(expression))
 
 
+def check_ledger(prometheus: Prometheus, nodes: list[dict[str, str]]) -> None:
+    """A repeated transfer uses no second id."""
+    to = ["--account", "7", "--to", nodes[0]["address"]]
+    for asset, name in [("USD", "d1"), ("USD", "d1"), ("USD", "d2"), ("EUR", "d3")]:
+        run(RIALTO, "funds", "deposit", "1", asset, "--id", name, *to)
+    run(RIALTO, "order", "cancel-after", "1h", *to)
+    counted = "rialto_transfer_ids == 3 and rialto_assets == 2 and rialto_cancel_afters == 1"
+    eventually("all nodes count transfer ids, assets and cancel-afters", lambda: len(prometheus.query(counted)) == 3)
+
+
 def check_names(prometheus, nodes):
     """A name comes out of the metrics as it went in."""
     joining = ["node", "--data", "odd", "--genesis", "rialto-cluster/genesis.json", "--peer", nodes[0]["address"]]
@@ -150,6 +160,7 @@ def main():
     prometheus = Prometheus()
     with prometheus.scraping([node["http"] for node in nodes]):
         check_flow(prometheus, nodes)
+        check_ledger(prometheus, nodes)
         check_names(prometheus, nodes)
         check_alerts(prometheus, nodes)
 
