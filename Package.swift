@@ -115,9 +115,10 @@ let package = Package(
       dependencies: [
         "RialtoClient", "OrderBook", "Primitives", "COpenSSL", "CPage", nioCore, nioPosix, nioHTTP, nioWebSocket, log,
       ],
-      exclude: ["page.html", "page.css", "base.js", "market.js", "orders.js", "cluster.js", "start.js"].map {
-        "Page/" + $0
-      },
+      exclude: [
+        "page.html", "page.css", "base.js", "amounts.js", "instruments.js", "market.js", "orders.js", "account.js",
+        "funds.js", "cluster.js", "start.js",
+      ].map { "Page/" + $0 },
       swiftSettings: strict),
     // Sends order flows to nodes, or replays them: the loops that commands run for every operation.
     .target(

@@ -4,6 +4,7 @@ import re
 import sys
 import time
 
+import money
 from playwright.sync_api import expect
 from support import Screen, chromium, flow, get, node, rialto, running
 
@@ -35,6 +36,9 @@ def empty_cluster(screen):
     assert len(get(screen.url)) < PAGE_BYTES_MAX
     expect(screen("#members .badge")).to_have_text(["up"] * 3)
     expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
+
+
+scenarios += money.SCENARIOS
 
 
 @scenario
@@ -84,12 +88,12 @@ def errors_in_words(screen):
     for quantity, price, words in [("1", "1.001", "multiple of 0.01"), ("many", "1", "decimal numbers")]:
         screen.place("Buy", quantity, price, "refused")
         expect(screen("#order-note")).to_contain_text(words)
-    screen("summary").click()
+    screen("#key-summary").click()
     for secret, words in [("wrong", "The secret does not match this API key."), ("demo-7", "")]:
         screen("#secret").fill(secret)
         screen("#secret").blur()
         expect(screen("#order-note")).to_have_text(words)
-    screen("summary").click()
+    screen("#key-summary").click()
     screen.expect_no_errors(allowed=REFUSED)
 
 

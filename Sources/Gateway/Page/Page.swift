@@ -3,7 +3,15 @@ import Primitives
 
 /// `GET /`: market and cluster, live. `CPage` embeds the files beside this one; they are joined here.
 enum Page {
-  private static let script = Array(String(cString: rialto_page_script()).utf8)
+  /// Without indentation and without the lines that are comments. So no string of a script may span lines.
+  private static let script = Array(
+    Array(String(cString: rialto_page_script()).utf8).split(separator: UInt8(ascii: "\n"))
+      .map { line -> ArraySlice<UInt8> in line.drop { $0 == UInt8(ascii: " ") } }
+      .filter { !isComment($0) }.joined(separator: "\n".utf8))
+
+  private static func isComment(_ line: ArraySlice<UInt8>) -> Bool {
+    line.starts(with: "//".utf8) || line.starts(with: "/**".utf8) && line.suffix(2).elementsEqual("*/".utf8)
+  }
 
   static let response: HTTPResponse = {
     let html = Array(String(cString: rialto_page_html()).utf8)

@@ -1,5 +1,5 @@
 // Shared by the other scripts: elements, throttled drawing, canvases, requests and formats.
-// The server joins base, market, orders, cluster and start into one module, in this order.
+// The server joins all scripts into one module, in the order that CPage.c gives.
 
 const frameGapMilliseconds = 500;
 const retryMilliseconds = 1000;
@@ -130,25 +130,37 @@ function axisValues(low, high, count, stepMin = 0) {
 let clockOffsetMilliseconds = 0;
 const serverNow = () => Date.now() + clockOffsetMilliseconds;
 
-/** Returns the JSON answer. Throws an error with the API's `code`, or without one if no answer came. */
+/** Keeps an integer that no float holds, such as a large account, as its text. */
+const keepLargeIntegers = (_, value, context) =>
+  typeof value === "number" && value > Number.MAX_SAFE_INTEGER ? context?.source ?? value : value;
+
+/** Returns the JSON answer. Throws an error with the API's `code` and `data`, or without them if no answer came. */
 async function request(path, options = {}, timeoutMilliseconds = 20_000) {
   let response, body;
   try {
     response = await fetch(path, { ...options, cache: "no-store", signal: AbortSignal.timeout(timeoutMilliseconds) });
-    body = await response.json();
+    body = JSON.parse(await response.text(), path.includes("signature=") ? keepLargeIntegers : undefined);
   } catch {
     throw new Error("The node did not answer.");
   }
-  if (!response.ok) throw Object.assign(new Error(body.msg), { code: body.code });
+  if (!response.ok) throw Object.assign(new Error(body.msg), { code: body.code, data: body.data });
   return body;
+}
+
+const openSocket = path => new WebSocket(new URL(path, location.href).href.replace("http", "ws"));
+
+function closeSocket(socket) {
+  if (!socket) return;
+  socket.onopen = socket.onmessage = socket.onclose = null;
+  // Closing a socket that still connects is an error in the console.
+  if (socket.readyState === WebSocket.CONNECTING) socket.onopen = () => socket.close();
+  else socket.close();
 }
 
 // Formats
 
 const wholeNumbers = new Intl.NumberFormat("en-US");
 const formatCount = count => count == null ? "–" : wholeNumbers.format(count);
-const decimalsOf = decimal => decimal.split(".")[1]?.length ?? 0;
-const trimZeros = decimal => decimal.includes(".") ? decimal.replace(/\.?0+$/, "") : decimal;
 
 function formatTime(milliseconds) {
   const date = new Date(milliseconds);

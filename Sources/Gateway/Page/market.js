@@ -10,7 +10,6 @@ const fastStreams = ["depth10@100ms", "aggTrade"];
 const candlesKept = 160;
 const intervalMilliseconds = { "1s": 1000, "1m": 60_000, "15m": 900_000, "1h": 3_600_000 };
 
-const instruments = new Map();
 let market = emptyMarket();
 let marketSocket = null;
 let marketRetryTimer = 0;
@@ -23,44 +22,9 @@ function emptyMarket(instrument) {
 
 // Data
 
-/** Why the instruments are not known; empty if they are. */
-let marketTrouble = "";
-
-async function loadInstruments() {
-  const info = await request("api/v3/exchangeInfo").catch(() => null);
-  marketTrouble = info ? "" : "Market data is unavailable on this node. See its state under Cluster.";
-  if (!info) return;
-  // The answer's travel time makes this clock slightly late, which is the side that the node tolerates.
-  clockOffsetMilliseconds = info.serverTime - Date.now();
-  const picker = byId("instrument");
-  for (const { symbol, baseAsset, quoteAsset, filters, rialto } of info.symbols) {
-    if (instruments.has(symbol)) continue;
-    if (!instruments.size) picker.replaceChildren();
-    const tick = filters.find(filter => filter.tickSize).tickSize;
-    const lot = filters.find(filter => filter.stepSize).stepSize;
-    instruments.set(symbol, { symbol, name: rialto.instrument, baseAsset, quoteAsset, tick, lot });
-    picker.add(new Option(rialto.instrument, symbol));
-  }
-  set(picker, "disabled", !instruments.size);
-  if (market.instrument) return;
-  market.isLoaded = true;
-  if (instruments.size) chooseInstrument();
-  else drawSoon(drawEmptyState);
-}
-
-function chooseInstrument() {
-  market = emptyMarket(instruments.get(byId("instrument").value));
-  resetTicket(market.instrument);
-  drawMarket();
-  watchMarket();
-}
-
 function stopMarket() {
   clearTimeout(marketRetryTimer);
-  if (marketSocket) marketSocket.onopen = marketSocket.onmessage = marketSocket.onclose = null;
-  // Closing a socket that still connects is an error in the console.
-  if (marketSocket?.readyState === WebSocket.CONNECTING) marketSocket.onopen = event => event.target.close();
-  else marketSocket?.close();
+  closeSocket(marketSocket);
   marketSocket = null;
 }
 
@@ -68,10 +32,12 @@ function watchMarket() {
   stopMarket();
   if (!market.instrument) return;
   const fresh = emptyMarket(market.instrument);
-  const socket = marketSocket = new WebSocket(new URL("ws", location.href).href.replace("http", "ws"));
+  const socket = marketSocket = openSocket("ws");
   const retry = () => {
     if (socket !== marketSocket) return;
     stopMarket();
+    // The gateway closes the socket when its symbol is defined again.
+    loadInstruments();
     marketRetryTimer = setTimeout(watchMarket, retryMilliseconds);
   };
   socket.onclose = retry;
@@ -184,19 +150,7 @@ function drawTicker() {
     !percent ? "" : percent < 0 ? "bad" : "good");
   show(high, ticker?.h ?? "–");
   show(low, ticker?.l ?? "–");
-  show(volume, ticker ? `${formatAmount(+ticker.v)} ${market.instrument.baseAsset}` : "–");
-}
-
-function drawEmptyState() {
-  const { instrument, isLoaded, top, trades } = market;
-  const notice = byId("no-market");
-  set(notice, "hidden", !isLoaded || trades.length > 0);
-  if (notice.hidden) return;
-  const missing = !instrument ? "instrument" : top.bids.length + top.asks.length ? "trades" : "orders";
-  const symbol = instrument && instrument.name !== "BTC-USD" ? ` --symbol ${instrument.name}` : "";
-  const address = servingMember()?.address ?? "HOST:PORT";
-  show(notice.children[0], `No ${missing} yet. Start a random market from a terminal:`);
-  show(notice.children[1], `rialto flow random --to ${address} --rate 50 --seconds 600${symbol}`);
+  show(volume, ticker ? `${formatAmount(+ticker.v)} ${market.instrument.base}` : "–");
 }
 
 function drawLadder() {
@@ -215,7 +169,7 @@ function drawLadder() {
   const ladder = byId("ladder");
   const entry = byId("bids").firstChild ?? byId("asks").firstChild;
   if (entry && !ladder.querySelector("[tabindex='0']")) entry.tabIndex = 0;
-  const spread = bids.length && asks.length ? `spread ${formatPrice(asks[0][0] - bids[0][0])}` : "no spread";
+  const spread = bids.length && asks.length ? `spread ${difference(asks[0][0], bids[0][0])}` : "no spread";
   show(byId("spread"), entry ? `↑ asks  ${spread}  bids ↓` : "The book is empty.");
   if (entry) suggestPrice(entry.firstChild.textContent);
 }

@@ -8,6 +8,15 @@ const statusWords = {
   NEW: "open", PARTIALLY_FILLED: "partly filled", FILLED: "filled", CANCELED: "cancelled", EXPIRED: "expired",
   EXPIRED_IN_MATCH: "expired: self-trade", REJECTED: "rejected",
 };
+/** Reasons that are not listed show in lower case. */
+const reasonWords = {
+  INSUFFICIENT_BALANCES: "not enough free money", INSUFFICIENT_FUNDS: "not enough free money",
+  BELOW_MINIMUM: "worth less than the minimum", NOT_TRADING: "the instrument takes no orders",
+  INSUFFICIENT_LIQUIDITY: "the book ran out", DELISTED: "the instrument was delisted",
+  CANCEL_AFTER: "cancel-after ran out", DUPLICATE_ID: "another order has this client id",
+  INVALID_AMOUNT: "the amount is 0, or exceeds what the ledger can hold", INVALID_TRANSFER: "it pays its own account",
+  TOO_MANY_ASSETS: "the ledger can hold no more assets",
+};
 
 const ticket = byId("ticket").elements;
 /** By order id, oldest first. */
@@ -17,46 +26,85 @@ const sendTimes = new Map();
 /** The current attempt to follow the account. Answers to an older one are dropped. */
 let orderWatch = null;
 let wantsPriceSuggestion = false;
+/** Why the key cannot be used; empty if it can. */
+let keyTrouble = "";
 
 const isOpen = order => order.status === "NEW" || order.status === "PARTIALLY_FILLED";
+const reasonInWords = reason => reasonWords[reason] ?? reason.toLowerCase().replaceAll("_", " ");
 const noteOrder = (text, tone = "") => show(byId("order-note"), text, `note ${tone}`);
 
 // Signing
 
 const hex = bytes => Array.from(new Uint8Array(bytes), byte => byte.toString(16).padStart(2, "0")).join("");
+const randomId = () => `page-${hex(crypto.getRandomValues(new Uint8Array(5)))}`;
 
-/** Returns the query with time and signature. Browsers offer `crypto.subtle` only to HTTPS and localhost. */
-async function sign(parameters, prefix = "") {
+/** The key changes when its fields lose the focus, not with each letter. */
+let enteredKey = { name: byId("key").value, secret: byId("secret").value };
+const ownKey = () => enteredKey;
+
+/** Browsers offer `crypto.subtle` only to HTTPS and localhost. */
+async function signatureOf(payload, { name, secret }) {
   if (!crypto.subtle) throw new Error("Trading from this page needs HTTPS or localhost.");
-  if (!/^[!-~]+$/.test(byId("key").value) || !byId("secret").value) throw new Error("Enter an API key and its secret.");
+  if (!/^[!-~]+$/.test(name) || !secret) throw new Error("Enter an API key and its secret.");
   const bytes = text => new TextEncoder().encode(text);
-  const query = prefix + new URLSearchParams({ ...parameters, recvWindow: 20_000, timestamp: serverNow() });
-  const algorithm = { name: "HMAC", hash: "SHA-256" };
-  const key = await crypto.subtle.importKey("raw", bytes(byId("secret").value), algorithm, false, ["sign"]);
-  return `${query}&signature=${hex(await crypto.subtle.sign("HMAC", key, bytes(query)))}`;
+  const key = await crypto.subtle.importKey("raw", bytes(secret), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+  return hex(await crypto.subtle.sign("HMAC", key, bytes(payload)));
 }
 
-async function signedRequest(method, path, parameters, onSend) {
-  const query = await sign(parameters);
+/** Returns the query with time and signature. */
+async function sign(parameters, key, prefix = "") {
+  const query = prefix + new URLSearchParams({ ...parameters, recvWindow: 20_000, timestamp: serverNow() });
+  return `${query}&signature=${await signatureOf(query, key)}`;
+}
+
+async function signedRequest(method, path, parameters, { key = ownKey(), onSend } = {}) {
+  const query = await sign(parameters, key);
   onSend?.();
-  return request(`api/v3/${path}?${query}`, { method, headers: { "X-MBX-APIKEY": byId("key").value } });
+  return request(`${path}?${query}`, { method, headers: { "X-MBX-APIKEY": key.name } });
 }
 
 /** The API's texts are fixed for client libraries. This rewords those that a user of the form can cause. */
 function explain({ code, message }) {
-  const { tick, lot } = market.instrument ?? {};
+  const { tick, lot, name } = market.instrument ?? {};
   if (message.includes("PRICE_FILTER")) return `The price must be a positive multiple of ${tick}, and not too large.`;
   if (message.includes("LOT_SIZE")) return `The quantity must be a positive multiple of ${lot}, and not too large.`;
-  if (message.includes("NOTIONAL")) return "Price times quantity is too large.";
+  if (message.includes("NOTIONAL")) return explainValue();
+  if (message.includes("insufficient balance")) return explainShortfall();
+  if (message.includes("Market is closed")) return `${name} takes no orders now. You can still cancel.`;
+  if (message.includes("'quoteOrderQty'")) {
+    return `The amount must be a positive decimal number with at most ${decimalsOf(tick) + decimalsOf(lot)} decimals.`;
+  }
   if (message.includes("newClientOrderId")) return "A client id may have at most 36 bytes.";
   if (message.includes("Duplicate")) return "Another order has this client id.";
   return {
     1007: "The node accepted the request, but it is not final yet.",
     1022: "The secret does not match this API key.",
-    1100: "Price and quantity must be decimal numbers, such as 0.5.",
+    1100: "Price, quantity and amount must be decimal numbers, such as 0.5.",
     2011: "The order has already ended.",
     2015: "The node does not accept this API key for this request.",
   }[-code] ?? message;
+}
+
+function explainValue() {
+  const { funded, minNotional, quote } = market.instrument, value = ticketValue();
+  const hasMinimum = funded && !isZero(minNotional);
+  if (hasMinimum && (!value || isLess(value, minNotional))) {
+    return `An order must be worth at least ${formatMoney(minNotional, quote)}.`;
+  }
+  return ticketAmount() ? "The amount pays for no lot, or is too large." : "Price times quantity is too large.";
+}
+
+function explainShortfall(side = ticket.side.value, { base, quote } = market.instrument) {
+  const asset = side === "BUY" ? quote : base;
+  const free = account.balances.get(asset)?.free ?? "0";
+  return `You have ${formatMoney(free, asset)} free, which does not cover this order.`;
+}
+
+/** Why the book rejected an order that this page has just sent. */
+function explainRejection({ reason, side, symbol }) {
+  const isChosen = symbol === market.instrument?.symbol;
+  if (reason.startsWith("INSUFFICIENT_")) return explainShortfall(side, instrumentOf(symbol));
+  return reason === "BELOW_MINIMUM" && isChosen ? explainValue() : `The order was rejected: ${reasonInWords(reason)}.`;
 }
 
 // Following the account
@@ -70,15 +118,17 @@ function stopOrders() {
 async function watchOrders() {
   stopOrders();
   const watch = orderWatch = {};
+  keyTrouble = "";
   const retry = () => {
     watch.source?.close();
     if (watch === orderWatch) watch.retryTimer ??= setTimeout(watchOrders, retryMilliseconds);
   };
   try {
     // An event stream cannot tell why it was refused, so a plain request checks the key first.
-    await signedRequest("GET", "rateLimit/order", {});
-    const query = await sign({ apiKey: byId("key").value }, "orders&");
+    await signedRequest("GET", "api/v3/rateLimit/order", {});
+    const query = await sign({ apiKey: ownKey().name }, ownKey(), "orders&");
     if (watch !== orderWatch) return;
+    startAccount();
     watch.source = new EventSource(`rialto/v1/events?${query}`);
     watch.source.addEventListener("order", event => takeOrder(JSON.parse(event.data)));
     watch.source.onopen = () => loadOrders(watch).catch(retry);
@@ -87,8 +137,10 @@ async function watchOrders() {
   } catch (error) {
     if (watch !== orderWatch) return;
     const isKeyRefused = [-1022, -2014, -2015].includes(error.code);
-    if (isKeyRefused || !crypto.subtle) noteOrder(explain(error), "warn");
-    else retry();
+    if (!isKeyRefused && crypto.subtle) return retry();
+    keyTrouble = explain(error);
+    noteOrder(keyTrouble, "warn");
+    drawNow(drawBalances);
   }
 }
 
@@ -99,11 +151,11 @@ async function loadOrders(watch) {
     // An event that came meanwhile is newer than this answer.
     if (watch === orderWatch && !(orders.get(answer.orderId)?.heardAt > began)) takeOrder(fromAnswer(answer), true);
   };
-  (await signedRequest("GET", "openOrders", {})).forEach(take);
+  (await signedRequest("GET", "api/v3/openOrders", {})).forEach(take);
   const missing = [...orders.values()].filter(order => order.heardAt < began && (isOpen(order) || !order.final));
   for (const { symbol, orderId } of missing) {
     if (watch !== orderWatch) return;
-    await signedRequest("GET", "order", { symbol, orderId }).then(take, error => {
+    await signedRequest("GET", "api/v3/order", { symbol, orderId }).then(take, error => {
       if (error.code !== -2013) throw error;
       orders.delete(orderId);
       drawSoon(drawOrders);
@@ -118,6 +170,7 @@ function takeOrder(update, isCatchingUp = false) {
   const order = orders.get(update.orderId) ?? { sentAt: sendTimes.get(update.clientOrderId) };
   sendTimes.delete(update.clientOrderId);
   orders.set(update.orderId, Object.assign(order, update, { heardAt: now }));
+  if (["DELISTED", "NOT_TRADING", "BELOW_MINIMUM"].includes(order.reason)) loadInstruments();
   if (order.sentAt === undefined) return drawSoon(drawOrders);
   // The user waits for this change.
   order.needsHold ||= order.heldFor !== order.sentAt;
@@ -125,32 +178,40 @@ function takeOrder(update, isCatchingUp = false) {
   if (order.final && !(order.isCancelling && isOpen(order))) {
     order.finalAfter = isCatchingUp ? undefined : now - order.sentAt;
     order.sentAt = undefined;
+    if (order.status === "REJECTED" && order.reason) noteOrder(explainRejection(order), "bad");
   }
   // A short delay keeps drawing out of the time that is being measured.
   setTimeout(drawNow, 30, drawOrders);
 }
 
 function changeKey() {
-  show(byId("key-name"), byId("key").value);
+  enteredKey = { name: byId("key").value, secret: byId("secret").value };
+  show(byId("key-name"), enteredKey.name);
   orders.clear();
+  stopAccount();
+  account = emptyAccount();
+  byId("audit").hidden = true;
+  keyTrouble = "";
   noteOrder("");
-  drawNow(drawOrders);
+  resetTransfer();
+  drawNow(drawOrders, drawBalances, drawActivity, drawTicket, drawTransferForm, drawCancelAfter);
   watchOrders();
 }
 
 // The form
 
-function resetTicket({ baseAsset, quoteAsset, lot }) {
-  show(byId("base"), `(${baseAsset})`);
-  show(byId("quote"), `(${quoteAsset})`);
-  ticket.quantity.value = decimalsOf(lot) > 1 ? (lot * 10 ** (decimalsOf(lot) - 1)).toFixed(1) : lot;
-  ticket.price.value = "";
+function resetTicket({ base, quote, lot }) {
+  show(byId("base"), `(${base})`);
+  for (const id of ["quote", "amount-asset"]) show(byId(id), `(${quote})`);
+  ticket.quantity.value = decimalsOf(lot) > 1 ? fromUnits(unitsOf(lot), 1) : lot;
+  ticket.price.value = ticket.amount.value = "";
   wantsPriceSuggestion = true;
 }
 
 function suggestPrice(price) {
   if (wantsPriceSuggestion && !ticket.price.value && document.activeElement !== ticket.price) {
     ticket.price.value = price;
+    drawTicket();
   }
   wantsPriceSuggestion = false;
 }
@@ -161,25 +222,59 @@ function takePrice(price) {
   drawTicket();
 }
 
+/** The amount of the quote asset that a market order names instead of a quantity; empty if it names none. */
+const ticketAmount = () => ticket.type.value === "MARKET" ? ticket.amount.value.trim() : "";
+
+/** The order's value in the quote asset; null if only the book can tell. */
+function ticketValue() {
+  const [price, quantity] = [ticket.price.value.trim(), ticket.quantity.value.trim()];
+  if (ticket.type.value === "MARKET") return isDecimal(ticketAmount()) ? ticketAmount() : null;
+  return isDecimal(price) && isDecimal(quantity) ? product(price, quantity) : null;
+}
+
+/** A market order has an amount or a quantity, so typing one clears the other. */
+function onTicketInput({ target }) {
+  if (target === ticket.amount) ticket.quantity.value = "";
+  if (target === ticket.quantity) ticket.amount.value = "";
+  drawTicket();
+}
+
 function drawTicket() {
-  ticket.price.disabled = ticket.type.value === "MARKET";
-  show(byId("place"), ticket.side.value === "BUY" ? "Place buy order" : "Place sell order");
+  const isMarket = ticket.type.value === "MARKET", isBuy = ticket.side.value === "BUY";
+  set(ticket.price, "disabled", isMarket);
+  set(ticket.price.parentElement, "hidden", isMarket);
+  set(ticket.amount.parentElement, "hidden", !isMarket);
+  set(ticket.quantity, "required", !ticketAmount());
+  set(ticket.quantity, "placeholder", isMarket ? "or an amount" : "");
+  show(byId("place"), isBuy ? "Place buy order" : "Place sell order");
+  if (!market.instrument) return;
+  const { base, quote, funded, status } = market.instrument;
+  const value = ticketValue(), balance = funded && account.balances.get(isBuy ? quote : base);
+  const facts = [
+    value && `Value ${formatMoney(value, quote)}`, balance && `Free ${formatMoney(balance.free, balance.asset)}`,
+  ];
+  const closure = { CANCEL_ONLY: "Cancel-only: no new orders for now.", DELISTED: "Delisted: no more orders." }[status];
+  show(byId("ticket-facts"), closure ?? facts.filter(Boolean).join(" · "), closure ? "warn" : "");
+  set(byId("place"), "ariaDisabled", String(Boolean(closure)));
 }
 
 async function placeOrder() {
   if (connection === "gone") return noteOrder("The node is gone. Use the page of another node.", "bad");
   if (!market.instrument) return noteOrder(marketTrouble || "Define an instrument first.", "bad");
-  const clientId = ticket.client.value || `page-${hex(crypto.getRandomValues(new Uint8Array(5)))}`;
+  if (market.instrument.status !== "TRADING") return noteOrder(explain({ message: "Market is closed" }), "bad");
+  const clientId = ticket.client.value || randomId();
   const parameters = {
     symbol: market.instrument.symbol, side: ticket.side.value, type: ticket.type.value,
-    quantity: ticket.quantity.value.trim(), newClientOrderId: clientId, finalWithin: 0,
+    newClientOrderId: clientId, finalWithin: 0,
+    ...ticketAmount() ? { quoteOrderQty: ticketAmount() } : { quantity: ticket.quantity.value.trim() },
     ...ticket.type.value === "LIMIT" && { price: ticket.price.value.trim(), timeInForce: "GTC" },
   };
   const watch = orderWatch;
   const earlier = new Set(orders.keys());
   noteOrder("");
   try {
-    const answer = await signedRequest("POST", "order", parameters, () => sendTimes.set(clientId, performance.now()));
+    const onSend = () => sendTimes.set(clientId, performance.now());
+    const answer = await signedRequest("POST", "api/v3/order", parameters, { onSend });
     if (earlier.has(answer.orderId)) noteOrder("The node already has this order. A client id takes effect once.");
     // Events may overtake the answer, and are newer then.
     if (!orders.has(answer.orderId) && watch === orderWatch) takeOrder(fromAnswer(answer));
@@ -208,7 +303,7 @@ async function cancelOrder(orderId) {
   noteOrder("");
   try {
     const parameters = { symbol: order.symbol, orderId };
-    await signedRequest("DELETE", "order", parameters, () => order.sentAt = performance.now());
+    await signedRequest("DELETE", "api/v3/order", parameters, { onSend: () => order.sentAt = performance.now() });
   } catch (error) {
     const isPending = error.code === -1007;
     if (!isPending) order.sentAt = undefined;
@@ -247,17 +342,21 @@ function drawOrder(row, order) {
   const [title, badge, details, cancel] = row.children;
   if (order.needsHold) holdTentativeLook(order);
   const looksFinal = order.final && !order.isHeld;
-  const instrument = instruments.get(order.symbol)?.name ?? order.symbol;
-  const price = +order.price ? order.price : "market";
-  show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${trimZeros(order.origQty)} ${instrument} at ${price}`);
+  const { name = order.symbol, quote = "" } = instrumentOf(order.symbol) ?? {};
+  const terms = !isZero(order.origQuoteOrderQty) ? `${name} for ${formatMoney(order.origQuoteOrderQty, quote)}`
+    : `${trimZeros(order.origQty)} ${name} at ${isZero(order.price) ? "market" : order.price}`;
+  show(title, `${order.side === "BUY" ? "Buy" : "Sell"} ${terms}`);
   const after = order.finalAfter === undefined ? "" : ` after ${formatDuration(order.finalAfter)}`;
   show(badge, looksFinal ? `final${after}` : "tentative", `badge ${looksFinal ? "good" : "warn"}`);
   set(badge, "title", after && "Measured in this browser, from sending the request to hearing that it is final");
-  const traded = +order.executedQty && order.status !== "FILLED" && `${trimZeros(order.executedQty)} traded`;
-  const facts = [statusWords[order.status], traded, order.reason, order.correction && "corrected", order.id];
+  const isTold = order.status === "FILLED" && isZero(order.origQuoteOrderQty);
+  const traded = !isZero(order.executedQty) && !isTold && `${trimZeros(order.executedQty)} traded`;
+  const reason = order.reason && reasonInWords(order.reason);
+  const facts = [statusWords[order.status], traded, reason, order.correction && "corrected", order.id];
   show(details, [...facts, order.clientOrderId].filter(Boolean).join(" · "));
   set(row.dataset, "final", String(looksFinal));
   set(cancel, "ariaLabel", `Cancel order ${order.id}`);
+  set(row.dataset, "status", order.status);
   if (!isOpen(order) && document.activeElement === cancel) byId("orders-title").focus();
   set(cancel, "hidden", !isOpen(order));
 }

@@ -12,6 +12,7 @@ let heartbeats = 0;
 let heardAt = 0;
 /** What strangers can do at this node; empty if nothing. */
 let exposure = "";
+let isSecure = false;
 
 function connect() {
   disconnect();
@@ -33,6 +34,7 @@ function disconnect() {
   clusterSource?.close();
   stopMarket();
   stopOrders();
+  stopAccount();
   isWatching = false;
 }
 
@@ -45,13 +47,14 @@ async function onSignOfLife() {
   connection = "live";
   drawNow(drawConnection);
   watchMarket();
-  // Signing needs the node's time, which comes with the instruments.
-  await loadInstruments();
+  // Signing needs the node's time.
+  await Promise.all([loadClock(), loadInstruments()]);
   if (isWatching) watchOrders();
 }
 
 function onHeartbeat(event) {
-  const told = JSON.parse(event.data).exposure ?? "";
+  const status = JSON.parse(event.data), told = status.exposure ?? "";
+  isSecure = status.secure;
   if (told !== exposure) {
     exposure = told;
     drawNow(drawConnection);
@@ -59,7 +62,10 @@ function onHeartbeat(event) {
   heartbeats += 1;
   if (isWatching) {
     refreshMarket();
-    if (!instruments.size || heartbeats % 3 === 0) loadInstruments();
+    if (!market.instrument || heartbeats % 3 === 0) loadInstruments();
+    if (heartbeats % 3 === 1) refreshAccount();
+    if (heartbeats % 3 === 2) loadClock();
+    if (account.cancelTime) drawSoon(drawCancelAfter);
     if (heartbeats % 2 === 0) drawSoon(drawTimeline);
   }
   onSignOfLife();
@@ -107,10 +113,23 @@ byId("ladder").onclick = ({ target }) => {
   const level = target.closest("button");
   if (level) takePrice(level.firstChild.textContent);
 };
-byId("ticket").onchange = drawTicket;
-byId("ticket").onsubmit = event => {
-  event.preventDefault();
-  placeOrder();
+byId("ticket").oninput = onTicketInput;
+byId("transfer").onchange = drawTransferForm;
+const submissions = {
+  ticket: placeOrder, transfer: sendTransfer, "cancel-after": () => setCancelAfter(byId("seconds").value.trim()),
+};
+for (const [id, submit] of Object.entries(submissions)) {
+  byId(id).onsubmit = event => {
+    event.preventDefault();
+    submit();
+  };
+}
+byId("no-deadline").onclick = () => setCancelAfter("0");
+byId("activity").onchange = drawActivity;
+byId("run-audit").onclick = runAudit;
+byId("close-audit").onclick = () => {
+  byId("audit").hidden = true;
+  byId("run-audit").focus();
 };
 byId("keys").onchange = changeKey;
 byId("cluster").onclick = ({ target }) => {
@@ -125,4 +144,6 @@ document.onvisibilitychange = () => document.hidden ? disconnect() : connect();
 
 readColours();
 drawTicket();
+resetTransfer();
+drawTransferForm();
 if (!document.hidden) connect();

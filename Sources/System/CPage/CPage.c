@@ -12,8 +12,12 @@ static const unsigned char style[] = {
 
 static const unsigned char script[] = {
 #embed "../../Gateway/Page/base.js" suffix(,)
+#embed "../../Gateway/Page/amounts.js" suffix(,)
+#embed "../../Gateway/Page/instruments.js" suffix(,)
 #embed "../../Gateway/Page/market.js" suffix(,)
 #embed "../../Gateway/Page/orders.js" suffix(,)
+#embed "../../Gateway/Page/account.js" suffix(,)
+#embed "../../Gateway/Page/funds.js" suffix(,)
 #embed "../../Gateway/Page/cluster.js" suffix(,)
 #embed "../../Gateway/Page/start.js" suffix(,)
     0};
