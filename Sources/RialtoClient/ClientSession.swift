@@ -156,12 +156,11 @@ extension ClientSession {
         pings[nextNonce] = Question(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
         ask()
       case .ownUpdates(let isOn):
-        wantsUpdates = isOn
-        adjustUpdates()
+        setUpdates(isOn)
       case .ownRejections(let reply):
         released += 1
-        (wantsUpdates, wantsRejections) = (false, true)
-        adjustUpdates()
+        wantsRejections = true
+        setUpdates(false)
         let number = takeNumber()
         questions[number] = Question(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
         write(.subscribe(SubscribeRequest(request: number, symbol: nil, content: .ownRejections)))
@@ -169,11 +168,15 @@ extension ClientSession {
     }
   }
 
-  private func adjustUpdates() {
-    guard getsUpdates != (wantsUpdates || !executions.isEmpty) else { return }
-    getsUpdates.toggle()
+  private var needsUpdates: Bool { wantsUpdates || !executions.isEmpty }
+
+  private func setUpdates(_ isOn: Bool) {
+    wantsUpdates = isOn
+    getsUpdates = needsUpdates
     write(.ownUpdates(getsUpdates))
   }
+
+  private func adjustUpdates() { if getsUpdates != needsUpdates { setUpdates(wantsUpdates) } }
 
   private func ask() {
     write(.ping(nonce: nextNonce))

@@ -44,6 +44,8 @@ extension MatchingEngine {
   /// All cancel-afters, earliest first.
   public var allDeadlines: [Deadline] { deadlines.all }
 
+  package var deadlineCount: Int { deadlines.count }
+
   /// From which stamp on any entry would cancel an account's orders, or perhaps free the money of an expired order.
   public var nextDueStamp: Stamp? {
     let next = min(deadlines.next, ledger.assets.isEmpty ? .max : expiries.next)

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// An account's totals bought and sold in one instrument. Values are price × quantity, in ticks × lots.
+/// An account's totals bought and sold in an unfunded instrument. Values are price × quantity, in ticks × lots.
 package struct Holding: Hashable, Sendable {
   package let instrument: Dot
   package var boughtLots: UInt128 = 0

@@ -24,6 +24,7 @@ struct MarketRecord: Sendable {
 
   let dot: Dot
   let symbol: Symbol
+  let isFunded: Bool
   /// When its first trade happened.
   var firstStamp: Stamp?
   var recent = RecentFills()
@@ -32,7 +33,9 @@ struct MarketRecord: Sendable {
   /// The newest second with a trade. It joins the series when it is over, so that a trade changes one candle only.
   private var second: Candle?
 
-  init(_ dot: Dot, _ symbol: Symbol) { (self.dot, self.symbol) = (dot, symbol) }
+  init(_ dot: Dot, _ symbol: Symbol, isFunded: Bool) {
+    (self.dot, self.symbol, self.isFunded) = (dot, symbol, isFunded)
+  }
 
   @inline(__always) mutating func add(_ trade: OwnedFill) {
     recent.fills.append(trade)

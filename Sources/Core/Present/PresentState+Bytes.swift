@@ -6,7 +6,8 @@ import Primitives
 ///
 /// ```
 /// present   "rialto.present.1", position, entries, fills, seeded entries, [beginning], markets, accounts, SHA-256
-/// market    dot, symbol, [first stamp], last forgotten trade, trades, for each length: is-cut u8, candles
+/// market    dot, symbol, flags u8 (1 has traded, 2 funded), [first stamp], last forgotten trade,
+///           trades (if funded, each with its two fee rates), for each length: is-cut u8, candles
 /// account   number, [first stamp], entry of its last forgotten order, last trade, holdings, open orders
 /// ```
 /// Numbers are varints, and lists begin with their length. Ended orders are left out, and all but an instrument's last
@@ -59,11 +60,16 @@ extension PresentState {
   private func write(_ market: MarketRecord, to out: inout ByteWriter) {
     out.write(market.dot)
     out.writePrefixed(market.symbol.utf8)
-    out.writeOptional(market.firstStamp) { $0.writeVarint($1.value) }
+    let flags: UInt8 = (market.firstStamp == nil ? 0 : 1) | (market.isFunded ? 2 : 0)
+    out.write(flags)
+    if let stamp = market.firstStamp { out.writeVarint(stamp.value) }
     var recent = market.recent
     while recent.fills.count > bounds.fillsOfInstrument { recent.forgetOldest() }
     out.write(recent.forgotten)
-    out.writeList(recent.fills) { $0.write($1) }
+    out.writeList(recent.fills) { out, trade in
+      out.write(trade)
+      if market.isFunded { out.writeFields(trade.fill.fees.maker, trade.fill.fees.taker) }
+    }
     for length in CandleLength.allCases {
       let series = market.series(length)
       out.write(series.isCut)
@@ -73,12 +79,15 @@ extension PresentState {
 
   private mutating func readMarket(_ reader: inout ByteReader) throws(CodecError) {
     let dot = try reader.readDot("instrument")
-    define(dot, try reader.readSymbol())
+    let (symbol, flags) = (try reader.readSymbol(), try reader.readFlags("market flags", known: 3))
+    define(dot, symbol, isFunded: flags & 2 != 0)
     let slot = markets.count - 1
-    if try reader.readFlag("has traded") { markets[slot].firstStamp = try reader.readStamp() }
+    if flags & 1 != 0 { markets[slot].firstStamp = try reader.readStamp() }
     markets[slot].recent.forgotten = try reader.readMark()
     for _ in 0..<(try reader.readCount("trades", max: bounds.fillsOfInstrument)) {
-      markets[slot].recent.fills.append(try reader.readTrade(of: dot))
+      var trade = try reader.readTrade(of: dot)
+      if flags & 2 != 0 { trade.fill.fees = try FillFees(maker: reader.readField(), taker: reader.readField()) }
+      markets[slot].recent.fills.append(trade)
       fillsKept += 1
     }
     for length in CandleLength.allCases {

@@ -5,6 +5,8 @@ import Primitives
 extension PresentState {
   package func symbol(of instrument: Dot) -> Symbol? { market(instrument).map { markets[$0].symbol } }
 
+  package func isFunded(_ instrument: Dot) -> Bool { market(instrument).map { markets[$0].isFunded } ?? false }
+
   // MARK: Orders
 
   /// An order that is open or has just ended.

@@ -5,18 +5,19 @@ import Primitives
 extension PresentState {
   /// - Parameters:
   ///   - entries: final entries through `position`; `fills` likewise.
+  ///   - instruments: delisted ones too.
   ///   - open: every order that is open there.
   ///   - beginning: nil if `replay` will be given every trade, and `note` every account. Else they get only those after
   ///     it.
   package init(
-    position: OrderKey, entries: UInt64, fills: UInt64, instruments: [(dot: Dot, symbol: Symbol)], open: [OrderState],
-    beginning: TradeMark?
+    position: OrderKey, entries: UInt64, fills: UInt64, instruments: [(dot: Dot, instrument: Instrument)],
+    open: [OrderState], beginning: TradeMark?
   ) {
     self.init()
     (self.position, self.entries, self.fills, self.beginning) = (position, entries, fills, beginning)
     entriesSeeded = entries
-    for (dot, symbol) in instruments {
-      define(dot, symbol)
+    for (dot, instrument) in instruments {
+      define(dot, instrument.symbol, isFunded: instrument.funding != nil)
       guard let beginning, beginning.number > 0 else { continue }
       markets[markets.count - 1].recent.forgotten = beginning
       for length in CandleLength.allCases { markets[markets.count - 1].restore(.init(isCut: true), length) }

@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 
 /// The state that traders need, as of the newest final entry: open orders with what they have traded, the sums
-/// behind balances, and the newest trades and candles. It also keeps the orders that ended last.
+/// traded in unfunded instruments, and the newest trades and candles. It also keeps the orders that ended last.
 ///
 /// A node answers from it without its tables, however far behind they are. It takes every final entry, in order.
 /// - Source: `docs/internals/storage.md`, "The present and the past".
@@ -70,6 +70,10 @@ package struct PresentState: Sendable {
   package struct News: Sendable {
     package internal(set) var changes: [Change] = []
     package internal(set) var fills: [StoredFill] = []
+    /// The transfers that the ledger has recorded, of all accounts.
+    package internal(set) var transfers: [TransferRecord] = []
+    /// Whether an instrument was defined or changed.
+    package internal(set) var changesListings = false
     /// Changes from here on are of the entry at hand.
     fileprivate var entryStart = 0
   }
@@ -100,7 +104,7 @@ package struct PresentState: Sendable {
     return news
   }
 
-  /// An account that is followed hears of each of its own entries, also of one without an effect.
+  /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
   @inline(__always) private mutating func begin(_ item: borrowing AppliedRun.Item, _ news: inout News) {
     guard case .command(let command) = item.entry.payload else { return }
     var author: Int?
@@ -110,6 +114,7 @@ package struct PresentState: Sendable {
       _ = orders.add(FinalOrder(OrderState(order, item.dot, item.entry.stamp)), owner: owner, changedEntry: entries)
       author = owner
     } else if !followedFills.isEmpty {
+      if case .transfer = command { return }
       author = command.account.flatMap { orders.owner($0) }
     }
     if let author, orders.owners[author].isFollowed { _ = change(of: author, by: item.cause, &news) }
@@ -121,17 +126,36 @@ package struct PresentState: Sendable {
     switch event {
     case .filled(let fill): take(fill, event, cause, &news)
     case .instrumentDefined(let dot):
-      if case .command(.instrument(let instrument)) = item.entry.payload { define(dot, instrument.symbol) }
+      guard case .command(.instrument(let instrument)) = item.entry.payload else { return }
+      define(dot, instrument.symbol, isFunded: instrument.funding != nil)
+      news.changesListings = true
+    case .done: conclude(item, rejection: nil, &news)
     case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
-      // Only the author can have heard of this entry so far, unless orders expired with it.
-      guard case .command(let command) = item.entry.payload,
-        let place = news.changes[news.entryStart...].firstIndex(where: { $0.account == command.account })
-      else { return }
-      news.changes[place].rejection = (reason, name(of: other))
+      conclude(item, rejection: (reason, other), &news)
     case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
-      .sized, .done:
+      .sized:
       guard let dot = event.subjects.first, let slot = orders.slot(of: dot) else { return }
       apply(event, to: slot, cause, trade: nil, &news)
+    }
+  }
+
+  /// Notes the outcome of an entry that is no order.
+  private func conclude(
+    _ item: borrowing AppliedRun.Item, rejection: (reason: RejectReason, order: Dot)?, _ news: inout News
+  ) {
+    guard case .command(let command) = item.entry.payload else { return }
+    if case .transfer(let transfer) = command {
+      let reason = rejection?.reason
+      if transfer.id.isNone || reason == .repeated || reason == .duplicateID || reason == .tooManyTransfers { return }
+      news.transfers.append(TransferRecord(transfer, entry: item.dot, stamp: item.entry.stamp, rejection: reason))
+    } else if let rejection {
+      // Only the author can have heard of this entry so far, unless orders expired with it.
+      guard let place = news.changes[news.entryStart...].firstIndex(where: { $0.account == command.account }) else {
+        return
+      }
+      news.changes[place].rejection = (rejection.reason, name(of: rejection.order))
+    } else if case .change = command {
+      news.changesListings = true
     }
   }
 
@@ -186,9 +210,9 @@ package struct PresentState: Sendable {
     marketIndex[instrument.key].flatMap { markets[$0].dot == instrument ? $0 : nil }
   }
 
-  mutating func define(_ instrument: Dot, _ symbol: Symbol) {
+  mutating func define(_ instrument: Dot, _ symbol: Symbol, isFunded: Bool) {
     marketIndex.set(instrument.key, to: markets.count)
-    markets.append(MarketRecord(instrument, symbol))
+    markets.append(MarketRecord(instrument, symbol, isFunded: isFunded))
   }
 
   /// Adds a trade to holdings, candles and the newest trades.
@@ -196,8 +220,10 @@ package struct PresentState: Sendable {
   ///   - maker: slot of the account, as is `taker`.
   @inline(__always) mutating func record(_ trade: OwnedFill, maker: Int, taker: Int) {
     guard let market = market(trade.fill.instrument) else { return }
-    holdings.add(trade.fill, trade.fill.takerSide.opposite, owner: maker, market: market)
-    holdings.add(trade.fill, trade.fill.takerSide, owner: taker, market: market)
+    if !markets[market].isFunded {
+      holdings.add(trade.fill, trade.fill.takerSide.opposite, owner: maker, market: market)
+      holdings.add(trade.fill, trade.fill.takerSide, owner: taker, market: market)
+    }
     markets[market].add(trade)
     fillsKept += 1
     while fillsKept > bounds.fillsNow, markets[market].recent.fills.count > bounds.fillsOfInstrument {

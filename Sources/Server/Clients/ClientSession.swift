@@ -5,6 +5,7 @@ import Primitives
 import Replica
 import RialtoClient
 import Transport
+import Wire
 
 /// One client connection as the node sees it.
 final class ClientSession {
@@ -17,6 +18,8 @@ final class ClientSession {
   let name: String
   /// Nil if it may do everything.
   let key: AccountKey?
+  /// Whether the client can decode the reasons and fields of money.
+  let knowsMoney: Bool
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.
   private(set) var wantsRejections = false
@@ -36,7 +39,11 @@ final class ClientSession {
     (self.id, self.connection, self.account, self.name) = (id, connection, account, name)
     (self.outbox, self.logger) = (outbox, logger)
     key = if case .account(let key)? = connection.authenticator?.principal { key } else { nil }
+    knowsMoney = connection.established?.knowsMoney ?? false
   }
+
+  /// The only account whose money it may see; nil for an admin, and in an open cluster.
+  var confinement: AccountID? { key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account } }
 
   fileprivate func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
@@ -80,7 +87,7 @@ final class ClientSession {
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
     var writer = ByteWriter(reserving: 64 * reports.count)
-    writer.write(updates: reports.map(\.update))
+    writer.write(updates: reports.map { knowsMoney ? $0.update : $0.update.withoutMoney })
     write(writer.bytes)
   }
 

@@ -3,7 +3,7 @@ import Present
 import Primitives
 import RialtoClient
 
-/// Subscriptions to final events: the orders of an account, or all trades.
+/// Subscriptions to final events: the orders or the funds of an account, the catalog, or all trades.
 final class FinalSubscriptions {
   /// Updates that may wait for a slow connection, besides its account's open orders.
   private static let updatesWaitingMax = 4_096
@@ -12,36 +12,52 @@ final class FinalSubscriptions {
 
   private final class Subscription {
     let call: ClientCall
-    /// Nil for all trades.
-    let account: AccountID?
+    let content: SubscribeRequest.Content
+    /// Each is set only for its content.
+    var funds: FundsFeed?
+    var catalog: CatalogFeed?
     /// Updates that wait for room on the connection: open orders may be many.
-    var waiting: ArraySlice<AccountUpdate> = []
-    var waitingMax = 0
+    var waiting: ArraySlice<any ByteMessage> = []
+    var waitingMax = FinalSubscriptions.updatesWaitingMax
 
-    init(_ call: ClientCall, _ account: AccountID?) { (self.call, self.account) = (call, account) }
+    init(_ call: ClientCall, _ content: SubscribeRequest.Content) { (self.call, self.content) = (call, content) }
+
+    /// The account whose changes it needs from the present.
+    var account: AccountID? { content == .accountOrders || content == .funds ? call.session.account : nil }
+
+    func queue(_ updates: [AccountUpdate]) {
+      for update in updates { waiting.append(call.session.knowsMoney ? update : update.withoutMoney) }
+    }
   }
 
   private let present: NodePresent
+  /// Those of orders come first, so that a connection gets its events before the balances that follow from them.
   private var subscriptions: [Subscription] = []
+  /// Whether a follower of funds or of the catalog needs a look at the final book.
+  private(set) var awaitsLedger = false
 
   init(present: NodePresent) { self.present = present }
 
   func count(of session: ClientSession) -> Int { subscriptions.count { $0.call.session === session } }
 
-  /// Confirms the subscription, and sends the account's open orders or the number of the last trade.
-  func add(_ call: ClientCall, account: AccountID?) {
-    let subscription = Subscription(call, account)
-    if let account {
-      present.follow(account)
-      let state = present.state
+  /// Confirms the subscription, and sends the state that its changes start from.
+  /// - Precondition: `content` is one of `accountOrders`, `tape`, `funds` and `catalog`.
+  func add(_ call: ClientCall, _ content: SubscribeRequest.Content) {
+    let subscription = Subscription(call, content)
+    if let account = subscription.account { present.follow(account) }
+    let (state, account) = (present.state, call.session.account)
+    if content == .accountOrders {
       let orders = state.openOrders(of: account).map { AccountOrder($0, state.symbol(of: $0.state.order.instrument)) }
-      subscription.waiting = AccountUpdate.open(orders, state.fills, through: state.position.stamp)[...]
-      subscription.waitingMax = subscription.waiting.count + Self.updatesWaitingMax
+      subscription.queue(AccountUpdate.open(orders, state.fills, through: state.position.stamp))
+      subscription.waitingMax += subscription.waiting.count
     }
-    subscriptions.append(subscription)
+    if content == .funds { subscription.funds = FundsFeed(account: account) }
+    if content == .catalog { subscription.catalog = CatalogFeed() }
+    awaitsLedger = awaitsLedger || content == .funds || content == .catalog
+    subscriptions.insert(subscription, at: content == .accountOrders ? 0 : subscriptions.count)
     call.answer(.subscribed)
-    if account != nil { return sendWaiting() }
-    call.answer(.inspection(TapeUpdate(through: present.state.fills).bytes))
+    if content == .tape { call.answer(.inspection(TapeUpdate(through: state.fills).bytes)) }
+    sendWaiting()
   }
 
   /// - Parameter number: nil for all subscriptions of the session.
@@ -69,7 +85,9 @@ final class FinalSubscriptions {
     for subscription in subscriptions {
       guard let account = subscription.account else { continue }
       present.follow(account)
-      guard present.state.openOrders(of: account) != before.openOrders(of: account) else { continue }
+      guard subscription.content == .accountOrders,
+        present.state.openOrders(of: account) != before.openOrders(of: account)
+      else { continue }
       subscription.call.session.drop("this node has learned more about the account's orders; reconnect")
     }
   }
@@ -81,17 +99,48 @@ final class FinalSubscriptions {
       guard let entry = AccountEntry(change, symbol: { present.state.symbol(of: $0) }) else { continue }
       entries[change.account, default: []].append(entry)
     }
-    for subscription in subscriptions {
-      guard let account = subscription.account, let entries = entries[account] else { continue }
-      subscription.waiting += AccountUpdate.entries(inParts: entries)
+    for subscription in subscriptions where subscription.content == .accountOrders {
+      guard let entries = entries[subscription.call.session.account] else { continue }
+      subscription.queue(AccountUpdate.entries(inParts: entries))
     }
-    var fills = subscriptions.contains { $0.account == nil } ? news.fills[...] : []
+    noteLedgerChanges(news)
+    var fills = subscriptions.contains { $0.content == .tape } ? news.fills[...] : []
     sendWaiting()
     while let last = fills.prefix(TapeUpdate.tradesMax).last {
       let bytes = TapeUpdate(through: last.number, trades: Array(fills.prefix(TapeUpdate.tradesMax))).bytes
       fills = fills.dropFirst(TapeUpdate.tradesMax)
-      for subscription in subscriptions where subscription.account == nil {
+      for subscription in subscriptions where subscription.content == .tape {
         subscription.call.answer(.inspection(bytes))
+      }
+    }
+  }
+
+  private func noteLedgerChanges(_ news: PresentState.News) {
+    var accounts: Set<AccountID> = []
+    for change in news.changes
+    where change.steps.contains(where: { present.state.isFunded($0.order.state.order.instrument) }) {
+      accounts.insert(change.account)
+    }
+    guard !accounts.isEmpty || !news.transfers.isEmpty || news.changesListings else { return }
+    for subscription in subscriptions {
+      subscription.funds?.take(news.transfers)
+      subscription.catalog?.take(news.transfers)
+      if accounts.contains(subscription.call.session.account) { subscription.funds?.isStale = true }
+      if news.changesListings { subscription.catalog?.isStale = true }
+      if subscription.funds?.isStale == true || subscription.catalog?.isStale == true { awaitsLedger = true }
+    }
+  }
+
+  /// Queues the changes of funds and of the catalog, and sends nothing.
+  /// - Parameter book: with exactly the entries that have been published.
+  func look(at book: borrowing MatchingEngine, stamp: Stamp) {
+    guard exchange(&awaitsLedger, with: false) else { return }
+    for subscription in subscriptions {
+      if subscription.funds?.isStale == true, let updates = subscription.funds?.look(at: book, stamp: stamp) {
+        for update in updates { subscription.waiting.append(update) }
+      }
+      if subscription.catalog?.isStale == true, let updates = subscription.catalog?.look(at: book) {
+        for update in updates { subscription.waiting.append(update) }
       }
     }
   }
@@ -101,7 +150,7 @@ final class FinalSubscriptions {
     for subscription in subscriptions where !subscription.waiting.isEmpty {
       let call = subscription.call
       guard subscription.waiting.count <= subscription.waitingMax else {
-        call.session.drop("too slow: \(subscription.waiting.count) order updates wait to be read")
+        call.session.drop("too slow: \(subscription.waiting.count) updates wait to be read")
         continue
       }
       while call.isOpen, call.session.connection.queuedBytes < Self.queuedBytesMax,

@@ -7,10 +7,15 @@ import RialtoClient
 
 /// The changes of the market since the previous round.
 struct MarketRound {
-  let instruments: [(dot: Dot, instrument: Instrument)]
+  /// Delisted ones first: their last changes precede the snapshot of a successor with the same symbol.
+  let listings: [Listing]
   var changes: [LevelChange] = []
   var trades: [(fill: Fill, stamp: Stamp)] = []
   var bookHash: Hash256?
+
+  init(_ listings: [Listing]) {
+    self.listings = listings.filter { $0.status == .delisted } + listings.filter { $0.status != .delisted }
+  }
 }
 
 /// Subscriptions to market data, and the trades that have not been published yet.
@@ -69,7 +74,9 @@ final class MarketSubscriptions {
     owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds)
     if !owesHash { lastHash = now }
     let hash = owesHash ? nil : replica.bookHash()
-    return MarketRound(instruments: replica.instruments, changes: changes, trades: trades, bookHash: hash)
+    var round = MarketRound(replica.listings)
+    (round.changes, round.trades, round.bookHash) = (changes, trades, hash)
+    return round
   }
 }
 
@@ -79,18 +86,20 @@ final class MarketSubscription {
   /// Nil for all.
   private let symbol: Symbol?
   fileprivate let content: SubscribeRequest.Content
-  /// The last sequence that was sent for each instrument. Looked up only.
-  private var sequences: [Symbol: UInt64] = [:]
+  /// The instrument that each symbol stands for at the client, and the last sequence that was sent. Looked up only.
+  private var sent: [Symbol: (instrument: Dot, sequence: UInt64)] = [:]
 
   fileprivate init(_ call: ClientCall, _ request: SubscribeRequest) {
     (self.call, symbol, content) = (call, request.symbol, request.content)
   }
 
   /// The messages of a round about one instrument: a snapshot the first time, and changes from then on.
-  func messages(of round: MarketRound, _ dot: Dot, _ symbol: Symbol, _ replica: inout Replica) -> [NodeMessage] {
+  func messages(of round: MarketRound, _ listing: Listing, _ replica: inout Replica) -> [NodeMessage] {
+    let (dot, symbol, isDelisted) = (listing.dot, listing.instrument.symbol, listing.status == .delisted)
     guard self.symbol == nil || self.symbol == symbol else { return [] }
-    guard var sequence = sequences[symbol] else {
-      sequences[symbol] = 0
+    guard let last = sent[symbol], last.instrument == dot else {
+      if isDelisted { return [] }
+      sent[symbol] = (dot, 0)
       let hash = replica.bookHash()
       let sides =
         content.contains(.levels) ? replica.sides(of: dot, depth: ClientLimits.levelsPerSideMax) : MarketSides()
@@ -114,7 +123,8 @@ final class MarketSubscription {
           symbol: symbol, maker: $0.fill.maker, taker: $0.fill.taker, takerSide: $0.fill.takerSide,
           priceTicks: $0.fill.priceTicks, quantityLots: $0.fill.quantityLots, stamp: $0.stamp)
       }[...] : []
-    guard !levels.isEmpty || !fills.isEmpty || round.bookHash != nil else { return [] }
+    guard !levels.isEmpty || !fills.isEmpty || round.bookHash != nil && !isDelisted else { return [] }
+    var sequence = last.sequence
     var messages: [NodeMessage] = []
     repeat {
       let someLevels = levels.prefix(ClientLimits.levelChangesMax)
@@ -128,7 +138,7 @@ final class MarketSubscription {
         levels: Array(someLevels), trades: Array(someFills))
       messages.append(.marketChange(change))
     } while !levels.isEmpty || !fills.isEmpty
-    sequences[symbol] = sequence
+    sent[symbol] = (dot, sequence)
     return messages
   }
 }

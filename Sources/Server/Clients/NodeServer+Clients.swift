@@ -52,7 +52,8 @@ extension NodeServer {
     let account = session.account
     guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
-    guard submit.commands.allSatisfy({ $0.account == nil || $0.account == account }) else {
+    if let foreign = submit.commands.first(where: { !$0.mayBeSent(by: account) }) {
+      if foreign == .tick { return refuse(.malformed, "only nodes log ticks; leave the command out") }
       access.count(.scope, from: session.connection)
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
@@ -102,16 +103,16 @@ extension NodeServer {
     guard market.count(of: session) + followers.count(of: session) < ClientSession.subscriptionsMax else {
       return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
     }
-    if content == .accountOrders || content == .tape {
+    if content.isDisjoint(with: [.levels, .trades]) {
       guard !health.isFetchingLog(replica) else { return call.refuse(.fetchingLog) }
       collectFinal()
-      return followers.add(call, account: content == .accountOrders ? session.account : nil)
+      return followers.add(call, content)
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.
     publishMarket()
     let subscription = market.add(call, request)
     call.answer(.subscribed)
-    publish(MarketRound(instruments: replica.instruments), to: subscription)
+    publish(MarketRound(replica.listings), to: subscription)
   }
 
   /// Sends every subscriber the changes since the last round, including those that the time alone has caused.
@@ -124,9 +125,20 @@ extension NodeServer {
   }
 
   private func publish(_ round: MarketRound, to subscription: MarketSubscription) {
-    for (dot, instrument) in round.instruments {
-      let messages = subscription.messages(of: round, dot, instrument.symbol, &replica)
+    for listing in round.listings {
+      let messages = subscription.messages(of: round, listing, &replica)
       for message in messages { subscription.call.session.send(message) }
+    }
+  }
+}
+
+extension Command {
+  /// Whether a connection that acts for this account may send it. The key's scopes decide about others' transfers.
+  fileprivate func mayBeSent(by sender: AccountID) -> Bool {
+    switch self {
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter: account == sender
+    case .instrument, .change, .transfer: true
+    case .tick: false
     }
   }
 }

@@ -12,7 +12,9 @@ struct FindingFormatter {
   private let disk: NodeDisk
 
   init(_ replica: borrowing Replica, _ disk: NodeDisk) {
-    (instruments, register, self.disk) = (replica.instruments, replica.viewValue.register, disk)
+    (instruments, register, self.disk) = (
+      replica.listings.map { ($0.dot, $0.instrument) }, replica.viewValue.register, disk
+    )
   }
 
   func report(_ finding: Finding) -> NodeFinding {

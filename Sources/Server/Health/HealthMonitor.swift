@@ -184,6 +184,11 @@ extension RefusalReason {
     case .stampAhead:
       RequestRefusal(.stampAhead, "the stamp to follow is ahead of this node's time; is a clock wrong?")
     case .rebuilding: .rebuilding
+    case .olderProgram:
+      RequestRefusal(
+        .unsupported,
+        "transfers, funded instruments, instrument changes, quote orders and cancel-after need version 0.2.0 on every "
+          + "member; `rialto status` names those to upgrade")
     }
   }
 }

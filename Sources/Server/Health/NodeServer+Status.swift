@@ -1,6 +1,7 @@
 import EventLog
 import Membership
 import NIOCore
+import OrderBook
 import Primitives
 import Replica
 import RialtoClient
@@ -122,6 +123,11 @@ extension NodeServer {
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true
     status.tellsAccounts = true
+    status.transfersMax = Limits.transfersMax
+    if replica.healthState.serves {
+      let counts = replica.withBook { (transfers: $0.transferCount, assets: $0.assets.count, timers: $0.deadlineCount) }
+      (status.transfers, status.assets, status.cancelAfters) = (counts.transfers, counts.assets, counts.timers)
+    }
     blameDisk(&status)
     return status
   }

@@ -15,7 +15,7 @@ extension NodeServer {
   private static let durableChecksMax = 200
   private static let durableCheckMilliseconds: Int64 = 5
 
-  func dispatch(_ bytes: [UInt8], _ call: ClientCall) throws(RequestRefusal) {
+  func dispatch(_ bytes: [UInt8], _ call: ClientCall, isFinal: Bool) throws(RequestRefusal) {
     let request: TunnelledRequest
     do { request = try TunnelledRequest(bytes: bytes) } catch {
       throw RequestRefusal(.unsupported, "this version does not support the request: \(error)")
@@ -30,6 +30,7 @@ extension NodeServer {
     case .present(let question): answer(question, call)
     case .members(let request): call.answer(.inspection(try perform(request)))
     case .history(let question): answer(question, call)
+    case .money(let question): answer(question, call, isFinal: isFinal)
     }
   }
 

@@ -12,6 +12,7 @@ enum TunnelledRequest {
   case present(PresentQuestion)
   case members(MemberRequest)
   case history(HistoryQuestion)
+  case money(MoneyQuestion)
 
   init(bytes: [UInt8]) throws(CodecError) {
     switch TunnelledProtocol(of: bytes) {
@@ -22,6 +23,7 @@ enum TunnelledRequest {
     case .briefStatus: self = .briefStatus
     case .present: self = .present(try PresentQuestion(bytes: bytes))
     case .members: self = .members(try MemberRequest(bytes: bytes))
+    case .money: self = .money(try MoneyQuestion(bytes: bytes))
     case .history: self = .history(try HistoryQuestion(bytes: bytes))
     }
   }

@@ -21,7 +21,8 @@ extension OrderDetail {
       stopPriceTicks: order.stopPriceTicks, displayLots: order.displayLots, expiry: order.expiry,
       selfTradePrevention: order.selfTradePrevention, isWaiting: state.isWaiting, openLots: state.openLots,
       filledLots: state.filledLots, status: state.status)
-    reason = state.reason
+    (reason, quoteValue) = (state.reason, order.quoteValue)
+    if symbol != nil { instrument = order.instrument }
   }
 }
 
@@ -45,6 +46,7 @@ extension AccountTrade {
       counterparty: isMaker ? trade.taker.order : trade.maker.order,
       side: isMaker ? fill.takerSide.opposite : fill.takerSide, isMaker: isMaker, priceTicks: fill.priceTicks,
       quantityLots: fill.quantityLots)
+    feeRate = isMaker ? fill.fees.maker : fill.fees.taker
   }
 }
 
@@ -97,7 +99,7 @@ extension OrderEvent {
     case .cancelled: (.cancelled, 0)
     case .expired: (.expired, 0)
     case .rejected: (.rejected, 0)
-    case .rested, .waiting, .refreshed, .instrumentDefined: nil
+    case .rested, .waiting, .refreshed, .instrumentDefined, .sized, .done: nil
     }
   }
 }

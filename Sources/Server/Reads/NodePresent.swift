@@ -119,18 +119,18 @@ extension PresentState {
   /// Only the open orders of the final book. Another member has the rest.
   init(finalBookOf replica: inout Replica) {
     let (key, fills) = (replica.finalKey, replica.status.finalFills)
-    let (instruments, open) = replica.withFinalBook { ($0.instruments, $0.openOrders) }
+    let (instruments, open) = replica.withFinalBook { ($0.listings, $0.openOrders) }
     self.init(
       position: key, entries: replica.finalEntries, fills: fills,
-      instruments: instruments.map { ($0.dot, $0.instrument.symbol) }, open: open.map { OrderState($0, at: key.stamp) },
+      instruments: instruments.map { ($0.dot, $0.instrument) }, open: open.map { OrderState($0, at: key.stamp) },
       beginning: TradeMark(number: fills, stamp: key.stamp))
   }
 
   /// As of where the tables end.
   /// - Complexity: O(orders + fills).
   init(tables store: Store, beginning: HistoryBeginning?) throws {
-    let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Symbol)? in
-      if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument.symbol) } else { nil }
+    let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
+      if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }
     self.init(
       position: store.auditPosition, entries: store.counts().entries, fills: store.counts().fills,

@@ -26,7 +26,9 @@ extension NodeServer {
 
   /// Answers the reads whose stamp is final or whose time is up. Called at the end of every turn.
   func serveReads() {
-    guard !reads.isEmpty else { return }
+    // Without a tentative tail a look costs little, and followers need not wait for their turn.
+    if followers.awaitsLedger, !replica.hasTentative { lookAtLedger([]) }
+    guard !reads.isEmpty || followers.awaitsLedger else { return }
     for read in reads.takeReached(replica.viewStamp) {
       // The client has said how far the log must reach, and it does.
       health.noteCaughtUp()
@@ -39,13 +41,18 @@ extension NodeServer {
         "stamp \(stamp) is not final here yet, only \(replica.viewStamp) is; "
           + "retry, and check with `rialto status` that a majority of the members is connected")
     }
-    reads.serveBook(at: now) { answer($0.query, $0.call, isFinal: true) }
+    reads.serveBook(at: now, isAwaited: followers.awaitsLedger) { reads in
+      for read in reads where read.query.money == nil { answer(read.query, read.call, isFinal: true) }
+      lookAtLedger(reads.compactMap { read in read.query.money.map { ($0, read.call) } })
+    }
   }
 
   /// - Precondition: the stamp that the read asks for, if any, has been reached.
   private func answerFinal(_ read: WaitingReads.Read) {
     // A read of the final book must roll back the tentative tail and apply it again, so such reads share one look.
-    guard case .book = read.query, replica.hasTentative else { return answer(read.query, read.call, isFinal: true) }
+    guard read.query.needsLook(hasTentative: replica.hasTentative) else {
+      return answer(read.query, read.call, isFinal: true)
+    }
     if reads.add(ofBook: read) { return }
     read.call.refuse(.busy, "\(WaitingReads.waitingMax) reads of the final book are already waiting")
   }
@@ -64,7 +71,7 @@ extension NodeServer {
         serve(read) { try lookup.order(reference, isFinal: isFinal, replica) }
       case .openOrders(let after, _):
         collectFinal()
-        call.answer(lookup.openOrders(after: after, isFinal: isFinal, &replica))
+        call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
       case .trades(let symbol, let count, _):
         let read = HistoryRead(call: call) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
         serve(read) { try lookup.newestTrades(symbol, count, isFinal: isFinal, replica) }
@@ -79,7 +86,7 @@ extension NodeServer {
       case .log(let origin, let from, let through):
         call.answer(try disk.logAnswer(origin, from: from, through: through))
       case .fault(let fault): call.answer(try inject(fault))
-      case .inspect(let bytes): try dispatch(bytes, call)
+      case .inspect(let bytes): try dispatch(bytes, call, isFinal: isFinal)
       }
     } catch {
       call.refuse(RequestRefusal(reading: error))
@@ -166,11 +173,11 @@ extension NodeServer {
     collectFinal()
     do {
       switch try plan() {
-      case .answer(let answer): read.call.answer(answer)
+      case .answer(let answer): read.call.answer(history: answer)
       case .readTables(let beginning, let body): readTables(read, beginning, mayWait: true, body)
       case .askPeers(let fallback):
         forward(read) { _ in
-          guard read.call.session.name == PeerQueries.clientName else { return read.call.answer(fallback) }
+          guard read.call.session.name == PeerQueries.clientName else { return read.call.answer(history: fallback) }
           read.call.refuse(.notFound, "this node joined from a snapshot, too")
         }
       }
@@ -194,7 +201,7 @@ extension NodeServer {
       }
     } then: { [self] result in
       switch result {
-      case .success(let answer): read.call.answer(answer)
+      case .success(let answer): read.call.answer(history: answer)
       case .failure(let gap):
         bridge(gap, read, retry: mayWait ? { [self] in readTables(read, beginning, mayWait: false, body) } : nil)
       }
@@ -238,7 +245,7 @@ extension NodeServer {
       return call.refuse(.busy, "\(PeerQueries.queriesMax) reads of older history are already waiting for peers")
     }
     peerQueries.ask(reachablePeers, as: call.session.account, read.forward) { [self] outcome in
-      if let answer = outcome.value { call.answer(answer) } else { otherwise(outcome) }
+      if let answer = outcome.value { call.answer(history: answer) } else { otherwise(outcome) }
       scheduleTurn()
     }
   }
@@ -286,10 +293,26 @@ extension ClientQuery {
   /// Whether it waits for a stamp to become final.
   fileprivate var waits: Bool { if case .atLeast? = level { true } else { false } }
 
+  fileprivate var money: MoneyQuestion? {
+    guard case .inspect(let bytes) = self, TunnelledProtocol(of: bytes) == .money else { return nil }
+    return try? MoneyQuestion(bytes: bytes)
+  }
+
+  /// Whether its final answer costs so much that it waits for the next look at the final book.
+  fileprivate func needsLook(hasTentative: Bool) -> Bool {
+    switch money {
+    case .audit?: true
+    case .listings?, .funds?: hasTentative
+    case .transfer?, .transfers?: false
+    case nil: if case .book = self { hasTentative } else { false }
+    }
+  }
+
   /// Whether the answer depends on the book. Other queries are answered even while the book is wrong.
   fileprivate var readsBook: Bool {
     switch self {
-    case .status, .peers, .fault, .findings, .inspect, .log: false
+    case .status, .peers, .fault, .findings, .log: false
+    case .inspect: money != nil
     case .book, .order, .openOrders, .trades, .instruments, .finality: true
     }
   }

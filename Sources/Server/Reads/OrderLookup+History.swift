@@ -125,7 +125,7 @@ extension OrderLookup {
     guard tentative.count < count else { return .answer(.trades(tentative)) }
     var window = HistoryWindow()
     window.count = count - tentative.count
-    let symbols = Dictionary(uniqueKeysWithValues: replica.instruments.map { ($0.dot, $0.instrument.symbol) })
+    let symbols = Dictionary(uniqueKeysWithValues: replica.listings.map { ($0.dot, $0.instrument.symbol) })
     return try trades(of: dot ?? .none, window) { fills in
       .trades(tentative + fills.reversed().map { MarketTrade($0, symbols[$0.instrument], isFinal: true) })
     }

@@ -36,7 +36,7 @@ struct OrderLookup {
   var disk: NodeDisk { tables.disk }
 
   func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
-    present.state.symbol(of: instrument) ?? replica.instruments.first { $0.dot == instrument }?.instrument.symbol
+    present.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
   }
 
   /// Nil if the tables have the whole history of the account.
@@ -230,7 +230,7 @@ extension OrderState {
   /// As the store ranks orders of one name: 0 has taken it, 1 was rejected before that, 2 found it taken.
   fileprivate var namesakeRank: Int {
     switch rejectReason {
-    case nil, .wouldTrade?: 0
+    case nil, .wouldTrade?, .notTrading?, .belowMinimum?, .insufficientFunds?: 0
     case .repeated?, .duplicateID?: 2
     default: 1
     }

@@ -53,9 +53,10 @@ final class WaitingReads {
   }
 
   /// Serves all reads of the final book in one look. The pauses bound the share of the time that looks take.
-  func serveBook(at now: NIODeadline, _ serve: (Read) -> Void) {
-    guard !ofBook.isEmpty, now >= nextLook else { return }
-    exchange(&ofBook, with: []).forEach(serve)
+  /// - Parameter isAwaited: whether followers need a look, even if no read does.
+  func serveBook(at now: NIODeadline, isAwaited: Bool, _ serve: ([Read]) -> Void) {
+    guard isAwaited || !ofBook.isEmpty, now >= nextLook else { return }
+    serve(exchange(&ofBook, with: []))
     let end = NIODeadline.now()
     nextLook = end + .nanoseconds((end - now).nanoseconds * Self.restFactor)
   }

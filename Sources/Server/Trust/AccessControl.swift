@@ -95,16 +95,14 @@ final class AccessControl {
   /// Refuses a request that the client's key does not allow.
   func permits(_ request: ClientRequest, _ session: ClientSession) -> Bool {
     guard let key = session.key else { return true }
-    var needed = request.scopes
-    // A cancel or an amend begins with a look at its order.
-    if case .query(_, .order) = request, key.scopes == .trade { needed = .trade }
+    let needed = request.scopes(of: key, for: session.account)
     guard let lack = key.lack(of: needed, for: session.account) else { return true }
     count(.scope, from: session.connection)
     session.refuse(request.numbers.first, count: request.numbers.count, RequestRefusal(.wrongAccount, lack))
     return false
   }
 
-  /// Refuses the new orders that go beyond their account's limits. A cancel always gets through.
+  /// Refuses the new orders and payments that go beyond their account's limits. A cancel always gets through.
   /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
   /// - Returns: the indices of the other commands, in runs.
   func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>] {
@@ -113,16 +111,20 @@ final class AccessControl {
     let (account, now) = (session.account, NIODeadline.now())
     var (runs, taken): ([Range<Int>], Int) = ([], 0)
     for (index, command) in submit.commands.enumerated() {
+      var excess: AccountAllowance.Excess?
       if case .order = command {
-        let excess = allowance.takeOrder(of: account, now: now) { openOrders() + taken }
-        if let excess {
-          count(excess.reason, from: session.connection)
-          session.refuse(submit.firstRequest + UInt64(index), excess.refusal)
-          continue
-        }
-        taken += 1
+        excess = allowance.takeOrder(of: account, now: now) { openOrders() + taken }
+        if excess == nil { taken += 1 }
+      } else if case .transfer(let transfer) = command, transfer.idOwner == account {
+        // The ledger keeps every payment's id, and has room for only so many.
+        excess = allowance.takeTurn(of: account, now: now)
       } else {
         allowance.noteCancel()
+      }
+      if let excess {
+        count(excess.reason, from: session.connection)
+        session.refuse(submit.firstRequest + UInt64(index), excess.refusal)
+        continue
       }
       let first = runs.last?.upperBound == index ? runs.removeLast().lowerBound : index
       runs.append(first..<index + 1)

@@ -9,6 +9,8 @@ struct AccountAllowance {
   /// Orders through other nodes count after this at the latest.
   private static let recountAlways = TimeAmount.milliseconds(100)
 
+  typealias Excess = (reason: Denial.Reason, refusal: RequestRefusal)
+
   let limits: AccountLimits
   private var pace = OrderPace()
   /// As counted last, and those that were taken since.
@@ -23,9 +25,7 @@ struct AccountAllowance {
   /// Takes a new order, if it is within the limits.
   /// - Parameter countOpen: the account's orders that rest, or are about to.
   /// - Returns: why not.
-  mutating func takeOrder(
-    of account: AccountID, now: NIODeadline, countOpen: () -> Int
-  ) -> (reason: Denial.Reason, refusal: RequestRefusal)? {
+  mutating func takeOrder(of account: AccountID, now: NIODeadline, countOpen: () -> Int) -> Excess? {
     if let limit = limits.openOrders {
       let isDue = open >= limit && (hasCancelled || now - counted >= Self.recountAtLimit)
       if isDue || now - counted >= Self.recountAlways { (open, counted, hasCancelled) = (countOpen(), now, false) }
@@ -34,11 +34,17 @@ struct AccountAllowance {
         return (.openOrders, RequestRefusal(.tooMany, limitOf: account, text))
       }
     }
-    if let limit = limits.ordersPerSecond {
-      if let refusal = pace.refusal(of: account, perSecond: limit, now: now) { return (.ordersPerSecond, refusal) }
-      pace.count(perSecond: limit, now: now)
-    }
+    if let excess = takeTurn(of: account, now: now) { return excess }
     open += 1
+    return nil
+  }
+
+  /// Counts an order or a payment against the limit per second.
+  /// - Returns: why it is refused.
+  mutating func takeTurn(of account: AccountID, now: NIODeadline) -> Excess? {
+    guard let limit = limits.ordersPerSecond else { return nil }
+    if let refusal = pace.refusal(of: account, perSecond: limit, now: now) { return (.ordersPerSecond, refusal) }
+    pace.count(perSecond: limit, now: now)
     return nil
   }
 }

@@ -4,11 +4,12 @@ import RialtoClient
 
 extension ClientRequest {
   /// The scopes that a key needs. Every key may read the market and the node's state.
-  var scopes: AccountKey.Scopes {
+  /// - Parameter acting: the account of the connection.
+  func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
-    case .submit(let submit): submit.commands.contains { $0.account == nil } ? .admin : .trade
-    case .query(_, let query): query.scopes
-    case .subscribe(let subscribe): subscribe.content.contains(.accountOrders) ? .read : []
+    case .submit(let submit): submit.commands.contains { $0.needsAdmin(for: acting) } ? .admin : .trade
+    case .query(_, let query): query.scopes(of: key, for: acting)
+    case .subscribe(let subscribe): subscribe.content.isDisjoint(with: [.accountOrders, .funds]) ? [] : .read
     case .unsubscribe, .ping, .ownUpdates: []
     }
   }
@@ -24,17 +25,34 @@ extension ClientRequest {
   }
 }
 
+extension Command {
+  fileprivate func needsAdmin(for acting: AccountID) -> Bool {
+    switch self {
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter: false
+    case .transfer(let transfer): transfer.idOwner != acting
+    case .instrument, .change, .tick: true
+    }
+  }
+}
+
 extension ClientQuery {
-  fileprivate var scopes: AccountKey.Scopes {
+  fileprivate func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
     case .book, .trades, .status, .instruments, .peers, .finality, .findings: []
-    case .order, .openOrders: .read
+    // A cancel or an amend begins with a look at its order.
+    case .order: key.scopes == .trade ? .trade : .read
+    case .openOrders: .read
     // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
     case .log(_, let from, _): from == .max >> 1 ? [] : .admin
     case .fault: .admin
     case .inspect(let bytes):
       switch try? TunnelledRequest(bytes: bytes) {
       case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
+      case .money(.listings): []
+      case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)): account == acting ? .read : .admin
+      // A repeated payment ends with a look at the first one.
+      case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
+      case .money(.audit): .admin
       case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
       case .present(.piece), .leave, .fault, .slowSyncs, .comparison, .members, nil: .admin
       }

@@ -1,0 +1,75 @@
+import OrderBook
+import Primitives
+import RialtoClient
+
+/// Turns looks at the final book into the updates for one follower of an account's funds.
+struct FundsFeed {
+  let account: AccountID
+  /// Whether a final entry may have changed a balance since the last look.
+  var isStale = true
+  /// Nil before the first look.
+  private var sent: [Balance]?
+  private var transfers: [TransferRecord] = []
+
+  init(account: AccountID) { self.account = account }
+
+  mutating func take(_ records: [TransferRecord]) {
+    transfers += records.filter { $0.concerns(account) }
+    isStale = isStale || !transfers.isEmpty
+  }
+
+  mutating func look(at book: borrowing MatchingEngine, stamp: Stamp) -> [FundsUpdate] {
+    let now = book.balances(of: account)
+    defer { (sent, transfers, isStale) = (now, [], false) }
+    let (before, held) = (Set(sent ?? []), Set(now.map(\.asset)))
+    let emptied = (sent ?? []).filter { !held.contains($0.asset) }.map {
+      Balance(account: account, asset: $0.asset, free: .zero, locked: .zero)
+    }
+    let changed = (now.filter { !before.contains($0) } + emptied).sorted { $0.asset < $1.asset }
+    guard sent == nil || !changed.isEmpty || !transfers.isEmpty else { return [] }
+    return parts(changed, transfers, rowsMax: FundsUpdate.rowsMax) {
+      FundsUpdate(stamp: stamp, balances: $0, transfers: $1, isTruncated: $2)
+    }
+  }
+}
+
+/// Turns looks at the final book into the updates for one follower of the catalog.
+struct CatalogFeed {
+  /// Whether a final entry may have changed the catalog since the last look.
+  var isStale = true
+  /// Nil before the first look.
+  private var sentListings: Set<Listing>?
+  private var sentAssets: Set<Asset> = []
+
+  mutating func take(_ records: [TransferRecord]) {
+    isStale = isStale || records.contains { $0.rejection == nil && !sentAssets.contains($0.transfer.asset) }
+  }
+
+  mutating func look(at book: borrowing MatchingEngine) -> [CatalogUpdate] {
+    let (listings, assets) = (book.listings, book.assets)
+    defer { (sentListings, sentAssets, isStale) = (Set(listings), Set(assets), false) }
+    let changed = listings.filter { sentListings?.contains($0) != true }
+    let added = assets.filter { !sentAssets.contains($0) }
+    guard sentListings == nil || !changed.isEmpty || !added.isEmpty else { return [] }
+    return parts(changed, added, rowsMax: MoneyAnswer.rowsMax, CatalogUpdate.init(listings:assets:isTruncated:))
+  }
+}
+
+/// Cuts two lists into as many updates as it takes, one at least.
+private func parts<First, Second, Update>(
+  _ first: [First], _ second: [Second], rowsMax: Int, _ make: ([First], [Second], _ isTruncated: Bool) -> Update
+) -> [Update] {
+  let count = max(first.count, second.count, 1)
+  return stride(from: 0, to: count, by: rowsMax).map { start in
+    make(
+      Array(first.dropFirst(start).prefix(rowsMax)), Array(second.dropFirst(start).prefix(rowsMax)),
+      start + rowsMax < count)
+  }
+}
+
+extension TransferRecord {
+  /// Whether the account made the transfer or received its money.
+  func concerns(_ account: AccountID) -> Bool {
+    transfer.account == account || transfer.to == account && rejection == nil
+  }
+}

@@ -1,0 +1,75 @@
+import OrderBook
+import Primitives
+import RialtoClient
+
+/// Answers `MoneyQuestion`s from one book.
+struct LedgerReader {
+  /// Transfers that one answer searches, which takes a few milliseconds.
+  static let searchedTransfersMax = 16_384
+
+  /// The stamp that answers carry.
+  private let stamp: Stamp
+  /// Transfers with a later key are not final.
+  private let finalKey: OrderKey
+  /// Added up once, for all who ask.
+  private var audit: [AssetAudit]?
+
+  init(stamp: Stamp, finalKey: OrderKey) { (self.stamp, self.finalKey) = (stamp, finalKey) }
+
+  /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
+  mutating func answer(
+    _ question: MoneyQuestion, for account: AccountID?, from book: borrowing MatchingEngine
+  ) -> Result<MoneyAnswer, RequestRefusal> {
+    switch question {
+    case .listings(let after, _):
+      return .success(.listings(Self.page(book.listings) { after.isNone || after < $0.dot }))
+    case .funds(let account, let after, _):
+      let balances = Self.page(book.balances(of: account)) { Self.follows($0.asset, after) }
+      let deadline = book.deadline(of: account)?.stamp
+      return .success(.funds(AccountFunds(account: account, stamp: stamp, balances: balances, deadline: deadline)))
+    case .transfer(let id, let owner):
+      guard let record = book.transfer(id, owner: owner), isFinal(record), account.map(record.concerns) ?? true else {
+        return .success(.transfer(nil))
+      }
+      return .success(.transfer(record))
+    case .transfers(let account, let before, let count):
+      return transfers(of: account, before: before, count: count, book).map(MoneyAnswer.transfers)
+    case .audit(let after):
+      if audit == nil { audit = book.auditFunds() }
+      let assets = Self.page(audit ?? []) { Self.follows($0.asset, after) }
+      return .success(.audit(FundsAudit(stamp: stamp, assets: assets)))
+    }
+  }
+
+  /// The book keeps transfers in the order of their entries, so the final ones come first and have the same numbers at
+  /// every node.
+  private func transfers(
+    of account: AccountID, before: UInt64?, count: Int, _ book: borrowing MatchingEngine
+  ) -> Result<TransferPage, RequestRefusal> {
+    var number = book.transferCount
+    while let newest = book.transfer(number: number - 1), !isFinal(newest) { number -= 1 }
+    guard before ?? 0 <= UInt64(number) else {
+      let text = "only \(number.counted("transfer")) of the cluster are final here; check the page's position, or retry"
+      return .failure(RequestRefusal(.busy, text))
+    }
+    if let before { number = Int(before) }
+    let lowest = max(0, number - Self.searchedTransfersMax)
+    var records: [TransferRecord] = []
+    while number > lowest, records.count < count {
+      number -= 1
+      guard let record = book.transfer(number: number) else { return .failure(.rebuilding) }
+      if record.concerns(account) { records.append(record) }
+    }
+    return .success(TransferPage(records: records, next: number > 0 ? UInt64(number) : nil))
+  }
+
+  private func isFinal(_ record: TransferRecord) -> Bool {
+    OrderKey(stamp: record.stamp, origin: record.entry.origin) <= finalKey
+  }
+
+  private static func page<Row>(_ rows: [Row], _ isAfter: (Row) -> Bool) -> [Row] {
+    Array(rows.drop { !isAfter($0) }.prefix(MoneyAnswer.rowsMax))
+  }
+
+  private static func follows(_ asset: Asset, _ last: Asset?) -> Bool { last.map { $0 < asset } ?? true }
+}

@@ -1,0 +1,45 @@
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+
+/// Serves balances, transfers and listings. They come from the book alone, never from the present or the tables.
+extension NodeServer {
+  /// Answers a question for which the book need not be rolled back.
+  func answer(_ question: MoneyQuestion, _ call: ClientCall, isFinal: Bool) {
+    var reader = LedgerReader(stamp: isFinal ? replica.finalThrough : replica.clockStamp, finalKey: replica.finalKey)
+    call.send(replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) })
+  }
+
+  /// Answers the questions and updates the followers, all from one look at the final book.
+  func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
+    collectFinal()
+    guard replica.healthState.serves else {
+      for (_, call) in questions { call.refuse(.rebuilding) }
+      return
+    }
+    guard !questions.isEmpty || followers.awaitsLedger else { return }
+    let stamp = replica.finalThrough
+    var reader = LedgerReader(stamp: stamp, finalKey: replica.finalKey)
+    // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
+    let answers = replica.withFinalBook { [followers] book in
+      followers.look(at: book, stamp: stamp)
+      var answers: [Result<MoneyAnswer, RequestRefusal>] = []
+      for (question, call) in questions {
+        answers.append(reader.answer(question, for: call.session.confinement, from: book))
+      }
+      return answers
+    }
+    followers.sendWaiting()
+    for (asked, answer) in zip(questions, answers) { asked.call.send(answer) }
+  }
+}
+
+extension ClientCall {
+  fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
+    switch result {
+    case .success(let found): answer(.inspection(found.bytes))
+    case .failure(let refusal): refuse(refusal)
+    }
+  }
+}
