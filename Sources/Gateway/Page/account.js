@@ -97,7 +97,7 @@ const loadOwnTrades = accountLoader("trades", drawActivity, async state => {
 });
 
 const loadTransfers = accountLoader("transfers", drawActivity, async state => {
-  state.transfers = await signedRequest("GET", "rialto/v1/transfers", { limit: activityShown });
+  state.transfers = (await signedRequest("GET", "rialto/v1/transfers", { limit: activityShown })).transfers;
 });
 
 /** An account that trades with itself has both sides under one id. */
@@ -145,7 +145,7 @@ function drawActivity() {
     show(children[2], trade.isMaker ? "maker" : "taker");
     show(children[3], isZero(trade.commission) ? "none" : formatMoney(trade.commission, trade.commissionAsset));
   });
-  showList(byId("own-transfers"), account.transfers.toReversed(), ({ entry }) => entry, () => cells(4),
+  showList(byId("own-transfers"), account.transfers, ({ entry }) => entry, () => cells(4),
     ({ children }, transfer) => {
       const refusal = transfer.reason ? `; refused: ${reasonInWords(transfer.reason)}` : "";
       show(children[0], formatTime(transfer.time));

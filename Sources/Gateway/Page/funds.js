@@ -103,8 +103,14 @@ async function sendTransfer() {
   if (record) transferForm.id.value = randomId();
   if (!failure) transferForm.amount.value = "";
   if (isUnknown) noteTransfer(unknownOutcome, "warn");
-  else noteTransfer(record ? tellTransfer(record, failure) : explain(failure), failure ? "bad" : "good");
+  else noteTransfer(record ? tellTransfer(record, failure) : explainTransfer(failure), failure ? "bad" : "good");
   loadTransfers();
+}
+
+function explainTransfer(error) {
+  if (error.message.includes("'asset'")) return "An asset is a short name in capitals, such as USD.";
+  if (error.message.includes("'amount'")) return "The amount may be at most 10^20.";
+  return /'(toA|a)ccount'/.test(error.message) ? "No account has so large a number." : explain(error);
 }
 
 function tellTransfer({ id, type, amount, asset, account: from, toAccount, status, reason, repeated }, failure) {
@@ -113,7 +119,7 @@ function tellTransfer({ id, type, amount, asset, account: from, toAccount, statu
     DEPOSIT: `deposit of ${money} to account ${from}`, WITHDRAWAL: `withdrawal of ${money} from account ${from}`,
     PAYMENT: `transfer of ${money} to account ${toAccount}`,
   }[type];
-  if (/duplicate|other/i.test(failure?.message ?? "")) return `Nothing moved: the id ${id} belongs to a ${deed}.`;
+  if (failure?.message.startsWith("Another transfer")) return `Nothing moved: the id ${id} belongs to a ${deed}.`;
   if (status !== "DONE") return `The ${deed} was refused: ${reasonInWords(reason)}.`;
   return repeated ? `The ${deed} was already done under this id. Nothing moved again.` : `The ${deed} is final.`;
 }
