@@ -101,7 +101,7 @@ public actor Gateway {
     case .tickerBook: Answer(try await bookTicker(call))
     case .tradeFee: Answer(try await tradeFees(call))
     case .systemStatus: Answer(await systemStatus())
-    // Instruments are never removed, and accounts never frozen.
+    // A delisting is never scheduled, and accounts are never frozen.
     case .delistSchedule: Answer(.raw("[]"))
     case .accountStatus: Answer(.raw(#"{"data":"Normal"}"#))
     case .keyRestrictions: Answer(keyRestrictions(call))
@@ -116,9 +116,16 @@ public actor Gateway {
     case .amendOrder: Answer(try await amendOrder(call))
     case .account: Answer(try await account(call))
     case .accountTrades: Answer(try await accountTrades(call))
-    case .commission: Answer(try await commission(call))
+    case .commission: Answer(try await market(call).commissions)
     case .orderLimit: Answer(try orderLimit(call))
     case .createListenKey, .renewListenKey, .endListenKey: Answer(try listenKey(call))
+    case .transfer: Answer(try await transfer(call))
+    case .transfers: Answer(try await transfers(call))
+    case .audit: Answer(try await audit(call))
+    case .instruments: Answer(try await instruments())
+    case .defineInstrument: Answer(try await defineInstrument(call))
+    case .changeInstrument: Answer(try await changeInstrument(call))
+    case .cancelAfter: Answer(try await cancelAfter(call))
     }
   }
 }

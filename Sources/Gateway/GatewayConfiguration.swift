@@ -19,9 +19,9 @@ public struct GatewayConfiguration: Sendable {
   package var tls: TLSContext?
   /// Pages of other origins that may sign requests.
   public var origins: [String] = []
-  /// An account's initial balance in every asset.
+  /// An account's initial balance in every asset that the ledger does not know. It holds for this gateway only.
   public var credit: UInt64 = 1_000_000
-  /// Whether to refuse orders that cost more than their account has.
+  /// Whether to refuse orders of unfunded instruments that cost more than their account's credit.
   public var checksFunds = false
   /// Requests a minute of one address, and new orders in ten seconds of one account.
   public var requestsPerMinute = 1_200_000

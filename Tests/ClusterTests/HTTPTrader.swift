@@ -42,7 +42,8 @@ struct HTTPTrader: Sendable {
       query += (query.isEmpty ? "" : "&") + "recvWindow=60000&timestamp=\(nowMilliseconds())"
       query += "&signature=\(HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-\(account)".utf8)))"
     }
-    var request = URLRequest(url: try #require(URL(string: "http://\(address)/api/v3/\(path)?\(query)")))
+    let path = path.hasPrefix("/") ? path : "/api/v3/" + path
+    var request = URLRequest(url: try #require(URL(string: "http://\(address)\(path)?\(query)")))
     request.httpMethod = method
     if let account { request.setValue("demo-\(account)", forHTTPHeaderField: "X-MBX-APIKEY") }
     let (data, response) = try await URLSession.shared.data(for: request)

@@ -6,14 +6,15 @@ import Testing
 /// Open orders and balances, as an account's events make them.
 struct AccountBookTests {
   private static let markets = Markets([
-    InstrumentRecord(dot: Market.bitcoin.dot, instrument: Market.bitcoin.instrument),
-    InstrumentRecord(
+    Listing(dot: Market.bitcoin.dot, instrument: Market.bitcoin.instrument),
+    Listing(
       dot: Dot("0-2")!, instrument: Instrument(symbol: Symbol("ETH-USD")!, tick: Increment(mantissa: 5, scale: 1)!)),
   ])
 
   /// `BTC 999998.50000000 0.75000000`, free and locked.
   private static func balances(_ book: AccountBook, credit: UInt64 = 1_000_000) -> [String] {
-    let assets = Assets(markets)
+    var assets = Assets()
+    assets.take(markets)
     return book.balances(assets.names, assets, markets, credit: credit).map {
       "\($0.asset) \($0.free.text(decimals: $0.decimals)) \($0.locked.text(decimals: $0.decimals))"
     }
@@ -62,7 +63,7 @@ struct AccountBookTests {
     var holding = AccountHolding(instrument: Market.bitcoin.dot)
     holding.add(.sell, lots: 300_000_000, priceTicks: 100)
     holding.add(.buy, lots: 50_000_000, priceTicks: 6_425_025)
-    let isWhole = book.count([(Market.bitcoin.instrument.symbol, holding)], through: 4)
+    let isWhole = book.count([holding], through: 4)
     #expect(isWhole)
     #expect(book.isCounted)
     #expect(

@@ -7,7 +7,7 @@ import Testing
 struct MarketStreamTests {
   private static let markets = Markets(
     [("BTC-USD", 1), ("BTC/USD", 2), ("GOLD", 3)].map { symbol, sequence in
-      InstrumentRecord(
+      Listing(
         dot: Dot(origin: OriginIndex(0), sequence: sequence),
         instrument: Instrument(
           symbol: Symbol(symbol)!, tick: Increment(mantissa: 1, scale: 2)!, lot: Increment(mantissa: 1, scale: 8)!))
@@ -90,7 +90,7 @@ struct MarketStreamTests {
 
   @Test func aClosingSocketLeavesAllItsStreams() async throws {
     func subscribeAndClose(_ gateway: isolated Gateway) {
-      gateway.market.take(Self.markets.all.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) })
+      gateway.market.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
       let session = StreamSession(ClientAddress(nil), [], isCombined: false)
       let request = #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@depth","gold@trade"],"id":1}"#
       session.take(Array(request.utf8), gateway)

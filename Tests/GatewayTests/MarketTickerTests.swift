@@ -112,7 +112,7 @@ struct MarketTickerTests {
   @Test func maximaFitTheNumbersOfBots() {
     let instrument = Instrument(
       symbol: Symbol("ETH-USD")!, tick: Increment(mantissa: 1, scale: 2)!, lot: Increment(mantissa: 1, scale: 4)!)
-    let market = Markets([InstrumentRecord(dot: MarketHistory.instrument, instrument: instrument)]).all[0]
+    let market = Markets([Listing(dot: MarketHistory.instrument, instrument: instrument)]).all[0]
     let text = String(decoding: market.description(showsPermissionSets: true).utf8, as: UTF8.self)
     #expect(text.contains(#""maxQty":"10000000000000.0000""#))
     #expect(text.contains(#""maxNotional":"10000000000000.000000""#))

@@ -35,8 +35,11 @@ struct GatewayOptions: ParsableArguments, Sendable {
     help: "Let web pages of this origin sign requests, such as https://example.org; may be repeated.",
     transform: Self.origin)
   var origins: [String] = []
-  @Flag(help: "Refuse orders that cost more than their account has.") var checkFunds = false
-  @Option(help: "Starting balance of every account, in each asset. (default: 1000000)") var credit: UInt64?
+  @Flag(help: "Refuse orders of unfunded instruments that cost more than --credit allows. Holds for this gateway only.")
+  var checkFunds = false
+  @Option(
+    help: "Starting balance of every account for unfunded instruments, at this gateway only. (default: 1000000)")
+  var credit: UInt64?
   @Option(help: "Requests that one client address may send in a minute. (default: 1200000)")
   var requestsPerMinute: Int?
   @Option(help: "New orders that one account may place in ten seconds. (default: 1000000)")
@@ -138,6 +141,7 @@ struct RunningGateway {
     Output.note("live page: \(scheme)://\(address)/, metrics: \(scheme)://\(address)/metrics")
     if keys == nil {
       Output.note("demo keys are accepted: key demo-7 with secret demo-7 trades for account 7; --keys turns them off")
+      Output.note("demo-0 is the admin: it may deposit, withdraw and change instruments")
     } else if keys?.isEmpty == true {
       Output.note("no key is accepted, so clients see only market data; add one with `rialto account add` and --keys")
     } else if scheme == "http", HostReach(host: listening.host) != .sameHost {

@@ -20,6 +20,17 @@ enum APINames {
     "DECREMENT": .decrement,
   ]
   static let responseTypes: [String: OrderRequest.ResponseType] = ["ACK": .ack, "RESULT": .result, "FULL": .full]
+  static let symbolStatuses: [String: InstrumentStatus] = [
+    "TRADING": .trading, "HALT": .cancelOnly, "BREAK": .delisted,
+  ]
+
+  static func word(_ status: InstrumentStatus) -> String {
+    switch status {
+    case .trading: "TRADING"
+    case .cancelOnly: "HALT"
+    case .delisted: "BREAK"
+    }
+  }
 
   static func word(_ side: Side) -> String { side == .buy ? "BUY" : "SELL" }
 

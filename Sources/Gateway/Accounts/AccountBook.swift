@@ -21,7 +21,7 @@ struct AccountBook: Sendable {
     /// Nobody has asked for balances.
     case off
     /// The totals of earlier trades have been requested; these trades have arrived since.
-    case waits([(symbol: Symbol, trade: AccountTrade)])
+    case waits([(instrument: InstrumentName, trade: AccountTrade)])
     case on
   }
 
@@ -29,7 +29,7 @@ struct AccountBook: Sendable {
   private var dots: [ClientOrderID: Dot] = [:]
   /// Expiry times of good-till-date orders.
   private var dates: [Dot: Stamp] = [:]
-  private(set) var positions: [Symbol: Position] = [:]
+  private(set) var positions: [InstrumentName: Position] = [:]
   private var counting = Counting.off
 
   init(_ orders: [AccountOrder] = []) {
@@ -49,14 +49,14 @@ struct AccountBook: Sendable {
   mutating func take(_ event: AccountEvent) {
     take(event.order)
     guard let trade = event.trade else { return }
-    let symbol = event.order.detail.symbol
+    let instrument = event.order.instrumentName
     switch counting {
     case .off: break
     case .waits(var trades):
       counting = .off
-      trades.append((symbol, trade))
+      trades.append((instrument, trade))
       if trades.count <= Self.tradesWaitingMax { counting = .waits(trades) }
-    case .on: count(trade, symbol)
+    case .on: count(trade, instrument)
     }
   }
 
@@ -73,14 +73,14 @@ struct AccountBook: Sendable {
     let (lots, value) = isOpen ? order.locked : (0, 0)
     let (lotsBefore, valueBefore) = before?.locked ?? (0, 0)
     guard lots != lotsBefore || value != valueBefore else { return }
-    hold((lots, value), of: order.detail.symbol)
-    positions[order.detail.symbol, default: .none].lockedLots -= lotsBefore
-    positions[order.detail.symbol, default: .none].lockedValue -= valueBefore
+    hold((lots, value), of: order.instrumentName)
+    positions[order.instrumentName, default: .none].lockedLots -= lotsBefore
+    positions[order.instrumentName, default: .none].lockedValue -= valueBefore
   }
 
-  mutating func hold(_ more: Hold, of symbol: Symbol) {
-    positions[symbol, default: .none].lockedLots += more.lots
-    positions[symbol, default: .none].lockedValue += more.value
+  mutating func hold(_ more: Hold, of instrument: InstrumentName) {
+    positions[instrument, default: .none].lockedLots += more.lots
+    positions[instrument, default: .none].lockedValue += more.value
   }
 
   // MARK: Dates
@@ -115,18 +115,18 @@ struct AccountBook: Sendable {
   }
 
   /// - Parameters:
-  ///   - sums: by symbol, those of all trades up to the one with the number `last`.
+  ///   - sums: those of all trades up to the one with the number `last`.
   /// - Returns: false if too much was traded meanwhile.
-  mutating func count(_ sums: [(symbol: Symbol, holding: AccountHolding)], through last: UInt64) -> Bool {
+  mutating func count(_ sums: [AccountHolding], through last: UInt64) -> Bool {
     guard case .waits(let trades) = counting else { return isCounted }
-    for (symbol, holding) in sums { positions[symbol, default: .none].traded = holding }
-    for (symbol, trade) in trades where trade.number > last { count(trade, symbol) }
+    for holding in sums { positions[.dot(holding.instrument), default: .none].traded = holding }
+    for (instrument, trade) in trades where trade.number > last { count(trade, instrument) }
     counting = .on
     return true
   }
 
-  private mutating func count(_ trade: AccountTrade, _ symbol: Symbol) {
-    positions[symbol, default: .none].traded.add(trade.side, lots: trade.quantityLots, priceTicks: trade.priceTicks)
+  private mutating func count(_ trade: AccountTrade, _ instrument: InstrumentName) {
+    positions[instrument, default: .none].traded.add(trade.side, lots: trade.quantityLots, priceTicks: trade.priceTicks)
   }
 }
 

@@ -12,6 +12,7 @@ extension AccountOrder {
         selfTradePrevention: order.selfTradePrevention, isWaiting: order.stopPriceTicks != 0,
         openLots: order.quantityLots, filledLots: 0, status: .open),
       changed: acceptance.stamp)
+    (detail.instrument, detail.quoteValue) = (order.instrument, order.quoteValue)
   }
 
   /// An order as its node knows it: as above, unless it is final.
@@ -34,6 +35,9 @@ extension AccountOrder {
     detail.stamp == .zero && detail.filledLots > 0 ? "-1" : market.money(filledValue)
   }
 
+  /// `origQuoteOrderQty`: 0 for an order with a quantity.
+  func originalMoney(_ market: Market) -> String { market.money(UInt128(detail.quoteValue.magnitude)) }
+
   /// By time, then by number.
   func isOlder(than other: AccountOrder) -> Bool {
     (detail.stamp.milliseconds, dot.orderNumber) < (other.detail.stamp.milliseconds, other.dot.orderNumber)
@@ -42,10 +46,13 @@ extension AccountOrder {
   /// Whether both orders have the same terms.
   func hasTerms(of other: AccountOrder) -> Bool {
     let (own, its) = (detail, other.detail)
-    return (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
-      == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
-      && (own.priceTicks, originalLots, own.stopPriceTicks, own.displayLots, own.expiry)
-        == (its.priceTicks, other.originalLots, its.stopPriceTicks, its.displayLots, its.expiry)
+    // The book works out the quantity of an order for an amount.
+    let hasSize = own.quoteValue == its.quoteValue && (own.quoteValue != 0 || originalLots == other.originalLots)
+    return hasSize
+      && (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
+        == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
+      && (own.priceTicks, own.stopPriceTicks, own.displayLots, own.expiry)
+        == (its.priceTicks, its.stopPriceTicks, its.displayLots, its.expiry)
   }
 
   // MARK: Members
@@ -159,7 +166,7 @@ extension AccountOrder {
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
-    json["origQuoteOrderQty"] = market.money(0)
+    json["origQuoteOrderQty"] = originalMoney(market)
     json["cummulativeQuoteQty"] = filledMoney(market)
     writeKind(to: &json)
   }
@@ -196,8 +203,8 @@ extension AccountTrade {
   fileprivate func writeFill(_ market: Market, to json: inout JSON) {
     json["price"] = market.price(priceTicks)
     json["qty"] = market.quantity(quantityLots)
-    json["commission"] = market.money(0)
-    json["commissionAsset"] = market.quote
+    json["commission"] = commission(market)
+    json["commissionAsset"] = commissionAsset(market)
     json["tradeId"] = number
   }
 }

@@ -50,8 +50,10 @@ final class AccountSession: @unchecked Sendable {
   private(set) var followers: [AccountSink] = []
   /// Streams that also receive the tentative states of orders.
   private(set) var watchers: [EventStream] = []
-  /// Entries that are held back until their instrument is known, each with the name it has if it is a cancel.
-  var unreported: [(entry: AccountEntry, cancel: String)] = []
+  /// News that is held back until the instrument of an entry is known.
+  var unreported: [AccountNews] = []
+  /// The subscription to the account's money. It begins with the first follower, since it costs the node time.
+  var funds: FundsFeed?
 
   /// Everything up to here is final, and was received before the last tick.
   var finalStamp = Stamp.zero
@@ -122,7 +124,7 @@ final class AccountSession: @unchecked Sendable {
   /// Queues the commands that were not final, to be sent again. Client order ids keep orders from executing twice.
   func loseConnection(_ error: ClientError) {
     connection = (successor?.connection ?? connection) + 1
-    (client, successor, overlap) = (nil, nil, nil)
+    (client, successor, overlap, funds) = (nil, nil, nil, nil)
     (isReady, isPaused, lastEntry) = (false, false, (.none, false))
     book = AccountBook()
     opening = []
@@ -205,6 +207,11 @@ final class AccountSession: @unchecked Sendable {
     overlap = EntryOverlap(stamp: max(stamp, changed), last: lastEntry.dot)
     if !watchers.isEmpty { client.setUpdates(true) }
     for entry in next.entries { take(entry) }
+    let earlier = exchange(&funds, with: next.funds)
+    funds?.follow(earlier)
+    // The first follower came during the move.
+    if funds == nil, client.keepsMoney, !followers.isEmpty { loseFollowers() }
+    for update in next.fundsUpdates { if let news = funds?.news(in: update) { notifyFollowers(.funds(news)) } }
     requeueAwaited()
     resume()
   }
@@ -298,6 +305,17 @@ final class AccountSession: @unchecked Sendable {
     }
   }
 
+  func take(funds result: Result<[UInt8], ClientError>, _ connection: Int) {
+    do {
+      if connection == successor?.connection { try successor?.take(try FundsUpdate(bytes: try result.get())) }
+      guard connection == self.connection else { return }
+      let update = try FundsUpdate(bytes: try result.get())
+      if let news = funds?.take(update) { notifyFollowers(.funds(news)) }
+    } catch {
+      loseConnection(error as? ClientError ?? .protocolViolation("\(error)"))
+    }
+  }
+
   private func take(_ received: AccountEntry) {
     if overlap?.contains(received) == true { return }
     overlap = nil
@@ -314,7 +332,7 @@ final class AccountSession: @unchecked Sendable {
     for event in entry.events { book.take(event) }
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
-      notifyFollowers(entry, cancel: submission?.name ?? APINames.name(of: entry.entry))
+      notifyFollowers(.entry(entry, cancel: submission?.name ?? APINames.name(of: entry.entry)))
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.events += entry.events }
@@ -361,8 +379,8 @@ final class AccountSession: @unchecked Sendable {
     if watchers.isEmpty { client?.setUpdates(false) }
   }
 
-  private func notifyFollowers(_ entry: AccountEntry, cancel: String) {
-    sessions.gateway?.assumeIsolated { $0.publish(entry, cancel: cancel, in: self) }
+  private func notifyFollowers(_ news: AccountNews) {
+    sessions.gateway?.assumeIsolated { $0.publish(news, in: self) }
   }
 
   func publish(_ json: JSON) {
@@ -382,7 +400,7 @@ final class AccountSession: @unchecked Sendable {
   func beginCounting() { book.beginCounting() }
 
   /// As `AccountBook.count`.
-  func count(_ sums: [(symbol: Symbol, holding: AccountHolding)], through last: UInt64) -> Bool {
+  func count(_ sums: [AccountHolding], through last: UInt64) -> Bool {
     book.count(sums, through: last)
   }
 
@@ -433,7 +451,8 @@ final class AccountSession: @unchecked Sendable {
   func expire(_ now: UInt64) -> Bool {
     guard isReady, book.isDue(atMilliseconds: now) else { return false }
     for event in book.expire(through: finalStamp) where isFollowed {
-      notifyFollowers(AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event]), cancel: "")
+      let entry = AccountEntry(entry: event.order.dot, stamp: event.order.changed, events: [event])
+      notifyFollowers(.entry(entry, cancel: ""))
     }
     return true
   }

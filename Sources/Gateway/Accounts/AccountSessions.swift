@@ -22,7 +22,6 @@ final class AccountSessions: @unchecked Sendable {
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
   private var reports: UInt64 = 0
-  private var assets = Assets(Markets())
   private let loop: any EventLoop
   private var ticks: RepeatedTask?
   private var due: [Int64: [(session: AccountSession, entry: Dot)]] = [:]
@@ -46,12 +45,6 @@ final class AccountSessions: @unchecked Sendable {
   func nextReport() -> UInt64 {
     reports += 1
     return reports
-  }
-
-  func assets(of markets: Markets) -> Assets {
-    // Instruments are added, never changed.
-    if assets.marketCount != markets.all.count { assets = Assets(markets) }
-    return assets
   }
 
   // MARK: Sessions

@@ -30,7 +30,7 @@ extension AccountOrder {
         json["qty"] = market.quantity(originalLots)
         json["executedQty"] = market.quantity(detail.filledLots)
         json["preventedQty"] = market.quantity(preventedLotsInAll)
-        json["quoteOrderQty"] = market.money(0)
+        json["quoteOrderQty"] = originalMoney(market)
         json["cumulativeQuoteQty"] = filledMoney(market)
         writeKind(to: &json)
         json[time: "workingTime"] = workingTime
@@ -55,7 +55,8 @@ extension Gateway {
       account: account, target: .dot(order.dot), targetStamp: order.detail.stamp, priceTicks: nil, quantityLots: lots)
     let (entry, wasSentBefore) = try await submit(.amend(amend), market, within: within, try await session(account))
       .finalEntry()
-    if let change = entry.events.last(where: { $0.order.dot == order.dot }) {
+    // A cancel-after that was due ends the order just before the amend.
+    if entry.rejection == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
       return change.order.amended(market, by: entry.entry)
     }
     // The amend that was lost may have had its effect, and the order ended since.

@@ -1,10 +1,9 @@
 import RialtoClient
 
-/// An account's balance in one asset. Rialto keeps no money: this is bookkeeping over final trades.
+/// An account's balance in one asset, as clients see it: money in the ledger, or else credit.
 struct AssetBalance: Sendable {
   let asset: String
   let decimals: Int
-  /// The initial credit, plus purchases, minus sales.
   var total: SignedAmount
   /// The amount that open orders reserve.
   var locked = SignedAmount.zero
@@ -19,35 +18,71 @@ struct AssetBalance: Sendable {
   }
 }
 
-/// All assets, with the most decimals that any instrument gives them.
-struct Assets: Sendable {
-  private(set) var decimals: [String: Int] = [:]
-  /// Ascending.
-  let names: [String]
-  /// How many instruments these assets come from. The number never falls.
-  let marketCount: Int
+extension AssetBalance {
+  /// - Parameter decimals: it gets more if its amounts need them.
+  init(_ balance: Balance, decimals: Int) {
+    let places = [balance.free, balance.locked].reduce(decimals) { max($0, Decimal.decimals(of: $1.description)) }
+    let unit = (0..<max(0, Amount.decimals - places)).reduce(UInt128(1)) { unit, _ in unit * 10 }
+    func scaled(_ amount: Amount) -> SignedAmount {
+      SignedAmount(amount.units / unit, exponent: max(0, places - Amount.decimals))
+    }
+    self.init(
+      asset: balance.asset.description, decimals: places, total: scaled(balance.free + balance.locked),
+      locked: scaled(balance.locked))
+  }
+}
 
-  init(_ markets: Markets) {
-    for market in markets.all {
+/// The assets that instruments and the ledger know.
+///
+/// An asset in the ledger never shows credit, even if an unfunded instrument trades it: funded orders cannot spend it.
+struct Assets: Sendable {
+  /// For an asset that no instrument trades.
+  private static let decimalsDefault = 8
+
+  /// The most that any instrument gives each.
+  private var decimals: [String: Int] = [:]
+  /// The ledger never drops an asset.
+  private(set) var inLedger: Set<String> = []
+  /// Ascending.
+  private(set) var names: [String] = []
+
+  func decimals(of name: String) -> Int { decimals[name] ?? Self.decimalsDefault }
+
+  func balance(_ money: Balance) -> AssetBalance {
+    AssetBalance(money, decimals: decimals(of: money.asset.description))
+  }
+
+  /// The assets whose balance is credit.
+  var onCredit: [String] { names.filter { !inLedger.contains($0) } }
+
+  mutating func take(_ markets: Markets) {
+    decimals = [:]
+    for market in markets.includingDelisted {
       decimals[market.base] = max(decimals[market.base] ?? 0, market.quantityDecimals)
       decimals[market.quote] = max(decimals[market.quote] ?? 0, market.moneyDecimals)
+      if market.isFunded { inLedger.formUnion([market.base, market.quote]) }
     }
-    names = decimals.keys.sorted()
-    marketCount = markets.all.count
+    names = inLedger.union(decimals.keys).sorted()
+  }
+
+  mutating func take(_ ledger: [Asset]) {
+    let count = inLedger.count
+    inLedger.formUnion(ledger.lazy.map(\.description))
+    if inLedger.count != count { names = inLedger.union(decimals.keys).sorted() }
   }
 }
 
 extension AccountBook {
-  /// Balances of these assets, in this order.
+  /// The credit in these assets, in this order, after the final trades and open orders of unfunded instruments.
   /// - Parameter credit: the account's initial balance in each asset.
   func balances(_ names: [String], _ assets: Assets, _ markets: Markets, credit: UInt64) -> [AssetBalance] {
     var balances = names.map { name in
-      let decimals = assets.decimals[name] ?? 0
+      let decimals = assets.decimals(of: name)
       return AssetBalance(asset: name, decimals: decimals, total: SignedAmount(UInt128(credit), exponent: decimals))
     }
     let places = Dictionary(names.enumerated().map { ($1, $0) }) { first, _ in first }
-    for (symbol, position) in positions {
-      guard let market = markets[symbol] else { continue }
+    for (instrument, position) in positions {
+      guard let market = markets[instrument], !market.isFunded else { continue }
       let traded = position.traded
       if let place = places[market.base] {
         let exponent = balances[place].decimals - market.quantityDecimals

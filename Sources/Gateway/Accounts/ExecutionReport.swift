@@ -49,8 +49,8 @@ struct ExecutionReport: Sendable {
       json["l"] = market.quantity(event.trade?.quantityLots ?? 0)
       json["z"] = market.quantity(detail.filledLots)
       json["L"] = market.price(event.trade?.priceTicks ?? 0)
-      json["n"] = market.money(0)
-      json["N"] = event.trade == nil ? nil : market.quote
+      json["n"] = event.trade?.commission(market) ?? market.money(0)
+      json["N"] = event.trade?.commissionAsset(market)
       json[time: "T"] = stamp.milliseconds
       if let trade = event.trade { json["t"] = trade.number } else { json["t"] = -1 }
       json["I"] = number
@@ -60,7 +60,7 @@ struct ExecutionReport: Sendable {
       json[time: "O"] = detail.stamp.milliseconds
       json["Z"] = order.filledMoney(market)
       json["Y"] = market.money(event.trade?.value ?? 0)
-      json["Q"] = market.money(0)
+      json["Q"] = order.originalMoney(market)
       json["V"] = APINames.word(detail.selfTradePrevention)
       if order.workingTime >= 0 { json[time: "W"] = order.workingTime }
       if wasPrevented {

@@ -1,26 +1,71 @@
 import RialtoClient
 
+/// Something final that the followers of an account must learn.
+enum AccountNews {
+  /// - Parameter cancel: the entry's name, if it is a cancel.
+  case entry(AccountEntry, cancel: String)
+  case funds(FundsUpdate)
+}
+
 /// Events about an account's orders and balances, sent as they become final.
 extension Gateway {
-  /// Tells the followers of an account what an entry did to its orders.
-  /// - Parameter cancel: the entry's name, if it is a cancel.
-  func publish(_ entry: AccountEntry, cancel: String, in session: AccountSession) {
-    if session.unreported.isEmpty, knowsMarkets(of: entry) { return report(entry, cancel, in: session) }
-    session.unreported.append((entry, cancel))
+  /// An account's session, once it receives every change of the account's credit and money.
+  func sessionForFollower(_ account: AccountID) async throws(APIError) -> AccountSession {
+    while true {
+      let session = try await sessionWithBalances(account)
+      guard let client = session.client, client.keepsMoney, session.funds?.through == nil else { return session }
+      let connection = session.connection
+      do throws(ClientError) {
+        if session.funds == nil {
+          session.funds = FundsFeed()
+          _ = try await client.follow(.funds) { session.take(funds: $0, connection) }
+        }
+        try await client.ping()
+      } catch {
+        if session.connection == connection { session.loseConnection(error) }
+        throw APIError(reading: error)
+      }
+    }
+  }
+
+  func publish(_ news: AccountNews, in session: AccountSession) {
+    if session.unreported.isEmpty, knowsMarkets(of: news) { return report(news, in: session) }
+    session.unreported.append(news)
     if session.unreported.count == 1 { Task { await reportBacklog(in: session) } }
   }
 
-  private func knowsMarkets(of entry: AccountEntry) -> Bool {
-    entry.events.allSatisfy { market.markets[$0.order.detail.symbol] != nil }
+  private func knowsMarkets(of news: AccountNews) -> Bool {
+    guard case .entry(let entry, _) = news else { return true }
+    return entry.events.allSatisfy { market.markets[$0.order.instrumentName] != nil }
   }
 
-  /// An instrument was defined a moment ago. Entries queue until it is known here, so that they stay in order.
+  /// An instrument was defined a moment ago. News queues until it is known here, so that it stays in order.
   private func reportBacklog(in session: AccountSession) async {
     try? await synchronizeMarket(withInstruments: true)
-    for (entry, cancel) in exchange(&session.unreported, with: []) {
-      guard knowsMarkets(of: entry) else { return session.loseFollowers() }
-      report(entry, cancel, in: session)
+    for news in exchange(&session.unreported, with: []) {
+      guard knowsMarkets(of: news) else { return session.loseFollowers() }
+      report(news, in: session)
     }
+  }
+
+  private func report(_ news: AccountNews, in session: AccountSession) {
+    switch news {
+    case .entry(let entry, let cancel): report(entry, cancel, in: session)
+    case .funds(let update): report(update, in: session)
+    }
+  }
+
+  /// Transfers come first: libraries add their change to a balance, and then overwrite it with the position.
+  private func report(_ update: FundsUpdate, in session: AccountSession) {
+    guard !session.followers.isEmpty else { return }
+    let now = market.milliseconds
+    for record in update.transfers where record.rejection == nil {
+      let decimals = market.assets.decimals(of: record.transfer.asset.description)
+      session.publish(.balanceUpdate(record, of: session.account, decimals: decimals, sentMilliseconds: now))
+    }
+    if update.balances.isEmpty { return }
+    let balances = update.balances.map(market.assets.balance)
+    session.publish(.position(balances, changed: update.stamp, sentMilliseconds: now))
   }
 
   private func report(_ entry: AccountEntry, _ cancel: String, in session: AccountSession) {
@@ -29,19 +74,32 @@ extension Gateway {
     var assets: [String] = []
     let now = market.milliseconds
     for event in entry.events where event.order.detail.rejectReason != .repeated {
-      guard let market = market.markets[event.order.detail.symbol] else { continue }
+      guard let market = market.markets[event.order.instrumentName] else { continue }
       let report = ExecutionReport(
         event: event, stamp: entry.stamp, cancel: cancel, number: accounts.nextReport(), sentMilliseconds: now)
       session.publish(report.json(market))
-      if event.kind == .rejected { continue }
+      if event.kind == .rejected || market.isFunded { continue }
       for asset in [market.base, market.quote] where !assets.contains(asset) { assets.append(asset) }
     }
+    assets.removeAll(where: market.assets.inLedger.contains)
     if assets.isEmpty { return }
-    session.publish(.position(balances(in: session, assets), changed: entry.stamp, sentMilliseconds: now))
+    session.publish(.position(credits(in: session, assets), changed: entry.stamp, sentMilliseconds: now))
   }
 }
 
 extension JSON {
+  /// `balanceUpdate`: money has entered or left the account by a transfer.
+  static func balanceUpdate(
+    _ record: TransferRecord, of account: AccountID, decimals: Int, sentMilliseconds: UInt64
+  ) -> JSON {
+    let transfer = record.transfer
+    return JSON.event("balanceUpdate", at: sentMilliseconds) { json in
+      json["a"] = transfer.asset.description
+      json["d"] = (transfer.from == account ? "-" : "") + Decimal.padded(transfer.amount.description, to: decimals)
+      json[time: "T"] = record.stamp.milliseconds
+    }
+  }
+
   /// `outboundAccountPosition`: balances that may have changed.
   static func position(_ balances: [AssetBalance], changed: Stamp, sentMilliseconds: UInt64) -> JSON {
     JSON.event("outboundAccountPosition", at: sentMilliseconds) { json in

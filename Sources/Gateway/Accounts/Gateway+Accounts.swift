@@ -9,34 +9,50 @@ extension Gateway {
     let omitsZero = try call.parameters.flag("omitZeroBalances") ?? false
     // Assets of new instruments are listed as well.
     try await synchronizeMarket(withInstruments: true)
-    let session = try await sessionWithBalances(account)
-    let balances = balances(in: session, nil).filter { !omitsZero || $0.total != .zero || $0.locked != .zero }
-    let canTrade = call.account?.scopes.contains(.trade) ?? false
+    let funds = try await ask(account) { (client) throws(ClientError) in
+      client.keepsMoney ? try await client.funds() : nil
+    }
+    market.take(ledgerAssets: funds?.balances.map(\.asset) ?? [])
+    let session = market.assets.onCredit.isEmpty ? try await session(account) : try await sessionWithBalances(account)
+    let balances = balances(funds?.balances ?? [], session).filter {
+      !omitsZero || $0.total != .zero || $0.locked != .zero
+    }
+    // The ledger does not know when a balance changed last.
+    let changed = funds.flatMap { $0.balances.isEmpty ? nil : $0.stamp } ?? session.changed
+    let scopes = call.account?.scopes ?? []
     return JSON.object { json in
-      for name: StaticString in ["makerCommission", "takerCommission", "buyerCommission", "sellerCommission"] {
-        json[name] = 0
-      }
-      json.member("commissionRates", .noCommission)
-      json["canTrade"] = canTrade
-      json["canWithdraw"] = false
-      json["canDeposit"] = false
+      market.markets.writeHighestCommissions(to: &json)
+      json["canTrade"] = scopes.contains(.trade)
+      json["canWithdraw"] = scopes.contains(.admin)
+      json["canDeposit"] = scopes.contains(.admin)
       json["brokered"] = false
       json["requireSelfTradePrevention"] = false
       json["preventSor"] = true
-      json[time: "updateTime"] = session.changed.milliseconds
+      json[time: "updateTime"] = changed.milliseconds
       json["accountType"] = "SPOT"
       json.array("balances") {
         for balance in balances { $0.element { balance.write("asset", "free", "locked", to: &$0) } }
       }
       json.array("permissions") { $0.element("SPOT") }
       json["uid"] = account.value
+      json.object("rialto") { json in
+        json.array("ledgerAssets") { for name in market.assets.inLedger.sorted() { $0.element(name) } }
+        json.write(cancelTime: funds?.deadline?.milliseconds)
+      }
     }
   }
 
-  /// - Parameter names: nil for all assets.
-  func balances(in session: AccountSession, _ names: [String]?) -> [AssetBalance] {
-    let assets = accounts.assets(of: market.markets)
-    return session.book.balances(names ?? assets.names, assets, market.markets, credit: configuration.credit)
+  /// One for every asset, ascending.
+  /// - Parameter held: the account's money in the ledger.
+  private func balances(_ held: [Balance], _ session: AccountSession) -> [AssetBalance] {
+    let assets = market.assets
+    let money = held.map(assets.balance)
+    let known = Dictionary((money + credits(in: session, assets.onCredit)).map { ($0.asset, $0) }) { first, _ in first }
+    return assets.names.map { known[$0] ?? AssetBalance(asset: $0, decimals: assets.decimals(of: $0), total: .zero) }
+  }
+
+  func credits(in session: AccountSession, _ names: [String]) -> [AssetBalance] {
+    session.book.balances(names, market.assets, market.markets, credit: configuration.credit)
   }
 
   /// An account's session, once the totals of its trades are known.
@@ -46,16 +62,14 @@ extension Gateway {
       if session.book.isCounted { return session }
       let connection = session.connection
       session.beginCounting()
-      let (holdings, last, instruments) = try await ask(account) { (client) throws(ClientError) in
-        let (holdings, last) = try await client.holdings()
-        return (holdings, last, try await client.instruments())
+      try await synchronizeMarket(withInstruments: true)
+      var (sums, last): ([AccountHolding], UInt64) = ([], 0)
+      // Only unfunded instruments need the totals, which a node may lack after it has joined.
+      if !market.markets.includingDelisted.allSatisfy(\.isFunded) {
+        (sums, last) = try await ask(account) { (client) throws(ClientError) in try await client.holdings() }
       }
       // After a reconnect the counting has to start again.
       guard session.connection == connection else { continue }
-      let symbols = Dictionary(instruments.map { ($0.dot, $0.instrument.symbol) }) { first, _ in first }
-      let sums = holdings.compactMap { holding in
-        symbols[holding.instrument].map { (symbol: $0, holding: holding) }
-      }
       guard session.count(sums, through: last) else { throw .timeout }
       return session
     }
@@ -69,7 +83,7 @@ extension Gateway {
     let window = try await byTime(asked, of: account)
     // Read these before the final orders, or an order that becomes final in between would be in neither list.
     let tentative = try await session(account).tentativeOrders.filter {
-      $0.detail.symbol == market.instrument.symbol && $0.dot.orderNumber >= window.first
+      $0.isIn(market) && $0.dot.orderNumber >= window.first
         && $0.detail.stamp >= window.start ?? Stamp(milliseconds: window.since)
         && $0.detail.stamp.milliseconds <= window.until
     }
@@ -133,38 +147,12 @@ extension Gateway {
     return JSON.array { json in for trade in trades { json.element(trade.json(market)) } }
   }
 
-  // MARK: Commissions and limits
-
-  func commission(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
-    return JSON.object { json in
-      json["symbol"] = market.name
-      for name: StaticString in ["standardCommission", "specialCommission", "taxCommission"] {
-        json.member(name, .noCommission)
-      }
-      json.member("discount", .noDiscount)
-    }
-  }
+  // MARK: Limits
 
   func orderLimit(_ call: Call) throws(APIError) -> JSON {
     let count = limits.orders(of: try call.signer())
     return JSON.array { $0.element { limits.writeOrderLimit(count: count, to: &$0) } }
   }
-}
-
-extension JSON {
-  /// The answer of `order/test` with `computeCommissionRates`.
-  static let commissionsOfOrder = JSON.object { json in
-    for name: StaticString in ["standardCommissionForOrder", "specialCommissionForOrder", "taxCommissionForOrder"] {
-      json.literal(name, #"{"maker":"0.00000000","taker":"0.00000000"}"#)
-    }
-    json.member("discount", noDiscount)
-  }
-
-  fileprivate static let noCommission = raw(
-    #"{"maker":"0.00000000","taker":"0.00000000","buyer":"0.00000000","seller":"0.00000000"}"#)
-  fileprivate static let noDiscount = raw(
-    #"{"enabledForAccount":false,"enabledForSymbol":false,"discountAsset":null,"discount":"0.00000000"}"#)
 }
 
 extension AccountTrade {
@@ -177,8 +165,8 @@ extension AccountTrade {
       json["price"] = market.price(priceTicks)
       json["qty"] = market.quantity(quantityLots)
       json["quoteQty"] = market.money(value)
-      json["commission"] = market.money(0)
-      json["commissionAsset"] = market.quote
+      json["commission"] = commission(market)
+      json["commissionAsset"] = commissionAsset(market)
       json[time: "time"] = stamp.milliseconds
       json["isBuyer"] = side == .buy
       json["isMaker"] = isMaker

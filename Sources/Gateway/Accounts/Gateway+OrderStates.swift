@@ -13,7 +13,7 @@ extension Gateway {
     // In this order, the tentative state is never older than the final one.
     let final = try await detail(dot, level, account)
     let tentative = try await detail(dot, .tentative, account)
-    let market = try await self.market(order.detail.symbol)
+    let market = try await self.market(of: order)
     return JSON.object { json in
       json["id"] = dot.description
       for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
@@ -53,7 +53,7 @@ extension Gateway {
 
   /// Sends watchers an order's current state.
   func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
-    guard !session.watchers.isEmpty, let market = market.markets[order.detail.symbol] else { return }
+    guard !session.watchers.isEmpty, let market = market.markets[order.instrumentName] else { return }
     let event = ServerEvent(
       "order", at: self.market.milliseconds,
       JSON.object { json in
@@ -86,10 +86,18 @@ extension AccountOrder {
     json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
+    json["origQuoteOrderQty"] = originalMoney(market)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["status"] = status
-    json["reason"] = detail.rejectReason?.word ?? ending.expiryReason
+    json["reason"] = reason
     json["final"] = detail.isFinal
+  }
+
+  /// Why it ended, unless it was filled or its account cancelled it.
+  private var reason: String? {
+    if detail.cancelReason == .delisted { return "DELISTED" }
+    if detail.cancelReason == .cancelAfter { return "CANCEL_AFTER" }
+    return detail.rejectReason?.word ?? ending.expiryReason
   }
 }
 

@@ -11,8 +11,9 @@ extension Gateway {
 
   /// Checks an order as far as that needs no book.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
-    _ = try orderRequest(call, try await market(call))
-    return try call.parameters.flag("computeCommissionRates") == true ? .commissionsOfOrder : .raw("{}")
+    let market = try await self.market(call)
+    if let refusal = try orderRequest(call, market).refusal(in: market) { throw refusal }
+    return try call.parameters.flag("computeCommissionRates") == true ? market.commissionsOfOrder : .raw("{}")
   }
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
@@ -28,9 +29,10 @@ extension Gateway {
   /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
     var order = request.order
-    if configuration.checksFunds, order.type == .market { try await synchronizeMarket() }
-    let session =
-      configuration.checksFunds ? try await sessionWithBalances(order.account) : try await session(order.account)
+    // The ledger checks the orders of a funded instrument.
+    let checksCredit = configuration.checksFunds && !market.isFunded
+    if checksCredit, order.type == .market { try await synchronizeMarket() }
+    let session = checksCredit ? try await sessionWithBalances(order.account) : try await session(order.account)
     if let refusal = session.refusal { throw refusal }
     // An open order without an id goes by such a name.
     if let dot = APINames.entry(named: order.clientOrderID.description),
@@ -38,7 +40,7 @@ extension Gateway {
     {
       throw .duplicate
     }
-    let hold = configuration.checksFunds ? hold(for: order, market, in: session) : (0, 0)
+    let hold = checksCredit ? hold(for: order, market, in: session) : (0, 0)
     // An open order that is sent again has been paid for, and the book rejects any other one with its id.
     if hold == nil, session.book[.client(order.clientOrderID)] == nil {
       return try await answer(unpaid: request, market, session)
@@ -128,8 +130,8 @@ extension Gateway {
     let only = call.parameters["symbol"] == nil ? nil : try await market(call)
     let orders = try await session(try call.signer()).openOrders
     var texts: [JSON] = []
-    for order in orders where only == nil || order.detail.symbol == only?.instrument.symbol {
-      texts.append(order.json(try await market(order.detail.symbol)))
+    for order in orders where only.map(order.isIn) ?? true {
+      texts.append(order.json(try await market(of: order)))
     }
     return .array(texts)
   }
@@ -169,7 +171,8 @@ extension Gateway {
     let all = CancelAll(account: account, instrument: market.dot)
     let completion = await submit(.cancelAll(all), market, within: within, try await session(account))
     let (entry, wasSentBefore) = try completion.finalEntry()
-    let ended = entry.events.filter { $0.kind == .cancelled }.map(\.order)
+    // A cancel-after that was due ends the orders of other instruments, too.
+    let ended = entry.events.filter { $0.kind == .cancelled && $0.order.isIn(market) }.map(\.order)
     // An earlier attempt whose answer was lost may have cancelled them.
     if ended.isEmpty { throw wasSentBefore ? .timeout : .unknownToCancel }
     let name = APINames.name(of: entry.entry)

@@ -94,6 +94,11 @@ extension Gateway {
       await old.close()
     }
     do throws(ClientError) {
+      // Money first: the old node then catches up with the start of both subscriptions.
+      if client.keepsMoney, !session.followers.isEmpty {
+        _ = try await client.follow(.funds) { session.take(funds: $0, connection) }
+        try await client.ping()
+      }
       _ = try await client.follow(.accountOrders) { session.take($0, connection) }
       let stamp = try await drain(old, of: session, for: connection)
       _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: configuration.moveMilliseconds))

@@ -28,7 +28,7 @@ struct OrderNaming: Sendable {
 
   /// Whether the order that was found is in the instrument, and has the name that was given besides its number.
   func fits(_ order: AccountOrder, _ market: Market) -> Bool {
-    order.detail.symbol == market.instrument.symbol && (name == nil || name == order.name)
+    order.isIn(market) && (name == nil || name == order.name)
   }
 }
 

@@ -20,12 +20,10 @@ struct OrderRequest: Sendable {
     guard let kind = try parameters.word("type", APINames.kinds, else: .orderType) else { throw .missing("type") }
     let hasPrice = kind.type == .limit || kind.type == .stopLimit
     let hasStopPrice = kind.type == .stop || kind.type == .stopLimit
-    if parameters["quoteOrderQty"] != nil {
-      throw kind.type == .market ? .quoteQuantity : .superfluous("quoteOrderQty")
-    }
+    let quoteAmount = try parameters.quoteAmount(of: kind, market)
     let timeInForce = try parameters.timeInForce(of: kind)
     let instrument = market.instrument
-    let quantity = try parameters.count("quantity", of: instrument.lot, isNeeded: true)
+    let quantity = try parameters.count("quantity", of: instrument.lot, isNeeded: quoteAmount == nil)
     let price = try parameters.count("price", of: instrument.tick, isNeeded: hasPrice)
     let stopPrice = try parameters.count("stopPrice", of: instrument.tick, isNeeded: hasStopPrice)
     let isIceberg = parameters["icebergQty"] != nil
@@ -55,6 +53,20 @@ struct OrderRequest: Sendable {
       priceTicks: price, quantityLots: quantity, selfTradePrevention: prevention ?? .none, postOnly: kind.postOnly,
       stopPriceTicks: stopPrice, displayLots: display, expiry: expiry, clientOrderID: clientOrderID,
       clientTimeMilliseconds: clientTime)
+    guard let quoteAmount else { return }
+    guard let value = instrument.quoteValue(of: quoteAmount), value > 0 else { throw .notional }
+    order.quoteValue = value
+  }
+
+  /// Why the instrument's status or minimum would make the book reject it. A new order leaves that to the book, since
+  /// it may repeat one that was taken under earlier terms.
+  func refusal(in market: Market) -> APIError? {
+    guard market.status == .trading else { return .marketClosed }
+    let price = order.priceTicks == 0 ? order.stopPriceTicks : order.priceTicks
+    // It is 0 for a market order with a quantity, which only the book can value.
+    let value = UInt128(price) * UInt128(order.quantityLots) + UInt128(order.quoteValue)
+    guard value > 0, let amount = market.instrument.amount(ofValue: value) else { return nil }
+    return amount < market.minNotional ? .notional : nil
   }
 }
 
@@ -87,6 +99,14 @@ extension Parameters {
     guard isNeeded else { throw .superfluous(name) }
     guard let count = try Decimal.count(text, of: increment, name), count > 0 else { return nil }
     return count
+  }
+
+  /// The most that a market order pays or receives; nil for an order with a quantity.
+  fileprivate func quoteAmount(of kind: APINames.Kind, _ market: Market) throws(APIError) -> Amount? {
+    let name = "quoteOrderQty"
+    guard let text = self[name] else { return nil }
+    guard kind.type == .market, self["quantity"] == nil else { throw .superfluous(name) }
+    return try Decimal.amount(text, decimalsMax: market.moneyDecimals, name)
   }
 
   fileprivate func timeInForce(of kind: APINames.Kind) throws(APIError) -> TimeInForce {

@@ -8,6 +8,9 @@ struct Successor {
   /// Its entries begin after this stamp; nil until the node has told it.
   private(set) var start: Stamp?
   private(set) var entries: [AccountEntry] = []
+  /// Nil if it has not subscribed to the account's money.
+  private(set) var funds: FundsFeed?
+  private(set) var fundsUpdates: [FundsUpdate] = []
 
   init(connection: Int) { self.connection = connection }
 
@@ -18,6 +21,12 @@ struct Successor {
     case .entries(let more): entries += more
     }
     guard entries.count <= Self.entriesMax else { throw .closed }
+  }
+
+  mutating func take(_ update: FundsUpdate) throws(ClientError) {
+    if funds == nil { funds = FundsFeed() }
+    if let news = funds?.take(update) { fundsUpdates.append(news) }
+    guard fundsUpdates.count <= Self.entriesMax else { throw .closed }
   }
 }
 

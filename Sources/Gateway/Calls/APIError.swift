@@ -47,7 +47,6 @@ extension APIError {
   static let lotSize = APIError(400, -1013, "Filter failure: LOT_SIZE")
   static let notional = APIError(400, -1013, "Filter failure: NOTIONAL")
   static let icebergParts = APIError(400, -1013, "Filter failure: ICEBERG_PARTS")
-  static let quoteQuantity = APIError(400, -1013, "Quote order qty market orders are not support for this symbol.")
   static let selfTradeMode = APIError(
     400, -1013, "This symbol does not allow the specified self-trade prevention mode.")
   static let combination = APIError(400, -1014, "Unsupported order combination.")
@@ -94,6 +93,9 @@ extension APIError {
   }
   static func invalid(_ name: String) -> APIError {
     APIError(400, -1130, "Data sent for parameter '\(name)' is not valid.")
+  }
+  static func invalid(_ name: String, because reason: String) -> APIError {
+    APIError(400, -1130, invalid(name).message + " " + reason)
   }
   /// The book has rejected a command that only Rialto has.
   static func rejected(_ reason: String) -> APIError { APIError(400, -1130, reason) }

@@ -8,18 +8,57 @@ enum Decimal {
   /// - Returns: nil if it is off the grid, or more than 2^62.
   /// - Throws: -1100 if it is no plain decimal.
   static func count(_ text: String, of increment: Increment, _ name: String) throws(APIError) -> Int64? {
+    let (whole, fraction) = try digits(text, name)
+    guard fraction.count <= Int(increment.scale) else { return nil }
+    // At most 20 + 18 digits: below 2^128.
+    var value: UInt128 = 0
+    for digit in whole { value = value * 10 + UInt128(digit - 48) }
+    for digit in fraction { value = value * 10 + UInt128(digit - 48) }
+    for _ in fraction.count..<Int(increment.scale) { value *= 10 }
+    let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment.mantissa))
+    return rest == 0 && count <= 1 << 62 ? Int64(count) : nil
+  }
+
+  /// - Throws: -1100 if it is no plain decimal; -1111 if it has more decimals than these, or than an amount has.
+  static func amount(_ text: String, decimalsMax: Int = Amount.decimals, _ name: String) throws(APIError) -> Amount {
+    guard try digits(text, name).fraction.count <= min(decimalsMax, Amount.decimals) else { throw .tooPrecise(name) }
+    do { return try Amount(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
+  }
+
+  /// - Throws: as `amount`; -1130 above 1.
+  static func feeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
+    guard try digits(text, name).fraction.count <= FeeRate.decimals else { throw .tooPrecise(name) }
+    do { return try FeeRate(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
+  }
+
+  /// A tick or a lot, with as many decimals as the text has.
+  static func increment(_ text: String, _ name: String) throws(APIError) -> Increment {
+    _ = try digits(text, name)
+    let scale = decimals(of: text)
+    guard scale <= Increment.scaleMax else { throw .tooPrecise(name) }
+    guard let mantissa = UInt64(text.filter { $0 != "." }),
+      let increment = Increment(mantissa: mantissa, scale: UInt8(scale))
+    else { throw .invalid(name, because: "It is 0, or has too many digits.") }
+    return increment
+  }
+
+  /// - Returns: the fraction without trailing zeros.
+  private static func digits(
+    _ text: String, _ name: String
+  ) throws(APIError) -> (whole: Substring.UTF8View, fraction: Substring.UTF8View) {
     let parts = text.utf8.split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
     let isPlain = parts.allSatisfy { (1...20).contains($0.count) && $0.allSatisfy { (48...57).contains($0) } }
     guard isPlain, !parts.isEmpty else { throw .illegal(name, range: range) }
     var fraction = parts.count == 2 ? parts[1] : parts[0].prefix(0)
     while fraction.last == UInt8(ascii: "0") { fraction = fraction.dropLast() }
-    guard fraction.count <= Int(increment.scale) else { return nil }
-    // At most 20 + 18 digits: below 2^128.
-    var value: UInt128 = 0
-    for digit in parts[0] { value = value * 10 + UInt128(digit - 48) }
-    for digit in fraction { value = value * 10 + UInt128(digit - 48) }
-    for _ in fraction.count..<Int(increment.scale) { value *= 10 }
-    let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment.mantissa))
-    return rest == 0 && count <= 1 << 62 ? Int64(count) : nil
+    return (parts[0], fraction)
+  }
+
+  static func decimals(of text: String) -> Int { text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().count }
+
+  /// The same number with at least so many decimals.
+  static func padded(_ text: String, to count: Int) -> String {
+    let present = decimals(of: text)
+    return present >= count ? text : text + (present == 0 ? "." : "") + String(repeating: "0", count: count - present)
   }
 }

@@ -8,8 +8,8 @@ extension Gateway {
       for one in asked {
         json.element {
           $0["symbol"] = one.name
-          $0["makerCommission"] = "0"
-          $0["takerCommission"] = "0"
+          $0["makerCommission"] = one.makerFee.description
+          $0["takerCommission"] = one.takerFee.description
         }
       }
     }
@@ -31,12 +31,15 @@ extension Gateway {
 
   func keyRestrictions(_ call: Call) -> JSON {
     let lacking: [StaticString] = [
-      "ipRestrict", "enableWithdrawals", "enableInternalTransfer", "permitsUniversalTransfer", "enableMargin",
-      "enableFutures", "enableVanillaOptions", "enablePortfolioMarginTrading", "enableFixApiTrade", "enableFixReadOnly",
+      "ipRestrict", "permitsUniversalTransfer", "enableMargin", "enableFutures", "enableVanillaOptions",
+      "enablePortfolioMarginTrading", "enableFixApiTrade", "enableFixReadOnly",
     ]
+    let scopes = call.account?.scopes ?? []
     return JSON.object { json in
       json["enableReading"] = true
-      json["enableSpotAndMarginTrading"] = call.account?.scopes.contains(.trade) ?? false
+      json["enableSpotAndMarginTrading"] = scopes.contains(.trade)
+      json["enableInternalTransfer"] = scopes.contains(.trade)
+      json["enableWithdrawals"] = scopes.contains(.admin)
       for name in lacking { json[name] = false }
     }
   }

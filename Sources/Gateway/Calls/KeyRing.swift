@@ -6,7 +6,7 @@ struct KeyRing {
   private let keys: [String: AccountKey]?
   private let hmac = HMAC()
 
-  /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N.
+  /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
   init(_ keys: [AccountKey]?) {
     self.keys = keys.map { Dictionary($0.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first }) }
   }
@@ -16,7 +16,8 @@ struct KeyRing {
   subscript(_ name: String) -> AccountKey? {
     if let keys { return keys[name] }
     guard name.hasPrefix("demo-"), let number = UInt64(name.dropFirst(5)), name == "demo-\(number)" else { return nil }
-    return AccountKey(key: name, secret: Array(name.utf8), account: AccountID(number), scopes: [.read, .trade])
+    let scopes: AccountKey.Scopes = AccountID(number) == .fees ? .admin : [.read, .trade]
+    return AccountKey(key: name, secret: Array(name.utf8), account: AccountID(number), scopes: scopes)
   }
 
   /// Whether a key is still what it was when somebody signed with it.

@@ -8,6 +8,7 @@ enum Operation: Int, CaseIterable, Sendable {
   case placeOrder, testOrder, order, cancelOrder, openOrders, cancelOpenOrders, allOrders, cancelReplace, amendOrder
   case account, accountTrades, commission, orderLimit
   case createListenKey, renewListenKey, endListenKey
+  case transfer, transfers, audit, instruments, defineInstrument, changeInstrument, cancelAfter
 
   enum Permission: Sendable {
     /// Needs neither key nor signature.
@@ -16,6 +17,7 @@ enum Operation: Int, CaseIterable, Sendable {
     case key
     case read
     case trade
+    case admin
 
     /// The scopes that a key needs.
     var scopes: AccountKey.Scopes {
@@ -23,6 +25,7 @@ enum Operation: Int, CaseIterable, Sendable {
       case .anybody: []
       case .key, .read: .read
       case .trade: .trade
+      case .admin: .admin
       }
     }
   }
@@ -33,7 +36,7 @@ enum Operation: Int, CaseIterable, Sendable {
     static let markets = ["symbol", "symbols", "symbolStatus"]
     static let rows = ["symbol", "startTime", "endTime", "limit"]
     static let namedOrder = ["symbol", "orderId", "origClientOrderId"]
-    /// `quoteOrderQty` has a refusal of its own, which libraries know.
+    static let terms = ["symbol", "makerFee", "takerFee", "minNotional"]
     static let newOrder = [
       "symbol", "side", "type", "timeInForce", "quantity", "quoteOrderQty", "price", "stopPrice", "icebergQty",
       "newClientOrderId", "newOrderRespType", "selfTradePreventionMode", "goodTillDate", "finalWithin",
@@ -43,6 +46,9 @@ enum Operation: Int, CaseIterable, Sendable {
     let name: String?
     let permission: Permission
     let parameters: Set<String>
+
+    /// Whether only Rialto has it.
+    var isOwn: Bool { name?.hasPrefix("rialto.") == true }
 
     /// - Parameters:
     ///   - request: method and path.
@@ -107,11 +113,26 @@ enum Operation: Int, CaseIterable, Sendable {
     case .createListenKey: Route("POST /api/v3/userDataStream", nil, .key)
     case .renewListenKey: Route("PUT /api/v3/userDataStream", nil, .key, ["listenKey"])
     case .endListenKey: Route("DELETE /api/v3/userDataStream", nil, .key, ["listenKey"])
+    case .transfer:
+      Route(
+        "POST /rialto/v1/transfers", "rialto.transfer", .trade,
+        ["type", "id", "asset", "amount", "account", "toAccount"])
+    case .transfers:
+      Route("GET /rialto/v1/transfers", "rialto.transfers", .read, ["type", "id", "account", "before", "limit"])
+    case .audit: Route("GET /rialto/v1/audit", "rialto.audit", .admin)
+    case .instruments: Route("GET /rialto/v1/instruments", "rialto.instruments", .anybody)
+    case .defineInstrument:
+      Route(
+        "POST /rialto/v1/instruments", "rialto.instrument.define", .admin,
+        Route.terms + ["tick", "lot", "funded", "base", "quote"])
+    case .changeInstrument:
+      Route("PUT /rialto/v1/instruments", "rialto.instrument.set", .admin, Route.terms + ["status"])
+    case .cancelAfter: Route("POST /rialto/v1/cancelAfter", "rialto.cancelAfter", .trade, ["timeout"])
     }
   }
 
   private static let routes = allCases.map(\.route)
-  private static let allParameters = Set(routes.flatMap(\.parameters))
+  private static let apiParameters = Set(routes.filter { !$0.isOwn }.flatMap(\.parameters))
   static let commonParameters = Route.common
 
   /// By method and path: `GET /api/v3/depth`.
@@ -125,11 +146,13 @@ enum Operation: Int, CaseIterable, Sendable {
 
   /// Refuses parameters that the operation does not take, so that none is silently ignored.
   ///
-  /// A read does ignore names that the API does not have at all: clients add them to bypass caches.
+  /// A read of the trading API does ignore names that the API does not have at all: clients add them to bypass caches.
   /// - Throws: -1106 with the name of the first such parameter.
   func check(_ parameters: Parameters) throws(APIError) {
     let known = Self.routes[rawValue].parameters
-    try parameters.refuse { !known.contains($0) && (permission == .trade || Self.allParameters.contains($0)) }
+    try parameters.refuse {
+      !known.contains($0) && (permission == .trade || Self.routes[rawValue].isOwn || Self.apiParameters.contains($0))
+    }
   }
 }
 

@@ -38,6 +38,7 @@ struct Parameters: Sendable {
   }
 
   static let integerRange = "^[0-9]{1,20}$"
+  static let symbolRange = "^[A-Z0-9./_-]{1,16}$"
 
   /// - Throws: -1100 if it is no whole number; -1108 from 2^63 on.
   func integer(_ name: String) throws(APIError) -> UInt64? {

@@ -78,7 +78,7 @@ extension Gateway {
     guard let client = market.client else { throw .notReady(market.refusal) }
     // Without balances, funds cannot be checked, and every order is refused.
     do throws(ClientError) {
-      if configuration.checksFunds { _ = try await client.holdings() }
+      if configuration.checksFunds, !market.markets.all.allSatisfy(\.isFunded) { _ = try await client.holdings() }
     } catch {
       if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
     }

@@ -20,6 +20,7 @@ struct LiveBook: Sendable {
   /// An empty book.
   init(milliseconds: UInt64) { (update, bestUpdate) = (milliseconds, milliseconds) }
 
+  var isEmpty: Bool { bids.best == nil && asks.best == nil }
   var goneCount: Int { bids.goneCount + asks.goneCount }
   var needsMore: Bool { bids.needsMore || asks.needsMore }
 

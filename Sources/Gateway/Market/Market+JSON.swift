@@ -6,7 +6,7 @@ extension Market {
   func description(showsPermissionSets: Bool) -> JSON {
     JSON.object { json in
       json["symbol"] = name
-      json["status"] = "TRADING"
+      json["status"] = APINames.word(status)
       json["baseAsset"] = base
       json["baseAssetPrecision"] = quantityDecimals
       json["quoteAsset"] = quote
@@ -19,7 +19,7 @@ extension Market {
       json["ocoAllowed"] = false
       json["otoAllowed"] = false
       json["opoAllowed"] = false
-      json["quoteOrderQtyMarketAllowed"] = false
+      json["quoteOrderQtyMarketAllowed"] = true
       json["allowTrailingStop"] = false
       json["cancelReplaceAllowed"] = true
       json["amendAllowed"] = true
@@ -32,7 +32,13 @@ extension Market {
       json["defaultSelfTradePreventionMode"] = "NONE"
       json.member(
         "allowedSelfTradePreventionModes", .raw(#"["NONE","EXPIRE_TAKER","EXPIRE_MAKER","EXPIRE_BOTH","DECREMENT"]"#))
-      json.object("rialto") { $0["instrument"] = instrument.symbol.description }
+      json.object("rialto") { json in
+        json["instrument"] = instrument.symbol.description
+        json["id"] = dot.description
+        json["funded"] = isFunded
+        json["makerFee"] = makerFee.description
+        json["takerFee"] = takerFee.description
+      }
     }
   }
 
@@ -51,8 +57,8 @@ extension Market {
     }
     json.element {
       $0["filterType"] = "NOTIONAL"
-      $0["minNotional"] = money(0)
-      $0["applyMinToMarket"] = false
+      $0["minNotional"] = Decimal.padded(minNotional.description, to: moneyDecimals)
+      $0["applyMinToMarket"] = isFunded
       $0["maxNotional"] = Self.announced(money(1 << 96 - 1))
       $0["applyMaxToMarket"] = false
       $0["avgPriceMins"] = 0

@@ -9,6 +9,7 @@ struct Market: Hashable, Sendable {
   let name: String
   let base: String
   let quote: String
+  var status = InstrumentStatus.trading
 
   /// Changes of prices may be below zero.
   func price(_ ticks: Int64) -> String {
@@ -28,11 +29,40 @@ struct Market: Hashable, Sendable {
 
   var quantityDecimals: Int { Int(instrument.lot.scale) }
   var moneyDecimals: Int { Int(instrument.tick.scale) + Int(instrument.lot.scale) }
+
+  var isFunded: Bool { instrument.funding != nil }
+  var makerFee: FeeRate { instrument.funding?.makerFee ?? .zero }
+  var takerFee: FeeRate { instrument.funding?.takerFee ?? .zero }
+  var minNotional: Amount { instrument.funding?.minNotional ?? .zero }
 }
 
-/// All instruments, by the names that clients may use.
+extension Symbol {
+  /// `BTC` and `USD` for `BTC-USD`; nil if it is no pair.
+  var pairNames: (base: String, quote: String)? {
+    let parts = description.split(maxSplits: 1, omittingEmptySubsequences: false) { "-/_".contains($0) }
+    return parts.count == 2 && !parts[0].isEmpty && !parts[1].isEmpty ? (String(parts[0]), String(parts[1])) : nil
+  }
+}
+
+/// How an order names its instrument. A node of version 0.1.0 tells only the symbol, which is unique there.
+enum InstrumentName: Hashable, Sendable {
+  case dot(Dot)
+  case symbol(Symbol)
+}
+
+extension AccountOrder {
+  var instrumentName: InstrumentName { detail.instrument.isNone ? .symbol(detail.symbol) : .dot(detail.instrument) }
+
+  func isIn(_ market: Market) -> Bool {
+    detail.instrument.isNone ? detail.symbol == market.instrument.symbol : detail.instrument == market.dot
+  }
+}
+
+/// All instruments, by the names that clients may use. A delisted one keeps its names until they are defined again.
 struct Markets: Sendable {
-  /// In the order in which they were defined.
+  /// Ascending by dot.
+  private(set) var includingDelisted: [Market] = []
+  /// The same without the delisted ones.
   private(set) var all: [Market] = []
   private var byName: [String: Int] = [:]
   private var byDot: [Dot: Int] = [:]
@@ -40,29 +70,45 @@ struct Markets: Sendable {
 
   init() {}
 
-  /// - Parameter records: where two would share a name, the first has it, and the other keeps its separator.
-  init(_ records: [InstrumentRecord]) {
-    for record in records {
-      let symbol = record.instrument.symbol.description
-      let parts = symbol.split(maxSplits: 1, omittingEmptySubsequences: false) { "-/_".contains($0) }
-      let isPair = parts.count == 2 && !parts[0].isEmpty && !parts[1].isEmpty
-      let short = isPair ? String(parts[0] + parts[1]) : symbol
-      let name = byName[short] == nil ? short : symbol
-      byDot[record.dot] = all.count
-      bySymbol[record.instrument.symbol] = all.count
-      for key in [name, symbol] where byName[key] == nil { byName[key] = all.count }
+  /// - Parameter listings: where two symbols would share a name, the first has it, and the other keeps its separator.
+  ///   That holds after the first is delisted, so that no instrument changes its name.
+  init(_ listings: [Listing]) {
+    for (place, listing) in listings.enumerated() {
+      let instrument = listing.instrument
+      let symbol = instrument.symbol.description
+      let pair = instrument.symbol.pairNames
+      let short = pair.map { $0.base + $0.quote } ?? symbol
+      let name = self[short].map { $0.instrument.symbol == instrument.symbol } == false ? symbol : short
+      let freeNames = [name, symbol].filter { self[$0]?.status ?? .delisted == .delisted }
+      for key in freeNames { byName[key] = place }
+      if self[instrument.symbol]?.status ?? .delisted == .delisted { bySymbol[instrument.symbol] = place }
+      byDot[listing.dot] = place
       // A symbol that is no pair is quoted in ISO 4217's code for no currency.
-      all.append(
+      includingDelisted.append(
         Market(
-          dot: record.dot, instrument: record.instrument, name: name, base: isPair ? String(parts[0]) : symbol,
-          quote: isPair ? String(parts[1]) : "XXX"))
+          dot: listing.dot, instrument: instrument, name: name,
+          base: instrument.funding?.base.description ?? pair?.base ?? symbol,
+          quote: instrument.funding?.quote.description ?? pair?.quote ?? "XXX", status: listing.status))
     }
+    all = includingDelisted.filter { $0.status != .delisted }
   }
 
   /// By either form of the name.
-  subscript(_ name: String) -> Market? { byName[name].map { all[$0] } }
-  subscript(_ dot: Dot) -> Market? { byDot[dot].map { all[$0] } }
-  subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { all[$0] } }
+  subscript(_ name: String) -> Market? { byName[name].map { includingDelisted[$0] } }
+  subscript(_ dot: Dot) -> Market? { byDot[dot].map { includingDelisted[$0] } }
+  subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { includingDelisted[$0] } }
+  subscript(_ name: InstrumentName) -> Market? {
+    switch name {
+    case .dot(let dot): self[dot]
+    case .symbol(let symbol): self[symbol]
+    }
+  }
   /// As streams call it: in lower case.
   func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
+
+  /// Whether another instrument has taken its symbol.
+  func isReplaced(_ dot: Dot) -> Bool {
+    guard all.count < includingDelisted.count, let place = byDot[dot] else { return false }
+    return bySymbol[includingDelisted[place].instrument.symbol] != place
+  }
 }

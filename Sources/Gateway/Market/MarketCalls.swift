@@ -6,31 +6,35 @@ extension Gateway {
   func market(_ call: Call) async throws(APIError) -> Market { try await market(try call.parameters.text("symbol")) }
 
   /// The market of an instrument, which may have been defined a moment ago.
-  func market(_ symbol: Symbol) async throws(APIError) -> Market {
-    if market.markets[symbol] == nil { try await synchronizeMarket(withInstruments: true) }
-    guard let known = market.markets[symbol] else { throw .symbol }
+  func market(of order: AccountOrder) async throws(APIError) -> Market {
+    if market.markets[order.instrumentName] == nil { try await synchronizeMarket(withInstruments: true) }
+    guard let known = market.markets[order.instrumentName] else { throw .symbol }
     return known
   }
 
   private func market(_ name: String) async throws(APIError) -> Market {
-    if let known = market.markets[name] { return known }
+    if let known = market.markets[name], known.status != .delisted { return known }
     // It may have been defined a moment ago.
     try await synchronizeMarket(withInstruments: true)
     guard let known = market.markets[name] else { throw .symbol }
     return known
   }
 
-  /// The instruments that `symbol` or `symbols` names, else all; of them those with the `symbolStatus`.
+  /// The instruments that `symbol` or `symbols` names, else all; of them those with the `symbolStatus`. Delisted ones
+  /// are among them only if the call asks for them by name or by status.
   /// - Returns: also whether it is the one of `symbol`.
   func markets(_ call: Call) async throws(APIError) -> (markets: [Market], isOne: Bool) {
-    let wantsTrading = try call.parameters.wantsTrading()
+    let status = try call.parameters.symbolStatus()
     guard call.parameters["symbol"] != nil else {
-      let named = try await markets(call.parameters["symbols"])
-      return (wantsTrading ? named : [], false)
+      var named = try await markets(call.parameters["symbols"])
+      if status == .delisted, call.parameters["symbols"] == nil {
+        named = market.markets.includingDelisted.filter { !market.markets.isReplaced($0.dot) }
+      }
+      return (status == nil ? named : named.filter { $0.status == status }, false)
     }
     guard call.parameters["symbols"] == nil else { throw .exclusive("symbol", "symbols") }
     let one = try await market(call)
-    guard wantsTrading else { throw .otherStatus }
+    guard status ?? one.status == one.status else { throw .otherStatus }
     return ([one], true)
   }
 
@@ -74,7 +78,7 @@ extension Gateway {
 
   func depth(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
-    guard try call.parameters.wantsTrading() else { throw .otherStatus }
+    guard try call.parameters.symbolStatus() ?? asked.status == asked.status else { throw .otherStatus }
     let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
     try await synchronizeMarket()
     return asked.depth(of: market.book(of: asked), limit: limit)
@@ -82,9 +86,8 @@ extension Gateway {
 }
 
 extension Parameters {
-  /// Whether `symbolStatus` asks for instruments that trade, as all do.
-  fileprivate func wantsTrading() throws(APIError) -> Bool {
-    try word("symbolStatus", ["TRADING": true, "HALT": false, "BREAK": false], else: .symbolStatus) ?? true
+  fileprivate func symbolStatus() throws(APIError) -> InstrumentStatus? {
+    try word("symbolStatus", APINames.symbolStatuses, else: .symbolStatus)
   }
 
   /// Whether `permissions`, one or a list, asks for spot instruments, as all are.

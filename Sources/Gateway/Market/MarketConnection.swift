@@ -72,7 +72,15 @@ extension Gateway {
     // The last node may have told trades of a wrong book. This one has the newest in memory.
     (market.trades, market.candles) = ([:], [:])
     market.clock = try await client.clock()
-    market.take(try await client.instruments())
+    market.take(try await client.listings(level: .tentative))
+    if client.keepsMoney {
+      _ = try await client.followCatalog { [weak self] result in
+        switch result {
+        case .success(let catalog): self?.assumeIsolated { $0.take(catalog) }
+        case .failure(let error): end.yield(error)
+        }
+      }
+    }
     _ = try await client.followLevels { [weak self] result in
       switch result {
       case .success(let event): self?.assumeIsolated { $0.take(event) }
@@ -94,6 +102,12 @@ extension Gateway {
 
   // MARK: Updates from the node
 
+  /// The catalog is final, and the gateway may know newer instruments already. So it asks for the newest list.
+  private func take(_ catalog: Catalog) {
+    market.take(ledgerAssets: catalog.assets)
+    if !market.knows(catalog.listings) { Task { try await synchronizeMarket(withInstruments: true) } }
+  }
+
   private func take(_ event: MarketEvent) {
     let symbol: Symbol
     let now = market.milliseconds
@@ -106,12 +120,12 @@ extension Gateway {
       if change.levels.isEmpty { return }
       market.books[symbol, default: LiveBook(milliseconds: now)].change(change.levels, milliseconds: now)
     }
-    guard let asked = market.markets[symbol] else {
+    guard let book = market.books[symbol] else { return }
+    guard let asked = market.markets[symbol], asked.status != .delisted || book.isEmpty else {
       // It was defined after the list was asked for.
       Task { try await synchronizeMarket(withInstruments: true) }
       return
     }
-    guard let book = market.books[symbol] else { return }
     market.newestUpdate = max(market.newestUpdate, book.update)
     guard book.bestUpdate == book.update else { return }
     for feed in market.followers.feed(asked.dot, .bookTicker) { publish(feed, asked, now) }
@@ -169,7 +183,7 @@ extension Gateway {
     _ numbers: ClosedRange<UInt64>, _ client: RialtoClient
   ) async throws(ClientError) -> [StoredFill] {
     var trades: [StoredFill] = []
-    for instrument in market.markets.all {
+    for instrument in market.markets.includingDelisted {
       var window = HistoryWindow(first: numbers.lowerBound, count: HistoryWindow.countMax)
       while window.first <= numbers.upperBound {
         let page = try await client.tradeHistory(of: instrument.dot, window)
@@ -227,7 +241,7 @@ extension Gateway {
         do throws(ClientError) {
           if market.wantsInstruments {
             market.wantsInstruments = false
-            market.take(try await client.instruments())
+            market.take(try await client.listings(level: .tentative))
           }
           if let stamp = accounts.stampOfFormerNode.take() {
             _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: Self.formerNodeMilliseconds))

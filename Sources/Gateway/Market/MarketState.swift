@@ -16,6 +16,7 @@ struct MarketState {
   var timer: RepeatedTask?
 
   private(set) var markets = Markets()
+  private(set) var assets = Assets()
   /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
   private(set) var descriptions: [JSON] = []
   var books: [Symbol: LiveBook] = [:]
@@ -40,12 +41,20 @@ struct MarketState {
   /// By the node's clock, since 1970.
   var milliseconds: UInt64 { clock.nowMilliseconds }
 
-  mutating func take(_ records: [InstrumentRecord]) {
-    let isKnown = records.elementsEqual(markets.all) { $0.dot == $1.dot && $0.instrument == $1.instrument }
-    if isKnown { return }
-    markets = Markets(records)
-    descriptions = markets.all.map { $0.description(showsPermissionSets: true) }
+  func knows(_ listings: [Listing]) -> Bool {
+    listings.elementsEqual(markets.includingDelisted) {
+      $0.dot == $1.dot && $0.instrument == $1.instrument && $0.status == $1.status
+    }
   }
+
+  mutating func take(_ listings: [Listing]) {
+    if knows(listings) { return }
+    markets = Markets(listings)
+    descriptions = markets.all.map { $0.description(showsPermissionSets: true) }
+    assets.take(markets)
+  }
+
+  mutating func take(ledgerAssets: [Asset]) { assets.take(ledgerAssets) }
 
   /// The book is empty if the node has not told one.
   mutating func book(of market: Market) -> LiveBook {

@@ -77,6 +77,8 @@ extension Gateway {
 
   func publish(_ feed: Feed, _ asked: Market, _ now: UInt64, isForced: Bool = false) {
     let book = market.book(of: asked)
+    // Books go by symbol, so this one may belong to the next instrument, whose ticks and lots may differ.
+    if asked.status == .delisted, !book.isEmpty || market.markets.isReplaced(asked.dot) { return }
     switch feed.stream.content {
     case .bookChanges:
       feed.publish(book.update, isForced: isForced) { sent in [asked.changes(of: book, after: sent, now)] }

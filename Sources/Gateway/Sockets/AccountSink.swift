@@ -19,10 +19,9 @@ final class AccountSink: @unchecked Sendable {
   /// The client missed events that no later one replaces, so it has to reconnect and query what it missed.
   func lose() { socket.close(.goingAway, "events were missed") }
 
-  /// Delivers `executionReport` and `outboundAccountPosition` events from the moment this returns.
+  /// Delivers the events of orders and balances from the moment this returns.
   func begin(_ gateway: isolated Gateway) async throws(APIError) {
-    // Its events include balances.
-    let session = try await gateway.sessionWithBalances(account)
+    let session = try await gateway.sessionForFollower(account)
     // It may have ended while the node was asked.
     if !isEnded { session.follow(self) }
   }

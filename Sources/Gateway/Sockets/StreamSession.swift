@@ -52,7 +52,11 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       }
     }
     expire(expired, gateway)
-    guard !unknown.isEmpty, marketsSeen != gateway.market.markets.all.count else { return }
+    if streams.contains(where: { gateway.market.markets.isReplaced($0.key.instrument) }) {
+      socket?.close(.goingAway, "an instrument was defined again; reload exchangeInfo")
+      return
+    }
+    guard !unknown.isEmpty, marketsSeen != gateway.market.markets.includingDelisted.count else { return }
     follow(exchange(&unknown, with: []), gateway)
   }
 
@@ -67,7 +71,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   }
 
   private func follow(_ names: some Sequence<String>, _ gateway: isolated Gateway) {
-    marketsSeen = gateway.market.markets.all.count
+    marketsSeen = gateway.market.markets.includingDelisted.count
     var expired: [String] = []
     for name in names {
       if let stream = gateway.stream(name) {

@@ -3,7 +3,7 @@ import RialtoClient
 /// The funds that an open order reserves: lots for a sell order, price × lots for a buy order.
 typealias Hold = (lots: UInt128, value: UInt128)
 
-/// `--check-funds`: one gateway refuses orders that cost more than their account has.
+/// `--check-funds`: one gateway refuses orders of unfunded instruments that cost more than their account's credit.
 extension Gateway {
   /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
   /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
@@ -13,19 +13,24 @@ extension Gateway {
     // Only one order with an id takes effect.
     let inFlight = session.ordersInFlight.filter { $0.clientOrderID != order.clientOrderID }
     var hold = AccountOrder(tentative: order, Acceptance(dot: .none, stamp: .zero), symbol).locked
-    if order.type == .market, order.side == .buy {
-      let before = inFlight.filter { $0.symbol == symbol }.reduce(0) { $0 + $1.lotsToBuy }
+    if order.quoteValue != 0 {
+      let bids = self.market.book(of: market).bids
+      let before = inFlight.reduce(0) { $0 + $1.marketLots(.sell, market, bids) }
+      hold =
+        order.side == .buy ? (0, UInt128(order.quoteValue)) : (bids.lots(worth: order.quoteValue, after: before), 0)
+    } else if order.type == .market, order.side == .buy {
       let asks = self.market.book(of: market).asks
+      let before = inFlight.reduce(0) { $0 + $1.marketLots(.buy, market, asks) }
       // If the earlier orders have traded already, these lots are the best ones, and cost less.
       let all = asks.value(ofBest: before + UInt128(order.quantityLots))
       hold.value = all == BookSide.valueMax ? all : all - asks.value(ofBest: before)
     }
     var held = AccountBook()
-    for submission in inFlight { held.hold(submission.hold, of: submission.symbol) }
-    held.hold(hold, of: symbol)
+    for submission in inFlight { held.hold(submission.hold, of: .symbol(submission.symbol)) }
+    held.hold(hold, of: .dot(market.dot))
     let asset = order.side == .buy ? market.quote : market.base
-    let costs = held.balances([asset], accounts.assets(of: self.market.markets), self.market.markets, credit: 0)
-    guard let balance = balances(in: session, [asset]).first, let cost = costs.first else { return hold }
+    let costs = held.balances([asset], self.market.assets, self.market.markets, credit: 0)
+    guard let balance = credits(in: session, [asset]).first, let cost = costs.first else { return hold }
     let rest = balance.free - cost.locked
     // A market order into an empty book needs something to pay with, too.
     return rest.isNegative || hold == (0, 0) && rest == .zero ? nil : hold
@@ -33,12 +38,11 @@ extension Gateway {
 }
 
 extension Submission {
-  fileprivate var lotsToBuy: UInt128 {
-    if case .order(let order) = command, order.side == .buy, order.type == .market {
-      UInt128(order.quantityLots)
-    } else {
-      0
-    }
+  /// The lots that it takes from the opposite side of a book, if it is a market order of this side and instrument.
+  fileprivate func marketLots(_ side: Side, _ market: Market, _ opposite: BookSide) -> UInt128 {
+    guard case .order(let order) = command, order.instrument == market.dot, order.side == side, order.type == .market
+    else { return 0 }
+    return order.quoteValue == 0 ? UInt128(order.quantityLots) : opposite.lots(worth: order.quoteValue, after: 0)
   }
 }
 
@@ -57,6 +61,20 @@ extension BookSide {
     }
     add(left)
     return value
+  }
+
+  /// The lots that a value in ticks × lots is worth, once the best lots are gone. The worst price never runs out.
+  func lots(worth value: Int64, after gone: UInt128) -> UInt128 {
+    var (left, skipped, lots, price) = (UInt128(value), gone, UInt128(0), UInt128(0))
+    for level in open {
+      price = UInt128(level.priceTicks)
+      let available = level.quantityLots - min(skipped, level.quantityLots)
+      skipped -= level.quantityLots - available
+      if left / price < available { break }
+      lots += available
+      left -= available * price
+    }
+    return price == 0 ? 0 : lots + left / price
   }
 
   /// More than any order may be worth; sums of such values still fit.

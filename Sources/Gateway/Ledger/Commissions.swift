@@ -1,0 +1,66 @@
+import RialtoClient
+
+/// Fee rates as the API shows them. Rialto has only standard commissions, the same for every account.
+extension Market {
+  /// The answer of `account/commission`.
+  var commissions: JSON {
+    JSON.object { json in
+      json["symbol"] = name
+      json.member("standardCommission", .rates(maker: makerFee, taker: takerFee))
+      json.member("specialCommission", .rates())
+      json.member("taxCommission", .rates())
+      json.member("discount", .noDiscount)
+    }
+  }
+
+  /// The answer of `order/test` with `computeCommissionRates`.
+  var commissionsOfOrder: JSON {
+    JSON.object { json in
+      json.member("standardCommissionForOrder", .rates(maker: makerFee, taker: takerFee, hasSides: false))
+      json.member("specialCommissionForOrder", .rates(hasSides: false))
+      json.member("taxCommissionForOrder", .rates(hasSides: false))
+      json.member("discount", .noDiscount)
+    }
+  }
+}
+
+extension Markets {
+  /// The API gives an account one pair of rates. With the highest of all instruments, no client expects too low a fee.
+  func writeHighestCommissions(to json: inout JSON) {
+    let (maker, taker) = (all.map(\.makerFee).max() ?? .zero, all.map(\.takerFee).max() ?? .zero)
+    // In basis points, rounded up.
+    json["makerCommission"] = Int(maker.fee(on: 10_000))
+    json["takerCommission"] = Int(taker.fee(on: 10_000))
+    json["buyerCommission"] = 0
+    json["sellerCommission"] = 0
+    json.member("commissionRates", .rates(maker: maker, taker: taker))
+  }
+}
+
+extension AccountTrade {
+  /// The fee that the ledger took from what the account received.
+  func commission(_ market: Market) -> String {
+    let steps = feeRate.steps(for: side, priceTicks: priceTicks, quantityLots: quantityLots)
+    return paysInBase(market) ? market.quantity(steps) : market.money(steps)
+  }
+
+  func commissionAsset(_ market: Market) -> String { paysInBase(market) ? market.base : market.quote }
+
+  private func paysInBase(_ market: Market) -> Bool { side == .buy && market.isFunded }
+}
+
+extension JSON {
+  fileprivate static let noDiscount = raw(
+    #"{"enabledForAccount":false,"enabledForSymbol":false,"discountAsset":null,"discount":"0.00000000"}"#)
+
+  fileprivate static func rates(maker: FeeRate = .zero, taker: FeeRate = .zero, hasSides: Bool = true) -> JSON {
+    func text(_ rate: FeeRate) -> String { Decimal.padded(rate.description, to: 8) }
+    return JSON.object { json in
+      json["maker"] = text(maker)
+      json["taker"] = text(taker)
+      guard hasSides else { return }
+      json["buyer"] = text(.zero)
+      json["seller"] = text(.zero)
+    }
+  }
+}

@@ -1,0 +1,72 @@
+import RialtoClient
+
+/// Commands that concern no single order, and are answered only when they are final.
+extension Gateway {
+  /// `POST /rialto/v1/cancelAfter`.
+  func cancelAfter(_ call: Call) async throws(APIError) -> JSON {
+    guard let timeout = try call.parameters.integer("timeout") else { throw .missing("timeout") }
+    guard timeout <= Limits.cancelAfterMillisecondsMax else {
+      throw .invalid("timeout", because: "It is above the limit of \(Limits.cancelAfterMillisecondsMax) ms.")
+    }
+    let account = try call.signer()
+    try refuseReplay(call.parameters)
+    let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), as: account)
+    if let rejection = outcome.rejection { throw rejection.apiError }
+    let start = outcome.acceptance.stamp.milliseconds
+    return JSON.object { json in
+      json[time: "time"] = start
+      json.write(cancelTime: timeout == 0 ? nil : start + timeout)
+    }
+  }
+
+  func execute(_ command: Command, as account: AccountID) async throws(APIError) -> FinalOutcome {
+    try await execute(as: account) { (client) throws(ClientError) in try await client.execute(command) }
+  }
+
+  /// Sends a command over an account's connection. It tries another node only if the command has had no effect.
+  /// - Throws: -1007 if its outcome is unknown.
+  func execute<Value: Sendable>(
+    as account: AccountID, _ send: (RialtoClient) async throws(ClientError) -> Value
+  ) async throws(APIError) -> Value {
+    var attempts = 0
+    while true {
+      let session = try await session(account)
+      guard let client = session.client else { continue }
+      do throws(ClientError) {
+        return try await send(client)
+      } catch {
+        attempts += 1
+        guard error.mayBeTakenElsewhere, attempts < accounts.attemptsMax else { throw APIError(executing: error) }
+      }
+      await chooser.review()
+      let end = AccountSessions.now() + Self.nodeTimeoutMilliseconds
+      repeat { try? await Task.sleep(for: .milliseconds(10)) } while session.mustMove && AccountSessions.now() < end
+    }
+  }
+}
+
+extension ClientError {
+  fileprivate var mayBeTakenElsewhere: Bool {
+    if case .requestRefused(let refusal) = self { return refusal.mayBeTakenElsewhere }
+    if case .void = self { return true }
+    return false
+  }
+}
+
+extension APIError {
+  fileprivate init(executing error: ClientError) {
+    switch error {
+    case .requestRefused(let refusal): self = .refused(refusal)
+    case .void: self = .unavailable("The node was cut off before it had replicated the request.")
+    case .tooManyWaiting, .connectFailed, .connectTimedOut, .refused: self = .unavailable("\(error)")
+    case .connectionLost, .goodbye, .closed, .timedOut, .protocolViolation, .cancelled: self = .timeout
+    }
+  }
+}
+
+extension JSON {
+  /// When the account's orders are cancelled unless it renews its cancel-after; null if it has none.
+  mutating func write(cancelTime milliseconds: UInt64?) {
+    if let milliseconds { self[time: "cancelTime"] = milliseconds } else { self["cancelTime"] = nil }
+  }
+}

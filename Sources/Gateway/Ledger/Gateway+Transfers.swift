@@ -1,0 +1,168 @@
+import RialtoClient
+
+/// `/rialto/v1/transfers` and `/rialto/v1/audit`.
+///
+/// The gateway may do everything at its node, so it has to check the rights of its own clients.
+extension Gateway {
+  func transfer(_ call: Call) async throws(APIError) -> JSON {
+    let transfer = try Transfer(call)
+    let outcome = try await execute(as: try call.signer()) { (client) throws(ClientError) in
+      try await client.transfer(transfer)
+    }
+    let json = outcome.record.map { record in
+      JSON.object { json in
+        record.write(to: &json)
+        json["repeated"] = outcome.isRepeat
+      }
+    }
+    guard let rejection = outcome.rejection else { return json ?? .raw("{}") }
+    var error = rejection == .duplicateID ? .duplicateTransfer : rejection.apiError
+    error.data = json
+    throw error
+  }
+
+  /// One transfer by its id, or a page of an account's history.
+  func transfers(_ call: Call) async throws(APIError) -> JSON {
+    let (signer, account, parameters) = (try call.signer(), try call.subject(), call.parameters)
+    guard parameters["id"] == nil else { return try await transfer(named: call, of: account) }
+    try parameters.refuse { $0 == "type" }
+    let before = try parameters.integer("before")
+    let count = try parameters.limit(default: 100, max: TransferPage.countMax)
+    let page = try await ask(signer) { (client) throws(ClientError) in
+      try await client.transfers(of: account, before: before, count: count)
+    }
+    return JSON.object { json in
+      json.array("transfers") { for record in page.records { $0.element { record.write(to: &$0) } } }
+      if let next = page.next { json["next"] = next } else { json["next"] = nil }
+    }
+  }
+
+  private func transfer(named call: Call, of account: AccountID) async throws(APIError) -> JSON {
+    try call.parameters.refuse { $0 == "before" || $0 == "limit" }
+    let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
+    let record = try await ask(try call.signer()) { (client) throws(ClientError) in
+      try await client.transfer(id: id, owner: type == .payment ? account : nil)
+    }
+    guard let record, call.isAdmin || record.transfer.account == account else { throw .unknownTransfer }
+    return JSON.object { record.write(to: &$0) }
+  }
+
+  func audit(_ call: Call) async throws(APIError) -> JSON {
+    let audit = try await ask(try call.signer()) { (client) throws(ClientError) in try await client.auditFunds() }
+    return JSON.object { json in
+      json[time: "time"] = audit.stamp.milliseconds
+      json["conserved"] = audit.isConserved
+      json.array("assets") { for asset in audit.assets { $0.element { asset.write(to: &$0) } } }
+    }
+  }
+}
+
+private enum TransferType: String {
+  case deposit = "DEPOSIT"
+  case withdrawal = "WITHDRAWAL"
+  case payment = "PAYMENT"
+
+  init(_ kind: Transfer.Kind) {
+    switch kind {
+    case .deposit: self = .deposit
+    case .withdrawal: self = .withdrawal
+    case .payment: self = .payment
+    }
+  }
+}
+
+extension Transfer {
+  /// - Throws: -2015 if the call's key may not make it; the error of a parameter that is missing or malformed.
+  init(_ call: Call) throws(APIError) {
+    let parameters = call.parameters
+    let (type, account) = (try parameters.transferType(), try call.subject())
+    let kind: Kind
+    switch (type, try parameters.account("toAccount")) {
+    case (.payment, let to?):
+      guard to != account else { throw .invalid("toAccount", because: "An account cannot pay itself.") }
+      kind = .payment(to: to)
+    case (.payment, nil): throw .missing("toAccount")
+    case (_, .some): throw .superfluous("toAccount")
+    case (.deposit, nil): kind = .deposit
+    case (.withdrawal, nil): kind = .withdrawal
+    }
+    guard type == .payment || call.isAdmin else { throw .permission }
+    let id = try parameters.clientOrderID("id")
+    guard !id.isNone else { throw .missing("id") }
+    guard let asset = try parameters.asset("asset") else { throw .missing("asset") }
+    let amount = try Decimal.amount(try parameters.text("amount"), "amount")
+    // The book would record the refusal, and so use the id up.
+    guard amount > .zero else { throw .invalid("amount", because: "It is 0.") }
+    self.init(kind, amount, asset, account: account, id: id)
+  }
+}
+
+extension Call {
+  var isAdmin: Bool { account?.scopes.contains(.admin) == true }
+
+  /// The account that the parameter `account` names, or else the signer's.
+  /// - Throws: -2015 if it is another one, and the key is no admin's.
+  fileprivate func subject() throws(APIError) -> AccountID {
+    let own = try signer()
+    guard let named = try parameters.account("account"), named != own else { return own }
+    guard isAdmin else { throw .permission }
+    return named
+  }
+}
+
+extension Parameters {
+  fileprivate func transferType() throws(APIError) -> TransferType {
+    guard let type = TransferType(rawValue: try text("type")) else {
+      throw .invalid("type", because: "Send DEPOSIT, WITHDRAWAL or PAYMENT.")
+    }
+    return type
+  }
+
+  /// Unlike `integer`, it takes all 64 bits.
+  fileprivate func account(_ name: String) throws(APIError) -> AccountID? {
+    guard let text = self[name] else { return nil }
+    guard text.first?.isNumber == true, let number = UInt64(text) else {
+      throw .illegal(name, range: Self.integerRange)
+    }
+    return AccountID(number)
+  }
+
+  func asset(_ name: String) throws(APIError) -> Asset? {
+    guard let text = self[name] else { return nil }
+    guard let asset = Asset(text) else { throw .illegal(name, range: Self.symbolRange) }
+    return asset
+  }
+}
+
+extension TransferRecord {
+  fileprivate func write(to json: inout JSON) {
+    json["id"] = transfer.id.description
+    json["type"] = TransferType(transfer.kind).rawValue
+    json["account"] = transfer.account.value
+    if case .payment(let to) = transfer.kind { json["toAccount"] = to.value } else { json["toAccount"] = nil }
+    json["asset"] = transfer.asset.description
+    json["amount"] = transfer.amount.description
+    json["status"] = rejection == nil ? "DONE" : "REJECTED"
+    json["reason"] = rejection?.word
+    json[time: "time"] = stamp.milliseconds
+    json["entry"] = entry.description
+  }
+}
+
+extension AssetAudit {
+  fileprivate func write(to json: inout JSON) {
+    json["asset"] = asset.description
+    json["supply"] = supply.description
+    json["free"] = free.description
+    json["locked"] = locked.description
+    json["needed"] = needed.description
+    json["accounts"] = accounts
+    json["wrongAccounts"] = wrongAccounts
+    json["conserved"] = isConserved
+  }
+}
+
+extension APIError {
+  fileprivate static let duplicateTransfer = APIError(400, -2010, "Another transfer has this id. Send a new id.")
+  fileprivate static let unknownTransfer = APIError(404, -1130, "No transfer with this id is final.")
+}
