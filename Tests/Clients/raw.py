@@ -87,7 +87,8 @@ def signed(method, path, key, parameters, secret=None):
     query = urllib.parse.urlencode({"timestamp": now(), "recvWindow": 60_000, **parameters})
     signature = hmac.new((secret or key).encode(), query.encode(), "sha256").hexdigest()
     headers = f"Host: node\r\nX-MBX-APIKEY: {key}\r\n"
-    return f"{method} /api/v3/{path}?{query}&signature={signature} HTTP/1.1\r\n{headers}\r\n".encode()
+    target = path if path.startswith("/") else f"/api/v3/{path}"
+    return f"{method} {target}?{query}&signature={signature} HTTP/1.1\r\n{headers}\r\n".encode()
 
 
 def ask(node, request):
