@@ -75,9 +75,20 @@ struct Ledger: ~Copyable {
     return slot != noSlot ? slot : insert(account, asset)
   }
 
+  /// The first cell to try. Fibonacci hashing spreads consecutive accounts evenly.
+  @inline(__always) func home(_ account: UInt64, _ asset: UInt32) -> Int {
+    let bits = (account &+ UInt64(asset) &* 0xBF58_476D_1CE4_E5B9) &* 0x9E37_79B9_7F4A_7C15
+    return Int(truncatingIfNeeded: bits &>> UInt64(truncatingIfNeeded: mask.leadingZeroBitCount))
+  }
+
+  @inline(__always) func prefetch(cell: Int) { cells.prefetch(cell) }
+
+  /// - Precondition: `cell` is a `home`.
+  @inline(__always) func prefetchBalance(in cell: Int) { slots.prefetch(Int(cells.address(covered: cell).pointee)) }
+
   /// The cell that has the balance, or would take it.
   @inline(__always) private func cell(_ account: UInt64, _ asset: UInt32) -> Int {
-    var cell = Int(truncatingIfNeeded: mixed(account &+ UInt64(asset) &* 0x9E37_79B9_7F4A_7C15)) & mask
+    var cell = home(account, asset)
     while true {
       let slot = cells.address(covered: cell).pointee
       if slot == noSlot { return cell }

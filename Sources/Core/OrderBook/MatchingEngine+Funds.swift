@@ -21,7 +21,7 @@ struct BookMoney {
   @inline(__always) func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> (units: UInt128, overflow: Bool) {
     // Without a branch: nobody can predict the side.
     let steps = value(ticks &- (ticks &- 1) &* Int64(side.rawValue), lots)
-    let unit = units[Int(side.rawValue) & 1]
+    let unit = units[0] ^ (units[0] ^ units[1]) & (0 &- UInt128(side.rawValue))
     if (steps | unit) &>> 64 == 0 {
       return (UInt128(UInt64(truncatingIfNeeded: steps)) &* UInt128(UInt64(truncatingIfNeeded: unit)), false)
     }

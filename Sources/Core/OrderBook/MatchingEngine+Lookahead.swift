@@ -28,6 +28,7 @@ extension MatchingEngine {
   /// As above, of entries that lie one after another.
   /// - Parameter count: `lookaheadRun` at most.
   @inline(never) public mutating func prepare(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
+    if books.recentHasRules, books.recentBook < books.count { prepareBalances(entries, count) }
     guard restingOrders > Self.ordersInCaches else { return }
     for place in 0..<count {
       let cell = index.likelyCell(of: entries[place].target)
@@ -46,6 +47,17 @@ extension MatchingEngine {
       orders.prefetch(order.pointee.next)
     }
     for place in 0..<count { prepareNeighbours(entries + place) }
+  }
+
+  /// Asks for the balances that would back the entries, if they are orders in the recent book.
+  @inline(never) private mutating func prepareBalances(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
+    let assets = books[books.recentBook].money.assets
+    for place in 0..<count {
+      let cell = ledger.home(entries[place].account, assets[Int(entries[place].side.rawValue)])
+      awaited[place] = cell
+      ledger.prefetch(cell: cell)
+    }
+    for place in 0..<count { ledger.prefetchBalance(in: awaited[place]) }
   }
 
   /// Asks for what a new order will stand behind.
