@@ -7,7 +7,8 @@ extension MatchingEngine {
     if let first = transfers.find(transfer.id, owner: transfer.idOwner), seam(.transferID, true) {
       return tape.refuse(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
     }
-    guard transfers.count < Limits.transfersMax else { return tape.refuse(dot, .tooManyTransfers) }
+    let countMax = transfer.idOwner == nil ? Limits.transfersMax : Limits.transfersForPaymentsMax
+    guard transfers.count < countMax else { return tape.refuse(dot, .tooManyTransfers) }
     let rejection = refusal(of: transfer)
     if rejection == nil {
       let (asset, units) = (ledger.place(of: transfer.asset) ?? addAsset(transfer.asset), transfer.amount.units)

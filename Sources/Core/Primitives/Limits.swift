@@ -18,6 +18,8 @@ public enum Limits {
   public static let assetsMax = 8_192
   /// Transfer ids are kept for ever, in memory and in every snapshot. So many take at most 730 MB of one.
   public static let transfersMax = 6_000_000
+  /// Payments are refused from here on, so that no account can use up the ids that withdrawals need.
+  public static let transfersForPaymentsMax = 5_000_000
   /// Accounts that have a cancel-after at one time.
   public static let cancelAftersMax = 65_536
   public static let cancelAfterMillisecondsMax: UInt64 = 86_400_000
