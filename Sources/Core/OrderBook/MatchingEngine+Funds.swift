@@ -5,7 +5,7 @@ struct BookMoney {
   /// By the side that pays: units of the quote asset in one tick times one lot, and of the base asset in one lot.
   var units = InlineArray<2, UInt128>(repeating: 0)
   /// Likewise the places of the assets, and the slots of the balances that receive their fees.
-  var assets = InlineArray<2, UInt32>(repeating: 0)
+  var assets: (quote: UInt32, base: UInt32) = (0, 0)
   var feeBalances = InlineArray<2, UInt32>(repeating: noSlot)
   /// The minimum, in ticks × lots.
   var valueMin: UInt128 = 0
@@ -15,7 +15,9 @@ struct BookMoney {
   @inline(__always) var valueUnits: UInt128 { units[0] }
 
   /// The asset that an order of this side pays with.
-  @inline(__always) func asset(paidBy side: Side) -> UInt32 { assets[Int(side.rawValue) & 1] }
+  @inline(__always) func asset(paidBy side: Side) -> UInt32 {
+    assets.quote ^ (assets.quote ^ assets.base) & (0 &- UInt32(side.rawValue))
+  }
 
   /// The most that an order can cost. An overflow is more than anybody has.
   @inline(__always) func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> (units: UInt128, overflow: Bool) {
@@ -49,8 +51,8 @@ extension AccountID {
 extension MatchingEngine {
   /// Whether a book takes an order.
   enum Admission {
-    /// With the balance that backs it; none if it locks nothing.
-    case granted(balance: UInt32)
+    /// With the balance that backs it, none if it locks nothing; and the units that it needs there.
+    case granted(balance: UInt32, units: UInt128 = 0)
     case refused(RejectReason)
   }
 
@@ -73,7 +75,7 @@ extension MatchingEngine {
     let balance = ledger.find(account, books[book].money.asset(paidBy: side))
     let (units, overflow) = books[book].money.cost(side, ticks, lots)
     guard !overflow, units <= ledger[balance].free || !seam(.funds, true) else { return .refused(.insufficientFunds) }
-    return .granted(balance: balance)
+    return .granted(balance: balance, units: units)
   }
 
   /// Judges an order of any type in a funded book that is trading.

@@ -26,7 +26,7 @@ extension MatchingEngine {
         let valueUnits = listing.instrument.valueUnits
       else { preconditionFailure("a funded instrument needs its assets") }
       books[book].money = BookMoney(
-        units: [valueUnits, listing.instrument.lot.units], assets: [quote, base],
+        units: [valueUnits, listing.instrument.lot.units], assets: (quote, base),
         feeBalances: [ledger.open(AccountID.fees.value, quote), ledger.open(AccountID.fees.value, base)])
     }
     books.relist(book, as: listing)

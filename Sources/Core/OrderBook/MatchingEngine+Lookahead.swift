@@ -51,9 +51,9 @@ extension MatchingEngine {
 
   /// Asks for the balances that would back the entries, if they are orders in the recent book.
   @inline(never) private mutating func prepareBalances(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
-    let assets = books[books.recentBook].money.assets
+    let money = books[books.recentBook].money
     for place in 0..<count {
-      let cell = ledger.home(entries[place].account, assets[Int(entries[place].side.rawValue)])
+      let cell = ledger.home(entries[place].account, money.asset(paidBy: entries[place].side))
       awaited[place] = cell
       ledger.prefetch(cell: cell)
     }

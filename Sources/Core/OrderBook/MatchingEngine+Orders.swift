@@ -30,7 +30,7 @@ extension MatchingEngine {
     var balance = noSlot
     if books.recentHasRules {
       switch admit(book, order.account.value, order.side, order.priceTicks, order.quantityLots) {
-      case .granted(let slot): balance = slot
+      case .granted(let slot, _): balance = slot
       case .refused(let reason): return tape.refuse(dot, reason)
       }
     }
@@ -108,7 +108,7 @@ extension MatchingEngine {
     }
     if books[incoming.book].hasRules {
       switch admit(order, incoming.book, lots: incoming.openLots) {
-      case .granted(let balance): incoming.balance = balance
+      case .granted(let balance, _): incoming.balance = balance
       case .refused(let reason): return reason
       }
     }

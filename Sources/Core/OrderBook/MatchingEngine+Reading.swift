@@ -211,7 +211,9 @@ extension MatchingEngine {
   ) throws(CodecError) -> UInt32 {
     guard books[book].status != .delisted else { throw .invalid(field: "order of a delisted instrument") }
     guard books[book].money.isFunded, side == .sell || ticks != 0 else { return noSlot }
-    guard case .granted(let balance) = cover(book, account, side, ticks, lots) else { throw .invalid(field: "balance") }
+    guard case .granted(let balance, _) = cover(book, account, side, ticks, lots) else {
+      throw .invalid(field: "balance")
+    }
     return balance
   }
 

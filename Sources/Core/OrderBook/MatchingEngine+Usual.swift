@@ -44,12 +44,12 @@ extension MatchingEngine {
     guard isQuiet(entry, tape), books.isRecent(entry.pointee.namedDot), isPlausible(ticks, lots),
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
-    var balance = noSlot
+    var (balance, units): (UInt32, UInt128) = (noSlot, 0)
     if hasRules {
-      guard case .granted(let slot) = admit(books.recentBook, entry.pointee.account, side, ticks, lots) else {
+      guard case .granted(let slot, let cost) = admit(books.recentBook, entry.pointee.account, side, ticks, lots) else {
         return applyUnusual(entry, &tape)
       }
-      balance = slot
+      (balance, units) = (slot, cost)
     }
     if PriceLadder.reaches(book, side.opposite, ticks) { return trade(entry, row, balance, &tape) }
     if entry.pointee.kind == .immediate {
@@ -71,7 +71,7 @@ extension MatchingEngine {
       openLots: entry.pointee.lots, sequence: entry.pointee.sequence, account: entry.pointee.account,
       packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), OrderFlags(entry.pointee.side)), level: level,
       balance: balance)
-    if balance != noSlot { ledger.lock(balance, books[books.recentBook].money.cost(side, ticks, lots).units) }
+    if balance != noSlot { ledger.lock(balance, units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account) }
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)
