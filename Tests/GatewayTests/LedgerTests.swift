@@ -121,9 +121,11 @@ struct LedgerTests {
       }
       return FundsUpdate(stamp: Stamp(milliseconds: time), balances: [], transfers: records)
     }
-    var (old, new) = (FundsFeed(), FundsFeed())
-    let told = [old.take(update(1, transfers: [])), old.take(update(5, transfers: [3, 5]))]
-    #expect(told == [nil, update(5, transfers: [3, 5])])
+    var (old, new) = (FundsSubscription(), FundsSubscription())
+    var part = update(5, transfers: [3])
+    part.isTruncated = true
+    let told = [old.take(update(1, transfers: [])), old.take(part), old.take(update(5, transfers: [5]))]
+    #expect(told == [nil, nil, update(5, transfers: [3, 5])])
     _ = new.take(update(2, transfers: []))
     new.follow(old)
     let later = [new.take(update(4, transfers: [3])), new.take(update(7, transfers: [5, 6]))]

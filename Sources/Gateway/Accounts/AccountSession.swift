@@ -53,7 +53,7 @@ final class AccountSession: @unchecked Sendable {
   /// News that is held back until the instrument of an entry is known.
   var unreported: [AccountNews] = []
   /// The subscription to the account's money. It begins with the first follower, since it costs the node time.
-  var funds: FundsFeed?
+  var funds: FundsSubscription?
 
   /// Everything up to here is final, and was received before the last tick.
   var finalStamp = Stamp.zero

@@ -17,7 +17,7 @@ extension Gateway {
       let connection = session.connection
       do throws(ClientError) {
         if session.funds == nil {
-          session.funds = FundsFeed()
+          session.funds = FundsSubscription()
           _ = try await client.follow(.funds) { session.take(funds: $0, connection) }
         }
         try await client.ping()

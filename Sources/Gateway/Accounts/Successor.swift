@@ -9,7 +9,7 @@ struct Successor {
   private(set) var start: Stamp?
   private(set) var entries: [AccountEntry] = []
   /// Nil if it has not subscribed to the account's money.
-  private(set) var funds: FundsFeed?
+  private(set) var funds: FundsSubscription?
   private(set) var fundsUpdates: [FundsUpdate] = []
 
   init(connection: Int) { self.connection = connection }
@@ -24,7 +24,7 @@ struct Successor {
   }
 
   mutating func take(_ update: FundsUpdate) throws(ClientError) {
-    if funds == nil { funds = FundsFeed() }
+    if funds == nil { funds = FundsSubscription() }
     if let news = funds?.take(update) { fundsUpdates.append(news) }
     guard fundsUpdates.count <= Self.entriesMax else { throw .closed }
   }
