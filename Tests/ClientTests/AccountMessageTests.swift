@@ -117,18 +117,20 @@ extension RandomMessages {
   @Test func theLongestFit() {
     let most = Int64.max
     let last = Dot(origin: OriginIndex(UInt32(Limits.originsMax - 1)), sequence: 1 << 44)
-    let detail = OrderDetail(
+    var detail = OrderDetail(
       dot: last, stamp: Stamp(.max), clientOrderID: ClientOrderID(String(repeating: "x", count: 36))!,
       symbol: Symbol(String(repeating: "X", count: Limits.symbolBytesMax))!, account: AccountID(.max), side: .buy,
       type: .limit, timeInForce: .goodTillDate, priceTicks: Limits.priceTicksMax, quantityLots: Limits.quantityLotsMax,
       stopPriceTicks: Limits.priceTicksMax, displayLots: Limits.quantityLotsMax, expiry: Stamp(.max),
       openLots: Limits.quantityLotsMax, filledLots: Limits.quantityLotsMax, status: .open, fillsOmitted: 0)
+    (detail.quoteValue, detail.instrument) = (.min, last)
     let order = AccountOrder(
       detail: detail, filledValue: .max, preventedLots: most, triggered: Stamp(.max), changed: Stamp(.max),
       refersTo: last)
-    let trade = AccountTrade(
+    var trade = AccountTrade(
       number: .max, stamp: Stamp(.max), order: last, counterparty: last, side: .buy, isMaker: true,
       priceTicks: Limits.priceTicksMax, quantityLots: most)
+    trade.feeRate = FeeRate(billionths: FeeRate.billionthsMax)!
     let entry = AccountEntry(
       entry: last, stamp: Stamp(.max), events: [AccountEvent(.traded, order, lots: most, trade: trade)],
       rejection: .stale, target: last)

@@ -175,8 +175,9 @@ extension RandomMessages {
   }
 
   mutating func reason(rejected: Bool, cancelled: Bool) -> UInt8 {
-    if rejected { return UInt8(random.pick(0...RejectReason.allCases.count)) }
-    if cancelled { return UInt8(random.pick(0...CancelReason.allCases.count)) }
+    // Those of version 0.1.0, whose bytes are pinned.
+    if rejected { return UInt8(random.pick(0...20)) }
+    if cancelled { return UInt8(random.pick(0...7)) }
     return 0
   }
 

@@ -1,0 +1,142 @@
+import Testing
+
+@testable import RialtoClient
+
+/// Money in the client library: its messages, final outcomes, and a node that does not know it.
+@Suite(.endsIfItHangs) struct MoneyClientTests {
+  private static let usd = Asset("USD")!
+  private static let deposit = Transfer(.deposit, Amount(units: 5), usd, account: AccountID(7), id: TransferID("d")!)
+  private static let entry = Acceptance(dot: Dot("1-4")!, stamp: Stamp(9))
+
+  private func check<Message: ByteMessage & Equatable>(_ message: Message, _ hex: String) throws {
+    #expect(message.bytes.hex == hex)
+    #expect(try Message(bytes: message.bytes) == message)
+    #expect(throws: CodecError.self) { try Message(bytes: message.bytes.dropLast()) }
+  }
+
+  @Test func goldenBytes() throws {
+    let account = AccountID(7)
+    try check(MoneyQuestion.listings(after: Dot("0-1")!, .final), "fb01000101")
+    try check(MoneyQuestion.funds(account, after: Self.usd, .tentative), "fb0207010355534400")
+    try check(MoneyQuestion.transfer(Self.deposit.id, owner: account), "fb0301640107")
+    try check(MoneyQuestion.transfers(account, before: 300, count: 2), "fb040701ac0202")
+    try check(MoneyQuestion.audit(after: nil), "fb0500")
+    let balance = Balance(account: account, asset: Self.usd, free: Amount(units: 5), locked: Amount(units: 6))
+    let funds = AccountFunds(account: account, stamp: Stamp(9), balances: [balance], deadline: Stamp(10))
+    try check(MoneyAnswer.funds(funds), "020709" + "01070355534405000600" + "010a")
+    try check(FundsUpdate(stamp: Stamp(9), balances: [balance]), "09" + "01070355534405000600" + "0000")
+    try check(CatalogUpdate(listings: [], assets: [Self.usd], isTruncated: true), "00010355534401")
+    var trade = AccountTrade(
+      number: 300, stamp: Stamp(2), order: Dot("0-1")!, counterparty: Dot("1-4")!, side: .sell, isMaker: true,
+      priceTicks: -1, quantityLots: 5)
+    trade.feeRate = FeeRate(billionths: 300)!
+    try check(HistoryAnswer.accountTrades([trade]), "0301ac020200010104070105ac02")
+  }
+
+  @Test func theLongestAnswersFit() throws {
+    let (name, last) = (String(repeating: "X", count: 16), Dot(origin: OriginIndex(65_535), sequence: .max))
+    let (asset, most, rate) = (Asset(name)!, Amount(units: .max), FeeRate(billionths: FeeRate.billionthsMax)!)
+    let step = try #require(Increment(mantissa: 999_999_999, scale: 18))
+    let funding = Funding(base: asset, quote: asset, makerFee: rate, takerFee: rate, minNotional: most)
+    let listing = Listing(
+      dot: last, instrument: Instrument(symbol: Symbol(name)!, tick: step, lot: step, funding: funding))
+    var audit = AssetAudit(asset: asset)
+    (audit.supply, audit.free, audit.locked, audit.needed) = (most, most, most, most)
+    (audit.accounts, audit.wrongAccounts) = (.max, .max)
+    let id = TransferID(String(repeating: "x", count: 36))!
+    let record = TransferRecord(
+      Transfer(.payment(to: AccountID(.max)), most, asset, account: AccountID(.max), id: id), entry: last,
+      stamp: Stamp(.max), rejection: .invalidTransfer)
+    func rows<Row>(_ row: Row) -> [Row] { Array(repeating: row, count: MoneyAnswer.rowsMax) }
+    var random = RandomMessages(seed: 1)
+    var order = random.accountOrder()
+    (order.detail.quoteValue, order.detail.instrument) = (.min, last)
+    #expect(try HistoryAnswer(bytes: HistoryAnswer.orders([order]).bytes) == .orders([order]))
+    for bytes in [
+      CatalogUpdate(listings: rows(listing), assets: rows(asset), isTruncated: true).bytes,
+      MoneyAnswer.audit(FundsAudit(stamp: Stamp(.max), assets: rows(audit))).bytes,
+      MoneyAnswer.transfers(TransferPage(records: Array(repeating: record, count: TransferPage.countMax), next: .max))
+        .bytes,
+    ] {
+      #expect(bytes.count <= ClientLimits.inspectionBytesMax)
+    }
+  }
+
+  /// The scripted node has no mark in its nonce, like a node of 0.1.0.
+  @Test func anOlderNodeIsSentNothingThatItCannotDecode() async throws {
+    let record = InstrumentRecord(dot: Dot("0-1")!, instrument: Instrument(symbol: Symbol("A")!))
+    try await withClient(script: { request, connection in
+      guard case .query(let number, .instruments) = request else { return }
+      connection.send(.answer(request: number, .instruments([record])))
+    }) { client, node in
+      let refused = ClientError.requestRefused(.keepsNoMoney)
+      #expect(!client.keepsMoney)
+      await #expect(throws: refused) { try await client.transfer(Self.deposit) }
+      await #expect(throws: refused) { try await client.funds() }
+      await #expect(throws: refused) { try await client.fundsUpdates() }
+      await #expect(throws: refused) { try await client.catalogUpdates() }
+      let quote = Order(instrument: record.dot, account: client.account, side: .buy, quoteValue: 5)
+      #expect(try await client.submit([.order(quote)]) == [.refused(.keepsNoMoney)])
+      #expect(try await client.listings() == [Listing(dot: record.dot, instrument: record.instrument)])
+      #expect(node.asked == [.query(request: 1, .instruments)])
+    }
+  }
+
+  /// Starts an execution, with own updates off, and accepts its command.
+  private func execute(in session: ClientSession) throws -> Reply<FinalOutcome> {
+    let reply = Reply<FinalOutcome>()
+    session.take(
+      [.ownUpdates(false), .execute(.transfer(Self.deposit), timeoutMilliseconds: 500, reply)], nowMilliseconds: 0)
+    session.pump()
+    let run = AcceptedRun(firstRequest: 1, firstDot: Self.entry.dot, stamps: [Self.entry.stamp])
+    try session.receive(.accepted([run]), nowMilliseconds: 0)
+    return reply
+  }
+
+  private func session() -> ClientSession {
+    ClientSession(nowMilliseconds: 0, requestTimeoutMilliseconds: 1_000) { Issue.record("told, though off: \($0)") }
+  }
+
+  @Test func onlyTheFinalOutcomeCountsAndUpdatesGoOffAgain() async throws {
+    let session = session()
+    let reply = try execute(in: session)
+    let refused = OrderUpdate(
+      entry: Self.entry.dot, state: .rejected, reason: RejectReason.insufficientFunds.rawValue,
+      flags: [.correction, .final])
+    for update in [OrderUpdate(entry: Self.entry.dot, state: .done), refused] {
+      try session.receive(.updates([update]), nowMilliseconds: 0)
+    }
+    #expect(try await reply.value() == FinalOutcome(acceptance: Self.entry, rejection: .insufficientFunds))
+    var expected = ByteWriter()
+    let submit = SubmitRequest(firstRequest: 1, commands: [.transfer(Self.deposit)])
+    for request in [ClientRequest.ownUpdates(false), .ownUpdates(true), .submit(submit), .ownUpdates(false)] {
+      request.write(to: &expected)
+    }
+    #expect(session.output.bytes == expected.bytes)
+  }
+
+  @Test func anExecutionEndsWhenItIsVoidLateOrCutOff() async throws {
+    let (void, late, lost) = (session(), session(), session())
+    let replies = try [void, late, lost].map(execute)
+    let sealed = OrderUpdate(
+      entry: Self.entry.dot, state: .rejected, reason: RejectReason.sealed.rawValue, flags: .final)
+    try void.receive(.updates([sealed]), nowMilliseconds: 0)
+    try late.tick(nowMilliseconds: 500)
+    lost.failAll(.closed)
+    await #expect(throws: ClientError.void(Self.entry.dot)) { try await replies[0].value() }
+    let error = await #expect(throws: ClientError.self) { try await replies[1].value() }
+    #expect(error?.description.contains("not final after 500 ms") == true)
+    await #expect(throws: ClientError.closed) { try await replies[2].value() }
+  }
+
+  @Test func aStatusWarnsWhenTransferIDsRunOut() {
+    var status = NodeStatus(
+      name: "", nodeID: "", clusterID: "", origin: nil, view: 0, entries: 0, orders: 0, fills: 0, applied: 0,
+      tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
+      uptimeSeconds: 0, version: "")
+    (status.transfers, status.transfersMax) = (899, 1_000)
+    #expect(status.warnings.isEmpty)
+    status.transfers = 900
+    #expect(status.warnings.count == 1)
+  }
+}
