@@ -52,9 +52,11 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    // Any origin, as in other commands: the book rejects one that it does not know.
+    let origin = OriginIndex(try field.varint(\.instrument.origin.value, "instrument"))
     try self.init(
-      instrument: field(\.instrument), status: field(\.status), makerFee: field(\.makerFee),
-      takerFee: field(\.takerFee), minNotional: field(\.minNotional))
+      instrument: Dot(origin: origin, sequence: field(\.instrument.sequence)), status: field(\.status),
+      makerFee: field(\.makerFee), takerFee: field(\.takerFee), minNotional: field(\.minNotional))
   }
 }
 
