@@ -20,12 +20,19 @@ struct EngineState: Equatable {
   var orders: [RestingOrder?]
   var ids: [Dot?]
   var applied: [UInt64]
+  var listings: [Listing]
+  var balances: [Balance]
+  var audits: [AssetAudit]
+  var transfers: Int
+  var deadlines: [Deadline]
 
   init(_ engine: inout MatchingEngine) {
     restingOrders = engine.restingOrders
     waitingStops = engine.waitingStops
     tombstones = engine.tombstones.count
     instruments = engine.instruments.map(\.dot)
+    (listings, balances, audits) = (engine.listings, engine.allBalances, engine.auditFunds())
+    (transfers, deadlines) = (engine.transferCount, engine.allDeadlines)
     lastTrades = []
     sides = []
     for dot in instruments {

@@ -139,7 +139,7 @@ extension Command {
         return .amend(simpler)
       }
     case .cancelAll(let all): return [.cancelAll(CancelAll(account: all.account))]
-    case .instrument, .cancel: return []
+    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick: return []
     }
   }
 }

@@ -11,6 +11,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var withIDs = true
   /// Orders that come again tell their age, and cancel-alls their first stamp.
   var withAges = false
+  /// Nil for instruments that are not funded. Its commands come on top of those below.
+  var money: MoneyProfile?
 
   // Commands; what is left of 100 are instruments and entries that the book ignores.
   var orders: UInt64 = 64
@@ -85,4 +87,22 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   static let far = FlowProfile(name: "far", prices: 1 << 40, stops: 12, stopLimits: 12, extreme: 60)
 
   static let all = [mixed, plain, stops, icebergs, selfTrades, expiries, hostile, far, resubmissions, voids]
+
+  /// Everything, with money.
+  static let money = FlowProfile(name: "money", money: MoneyProfile(), markets: 14)
+  /// Chains of stops whose accounts run out of money on the way.
+  static let poorStops = FlowProfile(
+    name: "poor stops", prices: 10, lots: 6, withIDs: false,
+    money: MoneyProfile(changes: 10, extreme: 5, depositLots: 16),
+    orders: 80, cancels: 6, amends: 12, markets: 12, stops: 24, stopLimits: 16, icebergs: 250, selfTrade: 300,
+    invalid: 5, extreme: 3, pauses: 2)
+  /// Amounts, prices and quantities at their limits and beyond.
+  static let extremeMoney = FlowProfile(
+    name: "extreme money", money: MoneyProfile(transfers: 180, extreme: 150), markets: 14, invalid: 80, extreme: 100)
+  /// Void orders that come again, among cancel-afters.
+  static let deadlines = FlowProfile(
+    name: "deadlines", withAges: true, money: MoneyProfile(cancelAfters: 60, depositLots: 120), orders: 70, cancels: 10,
+    amends: 10, cancelAlls: 2, pauses: 20, resubmitted: 300)
+
+  static let funded = [money, poorStops, extremeMoney, deadlines]
 }

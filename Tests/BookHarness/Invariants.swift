@@ -29,7 +29,8 @@ extension MatchingEngine {
     var seen = Seen()
     for book in 0..<books.count {
       try ensure(books.search(books[book].dot) == book, "a book is not found by its dot")
-      try ensure(books.find(books[book].instrument.symbol) == book, "a book is not found by its symbol")
+      let isFound = books.find(books[book].instrument.symbol) == book
+      try ensure(isFound == (books[book].status != .delisted), "a book is not found by its symbol, unless delisted")
       for side in Side.allCases {
         seen.resting += try checkSide(ladder, book, side, waits: false, &seen)
         seen.waiting += try checkSide(stops, Self.stopRow(book, side), side.opposite, waits: true, &seen)
@@ -48,6 +49,7 @@ extension MatchingEngine {
     if undoLog.start == undoLog.end {
       try ensure(orders.count == found, "slots of removed orders are kept after settling")
       try ensure(orders.terms.count == seen.terms, "terms of removed orders are kept after settling")
+      try ensure(formerListings.count == 0, "former listings are kept after settling")
       try ids.check { Int($0) < seen.references.count ? seen.references[Int($0)] : 0 }
     }
   }

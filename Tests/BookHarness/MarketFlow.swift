@@ -19,8 +19,13 @@ struct MarketFlow {
   private var middle: Int64 = 5_000
   /// The newest orders that may rest.
   private var placed: [(dot: Dot, account: AccountID)] = []
+  private var money: MoneyFlow?
 
-  init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
+  /// - Parameter profile: nil for an instrument that is not funded.
+  init(seed: UInt64, _ profile: MoneyProfile? = nil) {
+    generator = SeededGenerator(seed: seed)
+    money = profile.map { MoneyFlow(seed: seed, $0, markets: 1, entryMilliseconds: 2) }
+  }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
 
@@ -33,6 +38,7 @@ struct MarketFlow {
     let origin = count == 1 ? 0 : generator.pick(0...2)
     sequences[origin] += 1
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
+    if let command = money?.command(dot, priceTicks: middle) { return Entry(command: command, dot: dot, stamp: stamp) }
     let command = count == 1 ? .instrument(Instrument(symbol: Symbol("X")!)) : command(dot)
     return Entry(command: command, dot: dot, stamp: stamp)
   }
@@ -60,7 +66,7 @@ struct MarketFlow {
   private mutating func order(_ dot: Dot, _ ticks: Int64, _ lots: Int64) -> Order {
     let side: Side = (ticks < middle) != generator.chance(1, of: 8) ? .buy : .sell
     let order = Order(
-      instrument: Self.instrument, account: AccountID(1 + generator.below(3)), side: side,
+      instrument: money?.instruments[0] ?? Self.instrument, account: AccountID(1 + generator.below(3)), side: side,
       timeInForce: generator.chance(1, of: 6) ? .immediateOrCancel : .goodTillCancel, priceTicks: ticks,
       quantityLots: lots)
     if order.timeInForce == .goodTillCancel { placed.append((dot, order.account)) }

@@ -31,6 +31,7 @@ enum OracleComparison {
   }
 
   static func differenceInState(_ engine: inout MatchingEngine, _ oracle: Oracle) -> String? {
+    if let text = differenceInLedger(&engine, oracle) { return text }
     let hash = engine.bookHash()
     if hash != engine.recomputedBookHash() { return "the kept hash differs from the recomputed one" }
     if hash != oracle.bookHash() { return "the hash is not as defined" }
@@ -53,6 +54,28 @@ enum OracleComparison {
       }
     }
     for account in 1...3 { if let text = difference(of: AccountID(UInt64(account)), &engine, oracle) { return text } }
+    return nil
+  }
+
+  private static func differenceInLedger(_ engine: inout MatchingEngine, _ oracle: Oracle) -> String? {
+    if engine.listings != oracle.listings { return "the listings are \(engine.listings)" }
+    let balances = oracle.allBalances
+    if engine.allBalances != balances { return "the balances are \(engine.allBalances), the oracle's \(balances)" }
+    for account in [0, 1, 2, 3, .max].map(AccountID.init(_:)) {
+      if engine.balances(of: account) != balances.filter({ $0.account == account }) {
+        return "account \(account) owns \(engine.balances(of: account))"
+      }
+      if engine.deadline(of: account) != oracle.deadlines.first(where: { $0.account == account }) {
+        return "account \(account) has another deadline"
+      }
+    }
+    if engine.auditFunds() != oracle.auditFunds() { return "the audit says \(engine.auditFunds())" }
+    if engine.allDeadlines != oracle.deadlines { return "the deadlines are \(engine.allDeadlines)" }
+    if engine.transferCount != oracle.transfers.count { return "\(engine.transferCount) transfers" }
+    for (number, record) in oracle.transfers.enumerated() {
+      let found = engine.transfer(record.transfer.id, owner: record.transfer.idOwner)
+      if found != record || engine.transfer(number: number) != record { return "\(record) is not found" }
+    }
     return nil
   }
 

@@ -23,6 +23,7 @@ struct RandomFlow {
   private var origin = 0
   private var stamp = Stamp(milliseconds: 1_000_000)
   private var defined: [Dot] = []
+  private var money: MoneyFlow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -30,6 +31,7 @@ struct RandomFlow {
   init(seed: UInt64, _ profile: FlowProfile = .mixed) {
     generator = SeededGenerator(seed: seed)
     self.profile = profile
+    money = profile.money.map { MoneyFlow(seed: seed, $0, markets: 2, entryMilliseconds: 200) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -59,7 +61,11 @@ struct RandomFlow {
   private mutating func happens(_ chance: UInt64) -> Bool { generator.chance(chance, of: 1000) }
 
   private mutating func command(_ dot: Dot) -> Command? {
-    if defined.count < 2 || generator.chance(1, of: 150) {
+    if let command = money?.command(dot, priceTicks: 1000) {
+      defined = money?.instruments ?? []
+      return command
+    }
+    if money == nil, defined.count < 2 || generator.chance(1, of: 150) {
       // Two, then the same again.
       defined.append(dot)
       return .instrument(Instrument(symbol: Symbol(defined.count % 2 == 1 ? "BTC-USD" : "ETH-USD")!))
@@ -97,7 +103,7 @@ struct RandomFlow {
     }
   }
 
-  private mutating func account() -> AccountID { AccountID(1 + generator.below(profile.accounts)) }
+  private mutating func account() -> AccountID { money?.account() ?? AccountID(1 + generator.below(profile.accounts)) }
 
   private mutating func instrument() -> Dot {
     switch generator.below(60) {
@@ -169,6 +175,7 @@ struct RandomFlow {
       quantityLots: quantity())
     setType(&order)
     setFlags(&order)
+    money?.nameValue(&order)
     if isResubmitted() { order.firstDot = formerDot() }
     if profile.withIDs && generator.chance(1, of: 3) {
       order.clientOrderID = id()

@@ -12,6 +12,7 @@ protocol BookUnderTest: ~Copyable {
   var definitions: [(dot: Dot, instrument: Instrument)] { get }
   var restingOrders: Int { get }
   var waitingStops: Int { get }
+  var allBalances: [Balance] { get }
   func order(_ dot: Dot) -> RestingOrder?
   /// Best first.
   func levels(of instrument: Dot, _ side: Side) -> [LevelSummary]
@@ -29,7 +30,9 @@ extension Oracle: BookUnderTest {
   mutating func events(of command: Command?, at dot: Dot, stamp: Stamp) -> [OrderEvent] {
     apply(command, at: dot, stamp: stamp)
   }
-  var definitions: [(dot: Dot, instrument: Instrument)] { books.map { ($0.dot, $0.instrument) } }
+  var definitions: [(dot: Dot, instrument: Instrument)] {
+    listings.filter { $0.status != .delisted }.map { ($0.dot, $0.instrument) }
+  }
   mutating func hash() -> Hash256 { bookHash() }
   var contradiction: String? { nil }
 }

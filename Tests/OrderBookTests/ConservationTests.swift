@@ -2,6 +2,8 @@ import Oracle
 import Primitives
 import Testing
 
+import struct Oracle.Ledger
+
 @testable import BookHarness
 @testable import OrderBook
 
@@ -22,7 +24,7 @@ import Testing
     return ledger.difference(book)
   }
 
-  @Test(arguments: FlowProfile.all) func everyLotIsAccountedFor(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + [.money]) func everyLotIsAccountedFor(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 40_001...40_060, entries: 400) { entries, _ in
       Self.problem(entries, in: MatchingEngine())
     }
@@ -37,7 +39,7 @@ import Testing
   }
 
   /// The oracle's own account of every order, open or ended, is what its events say; and it holds what they leave open.
-  @Test(arguments: FlowProfile.all) func theOracleKeepsAccountAsTheLedgerDoes(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + [.money]) func theOracleKeepsAccountAsTheLedgerDoes(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 42_001...42_010, entries: 400) { entries, _ in
       var ledger = Ledger()
       var oracle = Oracle()

@@ -15,7 +15,7 @@ import Testing
 
   private static let events = [
     "accepted", "waiting", "triggered", "rested", "refreshed", "filled", "cancelled", "expired", "reduced", "amended",
-    "rejected", "instrumentDefined",
+    "rejected", "instrumentDefined", "sized", "done",
   ]
   private static let situations = [
     "cascade of 3", "iceberg refreshed 3 times by one order", "fill-or-kill filled",
@@ -27,21 +27,35 @@ import Testing
     "amended iceberg loses its place", "amended stop keeps its place", "amended stop loses its place",
     "amended stop-limit has another limit", "amended order trades", "amended order ended", "amended order meets itself",
     "amended below what is filled", "two entries of one stamp",
+    "funded fill", "fill with a fee", "quote order on an empty side", "quote order that the book does not use up",
+    "stop that runs out of money", "fill-or-kill without the money", "buy starved by a triggered stop",
+    "void order after a cancel-after", "deadline passed by an ignored entry", "symbol defined again",
   ]
-  private static let required =
+  /// No flow is long enough for the last three: `LedgerLimitTests` reach them.
+  private static let unreached: [RejectReason] = [
+    .unsupported, .tooManyAssets, .tooManyTransfers, .tooManyCancelAfters,
+  ]
+  private static let moneyRejections: [String] = [
+    "transfer rejected: invalidTransfer", "transfer rejected: invalidAmount", "transfer rejected: insufficientFunds",
+    "transfer rejected: repeated", "transfer rejected: duplicateID", "change rejected: unknownInstrument",
+    "change rejected: notTrading", "change rejected: notFunded", "change rejected: invalidAmount",
+    "cancel-after rejected: invalidExpiry",
+  ]
+  private static let required: [String] =
     events
-    + RejectReason.allCases.filter { $0 != .unsupported }.map { "rejected: \($0)" }
+    + RejectReason.allCases.filter { !unreached.contains($0) }.map { "rejected: \($0)" }
     + [
       RejectReason.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
-      .notionalOverflow,
+      .notionalOverflow, .insufficientFunds, .belowMinimum, .notTrading,
     ].map { "amend rejected: \($0)" }
+    + moneyRejections
     + CancelReason.allCases.map { "cancelled: \($0)" }
     + SelfTradePrevention.allCases.filter { $0 != .none }.map { "prevented: \($0)" }
     + situations
 
   @Test func flowsReachEverything() {
     var counts = Counts()
-    for profile in FlowProfile.all + [.deep, .deepIcebergs] {
+    for profile in FlowProfile.all + [.deep, .deepIcebergs] + FlowProfile.funded {
       for seed in 1...UInt64(30) {
         var flow = RandomFlow(seed: seed, profile)
         Self.run(flow.entries(400), &counts)
@@ -69,7 +83,10 @@ import Testing
     for entry in entries {
       let before = oracle
       let events = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
-      for event in events { see(event, entry, before, oracle, &counts) }
+      for event in events {
+        see(event, entry, before, oracle, &counts)
+        seeMoney(event, entry, before, &counts)
+      }
       seeTogether(events, before, &counts)
       if entry.stamp == last { counts.see("two entries of one stamp") }
       last = entry.stamp
@@ -77,6 +94,7 @@ import Testing
       if oracle.tally.deepestCascade >= 3 { counts.see("cascade of 3") }
       counts.see("fill-or-kill killed by self-trade prevention", oracle.tally.killedBySelfTrade)
       counts.see("fill-or-kill killed, for what is hidden comes behind an own order", oracle.tally.killedByTurn)
+      counts.see("buy starved by a triggered stop", oracle.tally.starvedByTriggered)
       for (mode, times) in oracle.tally.selfTrades { counts.see("prevented: \(mode)", times) }
       oracle.tally = Oracle.Tally()
     }
@@ -120,6 +138,36 @@ import Testing
       counts.see("rejected: \(reason)")
       if isAmend { counts.see("amend rejected: \(reason)") }
     case .instrumentDefined: counts.see("instrumentDefined")
+    case .sized: counts.see("sized")
+    case .done: counts.see("done")
+    }
+  }
+
+  private static func seeMoney(_ event: OrderEvent, _ entry: Entry, _ before: Oracle, _ counts: inout Counts) {
+    switch (event, entry.command) {
+    case (.filled(let fill), _):
+      if before.books.contains(where: { $0.dot == fill.instrument && $0.instrument.funding != nil }) {
+        counts.see("funded fill")
+      }
+      if fill.fees != .none { counts.see("fill with a fee") }
+    case (.sized(_, 0), _): counts.see("quote order on an empty side")
+    case (.cancelled(entry.dot, .market, 1...), .order(let order)) where order.quoteValue != 0:
+      counts.see("quote order that the book does not use up")
+    case (.cancelled(entry.dot, .insufficientFunds, _), .order(let order)) where order.timeInForce == .fillOrKill:
+      counts.see("fill-or-kill without the money")
+    case (.cancelled(entry.dot, .cancelAll, _), .order(let order)):
+      if before.deadlines.contains(where: { $0.account == order.account && $0.stamp <= entry.stamp }) {
+        counts.see("void order after a cancel-after")
+      }
+    case (.cancelled(_, .cancelAfter, _), nil): counts.see("deadline passed by an ignored entry")
+    case (.instrumentDefined, .instrument(let instrument)):
+      if before.books.contains(where: { $0.instrument.symbol == instrument.symbol }) {
+        counts.see("symbol defined again")
+      }
+    case (.rejected(_, let reason, _), .transfer): counts.see("transfer rejected: \(reason)")
+    case (.rejected(_, let reason, _), .change): counts.see("change rejected: \(reason)")
+    case (.rejected(_, let reason, _), .cancelAfter): counts.see("cancel-after rejected: \(reason)")
+    default: break
     }
   }
 
@@ -137,7 +185,8 @@ import Testing
       case .cancelAll: counts.see("waiting stop cancelled with all")
       case .fillOrKill: counts.see("fill-or-kill stop killed")
       case .selfTrade: counts.see("stop cut off by self-trade prevention")
-      case .immediateOrCancel, .market, .tombstone: break
+      case .insufficientFunds: counts.see("stop that runs out of money")
+      case .immediateOrCancel, .market, .tombstone, .delisted, .cancelAfter: break
       }
     }
     if isAmend && reason == .requested {

@@ -187,7 +187,8 @@ import Testing
   }
 
   /// No other bytes than the canonical ones are taken for a state; none stops the process.
-  @Test(arguments: [FlowProfile.mixed, .resubmissions]) func refusesEverythingElse(profile: FlowProfile) throws {
+  @Test(arguments: [FlowProfile.mixed, .resubmissions, .money]) func refusesEverythingElse(profile: FlowProfile) throws
+  {
     var kept = 0
     for seed in 1...UInt64(4) {
       var engine = MatchingEngine()
@@ -216,6 +217,8 @@ import Testing
       var engine = try engine(bytes, idsMax: Limits.clientOrderIDsMax)
       #expect(Self.bytes(engine) == bytes)
       #expect(engine.bookHash() == engine.recomputedBookHash())
+      let audits = engine.auditFunds()
+      #expect(audits.allSatisfy { $0.isConserved })
       return true
     } catch is CodecError {
       return false

@@ -18,13 +18,20 @@ import Testing
 /// alice cancel 1-2 [known]     alice cancel id=7
 /// alice amend 1-2 [price=101] [total=9] [open=3] [requeue]
 /// alice cancel-all [of=1-1]
+/// define BTC-USD funded [maker=0.001] [taker=0.002] [min=5] [tick=0.01] [lot=0.001]
+/// set [of=1-1] [trading] [cancel-only] [delisted] [maker=…] [taker=…] [min=…]
+/// alice deposit 100 USD id=1   alice withdraw 5 USD id=2      alice pay 5 USD to=bob id=3
+/// alice buy 0 market value=500                                a quote value, in ticks × lots
+/// alice buy 5 @ 100 void=2-1 taken=3s                         comes again: its first dot, and how long ago
+/// alice cancel-after 30s       tick
 /// nothing                      an entry that the book ignores
 /// wait 601s                    or in milliseconds: 500ms
 /// book                         levels with their orders, icebergs as visible+hidden; then what waits
+/// balances                     free + locked; account 0 is called `fees`
 /// ```
 ///
-/// Every command but the last two is the next entry of origin 1, a millisecond after the one before, so that dots count
-/// 1-1, 1-2 … `known` gives the target's stamp: then the order must have been applied.
+/// Every command but the last three is the next entry of origin 1, a millisecond after the one before, so that dots
+/// count 1-1, 1-2 … `known` gives the target's stamp: then the order must have been applied.
 struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private var book = Book()
   private var sequence: UInt64 = 0
@@ -32,6 +39,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private var instrument = Dot.none
   private var out: [String] = []
   private var hashes: [Hash256] = []
+  private var names: [AccountID: Substring] = [.fees: "fees"]
 
   /// What the transcript would say if its commands were run now, and the hash after each of them.
   static func run(_ text: String) -> (text: String, hashes: [Hash256]) {
@@ -49,6 +57,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
       return
     }
     if words[0] == "book" { return printBook() }
+    if words[0] == "balances" { return printBalances() }
     sequence += 1
     stamp = Stamp(milliseconds: stamp.milliseconds + 1)
     let dot = Dot(origin: OriginIndex(1), sequence: sequence)
@@ -65,11 +74,13 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
 
   private mutating func command(_ words: [Substring], _ dot: Dot) -> Command? {
     if words[0] == "nothing" { return nil }
+    if words[0] == "tick" { return .tick }
+    if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
     if words[0] == "define" {
       if instrument.isNone { instrument = dot }
-      return .instrument(Instrument(symbol: Symbol(words[1])!))
+      return .instrument(Self.instrument(words[1], Options(words.dropFirst(2))))
     }
-    let account = AccountID(words[0].utf8.reduce(0) { $0 * 31 + UInt64($1) })
+    let account = account(words[0])
     let options = Options(words.dropFirst(2))
     switch words[1] {
     case "buy", "sell":
@@ -85,8 +96,58 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
           quantityLots: open ?? options.number("total"), quantityMeaning: open == nil ? .total : .open,
           forfeitsPriority: options.has("requeue")))
     case "cancel-all": return .cancelAll(CancelAll(account: account, instrument: options.dot("of") ?? .none))
+    case "cancel-after": return .cancelAfter(CancelAfter(account: account, milliseconds: Self.milliseconds(words[2])))
+    case "deposit", "withdraw", "pay":
+      var kind: Transfer.Kind = words[1] == "deposit" ? .deposit : .withdrawal
+      if let name = options.text("to") { kind = .payment(to: self.account(name[...])) }
+      let id = TransferID(options.text("id") ?? "")!
+      return .transfer(Transfer(kind, Self.amount(String(words[2])), Asset(words[3])!, account: account, id: id))
     default: preconditionFailure("no such command: \(words)")
     }
+  }
+
+  private mutating func account(_ name: Substring) -> AccountID {
+    let account = name == "fees" ? .fees : AccountID(name.utf8.reduce(0) { $0 * 31 + UInt64($1) })
+    names[account] = name
+    return account
+  }
+
+  /// Also one that is above the limit.
+  private static func amount(_ text: String) -> Amount {
+    let (digits, decimals) = digits(text)
+    return Amount(units: UInt128(digits + String(repeating: "0", count: 18 - decimals))!)
+  }
+
+  private static func digits(_ text: String) -> (String, decimals: Int) {
+    (text.filter { $0 != "." }, text.drop { $0 != "." }.dropFirst().count)
+  }
+
+  private static func rate(_ text: String) -> FeeRate { (try? FeeRate(decimal: text))! }
+
+  private static func increment(_ text: String) -> Increment {
+    let (digits, decimals) = digits(text)
+    return Increment(mantissa: UInt64(digits)!, scale: UInt8(decimals))!
+  }
+
+  private static func instrument(_ symbol: Substring, _ options: Options) -> Instrument {
+    var instrument = Instrument(
+      symbol: Symbol(symbol)!, tick: increment(options.text("tick") ?? "1"), lot: increment(options.text("lot") ?? "1"))
+    guard options.has("funded") else { return instrument }
+    let assets = symbol.split(separator: "-").map { Asset($0)! }
+    instrument.funding = Funding(
+      base: assets[0], quote: assets[1], makerFee: rate(options.text("maker") ?? "0"),
+      takerFee: rate(options.text("taker") ?? "0"), minNotional: amount(options.text("min") ?? "0"))
+    return instrument
+  }
+
+  private func change(_ options: Options) -> InstrumentChange {
+    let statuses: [(Substring, InstrumentStatus)] = [
+      ("trading", .trading), ("cancel-only", .cancelOnly), ("delisted", .delisted),
+    ]
+    return InstrumentChange(
+      instrument: options.dot("of") ?? instrument, status: statuses.first { options.has($0.0) }?.1,
+      makerFee: options.text("maker").map { Self.rate($0) }, takerFee: options.text("taker").map { Self.rate($0) },
+      minNotional: options.text("min").map { Self.amount($0) })
   }
 
   private func order(_ account: AccountID, _ words: [Substring], _ options: Options) -> Order {
@@ -105,6 +166,9 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
       order.timeInForce = .goodTillDate
       order.expiry = Stamp(stamp.value + Self.milliseconds(text) << 16)
     }
+    order.quoteValue = options.number("value") ?? 0
+    order.firstDot = options.dot("void") ?? .none
+    if let text = options.text("taken") { order.voidAge = Self.milliseconds(text) << 16 }
     order.postOnly = options.has("post-only")
     order.displayLots = options.number("show") ?? 0
     if let mode = options.text("stp") { order.selfTradePrevention = Self.mode(mode) }
@@ -159,6 +223,14 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     }
   }
 
+  private mutating func printBalances() {
+    let lines = book.allBalances.map { balance in
+      "  \(names[balance.account] ?? "?") \(balance.asset) \(balance.free)"
+        + (balance.locked == .zero ? "" : " + \(balance.locked)")
+    }
+    out += lines.sorted()
+  }
+
   private static func describe(_ event: OrderEvent) -> String {
     switch event {
     case .accepted(let order): "accepted \(order)"
@@ -177,6 +249,8 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     case .rejected(let entry, let reason, let order):
       "rejected \(entry): \(reason)" + (order.isNone ? "" : " (\(order))")
     case .instrumentDefined(let entry): "defined \(entry)"
+    case .sized(let order, let lots): "sized \(order) to \(lots)"
+    case .done(let entry): "done \(entry)"
     }
   }
 }

@@ -1,0 +1,119 @@
+import Oracle
+import Primitives
+
+@testable import OrderBook
+
+/// Compares the engine with the oracle while the engine suffers what a replica does to it: detours that are rolled
+/// back, settling, scrubbing, and restarts from its own snapshot.
+///
+/// A second engine only applies the entries, never by the short way. Both must write the same bytes.
+struct RoughComparison: ~Copyable {
+  /// What the runs of a test have come to.
+  struct Tally {
+    var entries = 0
+    var fills = 0
+    var rollbacks = 0
+    var restarts = 0
+    /// Entries that went the short way in a funded book.
+    var short = 0
+  }
+
+  private var engine: MatchingEngine
+  private var straight: MatchingEngine
+  private var oracle: Oracle
+  private var tape = EventTape()
+  private var cursor = ScrubCursor()
+  private var generator: SeededGenerator
+  private let idsMax: Int
+
+  /// What differs first, or nil.
+  static func difference(_ entries: [Entry], seed: UInt64, _ tally: inout Tally) -> String? {
+    var run = RoughComparison(seed: seed)
+    for (position, entry) in entries.enumerated() {
+      if run.generator.chance(1, of: 25) {
+        tally.rollbacks += 1
+        if let text = run.detour(entries[position...]) { return "after a rollback before \(entry.dot): \(text)" }
+      }
+      if let text = run.apply(entry, &tally) { return "\(entry): \(text)" }
+      if run.generator.chance(1, of: 100) || position == entries.count - 1 {
+        tally.restarts += 1
+        if let text = run.restart() { return "a restart after \(entry.dot): \(text)" }
+      }
+    }
+    return nil
+  }
+
+  private init(seed: UInt64) {
+    let idsMax = seed % 5 == 0 ? 6 : Limits.clientOrderIDsMax
+    self.idsMax = idsMax
+    engine = MatchingEngine(clientOrderIDsMax: idsMax)
+    straight = MatchingEngine(clientOrderIDsMax: idsMax)
+    oracle = Oracle(idsMax: idsMax)
+    generator = SeededGenerator(seed: seed)
+  }
+
+  private mutating func apply(_ entry: Entry, _ tally: inout Tally) -> String? {
+    straight.quietEnd = 0
+    straight.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
+    tape.removeAll()
+    engine.nearbyMax = [0, 2, 32][generator.pick(0...2)]
+    engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
+    let (events, expected) = (tape.events, oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp))
+    if events != expected { return "gave \(events), the oracle \(expected)" }
+    tally.entries += 1
+    for case .filled in events { tally.fills += 1 }
+    let newest = engine.undoLog[engine.undoMark - 1]
+    if [.placed, .cancelled, .replaced].contains(newest.kind), engine.orders[newest.slot].balance != noSlot {
+      tally.short += 1
+    }
+    if generator.chance(1, of: 20) { engine.settle(through: engine.undoMark) }
+    var damages: [BookDamage] = []
+    engine.scrub(&cursor, unitsMax: 8, &damages)
+    if !damages.isEmpty { return "the scrub finds \(damages)" }
+    if !engine.auditFunds().allSatisfy(\.isConserved) { return "the audit says \(engine.auditFunds())" }
+    return generator.chance(1, of: 40) ? differenceInState() : nil
+  }
+
+  /// Applies other commands than those that will come, and rolls them back.
+  private mutating func detour(_ future: ArraySlice<Entry>) -> String? {
+    let mark = engine.undoMark
+    let commands = future.dropFirst(generator.pick(0...3)).prefix(generator.pick(1...40)).map(\.command)
+    for (entry, command) in zip(future, commands) {
+      engine.apply(command, at: entry.dot, stamp: entry.stamp, into: &tape)
+      if generator.chance(1, of: 12) { _ = engine.bookHash() }
+    }
+    if generator.chance(1, of: 3) { engine.settle(through: mark) }
+    engine.rollback(to: mark)
+    return generator.chance(1, of: 2) ? differenceInState() : nil
+  }
+
+  private mutating func restart() -> String? {
+    let bytes = Self.bytes(engine)
+    if bytes != Self.bytes(straight) { return "the bytes differ from those of an engine without rollbacks" }
+    engine.settle(through: engine.undoMark)
+    if let text = differenceInState() { return "before it, \(text)" }
+    engine = MatchingEngine(clientOrderIDsMax: idsMax)
+    cursor = ScrubCursor()
+    do {
+      try bytes.withUnsafeBytes { raw in
+        var reader = ByteReader(raw)
+        try engine.read(&reader)
+        try reader.expectEnd()
+      }
+    } catch {
+      return "the snapshot is refused: \(error)"
+    }
+    return differenceInState()
+  }
+
+  private mutating func differenceInState() -> String? {
+    if let broken = engine.brokenInvariant { return "\(broken)" }
+    return OracleComparison.differenceInState(&engine, oracle)
+  }
+
+  private static func bytes(_ engine: borrowing MatchingEngine) -> [UInt8] {
+    var out = PieceWriter(pieceBytes: 4_096)
+    engine.write(to: &out)
+    return out.finish().flatMap { $0 }
+  }
+}
