@@ -70,6 +70,10 @@ struct BatchLimitTests {
       quantityLots: .min, selfTradePrevention: .decrement, postOnly: true, stopPriceTicks: 0, displayLots: .min,
       expiry: Stamp(.max), clientOrderID: text, clientTimeMilliseconds: 1 << 63,
       firstDot: Dot(origin: OriginIndex(1 << 20 - 1), sequence: 1 << 44 - 1))
+    guard let asset = Asset(symbol.description), let fee = FeeRate(billionths: 1_000_000_000) else { return [] }
+    let amount = Amount(units: .max)
+    let funding = Funding(base: asset, quote: asset, makerFee: fee, takerFee: fee, minNotional: amount)
+    let change = InstrumentChange(instrument: dot, status: .delisted, makerFee: fee, takerFee: fee, minNotional: amount)
     let amend = Amend(
       account: account, target: .client(text), targetStamp: Stamp(.max), priceTicks: .min, quantityLots: .min,
       quantityMeaning: .open, forfeitsPriority: true)
@@ -80,6 +84,9 @@ struct BatchLimitTests {
       .command(.instrument(Instrument(symbol: symbol, tick: increment, lot: increment))),
       .fill(FillAttestation(maker: dot, taker: dot, priceTicks: .min, quantityLots: .min)),
       .checkpoint(CheckpointAttestation(number: .max, fills: .max, bookHash: hash, checkpointHash: hash)),
+      .command(.instrument(Instrument(symbol: symbol, tick: increment, lot: increment, funding: funding))),
+      .command(.transfer(Transfer(.payment(to: account), amount, asset, account: account, id: text))),
+      .command(.change(change)), .command(.cancelAfter(CancelAfter(account: account, milliseconds: .max))),
     ]
   }
 
@@ -97,7 +104,7 @@ struct BatchLimitTests {
     }
     // The first is the longest there is, and takes three more behind a cancel of a far dot; the comment on
     // `entryBytesMax` says so.
-    #expect(sizes == [139, 84, 63, 30, 42, 55, 89])
+    #expect(sizes == [139, 84, 63, 30, 42, 55, 89, 106, 101, 55, 25])
     #expect(sizes.max() ?? 0 <= BatchBuilder.entryBytesMax)
   }
 

@@ -10,6 +10,11 @@ enum GoldenFormat {
     switch payload {
     case .command(.instrument(let instrument)):
       "instrument symbol=\(instrument.symbol) tick=\(text(instrument.tick)) lot=\(text(instrument.lot))"
+        + (instrument.funding.map { text($0) } ?? "")
+    case .command(.transfer(let transfer)): text(transfer)
+    case .command(.change(let change)): text(change)
+    case .command(.cancelAfter(let after)): "cancel-after account=\(after.account) milliseconds=\(after.milliseconds)"
+    case .command(.tick): "tick"
     case .command(.order(let order)): text(order)
     case .command(.cancel(let cancel)):
       "cancel account=\(cancel.account) \(text(cancel.target))" + after(cancel.targetStamp)
@@ -30,6 +35,7 @@ enum GoldenFormat {
     out += " \(name(order.timeInForce)) price=\(order.priceTicks) quantity=\(order.quantityLots)"
     if order.type == .stop || order.type == .stopLimit { out += " stop=\(order.stopPriceTicks)" }
     if order.displayLots != 0 { out += " display=\(order.displayLots)" }
+    if order.quoteValue != 0 { out += " value=\(order.quoteValue)" }
     if order.timeInForce == .goodTillDate { out += " expiry=\(order.expiry)" }
     if order.selfTradePrevention != .none { out += " prevention=\(name(order.selfTradePrevention))" }
     if order.postOnly { out += " post-only" }
@@ -49,6 +55,34 @@ enum GoldenFormat {
     }
     if amend.forfeitsPriority { out += " forfeits-priority" }
     return out
+  }
+
+  private static func text(_ funding: Funding) -> String {
+    " base=\(funding.base) quote=\(funding.quote) maker=\(funding.makerFee) taker=\(funding.takerFee)"
+      + " minimum=\(funding.minNotional)"
+  }
+
+  private static func text(_ transfer: Transfer) -> String {
+    let ends = [transfer.from, transfer.to].map { $0?.description ?? "outside" }
+    return "transfer id=\(text(transfer.id)) from=\(ends[0]) to=\(ends[1]) amount=\(transfer.amount)"
+      + " asset=\(transfer.asset)"
+  }
+
+  private static func text(_ change: InstrumentChange) -> String {
+    var out = "change instrument=\(change.instrument)"
+    if let status = change.status { out += " status=\(name(status))" }
+    if let fee = change.makerFee { out += " maker=\(fee)" }
+    if let fee = change.takerFee { out += " taker=\(fee)" }
+    if let minimum = change.minNotional { out += " minimum=\(minimum)" }
+    return out
+  }
+
+  private static func name(_ status: InstrumentStatus) -> String {
+    switch status {
+    case .trading: "trading"
+    case .cancelOnly: "cancel-only"
+    case .delisted: "delisted"
+    }
   }
 
   private static func text(_ increment: Increment) -> String { "\(increment.mantissa)e-\(increment.scale)" }

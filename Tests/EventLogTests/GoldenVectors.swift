@@ -4,7 +4,7 @@ import Primitives
 
 /// The logs that the golden files hold. Changing one changes the format's reference: say why in the commit.
 enum GoldenVectors {
-  static let logs = [kinds, extremes, long]
+  static let logs = [kinds, extremes, long, money]
 
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private static let account = AccountID(7)
@@ -312,6 +312,42 @@ enum GoldenVectors {
         clientTimeMilliseconds: bits)
     }
   }
+
+  /// The commands that version 0.2.0 adds.
+  private static let money: GoldenLog = {
+    guard let btc = Asset("BTC"), let usd = Asset("USD"), let symbol = Symbol("BTC-USD"),
+      let low = FeeRate(billionths: 1_000_000), let all = FeeRate(billionths: 1_000_000_000)
+    else { preconditionFailure("assets and rates") }
+    let five = Amount(units: 5_000_000_000_000_000_000)
+    let funding = Funding(base: btc, quote: usd, makerFee: low, takerFee: all, minNotional: five)
+    let instruments: [Command] = [
+      .instrument(Instrument(symbol: symbol, tick: increment(1, 2), lot: increment(1, 8), funding: funding)),
+      .change(InstrumentChange(instrument: instrument)),
+      .change(InstrumentChange(instrument: instrument, status: .cancelOnly, takerFee: low)),
+      .change(
+        InstrumentChange(instrument: instrument, status: .trading, makerFee: .zero, takerFee: all, minNotional: .max)),
+      .change(InstrumentChange(instrument: Dot(origin: OriginIndex(.max), sequence: .max), status: .delisted)),
+    ]
+    let transfers: [Command] = [
+      .transfer(Transfer(.deposit, five, usd, account: account, id: id("d1"))),
+      .transfer(Transfer(.withdrawal, Amount(units: 1), btc, account: .fees, id: TransferID(12))),
+      .transfer(Transfer(.payment(to: AccountID(.max)), Amount(units: .max), usd, account: account, id: .none)),
+    ]
+    // The second order has the account of the first: the commands between them leave the state alone.
+    let orders: [Command] = [
+      .order(Order(instrument: instrument, account: account, side: .buy, quoteValue: 1 << 62)),
+      .cancelAfter(CancelAfter(account: AccountID(8), milliseconds: 30_000)),
+      .cancelAfter(CancelAfter(account: AccountID(8), milliseconds: 0)), .tick, transfers[1],
+      .order(Order(instrument: instrument, account: account, side: .sell, quoteValue: -1)),
+    ]
+    return GoldenLog(
+      name: "money", incarnation: 3, register: 2, firstSequence: 1,
+      items: [
+        item("funded-instruments", second: 0, instruments.map(Payload.command)),
+        item("transfers", second: 1, transfers.map(Payload.command)),
+        item("quote-values-and-deadlines", second: 2, orders.map(Payload.command)),
+      ])
+  }()
 
   /// A plausible stretch of trading.
   private static let long: GoldenLog = {

@@ -52,7 +52,7 @@ struct RandomPayloads {
   /// Any order at all: fields without meaning may be set too.
   mutating func order() -> Order {
     let plain = generator.chance(1, of: 2)
-    return Order(
+    var order = Order(
       instrument: dot(), account: account(), side: Side.allCases[generator.pick(0...1)],
       type: plain ? .limit : OrderType.allCases[generator.pick(0...3)],
       timeInForce: plain ? .goodTillCancel : TimeInForce.allCases[generator.pick(0...3)], priceTicks: signed(),
@@ -62,6 +62,8 @@ struct RandomPayloads {
       displayLots: plain || generator.chance(1, of: 2) ? 0 : signed(), expiry: stamp(),
       clientOrderID: plain ? .none : anyClientOrderID(), clientTimeMilliseconds: number(),
       firstDot: plain || generator.chance(1, of: 2) ? .none : firstDot())
+    if !plain && generator.chance(1, of: 4) { order.quoteValue = signed() }
+    return order
   }
 
   mutating func firstDot() -> Dot {
@@ -96,9 +98,45 @@ struct RandomPayloads {
     return increment
   }
 
+  mutating func asset() -> Asset {
+    guard let asset = Asset(symbol().description) else { preconditionFailure("a symbol is an asset") }
+    return asset
+  }
+
+  /// Also one above the limit: the book rejects that, not the decoder.
+  mutating func amount() -> Amount { Amount(units: UInt128(number()) << 64 | UInt128(number())) }
+
+  mutating func rate() -> FeeRate { FeeRate(billionths: UInt32(min(number(), 1_000_000_000))) ?? .zero }
+
+  mutating func instrument() -> Instrument {
+    let funding = Funding(base: asset(), quote: asset(), makerFee: rate(), takerFee: rate(), minNotional: amount())
+    return Instrument(
+      symbol: symbol(), tick: increment(), lot: increment(), funding: generator.chance(1, of: 2) ? nil : funding)
+  }
+
+  mutating func transfer() -> Transfer {
+    let kinds: [Transfer.Kind] = [.deposit, .withdrawal, .payment(to: account())]
+    return Transfer(kinds[generator.pick(0...2)], amount(), asset(), account: account(), id: anyClientOrderID())
+  }
+
+  mutating func change() -> InstrumentChange {
+    var change = InstrumentChange(instrument: dot())
+    if generator.chance(1, of: 2) { change.status = InstrumentStatus.allCases[generator.pick(0...2)] }
+    if generator.chance(1, of: 2) { change.makerFee = rate() }
+    if generator.chance(1, of: 2) { change.takerFee = rate() }
+    if generator.chance(1, of: 2) { change.minNotional = amount() }
+    return change
+  }
+
+  mutating func kind() -> PayloadKind { PayloadKind.allCases[generator.pick(0...PayloadKind.allCases.count - 1)] }
+
   mutating func command(_ kind: PayloadKind) -> Command {
     switch kind {
-    case .instrument: .instrument(Instrument(symbol: symbol(), tick: increment(), lot: increment()))
+    case .instrument: .instrument(instrument())
+    case .transfer: .transfer(transfer())
+    case .change: .change(change())
+    case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
+    case .tick: .tick
     case .cancel: .cancel(Cancel(account: account(), target: target(), targetStamp: stamp()))
     case .amend: .amend(amend())
     case .cancelAll:
@@ -118,11 +156,12 @@ struct RandomPayloads {
     case .checkpoint:
       .checkpoint(
         CheckpointAttestation(number: number(), fills: number(), bookHash: hash(), checkpointHash: hash()))
-    case .instrument, .order, .cancel, .amend, .cancelAll: .command(command(kind))
+    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick:
+      .command(command(kind))
     }
   }
 
-  mutating func payload() -> Payload { payload(PayloadKind.allCases[generator.pick(0...6)]) }
+  mutating func payload() -> Payload { payload(kind()) }
 
   /// A batch of at most `countMax` entries, all in one second.
   mutating func builder(countMax: Int = 40) -> BatchBuilder {

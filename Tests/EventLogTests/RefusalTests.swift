@@ -38,7 +38,7 @@ struct RefusalTests {
   /// All heads of known kinds: flags that the kind does not have are refused whatever follows.
   @Test func unusedFlagsAreRefused() {
     let used: [PayloadKind: UInt8] = [
-      .instrument: 0, .order: 15, .cancel: 7, .amend: 7, .cancelAll: 7, .fill: 0, .checkpoint: 0,
+      .instrument: 1, .order: 15, .cancel: 7, .amend: 7, .cancelAll: 7, .fill: 0, .checkpoint: 0,
     ]
     for kind in PayloadKind.allCases {
       for flags in UInt8.min...15 where flags & ~(used[kind] ?? 0) != 0 {
@@ -59,20 +59,23 @@ struct RefusalTests {
       let stops = type >= 2
       let dated = shape >> 2 & 3 == 3
       let idKind = shape >> 8 & 3
-      let valid = [0, 1, 3].contains(shape >> 11) && shape >> 4 & 7 <= 4 && idKind <= 2
+      let valid = [0, 1, 3, 4, 5, 7].contains(shape >> 11) && shape >> 4 & 7 <= 4 && idKind <= 2
       var bytes: [UInt8] = [1, 0, 1, 1, 9]
       bytes += shape == 0 ? [0x2e] : [0x26, UInt8(shape & 255), UInt8(shape >> 8)]
       bytes += [2, 2]
       if stops { bytes.append(2) }
       if shape >> 10 & 1 == 1 { bytes.append(2) }
+      if shape >> 13 & 1 == 1 { bytes.append(2) }
       if dated { bytes.append(2) }
       if idKind == 1 { bytes += [2, 2] }
       if idKind == 2 { bytes += [1, 65, 2] }
       if shape >> 11 & 1 == 1 { bytes += [0, 2] }
       if shape >> 12 & 1 == 1 { bytes.append(2) }
-      #expect(refusal(bytes) == (valid ? nil : .invalid(field: "order shape")), "shape \(shape)")
-      accepted += valid ? 1 : 0
+      // No order has both a display quantity and a quote value.
+      let both: CodecError? = shape & 0x2400 == 0x2400 ? .invalid(field: "quote value") : nil
+      #expect(refusal(bytes) == (valid ? both : .invalid(field: "order shape")), "shape \(shape)")
+      accepted += valid && both == nil ? 1 : 0
     }
-    #expect(accepted == 4 * 4 * 5 * 2 * 3 * 2 * 3)
+    #expect(accepted == 4 * 4 * 5 * 2 * 3 * 3 * 3)
   }
 }

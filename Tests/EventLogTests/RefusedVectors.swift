@@ -27,7 +27,7 @@ struct RefusedVector: Sendable, CustomTestStringConvertible {
 }
 
 enum RefusedVectors {
-  static let all = headers + stamps + orders + identifiers + targets + others
+  static let all = headers + stamps + orders + identifiers + targets + others + money
 
   private static func varint(_ value: UInt64) -> [UInt8] {
     var writer = ByteWriter()
@@ -195,7 +195,7 @@ enum RefusedVectors {
     RefusedVector(
       "lot-scale-19", .invalid(field: "increment"), entry: [0x10, 1, 65, 1, 0, 1, 19],
       accepted: [0x10, 1, 65, 1, 0, 1, 18]),
-    RefusedVector("instrument-flags", .invalid(field: "instrument flags"), entry: [0x11, 1, 65, 1, 0, 1, 0]),
+    RefusedVector("instrument-flags", .invalid(field: "instrument flags"), entry: [0x12, 1, 65, 1, 0, 1, 0]),
     RefusedVector(
       "fill-of-maker-past-32-bits", .invalid(field: "maker"), entry: [0x60] + past32Bits + [2, 0, 2, 2, 2],
       accepted: [0x60] + last32Bits + [2, 0, 2, 2, 2]),
@@ -208,7 +208,29 @@ enum RefusedVectors {
       entry: [0x70, 1, 1] + [UInt8](repeating: 7, count: 63),
       accepted: [0x70, 1, 1] + [UInt8](repeating: 7, count: 64)),
     RefusedVector("kind-0", .unknown(field: "payload kind", value: 0), entry: [0x00, 0, 0]),
-    RefusedVector("kind-8", .unknown(field: "payload kind", value: 8), entry: [0x80, 0, 0]),
+    RefusedVector("kind-12", .unknown(field: "payload kind", value: 12), entry: [0xc0, 0, 0]),
     RefusedVector("kind-15", .unknown(field: "payload kind", value: 15), entry: [0xff, 0, 0]),
+  ]
+
+  static let money: [RefusedVector] = [
+    RefusedVector("funded-without-assets", .truncated(field: "symbol"), entry: [0x11, 1, 65, 1, 0, 1, 0]),
+    RefusedVector(
+      "fee-above-1", .invalid(field: "fee rate"), entry: [0x90, 0, 1, 0, 1, 0x81, 0x94, 0xeb, 0xdc, 3, 0, 0],
+      accepted: [0x90, 0, 1, 0, 1, 0x80, 0x94, 0xeb, 0xdc, 3, 0, 0]),
+    RefusedVector(
+      "status-3", .invalid(field: "kind"), entry: [0x90, 0, 1, 1, 3, 0, 0, 0],
+      accepted: [0x90, 0, 1, 1, 2, 0, 0, 0]),
+    RefusedVector(
+      "transfer-of-nobody", .invalid(field: "transfer accounts"), entry: [0x80, 1, 65, 0, 0, 1, 0, 1, 65],
+      accepted: [0x80, 1, 65, 0, 1, 7, 1, 0, 1, 65]),
+    RefusedVector("presence-2", .invalid(field: "presence flag"), entry: [0x80, 1, 65, 0, 2, 7, 1, 0, 1, 65]),
+    RefusedVector("asset-in-lowercase", .invalid(field: "symbol"), entry: [0x80, 1, 65, 0, 1, 7, 1, 0, 1, 97]),
+    RefusedVector(
+      "order-of-value-0", .invalid(field: "quote value"), entry: [0x26, 1, 0x20, 0, 0, 0],
+      accepted: [0x26, 1, 0x20, 0, 0, 2]),
+    RefusedVector("order-shape-bit-14", .invalid(field: "order shape"), entry: [0x26, 0, 0x40, 2, 2]),
+    RefusedVector(
+      "cancel-after-flags", .invalid(field: "command flags"), entry: [0xa4, 7, 1], accepted: [0xa0, 7, 1]),
+    RefusedVector("tick-flags", .invalid(field: "command flags"), entry: [0xb1], accepted: [0xb0]),
   ]
 }

@@ -99,10 +99,10 @@ struct RoundTripTests {
 
   @Test(arguments: [1, 2, 3, 4, 5] as [UInt64]) func randomRunsOfCommands(seed: UInt64) throws {
     var random = RandomPayloads(seed: seed)
-    for kind in [PayloadKind.instrument, .order, .cancel, .amend, .cancelAll] {
+    for kind in [PayloadKind.instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter] {
       try check(run: (0..<300).map { _ in random.command(kind) }, "seed \(seed), \(kind)")
     }
-    let mixed = (0..<1_000).map { _ in random.command(PayloadKind.allCases[random.generator.pick(0...4)]) }
+    let mixed = (0..<1_000).map { _ in random.command(random.kind()) }
     try check(run: mixed, "seed \(seed), mixed")
   }
 
@@ -176,6 +176,10 @@ struct RoundTripTests {
     case .command(.cancel): .cancel
     case .command(.amend): .amend
     case .command(.cancelAll): .cancelAll
+    case .command(.transfer): .transfer
+    case .command(.change): .change
+    case .command(.cancelAfter): .cancelAfter
+    case .command(.tick): .tick
     }
   }
 }
@@ -255,5 +259,7 @@ struct CanonicalCommandTests {
     expect(
       .cancelAll(CancelAll(account: AccountID(1), instrument: dot)),
       becomes: .cancelAll(CancelAll(account: AccountID(1), instrument: dot)))
+    let change = InstrumentChange(instrument: dot, status: .delisted)
+    expect(.change(change), becomes: .change(change))
   }
 }

@@ -20,6 +20,7 @@ U64 = (1 << 64) - 1
 TYPES = ["limit", "market", "stop", "stop-limit"]
 TIMES = ["GTC", "IOC", "FOK", "GTD"]
 PREVENTIONS = ["none", "cancel-newest", "cancel-oldest", "cancel-both", "decrement"]
+STATUSES = ["trading", "cancel-only", "delisted"]
 
 
 class Refused(Exception):
@@ -142,17 +143,78 @@ def read_id(reader, state, kind):
     return text
 
 
-def read_instrument(reader, state, flags):
+def read_symbol(reader: Reader) -> str:
     symbol = reader.text("symbol", 1, 16)
     if any(byte not in b"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._/" for byte in symbol):
         raise Refused("invalid", "symbol")
-    out = f"instrument symbol={symbol.decode()}"
+    return str(symbol.decode())
+
+
+def decimal_text(count: int, decimals: int) -> str:
+    whole, rest = divmod(count, 10 ** decimals)
+    return f"{whole}.{rest:0{decimals}}".rstrip("0").rstrip(".")
+
+
+def read_amount(reader: Reader) -> str:
+    return decimal_text(reader.varint("amount") | reader.varint("amount") << 64, 18)
+
+
+def read_rate(reader: Reader) -> str:
+    return decimal_text(reader.varint("fee rate", high=10 ** 9), 9)
+
+
+def read_status(reader: Reader) -> str:
+    status = reader.u8("status")
+    if status >= len(STATUSES):
+        raise Refused("invalid", "status")
+    return str(STATUSES[status])
+
+
+def is_present(reader: Reader) -> bool:
+    flag = reader.u8("presence")
+    if flag > 1:
+        raise Refused("invalid", "presence")
+    return bool(flag)
+
+
+def read_transfer(reader: Reader, state: State, flags: int) -> str:
+    name = reader.text("transfer id", 0, 36)
+    if name.isdigit() and int(name) <= U64 and str(int(name)).encode() == name:
+        name = int(name)
+    payer, payee = (reader.varint("account") if is_present(reader) else "outside" for _ in range(2))
+    if payer == payee == "outside":
+        raise Refused("invalid", "transfer accounts")
+    out = f"transfer id={id_text(name)} from={payer} to={payee}"
+    return out + f" amount={read_amount(reader)} asset={read_symbol(reader)}"
+
+
+def read_change(reader: Reader, state: State, flags: int) -> str:
+    out = f"change instrument={dot_text(reader.dot('instrument'))}"
+    for name, read in (("status", read_status), ("maker", read_rate), ("taker", read_rate), ("minimum", read_amount)):
+        if is_present(reader):
+            out += f" {name}={read(reader)}"
+    return out
+
+
+def read_cancel_after(reader: Reader, state: State, flags: int) -> str:
+    return f"cancel-after account={reader.varint('account')} milliseconds={reader.varint('milliseconds')}"
+
+
+def read_tick(reader: Reader, state: State, flags: int) -> str:
+    return "tick"
+
+
+def read_instrument(reader, state, flags):
+    out = f"instrument symbol={read_symbol(reader)}"
     for name in ("tick", "lot"):
         mantissa = reader.varint(name, 1, 10 ** 18)
         scale = reader.u8(name)
         if scale > 18:
             raise Refused("invalid", name)
         out += f" {name}={mantissa}e-{scale}"
+    if flags & 1:
+        out += f" base={read_symbol(reader)} quote={read_symbol(reader)}"
+        out += f" maker={read_rate(reader)} taker={read_rate(reader)} minimum={read_amount(reader)}"
     return out
 
 
@@ -163,7 +225,7 @@ def read_order(reader, state, flags):
     shape = state.shape
     kind, time, prevention = shape & 3, shape >> 2 & 3, shape >> 4 & 7
     id_kind = shape >> 8 & 3
-    if prevention > 4 or id_kind > 2 or shape >> 11 not in (0, 1, 3):
+    if prevention > 4 or id_kind > 2 or shape >> 11 not in (0, 1, 3, 4, 5, 7):
         raise Refused("invalid", "shape")
     if not flags & 2:
         state.instrument = another(reader.dot("instrument"), state.instrument, "instrument")
@@ -175,6 +237,10 @@ def read_order(reader, state, flags):
         out += f" stop={as_signed(price + reader.signed('stop price'))}"
     if shape >> 10 & 1:
         out += f" display={another(reader.signed('display quantity'), 0, 'display quantity')}"
+    if shape >> 13 & 1:
+        if shape >> 10 & 1:
+            raise Refused("invalid", "quote value")
+        out += f" value={another(reader.signed('quote value'), 0, 'quote value')}"
     if time == 3:
         out += f" expiry={stamp_text(reader.varint('expiry'))}"
     if prevention:
@@ -255,8 +321,9 @@ def read_checkpoint(reader, state, flags):
 
 # Kind: reader, and the flags that it has.
 PAYLOADS = {
-    1: (read_instrument, 0), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
-    6: (read_fill, 0), 7: (read_checkpoint, 0),
+    1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
+    6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 0),
+    10: (read_cancel_after, 0), 11: (read_tick, 0),
 }
 
 
