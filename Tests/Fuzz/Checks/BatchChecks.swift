@@ -42,10 +42,10 @@ enum BatchChecks {
     return true
   }
 
-  @Sendable static func commands(_ input: [UInt8]) throws(Finding) -> Bool {
-    let commands: [Command]
+  /// Nil if the bytes are no run of commands.
+  static func decode(commands input: [UInt8]) -> [Command]? {
     do throws(CodecError) {
-      commands = try input.withReader { (reader) throws(CodecError) in
+      return try input.withReader { (reader) throws(CodecError) in
         var context = CommandContext()
         var commands: [Command] = []
         while reader.remaining > 0 {
@@ -56,8 +56,12 @@ enum BatchChecks {
         return commands
       }
     } catch {
-      return false
+      return nil
     }
+  }
+
+  @Sendable static func commands(_ input: [UInt8]) throws(Finding) -> Bool {
+    guard let commands = decode(commands: input) else { return false }
     var context = CommandContext()
     var writer = ByteWriter(reserving: input.count)
     for command in commands {

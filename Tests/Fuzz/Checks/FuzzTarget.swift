@@ -58,6 +58,10 @@ public struct FuzzTarget: Sendable {
     FuzzTarget(
       "snapshot", input: "which part u8 (0 book, 1 checkpoints, else its name), its bytes", bytesMax: 2048,
       allocationBytesPerByte: 16_384, allocationBytesFree: 1024 * 1024, check: SnapshotChecks.part),
+    // Each book that trades gets a window of prices.
+    FuzzTarget(
+      "ledger", input: "commands, one after another, for a funded engine", bytesMax: 512,
+      allocationBytesFree: 64 * 1024 * 1024, check: LedgerChecks.commands),
     FuzzTarget(
       "present", input: "which part u8 (0 question, 1 candles, else a present without its hash), its bytes",
       allocationBytesPerByte: 512, check: PresentChecks.part),

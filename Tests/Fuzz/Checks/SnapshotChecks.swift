@@ -18,6 +18,7 @@ enum SnapshotChecks {
   private static func book(_ input: ArraySlice<UInt8>) throws(Finding) -> Bool {
     var out = PieceWriter(pieceBytes: 64)
     var hashes: [Hash256] = []
+    var audits: [AssetAudit] = []
     do throws(CodecError) {
       try withBytes(of: input) { (raw) throws(CodecError) in
         var reader = ByteReader(raw)
@@ -26,12 +27,14 @@ enum SnapshotChecks {
         engine.checkInvariants()
         engine.write(to: &out)
         hashes = [engine.bookHash(), engine.recomputedBookHash()]
+        audits = engine.auditFunds()
       }
     } catch {
       return false
     }
     try expect(out.finish().flatMap { $0 } == Array(input), "encodes to other bytes")
     try expect(hashes[0] == hashes[1], "the kept hash is another")
+    try expect(audits.allSatisfy { $0.isConserved }, "money is not conserved: \(audits)")
     return true
   }
 

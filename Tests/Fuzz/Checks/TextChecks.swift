@@ -107,6 +107,7 @@ extension TextChecks {
       try expect(count(unit.decimal(narrow), unit, limit) == .success(narrow), "\(narrow) is not read as written")
     }
     let text = String(decoding: input[25...], as: UTF8.self)
+    try amounts(text, Amount(units: wide))
     switch count(text, unit, limit) {
     case .success(let count):
       try expect((1...limit).contains(count), "\(text) is \(count) increments")
@@ -120,8 +121,21 @@ extension TextChecks {
     return false
   }
 
-  private static func count(_ text: String, _ unit: Increment, _ limit: Int64) -> Result<Int64, DecimalError> {
-    Result { () throws(DecimalError) in try unit.count(of: text, max: limit) }
+  /// Amounts and fee rates are never rounded.
+  private static func amounts(_ text: String, _ any: Amount) throws(Finding) {
+    try expect((try? Amount(decimal: any.description)) == (any <= .max ? any : nil), "\(any) is not read as written")
+    let padded = "0" + text + (text.utf8.last == UInt8(ascii: ".") ? "0" : "")
+    if let amount = try? Amount(decimal: text) {
+      try expect(amount <= .max && plain(padded) == plain(amount.description), "\(text) is read as \(amount)")
+    }
+    if let rate = try? FeeRate(decimal: text) {
+      let isValid = rate.billionths <= FeeRate.billionthsMax
+      try expect(isValid && plain(padded) == plain(rate.description), "\(text) is read as the rate \(rate)")
+    }
+  }
+
+  private static func count(_ text: String, _ unit: Increment, _ limit: Int64) -> Result<Int64, Commands.DecimalError> {
+    Result { () throws(Commands.DecimalError) in try unit.count(of: text, max: limit) }
   }
 
   /// The digits before and after the point without zeros that mean nothing; nil if it is no decimal.

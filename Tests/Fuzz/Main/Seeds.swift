@@ -53,6 +53,7 @@ struct Seeds {
     switch target.name {
     case "batch": golden
     case "command": commands.map(Self.encode)
+    case "ledger": (commands + [Self.trading]).map(Self.encode)
     case "peer": (peerMessages + writerMessages).map { [$0.frameType] + $0.body } + archiveFrames
     case "snapshot": snapshotParts
     // A batch of one byte, the end of a log, and a record.
@@ -181,6 +182,7 @@ extension Seeds {
       engine.write(to: &out)
       parts.append([0] + out.finish().flatMap { $0 })
     }
+    parts.append([0] + LedgerChecks.bytes(of: LedgerChecks.engine(after: Self.trading)))
     var list = CheckpointList()
     for number in [UInt64(3), 4, 9, 200] {
       list.append(
@@ -195,6 +197,23 @@ extension Seeds {
     SnapshotInfo(number: 60, checkpointHash: Self.hash, entries: 1_000, byteCount: 99, hash: Self.hash)
       .write(to: &writer)
     return parts + [[2] + writer.bytes]
+  }
+
+  /// After the opening of `LedgerChecks`: fills with fees, locks, a payment, a deadline and a halt.
+  private static var trading: [Command] {
+    let (instrument, account) = (Dot(origin: OriginIndex(0), sequence: 1), AccountID(7))
+    return [
+      .order(Order(instrument: instrument, account: .fees, side: .sell, priceTicks: 100, quantityLots: 40)),
+      .order(Order(instrument: instrument, account: account, side: .buy, priceTicks: 90, quantityLots: 5)),
+      .order(
+        Order(
+          instrument: instrument, account: account, side: .buy, type: .stop, priceTicks: 0, quantityLots: 5,
+          stopPriceTicks: 100)),
+      .order(Order(instrument: instrument, account: account, side: .buy, quoteValue: 750)),
+      .transfer(Transfer(.payment(to: AccountID(8)), Amount(units: 9), Asset("USD")!, account: account, id: .init(1))),
+      .cancelAfter(CancelAfter(account: account, milliseconds: 600)), .tick,
+      .change(InstrumentChange(instrument: instrument, status: .cancelOnly, minNotional: Amount(units: 5))),
+    ]
   }
 
   /// Orders of the kinds that stay.
@@ -387,12 +406,13 @@ extension Seeds {
 
   /// In units of 1 and of 25, each of them with 0 to 18 decimals.
   private var decimals: [[UInt8]] {
-    ["64250.25", "0.00000001", "7", "0.5", "46116860184273879.04", "1.", "12e3", "000120.500"].flatMap { text in
-      [(0, 0), (2, 0), (8, 0), (18, 0), (2, 24), (0, 24)].map { scale, mantissa -> [UInt8] in
-        [scale, mantissa] + Array(repeating: 0, count: 7) + Array(0..<7) + Array(repeating: 0, count: 9)
-          + Array(text.utf8)
+    ["64250.25", "0.00000001", "7", "0.5", "46116860184273879.04", "1.", "12e3", "000120.500", "100000000000000000000"]
+      .flatMap { text in
+        [(0, 0), (2, 0), (8, 0), (18, 0), (2, 24), (0, 24)].map { scale, mantissa -> [UInt8] in
+          [scale, mantissa] + Array(repeating: 0, count: 7) + Array(0..<7) + Array(repeating: 0, count: 9)
+            + Array(text.utf8)
+        }
       }
-    }
   }
 
   private var texts: [[UInt8]] {
