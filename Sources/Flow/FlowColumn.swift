@@ -9,7 +9,7 @@ public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   case account
   /// `GTC`, `IOC`, `FOK` or `GTD`; empty is what `op` stands for.
   case timeInForce = "tif"
-  /// With `GTD`: after how many milliseconds the order leaves; a replay takes a row for a millisecond.
+  /// Milliseconds until an order with `GTD` leaves, or a cancel-after runs out; a replay takes a row for one.
   case expire
   /// Lots that an iceberg shows; empty or 0 shows everything.
   case display
@@ -51,6 +51,8 @@ public struct FlowColumns: OptionSet, Hashable, Sendable {
   public init(_ column: FlowColumn) { self.init(rawValue: column.isRequired ? 0 : 1 << UInt16(column.index)) }
 
   public static let all = FlowColumns(FlowColumn.allCases.map { FlowColumns($0) })
+  /// All the columns of rows about money. They are not among `all`.
+  public static let ledger = FlowColumns(rawValue: 1)
 
   public var columns: [FlowColumn] { FlowColumn.allCases.filter { !$0.isRequired && contains(FlowColumns($0)) } }
 }
@@ -61,7 +63,8 @@ extension FlowOperation {
     var columns = FlowColumns()
     if account != nil { columns.insert(FlowColumns(.account)) }
     if !hasDefaultTimeInForce { columns.insert(FlowColumns(.timeInForce)) }
-    if lifetimeMilliseconds != 0 { columns.insert(FlowColumns(.expire)) }
+    if kind.hasTerms { columns.insert(.ledger) }
+    if lifetimeMilliseconds != 0 || kind == .cancelAfter { columns.insert(FlowColumns(.expire)) }
     if displayLots != 0 { columns.insert(FlowColumns(.display)) }
     if stopPriceTicks != 0 { columns.insert(FlowColumns(.stop)) }
     if selfTradePrevention != .none { columns.insert(FlowColumns(.selfTradePrevention)) }

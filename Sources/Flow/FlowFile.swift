@@ -26,9 +26,16 @@ public enum FlowFile {
   /// The header of a file without further columns.
   public static let header = "op,id,side,price,qty"
 
-  /// The header that goes with `write(_:columns:to:)`.
-  public static func header(_ columns: FlowColumns) -> String {
-    ([header] + columns.columns.map(\.rawValue)).joined(separator: ",")
+  /// The header that goes with `write(_:columns:units:to:)`; then the row `T`, if there are units.
+  /// - Precondition: with a funded instrument, `columns` has `ledger`.
+  public static func header(_ columns: FlowColumns, units: FlowUnits = FlowUnits()) -> String {
+    let ledger = columns.contains(.ledger) ? LedgerColumn.allCases : []
+    let names = ([header] + columns.columns.map(\.rawValue) + ledger.map(\.rawValue)).joined(separator: ",")
+    guard units != FlowUnits() else { return names }
+    var row = ["T", "", ""] + [units.tick, units.lot].map { $0?.decimal(Int64(1)) ?? "" }
+    row += columns.columns.map { _ in "" }
+    row += ledger.map { units.funding?.text(of: $0) ?? "" }
+    return names + "\n" + row.joined(separator: ",")
   }
 
   /// Reads a whole file; throws at the first malformed row, so that nothing of such a file is ever applied.
@@ -66,52 +73,102 @@ public enum FlowFile {
 
   /// Appends `operation` as one line. Fields that its kind ignores stay empty, and so do those that are as usual.
   /// - Precondition: `columns` has all that the operation needs.
-  public static func write(_ operation: FlowOperation, columns: FlowColumns = [], to out: inout [UInt8]) {
+  public static func write(
+    _ operation: FlowOperation, columns: FlowColumns = [], units: FlowUnits = FlowUnits(), to out: inout [UInt8]
+  ) {
     precondition(operation.columns.isSubset(of: columns), "a column is missing")
     let comma = UInt8(ascii: ",")
     out.append(operation.kind.rawValue)
     out.append(comma)
     if operation.kind.usesID { out.append(contentsOf: "\(operation.id)".utf8) }
+    if let transfer = operation.transfer { out.append(contentsOf: transfer.id.utf8) }
     out.append(comma)
     if operation.kind.usesSide { out.append(operation.side == .buy ? UInt8(ascii: "B") : UInt8(ascii: "S")) }
     out.append(comma)
     let mayOmit = operation.kind.mayOmitValues
     if operation.kind.usesPrice, !mayOmit || operation.priceTicks != 0 {
-      out.append(contentsOf: "\(operation.priceTicks)".utf8)
+      out.append(contentsOf: operation.text(of: .price, units).utf8)
     }
     out.append(comma)
     if operation.kind.usesQuantity, !mayOmit || operation.quantityLots != 0 {
-      out.append(contentsOf: "\(operation.quantityLots)".utf8)
+      out.append(contentsOf: operation.text(of: .quantity, units).utf8)
     }
     if !columns.isEmpty {
       let needed = operation.columns
       for column in columns.columns {
         out.append(comma)
-        if needed.contains(FlowColumns(column)) { out.append(contentsOf: operation.text(of: column).utf8) }
+        if needed.contains(FlowColumns(column)) { out.append(contentsOf: operation.text(of: column, units).utf8) }
+      }
+      for column in columns.contains(.ledger) ? LedgerColumn.allCases : [] {
+        out.append(comma)
+        out.append(contentsOf: (operation.terms?.text(of: column) ?? "").utf8)
       }
     }
     out.append(UInt8(ascii: "\n"))
   }
 
   /// A whole file: the header with the columns that some operation needs, then one line an operation.
-  public static func write(_ operations: some Sequence<FlowOperation>) -> [UInt8] {
+  /// - Parameter units: a funded instrument and quote orders need them.
+  public static func write(_ operations: some Sequence<FlowOperation>, units: FlowUnits = FlowUnits()) -> [UInt8] {
     let operations = ContiguousArray(operations)
-    let columns = operations.reduce(into: FlowColumns()) { $0.formUnion($1.columns) }
-    var out = Array((header(columns) + "\n").utf8)
-    for operation in operations { write(operation, columns: columns, to: &out) }
+    let columns = operations.reduce(into: units.funding == nil ? FlowColumns() : .ledger) { $0.formUnion($1.columns) }
+    var out = Array((header(columns, units: units) + "\n").utf8)
+    for operation in operations { write(operation, columns: columns, units: units, to: &out) }
     return out
   }
 }
 
-extension FlowOperation {
-  fileprivate func text(of column: FlowColumn) -> String {
+extension FlowOperation.Terms {
+  fileprivate func text(of column: LedgerColumn) -> String? {
+    switch (self, column) {
+    case (.transfer(let transfer), .asset): transfer.asset.description
+    case (.transfer(let transfer), .amount): transfer.amount.description
+    case (.transfer(let transfer), .toAccount): transfer.from == nil ? nil : transfer.to?.description
+    case (.change(let change), .status): change.status?.fileName
+    case (.change(let change), .makerFee): change.makerFee?.description
+    case (.change(let change), .takerFee): change.takerFee?.description
+    case (.change(let change), .minNotional): change.minNotional?.description
+    case (.quote(let amount, _), .amount): amount.description
+    default: nil
+    }
+  }
+}
+
+extension Funding {
+  fileprivate func text(of column: LedgerColumn) -> String? {
     switch column {
-    case .op, .id, .side, .price, .quantity: ""
+    case .base: base.description
+    case .quote: quote.description
+    case .makerFee: makerFee.description
+    case .takerFee: takerFee.description
+    case .minNotional: minNotional.description
+    case .asset, .amount, .toAccount, .status: nil
+    }
+  }
+}
+
+extension InstrumentStatus {
+  var fileName: String {
+    switch self {
+    case .trading: "trading"
+    case .cancelOnly: "cancel_only"
+    case .delisted: "delisted"
+    }
+  }
+}
+
+extension FlowOperation {
+  fileprivate func text(of column: FlowColumn, _ units: FlowUnits) -> String {
+    func number(_ count: Int64) -> String { units.increment(of: column)?.decimal(count) ?? "\(count)" }
+    return switch column {
+    case .op, .id, .side: ""
+    case .price: number(priceTicks)
+    case .quantity: number(quantityLots)
     case .account: account.map { "\($0)" } ?? ""
     case .timeInForce: timeInForce.fileName
     case .expire: "\(lifetimeMilliseconds)"
-    case .display: "\(displayLots)"
-    case .stop: "\(stopPriceTicks)"
+    case .display: number(displayLots)
+    case .stop: number(stopPriceTicks)
     case .selfTradePrevention: selfTradePrevention.fileName
     case .postOnly: postOnly ? "1" : "0"
     }

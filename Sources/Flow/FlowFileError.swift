@@ -8,6 +8,8 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case noHeader
     case repeatedColumn
     case missingColumns([FlowColumn])
+    /// This row needs a column that not every file has.
+    case absentColumn
     /// A column names instruments, and this row's differs from that of an earlier row.
     case secondInstrument(first: String)
     /// The operations would need so many bytes of memory.
@@ -55,6 +57,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case .repeatedColumn: "appears in the header twice; keep one"
     case .missingColumns(let missing):
       "the header lacks \(missing.map { "'\($0.rawValue)'" }.joined(separator: ", ")); it needs \(FlowFile.header)"
+    case .absentColumn: "this row needs it, and the header lacks it"
     case .secondInstrument(let first): "'\(value)' differs from '\(first)' above; a flow has only one instrument"
     case .tooLarge(let bytes): "the file needs \(bytes) bytes of memory"
     case .missingField: "the line ends before this column; write an empty field where a column does not apply"

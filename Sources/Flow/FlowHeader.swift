@@ -25,6 +25,8 @@ struct FlowHeader {
   private(set) var names: [String] = []
   /// Positions of the columns that name an instrument.
   private(set) var instrumentPositions: [Int] = []
+  /// Positions of the columns of rows about money. They are nil in `columns`.
+  private(set) var ledgerPositions: [(column: LedgerColumn, position: Int)] = []
   private(set) var linesAbove = 0
   private var line = 1
 
@@ -92,6 +94,9 @@ struct FlowHeader {
       return FlowColumn(rawValue: word) ?? Self.fullNames[word]
     }
     instrumentPositions = fields.indices.filter { Self.instrumentNames.contains(rows.word(fields[$0])) }
+    ledgerPositions = fields.indices.compactMap { position in
+      LedgerColumn(rawValue: rows.word(fields[position])).map { ($0, position) }
+    }
   }
 
   /// The columns that every file has and this one lacks.
@@ -106,6 +111,7 @@ struct FlowHeader {
     columns.insert(nil, at: 0)
     names.insert("", at: 0)
     instrumentPositions = instrumentPositions.map { $0 + 1 }
+    ledgerPositions = ledgerPositions.map { ($0.column, $0.position + 1) }
   }
 
   private func checkRepeats() throws(FlowFileError) {
@@ -114,12 +120,22 @@ struct FlowHeader {
     }
   }
 
-  var notes: [String] {
+  /// The error for a column of rows about money that the header has twice; nil if there is none.
+  var repeatedLedgerColumn: FlowFileError? {
+    ledgerPositions.first { later in
+      ledgerPositions.contains { $0.column == later.column && $0.position < later.position }
+    }
+    .map { FlowFileError(line: line, column: names[$0.position], value: names[$0.position], .repeatedColumn) }
+  }
+
+  /// - Parameter hasLedgerRows: the file has rows about money, so their columns were read.
+  func notes(hasLedgerRows: Bool) -> [String] {
     var notes: [String] = []
     if linesAbove > 0 {
       notes.append("skipped \(linesAbove.counted("line")) above the header")
     }
-    let unknown = columns.indices.filter { columns[$0] == nil }
+    let read = hasLedgerRows ? ledgerPositions.map(\.position) : []
+    let unknown = columns.indices.filter { columns[$0] == nil && !read.contains($0) }
     if !unknown.isEmpty {
       let listed = unknown.prefix(Self.listedMax)
         .map { names[$0].isEmpty ? "column \($0 + 1), which has no name" : "'\(names[$0])'" }

@@ -87,6 +87,13 @@ package struct FlowNumber: Equatable {
   /// How many increments it is, or how many ones.
   /// - Returns: a magnitude of at most `FlowFile.integerMax`.
   package func count(of increment: Increment?) throws(Flaw) -> Int64 {
+    let count = try magnitude(of: increment)
+    guard count <= UInt128(FlowFile.integerMax) else { throw .outOfRange }
+    return isNegative ? -Int64(count) : Int64(count)
+  }
+
+  /// As `count`, without the sign and the limit.
+  func magnitude(of increment: Increment?) throws(Flaw) -> UInt128 {
     if digits == 0 { return 0 }
     var value = digits
     var shift = exponent + Int(increment?.scale ?? 0)
@@ -105,8 +112,7 @@ package struct FlowNumber: Equatable {
     }
     let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment?.mantissa ?? 1))
     guard rest == 0 else { throw .offGrid }
-    guard count <= UInt128(FlowFile.integerMax) else { throw .outOfRange }
-    return isNegative ? -Int64(count) : Int64(count)
+    return count
   }
 }
 

@@ -69,6 +69,28 @@ struct FlowNumbers {
     _ field: FlowRows.Field, in rows: FlowRows, column: String, of increment: Increment? = nil, isAmount: Bool = false,
     expected: @autoclosure () -> String
   ) throws(FlowFileError) -> Int64 {
+    try read(field, in: rows, column: column, of: increment, isAmount: isAmount, expected: expected) {
+      (number) throws(FlowNumber.Flaw) in try number.count(of: increment)
+    }
+  }
+
+  /// A decimal from 0 on, times 10^`decimals`: an amount of money, or a fee rate.
+  mutating func units(
+    _ field: FlowRows.Field, in rows: FlowRows, column: String, decimals: Int, max: UInt128, expected: String
+  ) throws(FlowFileError) -> UInt128 {
+    let unit = Increment(mantissa: 1, scale: UInt8(decimals))
+    return try read(field, in: rows, column: column, of: unit, isAmount: true, expected: { expected }) {
+      (number) throws(FlowNumber.Flaw) in
+      let units = try number.magnitude(of: unit)
+      guard !number.isNegative, units <= max else { throw .outOfRange }
+      return units
+    }
+  }
+
+  private mutating func read<Value>(
+    _ field: FlowRows.Field, in rows: FlowRows, column: String, of increment: Increment?, isAmount: Bool,
+    expected: () -> String, _ convert: (FlowNumber) throws(FlowNumber.Flaw) -> Value
+  ) throws(FlowFileError) -> Value {
     let field = rows.trimmed(field)
     let bytes = UnsafeBufferPointer(rebasing: rows.bytes[field])
     // In a file with commas between its fields, a comma within one separates thousands.
@@ -79,15 +101,15 @@ struct FlowNumbers {
     }
     let reading = habit ?? usual
     let number: FlowNumber
-    let result: Int64
+    let result: Value
     do throws(FlowNumber.Flaw) {
       number = try FlowNumber(bytes, habit: reading)
-      result = try number.count(of: increment)
+      result = try convert(number)
     } catch {
       let refusal = failure(Self.problem(error, increment, isAmount: isAmount, expected: expected()))
       // 23.360 is no count, and 23,360 is: so it is for the rest of the file to show that a point separates thousands.
       guard habit == nil, error == .offGrid, let other = try? FlowNumber(bytes, habit: reading.other),
-        other.isDoubtful, let count = try? other.count(of: increment)
+        other.isDoubtful, let count = try? convert(other)
       else { throw refusal }
       try remember(Dispute(error: refusal, mark: reading.other, isUsual: false))
       return count

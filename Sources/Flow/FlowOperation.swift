@@ -29,6 +29,27 @@ public struct FlowOperation: Hashable, Sendable {
     case partialCancel = 80
     /// `X`: cancel all orders of the account. Ignores everything else.
     case cancelAll = 88
+    /// `K`: cancel all orders of the account after `expire`, unless another such row comes first; 0 turns that off.
+    case cancelAfter = 75
+    /// `Q`: market order for an amount of the quote asset. Ignores price and quantity.
+    case quoteOrder = 81
+    /// `D`: deposit an amount of an asset into the account.
+    case deposit = 68
+    /// `W`: withdraw it.
+    case withdrawal = 87
+    /// `Y`: pay it to another account.
+    case payment = 89
+    /// `U`: update the instrument's status, fees or minimum.
+    case change = 85
+  }
+
+  /// The content of an operation whose kind `hasTerms`.
+  public indirect enum Terms: Hashable, Sendable {
+    case transfer(Transfer)
+    /// Its instrument is none.
+    case change(InstrumentChange)
+    /// The amount, and the same in ticks × lots.
+    case quote(Amount, value: Int64)
   }
 
   public let kind: Kind
@@ -52,11 +73,12 @@ public struct FlowOperation: Hashable, Sendable {
     var lifetimeMilliseconds: Int64
     var displayLots: Int64
     var stopPriceTicks: Int64
+    var terms: Terms?
   }
 
   /// The order's account; nil leaves the choice to the caller. Ids of different accounts are different ids.
   public var account: AccountID? { rare.first?.account }
-  /// With `goodTillDate`: how long after the client's time the order leaves; else 0.
+  /// With `goodTillDate`: how long after the client's time the order leaves. For a cancel-after: its time. Else 0.
   ///
   /// Relative, because a file is replayed on other days than the one it was written for. A replay has no clock and
   /// takes one row for one millisecond: the order is gone before the row that comes so many rows later.
@@ -65,14 +87,23 @@ public struct FlowOperation: Hashable, Sendable {
   public var displayLots: Int64 { rare.first?.displayLots ?? 0 }
   /// Ticks: what the last trade must reach before the order enters; 0 if it does not wait.
   public var stopPriceTicks: Int64 { rare.first?.stopPriceTicks ?? 0 }
+  public var terms: Terms? { rare.first?.terms }
+  public var transfer: Transfer? { if case .transfer(let transfer)? = terms { transfer } else { nil } }
+
+  public init(_ transfer: Transfer, line: Int = 0) {
+    let kind: Kind = transfer.from == nil ? .deposit : transfer.to == nil ? .withdrawal : .payment
+    self.init(kind, id: 0, account: transfer.account, terms: .transfer(transfer), line: line)
+  }
 
   /// - Parameter timeInForce: nil for what `kind` stands for; looked at only where `kind` leaves a choice.
+  /// - Precondition: there are `terms` exactly if the kind `hasTerms`.
   public init(
     _ kind: Kind, id: UInt64, side: Side = .buy, priceTicks: Int64 = 0, quantityLots: Int64 = 0,
     account: AccountID? = nil, timeInForce: TimeInForce? = nil, lifetimeMilliseconds: Int64 = 0,
     displayLots: Int64 = 0, stopPriceTicks: Int64 = 0, selfTradePrevention: SelfTradePrevention = .none,
-    postOnly: Bool = false, line: Int = 0
+    postOnly: Bool = false, terms: Terms? = nil, line: Int = 0
   ) {
+    precondition(kind.hasTerms == (terms != nil))
     let isOrder = kind.isOrder
     self.kind = kind
     self.id = kind.usesID ? id : 0
@@ -85,15 +116,15 @@ public struct FlowOperation: Hashable, Sendable {
     let fallback = kind.timeInForce(isStop: isOrder && stopPriceTicks != 0)
     let timeInForce = kind.choosesTimeInForce ? timeInForce ?? fallback : fallback
     self.timeInForce = timeInForce
-    let lifetime = timeInForce == .goodTillDate ? lifetimeMilliseconds : 0
-    let isUsual = account == nil && (!isOrder || lifetime | displayLots | stopPriceTicks == 0)
+    let lifetime = timeInForce == .goodTillDate || kind == .cancelAfter ? lifetimeMilliseconds : 0
+    let isUsual = account == nil && terms == nil && lifetime == 0 && (!isOrder || displayLots | stopPriceTicks == 0)
     rare =
       isUsual
       ? []
       : [
         Rare(
           account: account, lifetimeMilliseconds: lifetime, displayLots: isOrder ? displayLots : 0,
-          stopPriceTicks: isOrder ? stopPriceTicks : 0)
+          stopPriceTicks: isOrder ? stopPriceTicks : 0, terms: terms)
       ]
   }
 }
@@ -101,33 +132,39 @@ public struct FlowOperation: Hashable, Sendable {
 extension FlowOperation.Kind {
   public var isOrder: Bool {
     switch self {
-    case .limit, .market, .immediateOrCancel, .fillOrKill: true
-    case .cancel, .replace, .amend, .partialCancel, .cancelAll: false
+    case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder: true
+    case .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment, .change:
+      false
     }
   }
 
   public var isCancel: Bool { self == .cancel || self == .cancelAll }
 
-  public var isAmend: Bool { !isOrder && !isCancel }
+  public var isAmend: Bool { self == .replace || self == .amend || self == .partialCancel }
+
+  public var isTransfer: Bool { self == .deposit || self == .withdrawal || self == .payment }
+
+  public var hasTerms: Bool { isTransfer || self == .change || self == .quoteOrder }
 
   /// Whether a word in small letters stands for an operation.
   static func isLetter(_ word: String) -> Bool { allCases.contains { $0.letter.lowercased() == word } }
 
   public var letter: Character { Character(UnicodeScalar(rawValue)) }
 
-  public var usesID: Bool { self != .cancelAll }
+  /// Whether it names an order. A transfer's id is in its terms.
+  public var usesID: Bool { isOrder || isAmend || self == .cancel }
 
   public var usesSide: Bool { isOrder }
 
-  public var usesPrice: Bool { self == .replace || self == .amend || isOrder && self != .market }
+  public var usesPrice: Bool { self == .replace || self == .amend || isOrder && self != .market && self != .quoteOrder }
 
-  public var usesQuantity: Bool { self != .cancel && self != .cancelAll }
+  public var usesQuantity: Bool { isAmend || isOrder && self != .quoteOrder }
 
   /// Whether the operation looks at a column that every file has.
   func uses(_ column: FlowColumn) -> Bool {
     switch column {
     case .op: true
-    case .id: usesID
+    case .id: usesID || isTransfer
     case .side: usesSide
     case .price: usesPrice
     case .quantity: usesQuantity
@@ -139,13 +176,15 @@ extension FlowOperation.Kind {
   var mayOmitValues: Bool { self == .amend }
 
   /// Whether column `tif` decides; the other orders are named for theirs.
-  var choosesTimeInForce: Bool { self == .limit || self == .market }
+  var choosesTimeInForce: Bool { self == .limit || self == .market || self == .quoteOrder }
 
   /// The default time in force. A stop waits until it is cancelled, so it is good till cancelled.
   func timeInForce(isStop: Bool) -> TimeInForce {
     switch self {
-    case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll: .goodTillCancel
-    case .market: isStop ? .goodTillCancel : .immediateOrCancel
+    case .limit, .cancel, .replace, .amend, .partialCancel, .cancelAll, .cancelAfter, .deposit, .withdrawal, .payment,
+      .change:
+      .goodTillCancel
+    case .market, .quoteOrder: isStop ? .goodTillCancel : .immediateOrCancel
     case .immediateOrCancel: .immediateOrCancel
     case .fillOrKill: .fillOrKill
     }
@@ -190,15 +229,29 @@ extension FlowOperation {
           account: account, target: target, targetStamp: targetStamp, priceTicks: nil,
           quantityLots: Self.noQuantityLots))
     case .cancelAll: return .cancelAll(CancelAll(account: account, instrument: instrument))
-    case .limit, .market, .immediateOrCancel, .fillOrKill:
-      return .order(
-        Order(
-          instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
-          priceTicks: priceTicks, quantityLots: quantityLots, selfTradePrevention: selfTradePrevention,
-          postOnly: postOnly, stopPriceTicks: stopPriceTicks, displayLots: displayLots,
-          expiry: timeInForce == .goodTillDate
-            ? expiry ?? self.expiry(after: Self.stamp(clientTimeMilliseconds)) : .zero,
-          clientOrderID: name, clientTimeMilliseconds: clientTimeMilliseconds))
+    case .cancelAfter:
+      return .cancelAfter(CancelAfter(account: account, milliseconds: UInt64(clamping: lifetimeMilliseconds)))
+    case .deposit, .withdrawal, .payment, .change: return ledgerCommand(instrument: instrument)
+    case .limit, .market, .immediateOrCancel, .fillOrKill, .quoteOrder:
+      var order = Order(
+        instrument: instrument, account: account, side: side, type: type, timeInForce: timeInForce,
+        priceTicks: priceTicks, quantityLots: quantityLots, selfTradePrevention: selfTradePrevention,
+        postOnly: postOnly, stopPriceTicks: stopPriceTicks, displayLots: displayLots,
+        expiry: timeInForce == .goodTillDate
+          ? expiry ?? self.expiry(after: Self.stamp(clientTimeMilliseconds)) : .zero,
+        clientOrderID: name, clientTimeMilliseconds: clientTimeMilliseconds)
+      if kind == .quoteOrder, case .quote(_, let value)? = terms { order.quoteValue = value }
+      return .order(order)
+    }
+  }
+
+  @inline(never) private func ledgerCommand(instrument: Dot) -> Command {
+    switch terms {
+    case .transfer(let transfer): return .transfer(transfer)
+    case .change(var change):
+      change.instrument = instrument
+      return .change(change)
+    case .quote, nil: preconditionFailure("the terms are those of another kind")
     }
   }
 
@@ -225,13 +278,14 @@ extension FlowOperation {
     FlowOperation(
       kind, id: id, side: side, priceTicks: priceTicks, quantityLots: quantityLots, account: account,
       timeInForce: timeInForce, lifetimeMilliseconds: lifetimeMilliseconds, displayLots: displayLots,
-      stopPriceTicks: stopPriceTicks, selfTradePrevention: selfTradePrevention, postOnly: postOnly, line: line)
+      stopPriceTicks: stopPriceTicks, selfTradePrevention: selfTradePrevention, postOnly: postOnly, terms: terms,
+      line: line)
   }
 
   /// The order type; meaningless unless the operation is an order.
   public var type: OrderType {
     switch kind {
-    case .market: stopPriceTicks == 0 ? .market : .stop
+    case .market, .quoteOrder: stopPriceTicks == 0 ? .market : .stop
     default: stopPriceTicks == 0 ? .limit : .stopLimit
     }
   }

@@ -1,4 +1,5 @@
 import OrderBook
+import Primitives
 
 /// One pass over the rows of a flow file. Valid only while its buffer is.
 struct FlowParser {
@@ -9,19 +10,21 @@ struct FlowParser {
   private var numbers: FlowNumbers
   private let header: FlowHeader
   private(set) var units: FlowUnits
-  /// Whether the caller has said what the units are: then the file's own definition is no matter.
+  /// Whether the caller has said what the units are: then the file's own tick and lot are no matter.
   private let hasGivenUnits: Bool
   /// Whether there are more columns than every file has.
   private let hasFurther: Bool
 
   /// By column that names instruments: the first name in it.
   private var instruments: [Field?]
+  private var hasLedgerRows = false
+  /// The first value in a `LedgerColumn` that its row does not use. It is an error only if the file has such rows.
+  private var stray: FlowFileError?
 
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
   private static let furtherBytes = 96
   private static let columnCount = FlowColumn.allCases.count
-  /// Words that mean "no value", for tools that do not write empty fields.
-  private static let missingWords: Set<String> = ["na", "n/a", "nan", "null", "none", "nil"]
+  private static let cancelAfterMax = Int64(Limits.cancelAfterMillisecondsMax)
   static let unitsLetter = UInt8(ascii: "T")
 
   /// - Parameter units: what the numbers are; nil if the file may say it.
@@ -36,30 +39,36 @@ struct FlowParser {
     instruments = header.instrumentPositions.map { _ in nil }
   }
 
-  var notes: [String] { header.notes }
+  var notes: [String] { header.notes(hasLedgerRows: hasLedgerRows) }
 
   mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
     var operations = ContiguousArray<FlowOperation>()
     let rowBytes = MemoryLayout<FlowOperation>.stride + (hasFurther ? Self.furtherBytes : 0)
     operations.reserveCapacity(try rows.countRows(bytesEach: rowBytes, memoryBytesMax: memoryBytesMax))
-    // By column rather than by position; then one for all that are passed over, then those that name instruments.
-    let fields = Fields.allocate(capacity: Self.columnCount + 1 + instruments.count)
+    // By column rather than by position; then one for all that are passed over, those that name instruments, and those
+    // of rows about money.
+    let fields = Fields.allocate(capacity: firstLedgerSlot + header.ledgerPositions.count)
     fields.initialize(repeating: 0..<0)
     defer { fields.deallocate() }
     let slots = UnsafeMutableBufferPointer<Int>.allocate(capacity: header.columns.count)
     _ = slots.initialize(from: header.columns.map { $0?.index ?? Self.columnCount })
     defer { slots.deallocate() }
     for (place, position) in header.instrumentPositions.enumerated() { slots[position] = Self.columnCount + 1 + place }
+    for (place, column) in header.ledgerPositions.enumerated() { slots[column.position] = firstLedgerSlot + place }
+    let hasLedgerColumns = !header.ledgerPositions.isEmpty
     while let row = try rows.next(UnsafeBufferPointer(slots), into: fields) {
       for position in row.count..<slots.count { fields[slots[position]] = 0..<0 }
       guard let kind = try kind(fields[0]) else {
-        if !rows.isBlankRow { try readUnits(fields, isFirst: operations.isEmpty) }
+        if !rows.isBlankRow { try readUnits(row, fields, isFirst: operations.isEmpty) }
         continue
       }
       if row.count < slots.count { try checkShortRow(row, kind, fields) }
       if !instruments.isEmpty { try checkInstrument(fields) }
-      operations.append(hasFurther ? try furtherOperation(kind, fields) : try operation(kind, fields))
+      if hasLedgerColumns { checkLedgerColumns(kind, fields) }
+      let isPlain = !hasFurther && !kind.hasTerms && kind != .cancelAfter
+      operations.append(isPlain ? try operation(kind, fields) : try furtherOperation(kind, fields))
     }
+    if hasLedgerRows, let error = header.repeatedLedgerColumn ?? stray { throw error }
     try numbers.finish()
     return operations
   }
@@ -73,7 +82,7 @@ struct FlowParser {
     let used = FlowColumn.allCases.filter { $0.isRequired && kind.uses($0) }
     let mayHaveShifted = FlowColumn.allCases.contains { !$0.isRequired && !rows.isBlank(fields[$0.index]) }
     let lacksValue = absent.contains { column in column.map { used.contains($0) } ?? false }
-    if row.isLast || mayHaveShifted || lacksValue {
+    if row.isLast || mayHaveShifted || lacksValue || kind.hasTerms {
       throw FlowFileError(line: rows.line, column: header.names[row.count], .missingField)
     }
   }
@@ -83,7 +92,7 @@ struct FlowParser {
     for place in instruments.indices {
       let field = rows.trimmed(fields[Self.columnCount + 1 + place])
       if let first = instruments[place], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
-      if field.isEmpty || isMissing(field) { continue }
+      if field.isEmpty || rows.isMissing(field) { continue }
       if let first = instruments[place], rows.word(first) != rows.word(field) {
         throw FlowFileError(
           line: rows.line, column: header.names[header.instrumentPositions[place]], value: rows.text(field),
@@ -93,8 +102,8 @@ struct FlowParser {
     }
   }
 
-  /// The row that says what one tick and one lot are worth.
-  private mutating func readUnits(_ fields: Fields, isFirst: Bool) throws(FlowFileError) {
+  /// The row that says what one tick and one lot are worth, and whether the instrument is funded.
+  private mutating func readUnits(_ row: FlowRows.Row, _ fields: Fields, isFirst: Bool) throws(FlowFileError) {
     guard isFirst else {
       throw FlowFileError(
         line: rows.line, column: FlowColumn.op.rawValue, value: "T",
@@ -102,6 +111,18 @@ struct FlowParser {
     }
     let found = FlowUnits(tick: try increment(fields, .price), lot: try increment(fields, .quantity))
     if !hasGivenUnits { units = found }
+    let ledger = ledgerRow(fields)
+    units.funding = try ledger.funding(&numbers)
+    stray = ledger.stray(besides: LedgerColumn.ofDefinition, op: "T")
+    guard units.funding != nil else { return }
+    hasLedgerRows = true
+    if row.count < header.columns.count {
+      throw FlowFileError(line: rows.line, column: header.names[row.count], .missingField)
+    }
+    guard units.instrument?.isValid == true else {
+      throw conflict(
+        .op, fields, "defines a funded instrument, which needs a tick and a lot whose product has at most 18 decimals")
+    }
   }
 
   private func increment(_ fields: Fields, _ column: FlowColumn) throws(FlowFileError) -> Increment? {
@@ -136,8 +157,8 @@ struct FlowParser {
   @inline(never) private mutating func furtherOperation(
     _ kind: FlowOperation.Kind, _ fields: Fields
   ) throws(FlowFileError) -> FlowOperation {
-    let plain = try operation(kind, fields)
     let account = try isMissing(fields, .account) ? nil : AccountID(UInt64(integer(fields, .account, from: 0)))
+    let plain = try kind.hasTerms ? ledgerOperation(kind, fields, account) : operation(kind, fields)
     let timeInForce = try timeInForce(fields, kind)
     let lifetime = try integerOrZero(fields, .expire)
     let display = try amountOrZero(fields, .display)
@@ -147,16 +168,23 @@ struct FlowParser {
     if kind.isOrder, lifetime != 0 && timeInForce != .goodTillDate {
       throw conflict(.expire, fields, "needs tif GTD; write GTD there, or leave this field empty")
     }
+    if kind == .quoteOrder, display != 0 || stop != 0 {
+      throw conflict(stop != 0 ? .stop : .display, fields, "means nothing for op Q; leave this field empty")
+    }
+    if kind == .cancelAfter, isMissing(fields, .expire) || !(0...Self.cancelAfterMax).contains(lifetime) {
+      throw lacking(.expire, fields, expected: "milliseconds from 0 to \(Self.cancelAfterMax)")
+    }
     return FlowOperation(
       kind, id: plain.id, side: plain.side, priceTicks: plain.priceTicks, quantityLots: plain.quantityLots,
       account: account, timeInForce: timeInForce, lifetimeMilliseconds: lifetime, displayLots: display,
-      stopPriceTicks: stop, selfTradePrevention: selfTradePrevention, postOnly: postOnly, line: rows.line)
+      stopPriceTicks: stop, selfTradePrevention: selfTradePrevention, postOnly: postOnly, terms: plain.terms,
+      line: rows.line)
   }
 
   /// Fields that the operation ignores are empty, or what their column holds: anything else is a row that has shifted.
   private mutating func checkUnused(_ kind: FlowOperation.Kind, _ fields: Fields) throws(FlowFileError) {
     do throws(FlowFileError) {
-      if !kind.usesID, !isMissing(fields, .id) { _ = try id(fields) }
+      if !kind.uses(.id), !isMissing(fields, .id) { _ = try id(fields) }
       if !kind.usesSide, !isMissing(fields, .side) { _ = try side(fields) }
       if !kind.usesPrice { _ = try amountOrZero(fields, .price) }
       if !kind.usesQuantity { _ = try amountOrZero(fields, .quantity) }
@@ -166,6 +194,45 @@ struct FlowParser {
       error.problem = .invalid(expected: expected + "; it stays empty for \(kind.letter)")
       throw error
     }
+  }
+}
+
+// MARK: - Money
+
+extension FlowParser {
+  private var firstLedgerSlot: Int { Self.columnCount + 1 + instruments.count }
+
+  private func ledgerRow(_ fields: Fields) -> LedgerRow {
+    LedgerRow(rows: rows, fields: zip(header.ledgerPositions, fields[firstLedgerSlot...]).map { ($0.column, $1) })
+  }
+
+  @inline(never) private mutating func checkLedgerColumns(_ kind: FlowOperation.Kind, _ fields: Fields) {
+    guard stray == nil, !fields[firstLedgerSlot...].allSatisfy(\.isEmpty) else { return }
+    stray = ledgerRow(fields).stray(besides: kind.ledgerColumns, op: kind.letter)
+  }
+
+  private mutating func ledgerOperation(
+    _ kind: FlowOperation.Kind, _ fields: Fields, _ account: AccountID?
+  ) throws(FlowFileError) -> FlowOperation {
+    hasLedgerRows = true
+    try checkUnused(kind, fields)
+    let row = ledgerRow(fields)
+    if kind == .change { return FlowOperation(kind, id: 0, terms: .change(try row.change(&numbers))) }
+    if kind == .quoteOrder {
+      let terms = try row.quote(in: units, &numbers)
+      return FlowOperation(kind, id: try id(fields), side: try side(fields), terms: terms)
+    }
+    // Money never goes to a default account.
+    guard let account else { throw lacking(.account, fields, expected: "the account whose money moves") }
+    var name = try row.textID(fields[FlowColumn.id.index])
+    if name == nil { name = TransferID(try id(fields)) }
+    return FlowOperation(try row.transfer(kind, id: name ?? .none, account: account, &numbers))
+  }
+
+  private func lacking(_ column: FlowColumn, _ fields: Fields, expected: String) -> FlowFileError {
+    header.columns.contains(column)
+      ? invalid(column, fields, expected: expected)
+      : FlowFileError(line: rows.line, column: column.rawValue, .absentColumn)
   }
 }
 
@@ -291,11 +358,7 @@ extension FlowParser {
   /// Whether a field is empty, or holds what some tools write for nothing.
   @inline(__always) private func isMissing(_ fields: Fields, _ column: FlowColumn) -> Bool {
     let field = fields[column.index]
-    return field.isEmpty || !(48..<58).contains(rows.bytes[field.lowerBound]) && isMissing(field)
-  }
-
-  @inline(never) private func isMissing(_ field: Field) -> Bool {
-    rows.isBlank(field) || Self.missingWords.contains(rows.word(field))
+    return field.isEmpty || !(48..<58).contains(rows.bytes[field.lowerBound]) && rows.isMissing(field)
   }
 
   private func invalid(_ column: FlowColumn, _ fields: Fields, expected: String) -> FlowFileError {

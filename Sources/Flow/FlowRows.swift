@@ -24,6 +24,8 @@ struct FlowRows {
   /// Limits on what is copied from a line of any length: fields of a header, and bytes of a word.
   private static let columnsMax = 16_384
   private static let wordBytesMax = 256
+  /// Words that mean "no value", for tools that do not write empty fields.
+  private static let missingWords: Set<String> = ["na", "n/a", "nan", "null", "none", "nil"]
   private static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
 
   let bytes: UnsafeBufferPointer<UInt8>
@@ -215,6 +217,9 @@ struct FlowRows {
   }
 
   func isBlank(_ field: Field) -> Bool { field.isEmpty || trimmed(field).isEmpty }
+
+  /// Whether a field is blank, or holds what some tools write for nothing.
+  @inline(never) func isMissing(_ field: Field) -> Bool { isBlank(field) || Self.missingWords.contains(word(field)) }
 
   /// For people: printable, and cut if it is long.
   func text(_ field: Field) -> String { printable(UnsafeBufferPointer(rebasing: bytes[field])) }

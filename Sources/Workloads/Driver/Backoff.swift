@@ -44,7 +44,7 @@ extension ClientError {
   }
 
   /// The cause without advice, since a flow retries by itself.
-  var cause: String {
+  package var cause: String {
     switch self {
     case .connectFailed(let address, let reason): "cannot connect to \(address): \(reason)"
     case .connectTimedOut(let address, let milliseconds): "no connection to \(address) within \(milliseconds) ms"

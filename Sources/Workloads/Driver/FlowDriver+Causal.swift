@@ -9,6 +9,8 @@ extension FlowDriver {
     /// The flow's own orders, in case another client's order already has one of its ids. The book then rejects the
     /// flow's order, and a cancel by id would hit the other one.
     var orders: FlowOrders?
+    /// The newest acceptance, and the connection that got it.
+    var accepted: (Acceptance, RialtoClient)?
   }
 
   /// How long a node may take until it shows what others have taken.
@@ -25,6 +27,10 @@ extension FlowDriver {
       if let due = dueTime(of: number, start), due > Self.clock.now { try? await Task.sleep(until: due) }
       number += 1
       let pending = FlowPending(operation: operation, due: Self.clock.now, clientTimeMilliseconds: nowMilliseconds)
+      if operation.kind.mustBeFinal {
+        guard let unsent = await sendUntilFinal(pending, &state) else { continue }
+        return mustStop ? 0 : (source.remaining ?? 0) + unsent
+      }
       let unsent = await sendAlone(pending, &state)
       if !mustStop, unsent != nil || isStuck { return (source.remaining ?? 0) + (unsent == nil ? 0 : 1) }
     }
@@ -50,6 +56,7 @@ extension FlowDriver {
       let outcome = await submit(&sent, state, to: client)
       if case .accepted(let acceptance) = outcome {
         state.last = max(state.last, acceptance.stamp)
+        state.accepted = (acceptance, client)
         state.orders?.add(sent.operation, acceptance.dot, settings.account)
         settings.onAccepted?(sent.operation, acceptance)
       }

@@ -12,7 +12,7 @@ extension FlowDriver {
     var source: FlowSource
     /// Taken from the source while no connection of its account had room.
     var held: FlowPending?
-    /// A partial cancel, which depends on what came before it and goes out when all of that is answered.
+    /// A partial cancel, transfer or change: it depends on what came before, and goes out when all of that is answered.
     var alone: FlowPending?
     var isExhausted = false
     var groups: [Group]
@@ -53,7 +53,14 @@ extension FlowDriver {
       if isStuck { break }
       if let alone = undealt.alone, isIdle {
         var state = CausalState(groups: undealt.groups, last: Stamp(milliseconds: nowMilliseconds))
-        undealt.alone = await sendAlone(alone, &state)
+        guard alone.operation.kind.mustBeFinal else {
+          undealt.alone = await sendAlone(alone, &state)
+          continue
+        }
+        if let unsent = await sendUntilFinal(alone, &state) {
+          return mustStop ? 0 : unsent + (undealt.source.remaining ?? 0)
+        }
+        undealt.alone = nil
         continue
       }
       if mustStop || !undealt.isExhausted && settings.ratePerSecond != nil && hasCapacity {
@@ -119,7 +126,7 @@ extension FlowDriver {
         operation: operation, due: due, clientTimeMilliseconds: milliseconds,
         targetStamp: isInOrder || undealt.source.namesStranger ? undealt.startStamp : .zero)
       deal.fresh += 1
-      if operation.kind == .partialCancel {
+      if operation.kind == .partialCancel || operation.kind.mustBeFinal {
         undealt.alone = pending
         break
       }

@@ -55,6 +55,7 @@ package final class FlowDriver: Sendable {
   let outstandingPerLaneMax: Int
   let signal = FlowSignal()
   let retries = Mutex<[FlowPending]>([])
+  let ledgerResults = Mutex(LedgerResults())
   /// An operation was sent again: a cancel may have overtaken its order.
   let hasRetried = Atomic(false)
   private let isStopped = Atomic(false)
@@ -111,6 +112,15 @@ package final class FlowDriver: Sendable {
     report.unsent = unsent
     report.isRandom = source.isRandom
     report.accounts = groups.count
+    let ledger = ledgerResults.withLock { $0 }
+    report.lineNotes = ledger.rejections.notes(reusesIDs: false)
+    report.ledgerDuplicates = ledger.duplicates
+    if let (operation, isAccepted) = ledger.failure {
+      let fate = isAccepted ? "did not become final, and may still do so" : "was not accepted"
+      report.lineNotes.append("\(operation.line): the flow stopped here, because this row \(fate)")
+      report.isCutShort = true
+      if isAccepted { report.total.unknown += 1 }
+    }
     return report
   }
 
@@ -174,6 +184,7 @@ package final class FlowDriver: Sendable {
   }
 
   func group(of operation: FlowOperation, in groups: [Group]) -> Int {
+    if operation.kind.isAdministrative { return 0 }
     let account = operation.account ?? settings.account
     guard let place = groups.firstIndex(where: { $0.account == account }) else {
       preconditionFailure("no connection acts for account \(account)")

@@ -95,6 +95,12 @@ package struct FlowReport: Sendable {
   /// From the first operation to the last accepted one.
   package var duration: Duration
   package var unsent = 0
+  /// Why transfers and changes failed, each as `line: sentence`; the first one of each reason.
+  package var lineNotes: [String] = []
+  /// Transfers whose id belongs to another transfer.
+  package var ledgerDuplicates = 0
+  /// A transfer or change did not become final, so the rows below it were not sent.
+  package var isCutShort = false
   package var outages: [(name: String, reason: String)] = []
   /// All rejections are known.
   package var hasVerdicts = false
@@ -115,7 +121,7 @@ package struct FlowReport: Sendable {
 
   package var acceptedPerSecond: Int { duration.perSecond(total.accepted) }
 
-  package var isGood: Bool { total.refused == 0 && total.unknown == 0 && unsent == 0 }
+  package var isGood: Bool { total.refused == 0 && total.unknown == 0 && unsent == 0 && !isCutShort }
 
   /// Rejections that any market with several entry points has: a change overtakes its order or comes after the trade, a
   /// short life is over on the way, a price has moved.

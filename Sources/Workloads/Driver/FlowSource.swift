@@ -12,6 +12,8 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
   private var kind: Kind
   private var random: RandomFlowIterator?
   private var left: Int
+  /// Operations that come before the others, and do not count among them.
+  private var opening: ArraySlice<FlowOperation> = []
   /// Rows of a file that cancel an order which no row before them places.
   private var strangers: Set<Int> = []
   /// Whether the operation that `next` gave last cancels such an order: one from before the flow, or none at all.
@@ -29,7 +31,13 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     left = min(operations.count, count ?? .max)
   }
 
-  /// The accounts that operations name or, where one names none, `account`; each once.
+  /// Lets a random flow begin with deposits that cover its orders, if the instrument is funded. A file has its own.
+  package mutating func fund(_ instrument: Instrument, besides account: AccountID) {
+    guard case .random(let flow) = kind else { return }
+    opening = flow.configuration.deposits(for: instrument, besides: account)[...]
+  }
+
+  /// The accounts that need a connection, each once: those that operations name or, where one names none, `account`.
   package func accounts(besides account: AccountID) -> [AccountID] {
     switch kind {
     case .random(let flow):
@@ -38,8 +46,8 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     case .list(let operations, _):
       var found: [AccountID] = []
       var known: Set<AccountID> = []
-      for operation in operations where known.insert(operation.account ?? account).inserted {
-        found.append(operation.account ?? account)
+      for operation in operations where !operation.kind.isAdministrative {
+        if known.insert(operation.account ?? account).inserted { found.append(operation.account ?? account) }
       }
       return found.isEmpty ? [account] : found
     }
@@ -47,11 +55,13 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
 
   /// The columns that a file of the first `count` operations needs.
   package func columns(ofFirst count: Int) -> FlowColumns {
-    if case .random(let flow) = kind, flow.configuration.mix == .basic { return [] }
+    var columns = opening.reduce(into: FlowColumns()) { $0.formUnion($1.columns) }
+    if case .random(let flow) = kind, flow.configuration.mix == .basic { return columns }
     var probe = self
-    var columns = FlowColumns()
+    probe.opening = []
+    let most = isRandom ? FlowColumns.all : [.all, .ledger]
     var seen = 0
-    while seen < count, columns != .all, let operation = probe.next() {
+    while seen < count, !columns.isSuperset(of: most), let operation = probe.next() {
       columns.formUnion(operation.columns)
       seen += 1
     }
@@ -63,7 +73,7 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
   /// How many operations `next` will still give; nil if there is no end.
   package var remaining: Int? {
     if case .list(let operations, let next) = kind { return min(left, operations.count - next) }
-    return left == .max ? nil : left
+    return left == .max ? nil : left + opening.count
   }
 
   /// Looks through a file for `namesStranger`. A random flow cancels only what it has placed.
@@ -83,6 +93,7 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
   }
 
   package mutating func next() -> FlowOperation? {
+    if !opening.isEmpty { return opening.removeFirst() }
     guard left > 0 else { return nil }
     left -= 1
     switch kind {

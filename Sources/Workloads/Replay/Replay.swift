@@ -104,10 +104,16 @@ package struct Replay: ~Copyable {
   /// The next operation has the next stamp: a file of any length lies within a few seconds, so that no client order id
   /// is forgotten on the way. An operation is one millisecond of an order's lifetime nevertheless.
   private static let start = Stamp(milliseconds: 1_000_000_000)
+  /// The book counts a cancel-after in whole milliseconds. So in a flow that has one, stamps are a millisecond apart.
+  private var stampsPerOperation: UInt64 = 1
+  private let units: FlowUnits
   /// Operations between two looks at the tape, and two settlings of the undo log.
   private static let operationsPerRound = 4_096
 
-  package init(reusesIDs: Bool = false, account: AccountID = AccountID(1), run: UInt64? = nil) {
+  package init(
+    reusesIDs: Bool = false, account: AccountID = AccountID(1), run: UInt64? = nil, units: FlowUnits = FlowUnits()
+  ) {
+    self.units = units
     self.reusesIDs = reusesIDs
     self.run = run
     self.account = account
@@ -116,6 +122,8 @@ package struct Replay: ~Copyable {
 
   package var restingOrders: Int { engine.restingOrders }
   package var waitingStops: Int { engine.waitingStops }
+  package var balances: [Balance] { engine.allBalances }
+  package func audit() -> [AssetAudit] { engine.auditFunds() }
   package func tradesHash() -> Hash256 { hasher.valueSoFar() }
   package mutating func bookHash() -> Hash256 { engine.bookHash() }
 
@@ -126,9 +134,9 @@ package struct Replay: ~Copyable {
   ///   each order of the flow then gets an id that nobody has; else a cancel could find somebody else's order.
   package static func resolved(
     _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, account: AccountID, run: UInt64? = nil,
-    checkMemory: MemoryCheck? = nil
+    units: FlowUnits = FlowUnits(), checkMemory: MemoryCheck? = nil
   ) throws -> ContiguousArray<FlowOperation> {
-    var replay = Replay(reusesIDs: reusesIDs, account: account, run: run)
+    var replay = Replay(reusesIDs: reusesIDs, account: account, run: run, units: units)
     replay.resolved = []
     replay.resolved?.reserveCapacity(operations.count)
     try replay.run(operations, checkMemory: checkMemory)
@@ -145,8 +153,16 @@ package struct Replay: ~Copyable {
     try trades?(Array("maker,taker,price,qty\n".utf8))
     try events?(Array((ReplayEvents.header + "\n").utf8))
     guard let symbol = Symbol("REPLAY") else { preconditionFailure("REPLAY is a symbol") }
-    engine.apply(.instrument(Instrument(symbol: symbol)), at: Self.instrument, stamp: Self.start, into: &tape)
+    var instrument = Instrument(symbol: symbol)
+    // Without money, tick and lot decide nothing, and the book hash does not depend on how the file writes numbers.
+    if let funding = units.funding {
+      instrument = Instrument(symbol: symbol, tick: units.tick ?? .one, lot: units.lot ?? .one, funding: funding)
+    }
+    engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
+    if operations.contains(where: { $0.kind == .cancelAfter }) {
+      stampsPerOperation = FlowOperation.stampsPerMillisecond
+    }
     if reusesIDs { nextName = firstName(operations) }
     var next = 0
     while next < operations.count {
@@ -178,7 +194,7 @@ package struct Replay: ~Copyable {
 
   private mutating func apply(_ written: FlowOperation, number: Int) {
     let sequence = UInt64(number) + Self.firstSequence
-    let stamp = Stamp(Self.start.value + sequence)
+    let stamp = Stamp(Self.start.value + sequence * stampsPerOperation)
     let operation = reusesIDs || written.kind == .partialCancel ? resolve(written, at: stamp) : written
     resolved?.append(operation)
     // Everything before has been applied, so a target that is not known by then never was.
@@ -196,6 +212,7 @@ package struct Replay: ~Copyable {
     var order: RestingOrder?
     let known = engine.order(account: account, clientOrderID: ClientOrderID(id))
     if let known { order = engine.order(known, asOf: stamp) }
+    if stampsPerOperation > 1, let deadline = engine.deadline(of: account), deadline.stamp <= stamp { order = nil }
     if reusesIDs, operation.kind.isOrder, order == nil, known != nil || run != nil {
       id = nextName
       nextName += 1
@@ -206,10 +223,10 @@ package struct Replay: ~Copyable {
 
   /// A row that comes again is the same order sent again: it keeps its first expiry.
   private mutating func expiry(of operation: FlowOperation, at stamp: Stamp) -> Stamp {
-    guard operation.lifetimeMilliseconds != 0 else { return .zero }
+    guard operation.timeInForce == .goodTillDate, operation.lifetimeMilliseconds != 0 else { return .zero }
     let name = Name(account: operation.account ?? account, id: operation.id)
     if let first = dated[name], first.lifetime == operation.lifetimeMilliseconds { return first.expiry }
-    let expiry = operation.expiry(after: stamp, unit: 1)
+    let expiry = operation.expiry(after: stamp, unit: stampsPerOperation)
     if dated[name] == nil { dated[name] = (operation.lifetimeMilliseconds, expiry) }
     return expiry
   }
@@ -231,8 +248,11 @@ package struct Replay: ~Copyable {
 
   /// The events of a round whose first operation is operation `first`, counted from 0.
   private func eventLines(_ operations: ContiguousArray<FlowOperation>, first: Int) -> [UInt8] {
-    func fileID(_ dot: Dot) -> UInt64? {
-      dot.sequence < Self.firstSequence ? nil : operations[Int(dot.sequence - Self.firstSequence)].id
+    func fileID(_ dot: Dot) -> String? {
+      guard dot.sequence >= Self.firstSequence else { return nil }
+      let operation = operations[Int(dot.sequence - Self.firstSequence)]
+      if operation.kind == .change || operation.kind == .cancelAfter { return nil }
+      return operation.transfer?.id.description ?? "\(operation.id)"
     }
     var text = ""
     var start = tape.start

@@ -7,9 +7,9 @@ import Primitives
 /// |---|---|
 /// | `operation` | the operation that was being applied; the first one, on line 2 of the file, is 1 |
 /// | `event` | the name of an `OrderEvent` |
-/// | `order` | file id of the order concerned; of a fill, the maker; of a rejection, what the operation names |
+/// | `order` | file id of the order concerned; of a fill, the maker; of a rejection or `done`, the row's id |
 /// | `price` | of a fill; of an amended order, its limit price |
-/// | `qty` | lots traded, cancelled, expired, or taken off; newly displayed, if refreshed |
+/// | `qty` | lots traded, cancelled, expired, or taken off; newly displayed, if refreshed; the order's, if sized |
 /// | `open` | lots of the order that are open after the event |
 /// | `reason` | why it was cancelled or rejected |
 /// | `other` | file id of the taker; of a rejection, the order concerned, if there is one |
@@ -18,10 +18,10 @@ enum ReplayEvents {
   static let header = "operation,event,order,price,qty,open,reason,other,other_open"
 
   /// - Parameter id: the file id of the operation that made an entry; nil for one that no operation made.
-  static func line(_ event: OrderEvent, operation: Int, id: (Dot) -> UInt64?) -> String {
+  static func line(_ event: OrderEvent, operation: Int, id: (Dot) -> String?) -> String {
     var fields = [String](repeating: "", count: 9)
     fields[0] = "\(operation)"
-    func name(_ dot: Dot) -> String { id(dot).map { "\($0)" } ?? "" }
+    func name(_ dot: Dot) -> String { id(dot) ?? "" }
     func set(
       _ word: String, _ order: Dot, price: Int64? = nil, quantity: Int64? = nil, open: Int64? = nil, reason: String = ""
     ) {

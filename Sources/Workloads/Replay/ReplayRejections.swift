@@ -3,30 +3,45 @@ import OrderBook
 import Primitives
 
 /// Why operations of a flow had no effect: the first one for each reason that its row explains.
-package struct ReplayRejections {
-  /// By raw value of the reason.
+package struct ReplayRejections: Sendable {
+  /// By twice the raw value of the reason; one more for a transfer.
   private var first: [FlowOperation?]
 
   package init() {
-    first = [FlowOperation?](repeating: nil, count: 1 + Int(RejectReason.allCases.map(\.rawValue).max() ?? 0))
+    first = [FlowOperation?](repeating: nil, count: 2 + 2 * Int(RejectReason.allCases.map(\.rawValue).max() ?? 0))
   }
 
   package mutating func add(_ reason: RejectReason, _ operation: FlowOperation) {
-    if first[Int(reason.rawValue)] == nil { first[Int(reason.rawValue)] = operation }
+    let place = 2 * Int(reason.rawValue) + (operation.kind.isTransfer ? 1 : 0)
+    if first[place] == nil { first[place] = operation }
   }
 
   /// A sentence for each reason, with the line of the file.
   package func notes(reusesIDs: Bool) -> [String] {
-    RejectReason.allCases.compactMap { reason in
-      first[Int(reason.rawValue)].flatMap { operation in
-        Self.text(reason, operation, reusesIDs).map { "\(operation.line): \($0)" }
-      }
+    first.enumerated().compactMap { place, operation in
+      guard let operation, let reason = RejectReason(rawValue: UInt8(place / 2)) else { return nil }
+      let text = operation.transfer.map { Self.text(reason, $0) } ?? Self.text(reason, operation, reusesIDs)
+      return text.map { "\(operation.line): \($0)" }
     }
   }
 
   package static let rule =
     "an id stands for one order, for \(Limits.clientOrderIDWindowMilliseconds / 60_000) minutes; "
     + "--reuse-ids lets it be used again once its order has ended"
+
+  private static func text(_ reason: RejectReason, _ transfer: Transfer) -> String {
+    let money = "\(transfer.amount) \(transfer.asset)"
+    return switch reason {
+    case .repeated: "transfer \(transfer.id) was made before, and counts once"
+    case .duplicateID: "id \(transfer.id) belongs to another transfer, for ever; give this one a new id"
+    case .insufficientFunds:
+      "transfer \(transfer.id) is rejected for ever: account \(transfer.account) did not have \(money) free"
+    case .invalidAmount: "transfer \(transfer.id) would take the supply of \(transfer.asset) above 10^20"
+    case .tooManyAssets: "\(transfer.asset) is one more than the limit of \(Limits.assetsMax.grouped) assets"
+    case .tooManyTransfers: "the ledger holds its limit of \(Limits.transfersMax.grouped) transfer ids"
+    default: "transfer \(transfer.id) is rejected: \(reason)"
+    }
+  }
 
   private static func text(_ reason: RejectReason, _ operation: FlowOperation, _ reusesIDs: Bool) -> String? {
     switch reason {
@@ -53,10 +68,15 @@ package struct ReplayRejections {
     case .invalidStop:
       return "stop \(operation.stopPriceTicks) is out of range: it is 1 to \(Limits.priceTicksMax) ticks"
     case .invalidCombination: return "tif, stop, display and post_only of this row do not go together"
+    case .insufficientFunds:
+      return "the account's free money does not cover order \(operation.id); deposit more in a row D above it"
+    case .belowMinimum: return "order \(operation.id) is worth less than min_notional, or than one lot"
+    case .notTrading: return "the instrument is cancel-only or delisted, by a row U above"
+    case .notFunded: return "only a funded instrument has fees and a minimum; name base and quote in a first row T"
+    case .tooManyCancelAfters: return "more than \(Limits.cancelAftersMax.grouped) accounts have a cancel-after"
     case .unknownInstrument, .stale, .unknownOrder, .notOwner, .notOpen, .wouldTrade, .instrumentExists,
-      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead, .insufficientFunds, .belowMinimum, .notTrading,
-      .invalidAmount, .invalidTransfer, .invalidInstrument, .notFunded, .tooManyAssets, .tooManyTransfers,
-      .tooManyCancelAfters:
+      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead, .invalidAmount, .invalidTransfer,
+      .invalidInstrument, .tooManyAssets, .tooManyTransfers:
       return nil
     }
   }
