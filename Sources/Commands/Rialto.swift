@@ -18,7 +18,10 @@ package struct Rialto: AsyncParsableCommand {
       CommandGroup(
         name: "Demo", subcommands: [DemoCommand.self, ClusterCommand.self, FlowCommand.self, ReplayCommand.self]),
       CommandGroup(
-        name: "Trader", subcommands: [OrderCommand.self, BookCommand.self, TradesCommand.self, InstrumentCommand.self]),
+        name: "Trader",
+        subcommands: [
+          OrderCommand.self, BookCommand.self, TradesCommand.self, InstrumentCommand.self, FundsCommand.self,
+        ]),
       CommandGroup(
         name: "Operator",
         subcommands: [

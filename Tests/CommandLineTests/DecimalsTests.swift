@@ -32,7 +32,7 @@ struct DecimalsTests {
     ] as [(String, UInt64, UInt8)])
   func offGrid(text: String, mantissa: UInt64, scale: UInt8) throws {
     let unit = try increment(mantissa, scale)
-    #expect(throws: DecimalError.offGrid(text, increment: unit.decimal(1 as Int64))) {
+    #expect(throws: GridError.offGrid(text, increment: unit.decimal(1 as Int64))) {
       try unit.count(of: text, max: .max)
     }
   }
@@ -41,7 +41,7 @@ struct DecimalsTests {
     "what is not a decimal",
     arguments: ["", ".", "1.", ".5", "-1", "+1", "1e3", "1,000", "1.2.3", " 1", "٣", "NaN"])
   func malformed(text: String) throws {
-    #expect(throws: DecimalError.malformed(text)) { try increment(1, 2).count(of: text, max: .max) }
+    #expect(throws: GridError.malformed(text)) { try increment(1, 2).count(of: text, max: .max) }
   }
 
   @Test(
@@ -50,7 +50,7 @@ struct DecimalsTests {
       "0", "0.00", "46116860184273879.05", "9999999999999999999999", "340282366920938463463374607431768211456",
     ])
   func outOfRange(text: String) throws {
-    #expect(throws: DecimalError.outOfRange(text, max: "46116860184273879.04")) {
+    #expect(throws: GridError.outOfRange(text, max: "46116860184273879.04")) {
       try increment(1, 2).count(of: text, max: Limits.priceTicksMax)
     }
   }

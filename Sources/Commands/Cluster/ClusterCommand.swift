@@ -29,7 +29,7 @@ extension ClusterCommand {
 
         At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
         fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \
-        run, writing these takes longer than the run itself.
+        run, writing these takes longer than the run itself. If the flow has money, every node's audit must hold.
 
         Examples:
           rialto cluster run --nodes 3 --seconds 20
@@ -47,6 +47,8 @@ extension ClusterCommand {
     @Option(help: "'random', or a CSV file of operations.") var flow = "random"
     @Option(help: "Order types of the random flow: basic, or all (from four accounts).")
     var mix: RandomFlow.Mix = .basic
+    @Flag(help: "Run the random flow with money: deposits first, then fees, and an audit at the end.") var funded =
+      false
     @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
     @Option(help: "Peers that a new batch is offered to.") var fanout = 3
     @Option(help: "Seed of the flow and of the nodes; if omitted, one is chosen and printed.") var seed: UInt64?
@@ -74,8 +76,8 @@ extension ClusterCommand {
       }
       guard chaos == nil || chaos == "kill" else { throw ValidationError("--chaos must be 'kill'.") }
       if flow == "random" { try flowFile.checkUnused() }
-      if mix != .basic, flow != "random" {
-        throw ValidationError("--mix applies only to a random flow.")
+      if mix != .basic || funded, flow != "random" {
+        throw ValidationError("\(funded ? "--funded" : "--mix") applies only to a random flow.")
       }
       if chaos != nil, nodes < 2 { throw ValidationError("--chaos kill needs at least two nodes.") }
     }

@@ -25,6 +25,7 @@ struct ClusterRun {
   func run() async throws -> ClusterSummary {
     let content =
       options.flow == "random" ? nil : try options.flowFile.readToSend(options.flow, account: Self.account)
+    let instrument = try (content?.units ?? (options.funded ? .funded(nil) : FlowUnits())).instrument()
     let directory = ClusterDirectory(path: options.dir ?? ScratchPlace.path("rialto"))
     ScratchPlace.warnIfInMemory(directory.path)
     let seed = options.seed ?? UInt64.random(in: 0..<1 << 32)
@@ -41,8 +42,8 @@ struct ClusterRun {
       // Others may kill, pause and cut off nodes while orders come.
       directory.release()
       let random = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: options.mix))
-      let source = content.map { FlowSource($0.operations) } ?? FlowSource(random)
-      let instrument = try (content?.units ?? FlowUnits()).instrument(parseSymbol(Instruments.defaultSymbol))
+      var source = content.map { FlowSource($0.operations) } ?? FlowSource(random)
+      source.fund(instrument, besides: Self.account)
       return try await trade(source, instrument, cluster, seed: seed)
     } cleanUp: { isInterrupted in
       await cluster.end(removing: options.dir == nil)
@@ -93,6 +94,7 @@ struct ClusterRun {
     summary.report = await driver.verdicts(on: summary.report)
     summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
     summary.seed = seed
+    summary.report.noteMoney(file: options.flow)
     summary.kills = kills
     let stores = try cluster.names.map { try Store.openReadOnly(directory: cluster.directory.node($0).path) }
     defer { for store in stores { store.close() } }
@@ -197,8 +199,12 @@ struct ClusterRun {
           clients, statuses, secondsMax: checkpoint == nil ? nil : Self.tradesHashSecondsMax)
       }
     }
+    var summary = ClusterSummary(statuses: statuses, convergence: convergence, checkpoint: checkpoint, report: report)
+    if statuses.contains(where: { $0.assets ?? 0 > 0 }) {
+      summary.audits = try await clients.mapAtOnce { try await Self.answer(of: $0) { try await $0.auditFunds() } }
+    }
     for client in clients { await client.close() }
-    return ClusterSummary(statuses: statuses, convergence: convergence, checkpoint: checkpoint, report: report)
+    return summary
   }
 
   /// Others can compute the hash of a file's trades as well; orders are looked up in files, and files that are kept are

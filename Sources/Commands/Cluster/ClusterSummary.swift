@@ -17,6 +17,8 @@ struct ClusterSummary {
   var void = 0
   /// Acknowledged orders whose content was compared in every node's file.
   var lookedUp = 0
+  /// One for each node; none if the flow had no money.
+  var audits: [FundsAudit] = []
 
   private var auditLag: UInt64 { statuses.reduce(0) { $0 + $1.auditLag } }
 
@@ -25,7 +27,10 @@ struct ClusterSummary {
       && (checkpoint != nil || Set(statuses.map(\.tradesHash)).count == 1)
       && statuses.allSatisfy { $0.tentative == 0 && $0.bookMismatches == 0 }
   }
-  var isGood: Bool { isConverged && missing == 0 && report.isGood }
+  var isGood: Bool { isConverged && missing == 0 && report.isGood && audit?.isConserved != false }
+
+  /// One that fails, if any does.
+  private var audit: FundsAudit? { audits.first { !$0.isConserved } ?? audits.first }
 
   /// Orders that the log holds, rejected ones included; the same at every node once they agree.
   private var orders: UInt64 { statuses.map(\.orders).max() ?? 0 }
@@ -43,6 +48,7 @@ struct ClusterSummary {
       "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
       "writers_dropped": statuses.compactMap(\.writersDropped).max(), "workload": report.workload.json,
+      "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved,
     ])
   }
 
@@ -78,6 +84,8 @@ struct ClusterSummary {
     if let refusal = report.total.firstRefusal {
       Output.result("refused: \(report.total.refused.grouped); the first: \(refusal)")
     }
+    if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
+    if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
     if isConverged, let convergence, let first = statuses.first {
       Output.result(
         "all \(statuses.count) nodes hold the same book \(first.bookHash.prefix(16))… and the same "

@@ -13,7 +13,7 @@ struct FlowCommand: AsyncParsableCommand {
       FLOW is 'random' or a CSV file as 'rialto replay' reads it. A random flow looks like a market: a random-walk mid \
       price with bursts, sizes with a heavy tail, about 45 % cancels; the same --seed gives the same flow. With --mix \
       all it also has stops, icebergs, post-only and good-till-date orders of four accounts with self-trade \
-      prevention.
+      prevention. With --funded it trades a funded instrument, and first deposits enough for its accounts.
 
       A file's numbers are ticks and lots of the instrument; with --tick and --lot, or a first row that says them, \
       they are decimals. Partial cancels and reused ids are resolved first, as if the flow were applied in order. For \
@@ -21,6 +21,9 @@ struct FlowCommand: AsyncParsableCommand {
 
       The column 'account' names the account of an operation; the default is --account. Each account gets \
       its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
+
+      A transfer or a change of the instrument waits for the rows above it, and must be final before the flow \
+      continues. If it is refused or does not become final, the flow stops. A secure cluster asks for an admin key.
 
       Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
       at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \
@@ -51,10 +54,15 @@ struct FlowCommand: AsyncParsableCommand {
   @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
   var causal = false
   @Option(help: "Which orders a random flow has: basic or all.") var mix: RandomFlow.Mix = .basic
+  @Flag(help: "Run the random flow with money: deposits first, then fees of 0.1 % and 0.2 %.") var funded = false
   @Option(help: "Account in whose name the orders are placed; the first of four with --mix all.")
   var account: UInt64 = 1
-  @Option(help: "Instrument; defined first, with tick 0.01 and lot 0.00000001, if the cluster does not know it.")
-  var symbol = Instruments.defaultSymbol
+  @Option(
+    help: """
+      Instrument; defined first, with tick 0.01 and lot 0.00000001, if the cluster does not know it. (default: \
+      BTC-USD, or the assets of a funded file)
+      """)
+  var symbol: String?
   @Option(help: ArgumentHelp("Mid price at which the random flow starts, in ticks.", valueName: "ticks"))
   var mid: Int64?
   @Option(help: ArgumentHelp("Id of the random flow's first order; without it, an unused one.", valueName: "id"))
@@ -82,6 +90,7 @@ struct FlowCommand: AsyncParsableCommand {
     }
     if isRandom { try flowFile.checkUnused() }
     if mix != .basic, !isRandom { throw ValidationError("--mix is for a random flow; a file brings its own orders.") }
+    if funded, !isRandom { throw ValidationError("--funded is for a random flow; a file has its assets in its row T.") }
   }
 
   func run() async throws {
@@ -102,7 +111,7 @@ struct FlowCommand: AsyncParsableCommand {
   }
 
   /// - Parameter firstIDDefault: of a random flow, unless the user names one.
-  private func randomSource(firstIDDefault: UInt64) -> FlowSource {
+  private func randomSource(firstIDDefault: UInt64, count: Int?) -> FlowSource {
     let seed = seed ?? UInt64.random(in: 0..<1 << 32)
     if self.seed == nil { Output.note("seed \(seed)") }
     var configuration = configuration
@@ -114,14 +123,21 @@ struct FlowCommand: AsyncParsableCommand {
 
   private func write(to path: String) throws {
     try OutputPaths.check(["--out": path], inputs: isRandom ? [] : [flow])
-    var source = isRandom ? randomSource(firstIDDefault: 1) : FlowSource(try operationsToWrite(), count: count)
+    let content = isRandom ? nil : try contentToWrite()
+    let countMax = count ?? (isRandom ? Self.writtenCount : .max)
+    var source =
+      content.map { FlowSource($0.operations, count: count) } ?? randomSource(firstIDDefault: 1, count: countMax)
+    var units = try content?.units ?? (funded ? .funded(symbol) : FlowUnits())
+    if funded { source.fund(try units.instrument(symbol), besides: AccountID(account)) }
+    var columns = source.columns(ofFirst: countMax)
+    if units.funding != nil { columns.insert(.ledger) }
+    // Only money needs to know what a tick and a lot are worth.
+    if !columns.contains(.ledger) { units = FlowUnits() }
     let file = try AtomicFile(path)
     var written = 0
-    let countMax = count ?? (isRandom ? Self.writtenCount : .max)
-    let columns = source.columns(ofFirst: countMax)
-    var bytes = Array((FlowFile.header(columns) + "\n").utf8)
-    while written < countMax, let operation = source.next() {
-      FlowFile.write(operation, columns: columns, to: &bytes)
+    var bytes = Array((FlowFile.header(columns, units: units) + "\n").utf8)
+    while let operation = source.next() {
+      FlowFile.write(operation, columns: columns, units: units, to: &bytes)
       written += 1
       if bytes.count > 1 << 16 {
         try file.write(bytes)
@@ -135,24 +151,22 @@ struct FlowCommand: AsyncParsableCommand {
   }
 
   /// Keeps partial cancels. Resolves reused ids, since a file cannot declare them.
-  private func operationsToWrite() throws -> ContiguousArray<FlowOperation> {
-    let content =
-      flowFile.reuseIds ? try flowFile.readToSend(flow, account: AccountID(account)) : try flowFile.read(flow)
-    return content.operations
+  private func contentToWrite() throws -> FlowContent {
+    flowFile.reuseIds ? try flowFile.readToSend(flow, account: AccountID(account)) : try flowFile.read(flow)
   }
 
   // MARK: To nodes
 
   private func send() async throws {
-    let symbol = try parseSymbol(symbol)
+    _ = try symbol.map(parseSymbol)
     guard let addresses = to else { throw CommandError("no address was given", advice: "--to host:port") }
     let account = AccountID(account)
     let content = isRandom ? nil : try flowFile.readToSend(flow, account: account, run: .random(in: 0 ... .max))
-    let units = content?.units ?? FlowUnits()
+    let units = try content?.units ?? (funded ? .funded(symbol) : FlowUnits())
     // Ids of different runs must differ, or the book would treat the second run's orders as repeats.
-    let source =
+    var source =
       content.map { FlowSource($0.operations, count: count) }
-      ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20)
+      ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20, count: count)
     let accounts = try NodeConnector.checked(source.accounts(besides: account))
     var nodes: [FlowNode] = []
     for account in accounts {
@@ -166,7 +180,15 @@ struct FlowCommand: AsyncParsableCommand {
     }
     let record = try await Instruments.findOrDefine(
       try units.instrument(symbol), at: nodes.prefix(addresses.addresses.count).map(\.client))
-    try units.check(record.instrument)
+    if funded {
+      guard record.instrument.funding != nil else {
+        throw CommandError(
+          "\(record.instrument.symbol) is not funded", advice: "name another --symbol; nothing was sent")
+      }
+      source.fund(record.instrument, besides: account)
+    } else {
+      try units.check(record.instrument)
+    }
     var settings = FlowDriver.Settings(instrument: record.dot, account: account)
     settings.ratePerSecond = rate
     settings.isCausal = causal
@@ -180,7 +202,7 @@ struct FlowCommand: AsyncParsableCommand {
     signals.cancel()
     Output.progress("")
     let report = await driver.verdicts(on: taken)
-    report.tell(json: json)
+    report.tell(file: flow, json: json)
     if !report.isGood || report.failures > 0 { throw ExitCode.notGood }
   }
 

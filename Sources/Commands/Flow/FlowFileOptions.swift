@@ -69,7 +69,8 @@ struct FlowFileOptions: ParsableArguments {
     if reuseIds || content.operations.contains(where: { $0.kind == .partialCancel }) {
       let memory = try ReplayMemory(content.operations, file: path, reusesIDs: reuseIds, keepsCopy: true)
       content.operations = try Replay.resolved(
-        content.operations, reusesIDs: reuseIds, account: account, run: run, checkMemory: memory.check)
+        content.operations, reusesIDs: reuseIds, account: account, run: run, units: content.units,
+        checkMemory: memory.check)
     }
     let count = content.operations.count
     try AvailableMemory.require(
@@ -79,16 +80,37 @@ struct FlowFileOptions: ParsableArguments {
 }
 
 extension FlowUnits {
-  /// The instrument to define if there is none of that name: with the file's tick and lot, where it says them.
-  func instrument(_ symbol: Symbol) throws -> Instrument {
-    var instrument = try Instruments.standard(symbol)
+  /// The instrument of a funded random flow: the standard tick and lot, fees of 0.1 % and 0.2 %, and no minimum.
+  static func funded(_ symbol: String?) throws -> FlowUnits {
+    let standard = try Instruments.standard(parseSymbol(symbol ?? Instruments.defaultSymbol))
+    var funding = try Funding(for: standard.symbol, advice: "give another --symbol")
+    (funding.makerFee, funding.takerFee) = try (FeeRate(decimal: "0.001"), FeeRate(decimal: "0.002"))
+    return FlowUnits(tick: standard.tick, lot: standard.lot, funding: funding)
+  }
+
+  /// The instrument to define if there is none of that name: with the file's tick, lot and assets, where it says them.
+  /// - Parameter symbol: nil names it after the assets, or takes the default.
+  func instrument(_ symbol: String? = nil) throws -> Instrument {
+    let name = symbol ?? funding.map { "\($0.base)-\($0.quote)" } ?? Instruments.defaultSymbol
+    var instrument = try Instruments.standard(parseSymbol(name))
+    instrument.funding = funding
     if let tick { instrument.tick = tick }
     if let lot { instrument.lot = lot }
     return instrument
   }
 
-  /// - Throws: if decimals were read with another tick or lot than the instrument's.
+  /// - Throws: if decimals were read with another tick or lot than the instrument's, or the assets differ.
   func check(_ instrument: Instrument) throws {
+    if let funding {
+      guard let found = instrument.funding, found.base == funding.base, found.quote == funding.quote else {
+        throw CommandError(
+          "\(instrument.symbol) is not a funded instrument of \(funding.base) for \(funding.quote), as the file says",
+          advice: "name another one with --symbol; nothing was sent")
+      }
+      if found != funding {
+        Output.note("\(instrument.symbol) keeps its own terms: \(found.terms.joined(separator: ", "))")
+      }
+    }
     guard tick.map({ $0.isSame(as: instrument.tick) }) ?? true, lot.map({ $0.isSame(as: instrument.lot) }) ?? true
     else {
       let sizes = [instrument.tick, instrument.lot].map { $0.decimal(Int64(1)) }

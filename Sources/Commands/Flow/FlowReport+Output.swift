@@ -4,8 +4,9 @@ import Workloads
 
 extension FlowReport {
   /// A table, and what went wrong, on stderr; the sum on stdout.
-  func tell(json: Bool) {
+  func tell(file: String, json: Bool) {
     table.note()
+    noteMoney(file: file)
     for backoff in outages {
       // Nothing is lost if the other nodes took everything.
       let text = "\(backoff.name) takes no orders: \(backoff.reason)"
@@ -13,8 +14,8 @@ extension FlowReport {
     }
     if let refusal = total.firstRefusal { Output.note("refused: \(total.refused.grouped); the first: \(refusal)") }
     if total.unknown > 0 { Output.note("not answered, and may have taken effect: \(total.unknown.grouped)") }
-    if unsent > 0 { Output.note("not sent, since no node took any more: \(unsent.grouped)") }
-    if !isRandom, total.rejections.reasons[.duplicateID] > 0 {
+    if unsent > 0 { Output.note("not sent\(isCutShort ? "" : ", since no node took any more"): \(unsent.grouped)") }
+    if !isRandom, total.rejections.reasons[.duplicateID] > ledgerDuplicates {
       Output.note("duplicateID: another order has the id; \(ReplayRejections.rule)")
     }
     if !hasVerdicts, total.accepted > 0 {
@@ -22,6 +23,18 @@ extension FlowReport {
     }
     workload.lines.forEach(Output.note)
     Output.result(json ? line.text : sum)
+  }
+
+  /// Explains on stderr the rejections that have to do with money.
+  func noteMoney(file: String) {
+    for note in lineNotes {
+      // The deposits of a random flow have no line.
+      Output.note(isRandom ? "a deposit\(note.drop { $0 != ":" })" : "\(file == "-" ? "stdin" : file):\(note)")
+    }
+    if total.rejections.reasons[.insufficientFunds] > 0 {
+      let remedy = isRandom ? "--funded deposits enough first" : "`rialto replay` names the first line"
+      Output.note("insufficientFunds: an account's free money did not cover an operation; \(remedy)")
+    }
   }
 
   private var table: TextTable {

@@ -23,6 +23,12 @@ struct ReplayCommand: ParsableCommand {
         P  partial cancel: take this quantity off what is open of order id; what
            is left keeps its place in the queue
         X  cancel all orders of the account
+        K  cancel-after: the same after 'expire' rows, unless it is renewed
+        Q  market order for an 'amount' of the quote asset
+        D  deposit an 'amount' of an 'asset' to the 'account'; W withdraws it,
+           and Y pays it to 'to_account'. The id may be a word
+        U  update the instrument: 'status' (trading, cancel_only, delisted),
+           'maker_fee', 'taker_fee' or 'min_notional'
       Side is B or S. Prices and quantities are integers, in ticks and lots, from 1 to 2^62. With --tick and --lot \
       they are decimals; a first row T says the same in the file: T,,,0.01,0.00000001. Output files always use ticks \
       and lots. A cancel or replace of an order that is not open is rejected and counted. The whole file is checked \
@@ -52,6 +58,14 @@ struct ReplayCommand: ParsableCommand {
         M,2,S,,4,,99
         L,3,S,99,8,,
 
+      A row T with the columns base and quote defines a funded instrument. The result then has balances and an audit:
+        op,id,side,price,qty,account,asset,amount,base,quote,taker_fee
+        T,,,0.01,0.00000001,,,,BTC,USD,0.002
+        D,d1,,,,7,BTC,1,,,
+        D,d2,,,,8,USD,1000,,,
+        L,1,S,60000,0.5,7,,,,,
+        Q,2,B,,,8,,600,,,
+
       FILE may be a node's data directory, whether the node runs or not: then its log is replayed up to --until. The \
       output shows the book at that point, its hash, the counts of entries and fills, and the checkpoints around it. \
       Output files use ticks and lots; orders are named by their entries.
@@ -65,8 +79,8 @@ struct ReplayCommand: ParsableCommand {
         rialto replay prices-in-dollars.csv --tick 0.01 --lot 0.00000001
         rialto flow random --mix all --count 5000 --out - | rialto replay -
 
-      Exit codes: 0 done; 2 error (no such file, malformed file, too little memory, output that cannot be \
-      written).
+      Exit codes: 0 done; 1 the audit fails; 2 error (no such file, malformed file, too little memory, \
+      output that cannot be written).
       """)
 
   @Argument(
@@ -96,10 +110,11 @@ struct ReplayCommand: ParsableCommand {
       throw CommandError("--until and --genesis are for a node's directory", advice: "\(file) is not one")
     }
     try outputs.check(inputs: [file])
-    let operations = try flowFile.read(file).operations
+    let content = try flowFile.read(file)
+    let operations = content.operations
     let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
-    var replay = Replay(reusesIDs: flowFile.reuseIds)
+    var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },
@@ -112,8 +127,15 @@ struct ReplayCommand: ParsableCommand {
     for note in replay.rejections.notes(reusesIDs: flowFile.reuseIds) {
       Output.note("\(file == "-" ? "stdin" : file):\(note)")
     }
-    if json { return Output.result(report(replay, operations.count, duration, bookHash).text) }
-    outputs.tell(summary(replay, operations.count, duration, bookHash))
+    let (balances, audits) = (replay.balances, replay.audit())
+    if json {
+      var line = report(replay, operations.count, duration, bookHash)
+      line.add(balances, audits)
+      Output.result(line.text)
+    } else {
+      outputs.tell(summary(replay, operations.count, duration, bookHash) + LedgerText.summary(balances, audits))
+    }
+    if !audits.allSatisfy(\.isConserved) { throw ExitCode.notGood }
   }
 
   private func report(_ replay: borrowing Replay, _ count: Int, _ duration: Duration, _ bookHash: Hash256) -> JSONLine {

@@ -1,3 +1,4 @@
+import ArgumentParser
 import EventLog
 import Inspect
 import OrderBook
@@ -67,7 +68,9 @@ struct ReplayDirectory {
     let result = Result(
       file: file, final: final, entry: observer.lastEntry, start: start?.info.number, duration: duration,
       bookHash: replay.bookHash())
+    var ledger: (balances: [Balance], audits: [AssetAudit]) = ([], [])
     try replay.withBook { book in
+      ledger = (book.allBalances, book.auditFunds())
       var (levels, stops) = ("symbol,side,price,orders,qty\n", "symbol,side,stop,price,qty,id\n")
       for (dot, instrument) in book.instruments {
         let prefix = instrument.symbol.description.csvField + ","
@@ -78,8 +81,14 @@ struct ReplayDirectory {
       try files.stops?.write(Array(stops.utf8))
     }
     try files.commit()
-    if json { return Output.result(line(result, replay).text) }
-    outputs.tell(lines(result, &replay))
+    if json {
+      var line = line(result, replay)
+      line.add(ledger.balances, ledger.audits)
+      Output.result(line.text)
+    } else {
+      outputs.tell(lines(result, &replay) + LedgerText.summary(ledger.balances, ledger.audits))
+    }
+    if !ledger.audits.allSatisfy(\.isConserved) { throw ExitCode.notGood }
   }
 
   private struct Result {

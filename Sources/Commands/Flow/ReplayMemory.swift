@@ -10,6 +10,8 @@ struct ReplayMemory {
   static let orderBytes = 176
   /// In addition, an id that the replay looks up itself: one that may be used again, or that has an expiry.
   static let lookupBytes = 96
+  /// An estimate for a transfer: its record, and two new balances with their lines in the result.
+  static let transferBytes = 2_000
   static let openOrderBytes = 80
   /// The events and undo records of a fill or cancel: one operation may end every open order.
   static let fillBytes = 240
@@ -37,6 +39,7 @@ struct ReplayMemory {
       if operation.priceTicks > 0 {
         (lowest, highest) = (min(lowest, operation.priceTicks), max(highest, operation.priceTicks))
       }
+      if operation.kind.isTransfer { idBytes += Self.transferBytes }
       guard operation.kind.isOrder else { continue }
       idBytes += Self.orderBytes + (reusesIDs || operation.lifetimeMilliseconds != 0 ? Self.lookupBytes : 0)
       if operation.stopPriceTicks != 0 { levelsMax += 1 }

@@ -45,7 +45,7 @@ struct ExplainCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try await nodes.connectToAny()
-    let source = NodeSource(client: client, address: nodes.to.addresses[0])
+    let source = NodeSource(client: client, address: try nodes.addresses()[0])
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")
     }

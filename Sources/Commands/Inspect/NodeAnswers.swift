@@ -44,14 +44,15 @@ extension NodeOptions {
     isWhole: Bool, _ body: (RialtoClient, Address) async throws -> (Row, NodeStatus)
   ) async throws -> NodeAnswers<Row> {
     var answers = NodeAnswers<Row>()
-    var waiting = to.addresses
+    let given = try addresses()
+    var waiting = given
     var asked: Set<Address> = []
     var first: NodeConnector.Reached?
     while !waiting.isEmpty {
       let address = waiting.removeFirst()
       guard asked.insert(address).inserted else { continue }
       // A node of another cluster may listen where a member once did.
-      let cluster = to.addresses.contains(address) ? nil : first?.client.clusterID
+      let cluster = given.contains(address) ? nil : first?.client.clusterID
       let client: RialtoClient
       do { client = try await connect(to: address, cluster: cluster) } catch {
         answers.failures.append((address, error))

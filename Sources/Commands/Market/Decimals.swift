@@ -2,7 +2,7 @@ import Flow
 import OrderBook
 
 /// Why a decimal on the command line is not a price or quantity of an instrument.
-enum DecimalError: Error, Hashable, CustomStringConvertible {
+enum GridError: Error, Hashable, CustomStringConvertible {
   case malformed(String)
   /// Between two multiples of the increment.
   case offGrid(String, increment: String)
@@ -21,7 +21,7 @@ enum DecimalError: Error, Hashable, CustomStringConvertible {
 extension Increment {
   /// How many increments `text` is: digits, perhaps with a point among them; nothing is rounded.
   /// - Parameter max: the largest count allowed; the smallest is 1.
-  func count(of text: String, max: Int64) throws(DecimalError) -> Int64 {
+  func count(of text: String, max: Int64) throws(GridError) -> Int64 {
     let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
     let isPlain = parts.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy { (48...57).contains($0) } }
     guard isPlain else { throw .malformed(text) }

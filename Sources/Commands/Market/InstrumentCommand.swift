@@ -3,49 +3,139 @@ import RialtoClient
 
 struct InstrumentCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "instrument", abstract: "Define or list instruments.",
-    subcommands: [Define.self, List.self])
+    commandName: "instrument", abstract: "Define, change or list instruments.",
+    subcommands: [Define.self, Change.self, List.self])
 
   struct Define: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "define", abstract: "Define an instrument; the first definition of a symbol wins.",
-      discussion: "Example:\n  rialto instrument define ETH-USD --tick 0.01 --lot 0.0001 --to 127.0.0.1:7001")
+      discussion: """
+        The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees \
+        and its minimum are 0 unless you give them. A fee is taken from what an order receives, and is rounded up for \
+        each fill: a buyer's to a lot, a seller's to tick × lot.
+
+        Examples:
+          rialto instrument define ETH-USD --tick 0.01 --lot 0.0001
+          rialto instrument define BTC-USD --funded --maker-fee 0.001 \\
+            --taker-fee 0.002 --min-notional 5
+
+        Exit codes: 0 it is defined like this, now or before; 1 it is defined differently; 2 error.
+        """)
     @Argument(help: "1 to 16 of A-Z 0-9 - . _ /") var symbol: String
     @Option(help: "Size of one price step, in the quote currency.") var tick = "0.01"
     @Option(help: "Size of one quantity step, in the base currency.") var lot = "0.00000001"
+    @Flag(help: "Check and settle its orders in the ledger.") var funded = false
+    @Option(help: ArgumentHelp("The asset that is traded. (default: BTC for BTC-USD)", valueName: "asset"))
+    var base: String?
+    @Option(help: ArgumentHelp("The asset that pays for it. (default: USD for BTC-USD)", valueName: "asset"))
+    var quote: String?
+    @OptionGroup var terms: TermsOptions
     @OptionGroup var nodes: NodeOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
-    func run() async throws {
-      let wanted = Instrument(
+    func validate() throws {
+      guard funded || base == nil && quote == nil && terms.isEmpty else {
+        throw ValidationError("Only a funded instrument has assets, fees and a minimum: add --funded.")
+      }
+    }
+
+    func instrument() throws -> Instrument {
+      var instrument = Instrument(
         symbol: try parseSymbol(symbol), tick: try InstrumentCommand.increment(tick, "--tick"),
         lot: try InstrumentCommand.increment(lot, "--lot"))
+      guard funded else { return instrument }
+      instrument.funding = try Funding(
+        for: instrument.symbol, base: base, quote: quote, advice: "name them with --base and --quote")
+      var listing = Listing(dot: .none, instrument: instrument)
+      listing.apply(try terms.parsed())
+      if !instrument.isValid, let error = RejectReason.invalidInstrument.explanation(account: .fees) { throw error }
+      return listing.instrument
+    }
+
+    func run() async throws {
+      let wanted = try instrument()
       let client = try await nodes.connectToAny()
-      let record = try await Instruments.findOrDefine(wanted, at: [client])
+      _ = try await Instruments.findOrDefine(wanted, at: [client])
+      let listing = try await Instruments.listing(symbol, at: client)
       await client.close()
-      Output.result(json ? record.json.text : record.line)
-      if record.instrument != wanted {
+      Output.result(json ? listing.json.text : listing.line)
+      if listing.instrument != wanted {
         Output.note("\(wanted.symbol) is already defined differently; the first definition stays")
+        if funded { Output.note("`rialto instrument set` changes fees and minimum, or delists it to free its symbol") }
         throw ExitCode.notGood
+      }
+      if let warning = wanted.coarseLotWarning { Output.note(warning) }
+    }
+  }
+
+  struct Change: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "set", abstract: "Change the status, fees or minimum of an instrument.",
+      discussion: """
+        While it is cancel-only, orders can be cancelled or reduced, and nothing trades. Delisting cannot be undone: \
+        it cancels all orders and frees the symbol. New fees apply to all later fills, of open orders too. The \
+        command waits until the change is final.
+
+        Examples:
+          rialto instrument set BTC-USD --status cancel-only
+          rialto instrument set BTC-USD --taker-fee 0.0015 --min-notional 10
+
+        Exit codes: 0 changed; 1 rejected, refused, or the outcome is not known; 2 error.
+        """)
+    @Argument(help: "The instrument.") var symbol: String
+    @Option(help: "The new status.") var status: InstrumentStatus?
+    @OptionGroup var terms: TermsOptions
+    @OptionGroup var final: FinalOptions
+
+    func validate() throws {
+      guard status != nil || !terms.isEmpty else {
+        throw ValidationError("Give a new --status, --maker-fee, --taker-fee or --min-notional.")
+      }
+    }
+
+    func run() async throws {
+      var change = try terms.parsed()
+      let client = try await final.nodes.connectToAny()
+      var listing = try await Instruments.listing(symbol, at: client)
+      (change.instrument, change.status) = (listing.dot, status)
+      let outcome: FinalOutcome
+      do throws(ClientError) {
+        outcome = try await client.execute(.change(change), timeoutMilliseconds: final.timeout.milliseconds)
+      } catch {
+        throw final.failure(
+          error, retry: "Look at `rialto instrument list --all`, and run the command again if needed.")
+      }
+      if outcome.rejection == nil { listing.apply(change) }
+      await client.close()
+      var line = listing.json
+      line.add("reason", outcome.rejection.map { "\($0)" })
+      Output.result(asJSON: final.json, line, [listing.line])
+      if let reason = outcome.rejection {
+        Output.errorLine(reason.explanation(account: client.account) ?? CommandError("rejected: \(reason)"))
+        throw ExitCode.notGood
+      }
+      if change.makerFee ?? change.takerFee != nil, let warning = listing.instrument.coarseLotWarning {
+        Output.note(warning)
       }
     }
   }
 
   struct List: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List the instruments.")
+    static let configuration = CommandConfiguration(
+      commandName: "list", abstract: "List the instruments with their status and terms.")
+    @Flag(help: "List delisted instruments, too.") var all = false
     @OptionGroup var nodes: NodeOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {
       let client = try await nodes.connectToAny()
-      let records = try await client.instruments()
+      let known = try await client.listings(level: .tentative)
       await client.close()
-      if json {
-        Output.result(json: ["instruments": records.map(\.json)])
-      } else {
-        for record in records { Output.result(record.line) }
-        if records.isEmpty { Output.note("none is defined; see `rialto instrument define --help`") }
-      }
+      let listings = known.filter { all || $0.status != .delisted }
+      Output.result(asJSON: json, JSONLine(["instruments": listings.map(\.json)]), listings.map(\.line))
+      guard !json, listings.isEmpty else { return }
+      Output.note(
+        known.isEmpty ? "none is defined; see `rialto instrument define --help`" : "all are delisted; see --all")
     }
   }
 
@@ -59,18 +149,5 @@ struct InstrumentCommand: AsyncParsableCommand {
       throw CommandError("\(option) \(text) is not a positive decimal with at most \(Increment.scaleMax) decimals")
     }
     return increment
-  }
-}
-
-extension InstrumentRecord {
-  fileprivate var line: String {
-    "\(instrument.symbol)  tick \(instrument.tick.decimal(Int64(1)))  lot \(instrument.lot.decimal(Int64(1)))  \(dot)"
-  }
-
-  fileprivate var json: JSONLine {
-    JSONLine([
-      "symbol": instrument.symbol.description, "tick": instrument.tick.decimal(Int64(1)),
-      "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description,
-    ])
   }
 }

@@ -31,7 +31,7 @@ struct TradesCommand: AsyncParsableCommand {
     let wanted = try symbol.map(parseSymbol)
     let client = try await nodes.connectToAny()
     let trades = try await self.trades(of: wanted, at: client)
-    let instruments = try await Instruments.known(to: client)
+    let instruments = try await Instruments.known(to: client, live: wanted)
     await client.close()
     var table = TextTable([
       ("stamp", .left), ("symbol", .left), ("taker", .left), ("price", .right), ("quantity", .right),

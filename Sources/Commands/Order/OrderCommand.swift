@@ -7,7 +7,7 @@ struct OrderCommand: AsyncParsableCommand {
     commandName: "order", abstract: "Place, amend, cancel and show orders.",
     subcommands: [
       OrderPlaceCommand.self, OrderCancelCommand.self, OrderAmendCommand.self, OrderCancelAllCommand.self,
-      OrderShowCommand.self,
+      OrderCancelAfterCommand.self, OrderShowCommand.self,
     ])
 }
 
@@ -219,19 +219,24 @@ struct OrderShowCommand: AsyncParsableCommand {
     if let reference {
       let answer = try await ask(for: reference, at: client, level)
       guard let detail = answer.order else { throw answer.explained() }
-      let instrument = try await Instruments.known(to: client)[detail.symbol]
-      Output.result(asJSON: json, Self.json(detail, instrument), Self.lines(detail, instrument))
+      let instrument = try await client.listings(level: .tentative)[detail]
+      var fills = FillsText(detail.fills, side: detail.side, instrument: instrument)
+      await fills.lookUpRates(of: detail.dot, in: detail.instrument, at: client)
+      Output.result(asJSON: json, Self.json(detail, instrument, fills), Self.lines(detail, instrument, fills))
     } else {
       let orders = try await client.openOrders(level: level)
-      list(orders, try await Instruments.known(to: client))
+      list(orders, try await client.listings(level: .tentative))
     }
     await client.close()
   }
 
-  private func list(_ orders: [OrderDetail], _ instruments: [Symbol: Instrument]) {
+  private func list(_ orders: [OrderDetail], _ instruments: [Listing]) {
     if json {
-      Output.result(json: ["orders": orders.map { Self.json($0, instruments[$0.symbol]) }])
-      return
+      let lines = orders.map { order -> JSONLine in
+        let instrument = instruments[order]
+        return Self.json(order, instrument, FillsText(order.fills, side: order.side, instrument: instrument))
+      }
+      return Output.result(json: ["orders": lines])
     }
     // The stop column appears only if an order has a stop price.
     let hasStops = orders.contains { $0.stopPriceTicks != 0 }
@@ -241,7 +246,7 @@ struct OrderShowCommand: AsyncParsableCommand {
         ("filled", .right),
       ] + (hasStops ? [("waits for", .right)] : []))
     for order in orders {
-      let instrument = instruments[order.symbol]
+      let instrument = instruments[order]
       table.add(
         [
           order.dot.description, order.clientOrderID.description, order.symbol.description, order.side.word,
@@ -264,8 +269,8 @@ struct OrderShowCommand: AsyncParsableCommand {
     order.rejectReason.map { "\($0)" } ?? order.cancelReason.map { "\($0)" }
   }
 
-  private static func json(_ order: OrderDetail, _ instrument: Instrument?) -> JSONLine {
-    JSONLine([
+  private static func json(_ order: OrderDetail, _ instrument: Instrument?, _ fills: FillsText) -> JSONLine {
+    var line = JSONLine([
       "id": order.dot.description, "client_id": order.clientOrderID.isNone ? nil : order.clientOrderID.description,
       "stamp": order.stamp.description, "symbol": order.symbol.description, "account": order.account.value,
       "side": order.side.word, "type": "\(order.type)", "tif": order.timeInForce.word,
@@ -276,11 +281,15 @@ struct OrderShowCommand: AsyncParsableCommand {
       "expires": order.expiry == .zero ? nil : EntryText.time(order.expiry), "post_only": order.postOnly,
       "stp": order.selfTradePrevention.word, "open": instrument.quantity(order.openNow),
       "filled": instrument.quantity(order.filledLots), "status": "\(order.status)", "reason": reason(order),
-      "final": order.isFinal, "fills": fillLines(order.fills, instrument), "fills_omitted": order.fillsOmitted,
+      "final": order.isFinal,
     ])
+    fills.add(to: &line, isWhole: order.fillsOmitted == 0)
+    line.add("fills_omitted", order.fillsOmitted)
+    line.add(present: ["quote_amount": order.quoteValue == 0 ? nil : instrument?.quoteAmount(order.quoteValue)])
+    return line
   }
 
-  private static func lines(_ order: OrderDetail, _ instrument: Instrument?) -> [String] {
+  private static func lines(_ order: OrderDetail, _ instrument: Instrument?, _ fills: FillsText) -> [String] {
     let finality = order.isFinal ? "final" : "tentative"
     let status = "\(order.status)" + (reason(order).map { " (\($0))" } ?? "") + ", " + finality
     var lines = [
@@ -290,12 +299,10 @@ struct OrderShowCommand: AsyncParsableCommand {
       "open    \(instrument.quantity(order.openNow))",
       "filled  \(instrument.quantity(order.filledLots))",
     ]
+    if order.fillsOmitted == 0, let fee = fills.totalText { lines.append("fee     \(fee)") }
+    if let text = order.cancelReason?.explanation { lines.append("reason  \(text)") }
     if !order.clientOrderID.isNone { lines.append("client  \(order.clientOrderID)") }
-    for fill in order.fills {
-      lines.append(
-        "  \(instrument.quantity(fill.quantityLots)) at \(instrument.price(fill.priceTicks)) "
-          + "with \(fill.counterparty) as \(fill.isMaker ? "maker" : "taker")")
-    }
+    lines += fills.lines(namesRoles: true)
     if order.fillsOmitted > 0 { lines.append("  and \(order.fillsOmitted.counted("more fill"))") }
     return lines
   }
@@ -303,6 +310,10 @@ struct OrderShowCommand: AsyncParsableCommand {
   /// Price and time in force, then what is not as usual.
   static func terms(_ order: OrderDetail, _ instrument: Instrument?) -> [String] {
     var terms = ["\(price(order, instrument) ?? "market") \(order.timeInForce.word)"]
+    if order.quoteValue != 0, let instrument {
+      let asset = instrument.funding?.quote.description ?? "in the quote currency"
+      terms.append("for \(instrument.quoteAmount(order.quoteValue)) \(asset)")
+    }
     if order.stopPriceTicks != 0 { terms.append("stop \(instrument.price(order.stopPriceTicks))") }
     if order.expiry != .zero { terms.append("until \(EntryText.time(order.expiry))") }
     if order.displayLots != 0 { terms.append("shows \(instrument.quantity(order.displayLots))") }

@@ -15,9 +15,13 @@ struct OrderPlaceCommand: AsyncParsableCommand {
       cluster's clock. A --post-only order is rejected if it would trade at once. --stp decides what happens if the \
       order would trade with another order of the same account.
 
+      With --market --in-quote the number is an amount of the quote currency: the order spends or receives at most \
+      that much before fees. In a funded instrument the account's free money must cover the order.
+
       Examples:
         rialto order place buy 0.5 BTC-USD --price 64250.25 --to 127.0.0.1:7001
         rialto order place sell 1 --market --to 127.0.0.1:7001
+        rialto order place buy 100 BTC-USD --market --in-quote --account 7
         rialto order place sell 2 --price 64000 --tif fok --to 127.0.0.1:7001
         rialto order place sell 1 --market --stop 63000 --to 127.0.0.1:7001
         rialto order place buy 9 --price 64000 --display 0.5 --expire 30s \\
@@ -38,6 +42,7 @@ struct OrderPlaceCommand: AsyncParsableCommand {
   @Argument(help: "Instrument; optional if there is only one.") var symbol: String?
   @Option(help: "Limit price, in units of the quote currency.") var price: String?
   @Flag(help: "Place a market order; any unfilled part is cancelled.") var market = false
+  @Flag(help: "With --market: the quantity is an amount of the quote currency.") var inQuote = false
   @Option(help: "Stop price: wait until a trade reaches it.") var stop: String?
   @Option(help: "Time in force. (default: gtc; ioc with --market; gtd with --expire)") var tif: TimeInForce?
   @Option(help: ArgumentHelp("When the order expires.", valueName: "duration or time")) var expire: String?
@@ -73,6 +78,7 @@ struct OrderPlaceCommand: AsyncParsableCommand {
   /// The message for an invalid combination of options. The book would reject it with less advice.
   private var flaw: String? {
     let rests = timeInForce == .goodTillCancel || timeInForce == .goodTillDate
+    if inQuote, !market || stop != nil { return "--in-quote is for --market orders without --stop." }
     if market, stop == nil, rests {
       return "A market order does not wait: --tif must be ioc or fok, and --expire needs --price or --stop."
     }
@@ -109,7 +115,11 @@ struct OrderPlaceCommand: AsyncParsableCommand {
         order.expiry = first.expiry
       }
     }
-    try await submission.submit(.order(order), to: client) { told in tell(told, record.instrument) }
+    try await submission.submit(.order(order), to: client) { told in
+      var fills = FillsText(told.fills, side: side, instrument: record.instrument)
+      if told.isFinal { await fills.lookUpRates(of: told.dot, in: record.dot, at: client) }
+      tell(told, fills, lot: record.instrument.lot)
+    }
   }
 
   /// The order that was asked for, without its id.
@@ -122,13 +132,14 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     func lots(_ text: String?, _ name: String) throws -> Int64 {
       try text.map { try Self.convert($0, name, lot, max: Limits.quantityLotsMax) } ?? 0
     }
-    let order = Order(
+    var order = Order(
       instrument: record.dot, account: account, side: side,
       type: market ? (stop == nil ? .market : .stop) : (stop == nil ? .limit : .stopLimit), timeInForce: timeInForce,
-      priceTicks: try price(self.price, "price"), quantityLots: try lots(quantity, "quantity"),
+      priceTicks: try price(self.price, "price"), quantityLots: try lots(inQuote ? nil : quantity, "quantity"),
       selfTradePrevention: stp ?? .none, postOnly: postOnly, stopPriceTicks: try price(stop, "stop"),
       displayLots: try lots(display, "display"),
       expiry: try expire.flatMap { Expiry($0) }?.stamp(nowMilliseconds: nowMilliseconds) ?? .zero)
+    if inQuote { order.quoteValue = try quoteValue(in: record.instrument) }
     if order.displayLots > order.quantityLots {
       throw CommandError(
         "display: \(lot.decimal(order.displayLots)) is more than the quantity \(lot.decimal(order.quantityLots))",
@@ -137,9 +148,17 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     return order
   }
 
+  private func quoteValue(in instrument: Instrument) throws -> Int64 {
+    guard let value = instrument.quoteValue(of: try parseAmount(quantity, "amount", mayBeZero: false)), value > 0 else {
+      let range = [1, Limits.quoteValueMax].map(instrument.quoteAmount)
+      throw CommandError("amount: \(quantity) is out of range; it must be from \(range[0]) to \(range[1])")
+    }
+    return value
+  }
+
   /// - Throws: `CommandError` that names the value.
   static func convert(_ text: String, _ name: String, _ increment: Increment, max: Int64) throws -> Int64 {
-    do throws(DecimalError) {
+    do throws(GridError) {
       if NegativeNumbers.contain(text) {
         throw .outOfRange("-\(text.dropFirst())", max: increment.decimal(UInt128(max)))
       }
@@ -149,8 +168,7 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     }
   }
 
-  private func tell(_ told: Submission, _ instrument: Instrument) {
-    let lot = instrument.lot
+  private func tell(_ told: Submission, _ fills: FillsText, lot: Increment) {
     guard submission.json else {
       var line = "\(told.dot)  \(told.stateWord)"
       if let update = told.update {
@@ -159,19 +177,17 @@ struct OrderPlaceCommand: AsyncParsableCommand {
           line += "  open \(lot.decimal(update.openNow))"
         }
       }
+      if let fee = fills.totalText { line += "  fee \(fee)" }
       line += ", \(told.finalityWord)"
       Output.result(line)
-      for fill in told.fills {
-        let price = instrument.tick.decimal(fill.priceTicks)
-        Output.result("  \(lot.decimal(fill.quantityLots)) at \(price) with \(fill.counterparty)")
-      }
+      fills.lines(namesRoles: false).forEach(Output.result)
       return
     }
     var line = told.json
     if let update = told.update {
       line.add("filled", lot.decimal(update.filledLots))
       line.add("open", lot.decimal(update.openNow))
-      line.add("fills", fillLines(told.fills, instrument))
+      fills.add(to: &line)
     }
     Output.result(line.text)
   }

@@ -1,15 +1,6 @@
 import ArgumentParser
 import RialtoClient
 
-func fillLines(_ fills: [OrderFill], _ instrument: Instrument?) -> [JSONLine] {
-  fills.map { fill -> JSONLine in
-    JSONLine([
-      "price": instrument.price(fill.priceTicks), "quantity": instrument.quantity(fill.quantityLots),
-      "counterparty": fill.counterparty.description, "maker": fill.isMaker,
-    ])
-  }
-}
-
 /// Options of the commands that submit an entry: the nodes, how long to wait, and the output format.
 struct SubmissionOptions: ParsableArguments {
   @Option(
@@ -35,6 +26,8 @@ struct SubmissionOptions: ParsableArguments {
     {
       Output.errorLine("rejected: \(cause)")
     }
+    if let error = told.update?.rejectReason?.explanation(account: client.account) { Output.errorLine(error) }
+    if let text = told.update?.cancelReason?.explanation { Output.note("cancelled: \(text)") }
     if !told.isGood || told.isLate(waitFinal) { throw ExitCode.notGood }
   }
 }

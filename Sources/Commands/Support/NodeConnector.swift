@@ -21,14 +21,20 @@ package struct AddressList: ExpressibleByArgument {
 package struct NodeOptions: ParsableArguments {
   package init() {}
 
-  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
-  package var to: AddressList
+  @Option(
+    help: ArgumentHelp(
+      "Node addresses, separated by commas. (default: the nodes of `rialto cluster up` or `rialto demo`)",
+      valueName: "host:port"))
+  package var to: AddressList?
   @Option(help: "Account to act for; with RIALTO_KEY_FILE, the key's account.")
   package var account = NodeConnector.ownAccount.value
 
+  /// Those of `--to`, or else the running nodes of the local cluster.
+  package func addresses() throws -> [Address] { try to?.addresses ?? ClusterDirectory.localAddresses() }
+
   /// Connects to the first node that answers.
   package func connectToAny() async throws -> RialtoClient {
-    try await NodeConnector.connect(toAny: to.addresses, account: AccountID(account))
+    try await NodeConnector.connect(toAny: addresses(), account: AccountID(account))
   }
 
   package func connect(to address: Address, cluster: Hash256? = nil) async throws(ClientError) -> RialtoClient {
@@ -155,70 +161,4 @@ package func parseSymbol(_ text: String) throws -> Symbol {
       advice: "a symbol has 1 to \(Limits.symbolBytesMax) of the characters A-Z 0-9 - . _ /")
   }
   return symbol
-}
-
-package enum Instruments {
-  /// `BTC-USD` to the cent and the satoshi.
-  package static let defaultSymbol = "BTC-USD"
-  private static let agreementSecondsMax = 10
-
-  /// The instrument called `symbol`, or, without one, the only one there is.
-  package static func find(_ symbol: String?, at client: RialtoClient) async throws -> InstrumentRecord {
-    let wanted = try symbol.map(parseSymbol)
-    let records = try await client.instruments()
-    guard let wanted else {
-      if records.count == 1 { return records[0] }
-      if !records.isEmpty {
-        throw CommandError(
-          "there are several instruments; name one", advice: SymbolAdvice.text(for: nil, among: records))
-      }
-      throw CommandError(
-        "no instrument is defined yet", advice: "define one: rialto instrument define BTC-USD --to host:port")
-    }
-    guard let record = records.first(where: { $0.instrument.symbol == wanted }) else {
-      throw SymbolAdvice.error(unknown: wanted, among: records)
-    }
-    return record
-  }
-
-  /// The instrument, which is defined through the first node if no node knows it; all nodes know it, by one dot, when
-  /// this returns.
-  package static func findOrDefine(
-    _ instrument: Instrument, at clients: [RialtoClient]
-  ) async throws -> InstrumentRecord {
-    guard let first = clients.first else { throw CommandError("there is no node to ask") }
-    if try await listings(of: instrument.symbol, at: clients).allSatisfy({ $0 == nil }) {
-      var refusal: RequestRefusal?
-      // A node that has just started is ready in a moment.
-      _ = try await poll(seconds: 2, everyMilliseconds: 50) {
-        refusal = nil
-        if case .refused(let why)? = try await first.submit([.instrument(instrument)]).first { refusal = why }
-        return refusal?.code.isPassing == true ? nil : true
-      }
-      if let refusal {
-        throw CommandError("\(first.welcome.nodeName) refused to define \(instrument.symbol): \(refusal)")
-      }
-    }
-    // Two clients may define one symbol at once; the first in key order stays, so wait until all name the same.
-    let agreed = try await poll(seconds: agreementSecondsMax, everyMilliseconds: 20) { () -> InstrumentRecord? in
-      let records = try await listings(of: instrument.symbol, at: clients)
-      return records.allSatisfy { $0 == records[0] } ? records[0] : nil
-    }
-    if let agreed { return agreed }
-    throw CommandError(
-      "the nodes do not agree on \(instrument.symbol) after \(agreementSecondsMax) s",
-      advice: "check that they are connected: rialto status --cluster")
-  }
-
-  private static func listings(of symbol: Symbol, at clients: [RialtoClient]) async throws -> [InstrumentRecord?] {
-    try await clients.mapAtOnce { try await $0.instruments().first { $0.instrument.symbol == symbol } }
-  }
-
-  /// The default definition: a tick of 0.01 and a lot of 0.00000001.
-  package static func standard(_ symbol: Symbol) throws -> Instrument {
-    guard let tick = Increment(mantissa: 1, scale: 2), let lot = Increment(mantissa: 1, scale: 8) else {
-      throw CommandError("the standard tick and lot are not valid")
-    }
-    return Instrument(symbol: symbol, tick: tick, lot: lot)
-  }
 }

@@ -38,7 +38,7 @@ package struct ReplayRejections: Sendable {
       "transfer \(transfer.id) is rejected for ever: account \(transfer.account) did not have \(money) free"
     case .invalidAmount: "transfer \(transfer.id) would take the supply of \(transfer.asset) above 10^20"
     case .tooManyAssets: "\(transfer.asset) is one more than the limit of \(Limits.assetsMax.grouped) assets"
-    case .tooManyTransfers: "the ledger holds its limit of \(Limits.transfersMax.grouped) transfer ids"
+    case .tooManyTransfers: "the ledger has reached its limit of transfer ids"
     default: "transfer \(transfer.id) is rejected: \(reason)"
     }
   }

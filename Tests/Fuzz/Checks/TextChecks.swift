@@ -12,9 +12,9 @@ import Wire
 /// What people write: files, decimals, names.
 enum TextChecks {
   @Sendable static func flow(_ input: [UInt8]) throws(Finding) -> Bool {
-    let operations: ContiguousArray<FlowOperation>
+    let content: FlowContent
     do throws(FlowFileError) {
-      operations = try FlowFile.parse(input)
+      content = try FlowFile.read(input)
     } catch {
       let linesMax = input.count { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") } + 1
       try expect((1...linesMax).contains(error.line), "an error in line \(error.line) of \(linesMax)")
@@ -24,7 +24,9 @@ enum TextChecks {
       try expect(isPrintable, "an error that no terminal should be shown")
       return false
     }
-    let written = FlowFile.write(operations)
+    let operations = content.operations
+    let hasQuotes = operations.contains { $0.kind == .quoteOrder }
+    let written = FlowFile.write(operations, units: hasQuotes ? content.units : FlowUnits())
     let again: Result<ContiguousArray<FlowOperation>, FlowFileError> = Result { () throws(FlowFileError) in
       try FlowFile.parse(written)
     }
@@ -134,8 +136,8 @@ extension TextChecks {
     }
   }
 
-  private static func count(_ text: String, _ unit: Increment, _ limit: Int64) -> Result<Int64, Commands.DecimalError> {
-    Result { () throws(Commands.DecimalError) in try unit.count(of: text, max: limit) }
+  private static func count(_ text: String, _ unit: Increment, _ limit: Int64) -> Result<Int64, GridError> {
+    Result { () throws(GridError) in try unit.count(of: text, max: limit) }
   }
 
   /// The digits before and after the point without zeros that mean nothing; nil if it is no decimal.

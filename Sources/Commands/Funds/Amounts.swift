@@ -1,0 +1,32 @@
+import OrderBook
+import Primitives
+
+/// Reads an asset, which people may write in lower case.
+func parseAsset(_ text: String) throws -> Asset {
+  guard let asset = Asset(text.uppercased()) else {
+    throw CommandError(
+      "'\(text)' is not an asset",
+      advice: "an asset has 1 to \(Limits.symbolBytesMax) of the characters A-Z 0-9 - . _ /, such as USD")
+  }
+  return asset
+}
+
+/// - Parameter name: of the argument, for an error.
+func parseAmount(_ text: String, _ name: String, mayBeZero: Bool) throws -> Amount {
+  let text = withPlainMinus(text)
+  let amount: Amount
+  do { amount = try Amount(decimal: text) } catch { throw CommandError("\(name): '\(text)' \(error)") }
+  guard mayBeZero || amount > .zero else { throw CommandError("\(name): '\(text)' must be above 0") }
+  return amount
+}
+
+func parseFeeRate(_ text: String, _ name: String) throws -> FeeRate {
+  let text = withPlainMinus(text)
+  do { return try FeeRate(decimal: text) } catch {
+    throw CommandError("\(name): '\(text)' \(error)", advice: "a fee is a rate from 0 to 1: 0.001 is 0.1 %")
+  }
+}
+
+private func withPlainMinus(_ text: String) -> String {
+  text.first == NegativeNumbers.minus ? "-" + text.dropFirst() : text
+}

@@ -1,0 +1,98 @@
+import ArgumentParser
+import RialtoClient
+
+extension InstrumentStatus: ExpressibleByArgument {
+  public init?(argument: String) {
+    let word = argument.lowercased().replacing("_", with: "-")
+    guard let found = Self.allCases.first(where: { $0.argument == word }) else { return nil }
+    self = found
+  }
+
+  public static var allValueStrings: [String] { allCases.map(\.argument) }
+  public static var allValueDescriptions: [String: String] { [:] }
+  public var defaultValueDescription: String { argument }
+
+  var argument: String {
+    switch self {
+    case .trading: "trading"
+    case .cancelOnly: "cancel-only"
+    case .delisted: "delisted"
+    }
+  }
+}
+
+/// The terms of a funded instrument that can change.
+struct TermsOptions: ParsableArguments {
+  @Option(help: ArgumentHelp("Fee of a resting order: 0.001 is 0.1 % of what it receives.", valueName: "rate"))
+  var makerFee: String?
+  @Option(help: ArgumentHelp("Fee of an incoming order.", valueName: "rate")) var takerFee: String?
+  @Option(help: ArgumentHelp("Least price × quantity of an order, in the quote asset.", valueName: "amount"))
+  var minNotional: String?
+
+  var isEmpty: Bool { makerFee == nil && takerFee == nil && minNotional == nil }
+
+  /// A change of no instrument yet.
+  func parsed() throws -> InstrumentChange {
+    InstrumentChange(
+      instrument: .none, makerFee: try makerFee.map { try parseFeeRate($0, "--maker-fee") },
+      takerFee: try takerFee.map { try parseFeeRate($0, "--taker-fee") },
+      minNotional: try minNotional.map { try parseAmount($0, "--min-notional", mayBeZero: true) })
+  }
+}
+
+extension Funding {
+  /// Without fees or a minimum.
+  /// - Parameters:
+  ///   - base: nil takes the first part of a symbol such as `BTC-USD`.
+  ///   - quote: nil takes the second.
+  init(for symbol: Symbol, base: String? = nil, quote: String? = nil, advice: String) throws {
+    var parts = symbol.description.split(omittingEmptySubsequences: false) { "-/_".contains($0) }.map(String.init)
+    if parts.count != 2 || parts.contains("") { parts = [] }
+    guard let base = base ?? parts.first, let quote = quote ?? parts.last else {
+      throw CommandError("\(symbol) does not name two assets, as BTC-USD does", advice: advice)
+    }
+    self.init(base: try parseAsset(base), quote: try parseAsset(quote))
+  }
+
+  /// `maker fee 0.001  taker fee 0.002  minimum 5 USD`
+  var terms: [String] { ["maker fee \(makerFee)", "taker fee \(takerFee)", "minimum \(minNotional) \(quote)"] }
+}
+
+extension Instrument {
+  /// A lot is coarse if its rounding raises the fee of fills up to this size or more: 0.01 of the base asset.
+  private static let coarseFillUnits: UInt128 = 10_000_000_000_000_000
+
+  /// Nil unless buyers of usual quantities pay much more than the rate, since their fee is rounded up to a lot.
+  var coarseLotWarning: String? {
+    guard let funding, let rate = [funding.makerFee, funding.takerFee].filter({ $0 > .zero }).min() else { return nil }
+    let lots = UInt128(FeeRate.billionthsMax / rate.billionths)
+    guard lots > 1, Amount(lots: lots, of: lot)?.units ?? .max >= Self.coarseFillUnits else { return nil }
+    return "warning: a buyer's fee is rounded up to a whole lot, \(lot.decimal(Int64(1))) \(funding.base). So a fill "
+      + "below \(Amount(lots: lots, of: lot) ?? .max) \(funding.base) pays more than the rate of \(rate), and a "
+      + "fill of one lot pays all of it. For a finer --lot, delist \(symbol) and define it again."
+  }
+}
+
+extension Listing {
+  /// An instrument that trades without money has neither status nor terms in it.
+  var line: String {
+    var parts = [
+      "\(instrument.symbol)", "tick \(instrument.tick.decimal(Int64(1)))", "lot \(instrument.lot.decimal(Int64(1)))",
+      "\(dot)",
+    ]
+    if status != .trading || instrument.funding != nil { parts.append(status.argument) }
+    if let funding = instrument.funding { parts += ["funded: \(funding.base) for \(funding.quote)"] + funding.terms }
+    return parts.joined(separator: "  ")
+  }
+
+  var json: JSONLine {
+    let funding = instrument.funding
+    return JSONLine([
+      "symbol": instrument.symbol.description, "tick": instrument.tick.decimal(Int64(1)),
+      "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": status.argument,
+      "funded": funding != nil, "base": funding?.base.description, "quote": funding?.quote.description,
+      "maker_fee": funding?.makerFee.description, "taker_fee": funding?.takerFee.description,
+      "min_notional": funding?.minNotional.description,
+    ])
+  }
+}

@@ -1,0 +1,28 @@
+import ArgumentParser
+import RialtoClient
+import Workloads
+
+/// Options of the commands that answer only when their outcome is final.
+struct FinalOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp("How long to wait for the outcome to become final.", valueName: "time"),
+    transform: TimeSpan.wait)
+  var timeout = TimeSpan(milliseconds: 10_000)
+  @OptionGroup var nodes: NodeOptions
+  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  /// Says on stderr why there is no outcome.
+  /// - Parameter retry: advice for a command that may have taken effect.
+  func failure(_ error: ClientError, retry: String) -> ExitCode {
+    if error.isRefusal { return .notGood("\(error)", advice: "This attempt had no effect.") }
+    if case .void = error { return .notGood("the node was dropped before the others had the entry", advice: retry) }
+    return .notGood("the outcome is not known: \(error.cause)", advice: retry)
+  }
+}
+
+extension ClientError {
+  /// Whether the node has certainly not taken the command.
+  var isRefusal: Bool {
+    if case .requestRefused(let refusal) = self { refusal.code != .timedOut } else { false }
+  }
+}

@@ -1,0 +1,62 @@
+import OrderBook
+import Primitives
+
+extension RejectReason {
+  /// The cause and the next step, for the rejections that have to do with money; nil for the others.
+  func explanation(account: AccountID) -> CommandError? {
+    switch self {
+    case .insufficientFunds:
+      CommandError(
+        "account \(account) does not have enough free money",
+        advice: "See `rialto funds show --account \(account)`; open orders lock money.")
+    case .belowMinimum:
+      CommandError(
+        "the order is worth less than the instrument's minimum, or than one lot",
+        advice: "Order more; `rialto instrument list` shows the minimum.")
+    case .notTrading:
+      CommandError(
+        "the instrument is cancel-only or delisted", advice: "See its status with `rialto instrument list --all`.")
+    case .invalidAmount:
+      CommandError(
+        "the amount is 0, or all accounts together would hold more than 10^20 of the asset",
+        advice: "See the supply with `rialto funds audit`.")
+    case .invalidTransfer: CommandError("a transfer needs an id, and an account cannot pay itself")
+    case .invalidInstrument:
+      CommandError(
+        "a funded instrument needs two different assets, and a tick × lot of at most 10^20 and 18 decimals",
+        advice: "Choose another --base, --quote, --tick or --lot.")
+    case .notFunded:
+      CommandError(
+        "only a funded instrument has fees and a minimum",
+        advice: "Define one with `rialto instrument define --funded`; delist this one first to keep its symbol.")
+    case .tooManyAssets:
+      CommandError(
+        "the ledger holds its limit of \(Limits.assetsMax.grouped) assets",
+        advice: "Use one that `rialto funds audit` lists.")
+    case .tooManyTransfers:
+      CommandError(
+        "the ledger has no transfer id left: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
+          + "deposits and withdrawals at \(Limits.transfersMax.grouped)", advice: "Trading continues.")
+    case .tooManyCancelAfters:
+      CommandError(
+        "\(Limits.cancelAftersMax.grouped) accounts have a cancel-after, which is the limit",
+        advice: "Try again later, or give the orders an --expire.")
+    case .unknownInstrument, .invalidPrice, .invalidQuantity, .duplicateID, .repeated, .stale, .unknownOrder, .notOwner,
+      .notOpen, .wouldTrade, .invalidExpiry, .invalidDisplay, .invalidStop, .invalidCombination, .instrumentExists,
+      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead, .notionalOverflow:
+      nil
+    }
+  }
+}
+
+extension CancelReason {
+  /// Nil for a reason that the order's own terms explain.
+  var explanation: String? {
+    switch self {
+    case .insufficientFunds: "the account's free money did not pay for the rest"
+    case .delisted: "the instrument was delisted"
+    case .cancelAfter: "the account did not renew its cancel-after in time"
+    case .requested, .immediateOrCancel, .fillOrKill, .market, .selfTrade, .cancelAll, .tombstone: nil
+    }
+  }
+}
