@@ -2,8 +2,6 @@ import Oracle
 import Primitives
 import Testing
 
-import struct Oracle.Ledger
-
 @testable import BookHarness
 @testable import OrderBook
 
@@ -11,17 +9,17 @@ import struct Oracle.Ledger
 /// alone, without the oracle, and on the oracle too.
 @Suite struct ConservationTests {
   static func problem<Book: BookUnderTest & ~Copyable>(_ entries: [Entry], in book: consuming Book) -> String? {
-    var ledger = Ledger()
+    var tracker = LotTracker()
     for (position, entry) in entries.enumerated() {
       let events = book.events(of: entry.command, at: entry.dot, stamp: entry.stamp)
-      do throws(Ledger.Mistake) {
-        try ledger.follow(entry.command, at: entry.dot, stamp: entry.stamp, events)
+      do throws(LotTracker.Mistake) {
+        try tracker.follow(entry.command, at: entry.dot, stamp: entry.stamp, events)
       } catch {
         return "\(entry.dot) gave \(events): \(error.text)"
       }
-      if position % 4 == 0, let text = ledger.difference(book) { return "after \(entry.dot): \(text)" }
+      if position % 4 == 0, let text = tracker.difference(book) { return "after \(entry.dot): \(text)" }
     }
-    return ledger.difference(book)
+    return tracker.difference(book)
   }
 
   @Test(arguments: FlowProfile.all + [.money]) func everyLotIsAccountedFor(on profile: FlowProfile) {
@@ -39,31 +37,31 @@ import struct Oracle.Ledger
   }
 
   /// The oracle's own account of every order, open or ended, is what its events say; and it holds what they leave open.
-  @Test(arguments: FlowProfile.all + [.money]) func theOracleKeepsAccountAsTheLedgerDoes(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.all + [.money]) func theOracleKeepsAccountAsTheTrackerDoes(on profile: FlowProfile) {
     let failure = explore(profile, seeds: 42_001...42_010, entries: 400) { entries, _ in
-      var ledger = Ledger()
+      var tracker = LotTracker()
       var oracle = Oracle()
       for entry in entries {
         let events = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
-        do throws(Ledger.Mistake) {
-          try ledger.follow(entry.command, at: entry.dot, stamp: entry.stamp, events)
+        do throws(LotTracker.Mistake) {
+          try tracker.follow(entry.command, at: entry.dot, stamp: entry.stamp, events)
         } catch {
           return "\(entry.dot) gave \(events): \(error.text)"
         }
-        if let text = ledger.difference(from: oracle.open) { return "after \(entry.dot): \(text)" }
+        if let text = tracker.difference(from: oracle.open) { return "after \(entry.dot): \(text)" }
       }
-      for order in ledger.accounts where oracle.lots(of: order.dot) != order.lots {
+      for order in tracker.accounts where oracle.lots(of: order.dot) != order.lots {
         return "\(order), but for the oracle \(String(describing: oracle.lots(of: order.dot)))"
       }
       if oracle.waiting.map(\.order) != oracle.open.filter(\.isWaiting) { return "waiting are \(oracle.waiting)" }
-      return ledger.total.isBalanced || profile.invalid > 0 ? nil : "all orders: \(ledger.total)"
+      return tracker.total.isBalanced || profile.invalid > 0 ? nil : "all orders: \(tracker.total)"
     }
     #expect(failure == nil, "\(failure ?? "")")
   }
 
-  /// What the ledger is for: each of these is the tale of a book that is wrong.
+  /// What the tracker is for: each of these is the tale of a book that is wrong.
   @Test(arguments: ["nothing", "fill too much", "fill out of turn", "lost", "twice"])
-  func theLedgerSees(tale: String) {
+  func theTrackerSees(tale: String) {
     let instrument = Dot(origin: OriginIndex(1), sequence: 1)
     let maker = Dot(origin: OriginIndex(1), sequence: 2)
     let other = Dot(origin: OriginIndex(1), sequence: 3)
@@ -76,15 +74,15 @@ import struct Oracle.Ledger
     let fill = Fill(
       instrument: instrument, maker: tale == "fill out of turn" ? other : maker, taker: taker, takerSide: .sell,
       priceTicks: 100, quantityLots: tale == "fill too much" ? 6 : 5, makerOpenLots: 0, takerOpenLots: 0)
-    var ledger = Ledger()
+    var tracker = LotTracker()
     var found = ""
-    do throws(Ledger.Mistake) {
+    do throws(LotTracker.Mistake) {
       let rests = { (dot: Dot) in [OrderEvent.accepted(order: dot), .rested(order: dot, openLots: 5)] }
-      try ledger.follow(order(.buy, account: 1, lots: 5), at: maker, stamp: Stamp(1), rests(maker))
-      try ledger.follow(
+      try tracker.follow(order(.buy, account: 1, lots: 5), at: maker, stamp: Stamp(1), rests(maker))
+      try tracker.follow(
         order(.buy, account: 1, lots: 5), at: tale == "twice" ? maker : other, stamp: Stamp(2), rests(other))
       let events: [OrderEvent] = tale == "lost" ? [.accepted(order: taker)] : [.accepted(order: taker), .filled(fill)]
-      try ledger.follow(order(.sell, account: 2, lots: 5), at: taker, stamp: Stamp(3), events)
+      try tracker.follow(order(.sell, account: 2, lots: 5), at: taker, stamp: Stamp(3), events)
     } catch {
       found = error.text
     }
@@ -94,9 +92,9 @@ import struct Oracle.Ledger
     ]
     #expect(words[tale] == "" ? found == "" : found.contains(words[tale] ?? "-"), "\(found)")
     if tale == "nothing" {
-      #expect(ledger.open.map(\.dot) == [other])
-      #expect(ledger[maker]?.lots.filled == 5)
-      #expect(ledger.total.open == 5)
+      #expect(tracker.open.map(\.dot) == [other])
+      #expect(tracker[maker]?.lots.filled == 5)
+      #expect(tracker.total.open == 5)
     }
   }
 }

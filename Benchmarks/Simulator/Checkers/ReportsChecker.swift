@@ -5,7 +5,7 @@ import Primitives
 import Replica
 
 /// Reports to clients are consistent. Each follows from the one before, corrections included. A final report is never
-/// revoked. Once everything is final, the last report says so and matches the ledger of final events.
+/// revoked. Once everything is final, the last report says so and matches the tracker of final events.
 struct ReportsChecker: Checker {
   let name = "reports"
 
@@ -16,7 +16,7 @@ struct ReportsChecker: Checker {
     var finalFills = 0
   }
 
-  private var ledger = Ledger()
+  private var tracker = LotTracker()
   /// For each node's present process: the entries that it follows, and its reports. The dictionary is looked up only.
   private var followed: [[Dot]]
   private var told: [[Dot: Told]]
@@ -92,7 +92,7 @@ struct ReportsChecker: Checker {
     }
     if item.entry.command?.isLoggedOnce == true { outcomeByEntry.updateValue(item.rejection, forKey: item.dot) }
     // `ConservationChecker` reports mistakes in the events themselves.
-    try? ledger.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
+    try? tracker.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil
   }
 
@@ -114,7 +114,7 @@ struct ReportsChecker: Checker {
           return
             "\(dot) is \(state) with reason \(reason), and was last reported as \(last.map { "\($0)" } ?? "nothing")"
         }
-        guard let account = ledger[again[dot] ?? dot] else { return "\(dot) is final nowhere" }
+        guard let account = tracker[again[dot] ?? dot] else { return "\(dot) is final nowhere" }
         guard let last else { return "\(dot) is \(account.status) but was never reported" }
         // One whose date has come is told so before an entry takes it out of the book.
         if last.state == .expired, !account.status.isTerminal, account.order.expiry > .zero { continue }

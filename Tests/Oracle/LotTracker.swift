@@ -5,7 +5,7 @@ import Primitives
 ///
 /// It knows what the events mean, and price-time priority; not how orders are matched. Once it has thrown it is of no
 /// more use.
-package struct Ledger: Sendable {
+package struct LotTracker: Sendable {
   package struct Account: Sendable {
     package let dot: Dot
     package fileprivate(set) var order: Order
@@ -326,11 +326,11 @@ package struct Ledger: Sendable {
   }
 }
 
-private func expect(_ holds: Bool, _ text: @autoclosure () -> String) throws(Ledger.Mistake) {
-  if !holds { throw Ledger.Mistake(text: text()) }
+private func expect(_ holds: Bool, _ text: @autoclosure () -> String) throws(LotTracker.Mistake) {
+  if !holds { throw LotTracker.Mistake(text: text()) }
 }
 
-extension Ledger.Account {
+extension LotTracker.Account {
   fileprivate var mayRest: Bool {
     (order.type == .limit || order.type == .stopLimit)
       && (order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate)
@@ -341,11 +341,11 @@ extension Ledger.Account {
     return order.side == .buy ? price <= priceTicks : price >= priceTicks
   }
 
-  fileprivate func competes(with other: Ledger.Account) -> Bool {
+  fileprivate func competes(with other: LotTracker.Account) -> Bool {
     !isWaiting && order.instrument == other.order.instrument && order.side == other.order.side
   }
 
-  fileprivate func isBetter(than other: Ledger.Account) -> Bool {
+  fileprivate func isBetter(than other: LotTracker.Account) -> Bool {
     order.side == .buy ? priceTicks > other.priceTicks : priceTicks < other.priceTicks
   }
 }

@@ -2,7 +2,7 @@ import Oracle
 import OrderBook
 import Primitives
 
-extension Ledger {
+extension LotTracker {
   /// Compares with what the book says of each order, of each queue and of its best prices.
   func difference(_ book: borrowing some BookUnderTest & ~Copyable) -> String? {
     var held: [RestingOrder] = []
