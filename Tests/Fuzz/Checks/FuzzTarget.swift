@@ -72,6 +72,9 @@ public struct FuzzTarget: Sendable {
     FuzzTarget("handshake", input: "which party u8, short frames", check: WireChecks.handshake),
     FuzzTarget("request", input: "frame type u8, body of a client's frame", check: ClientChecks.request),
     FuzzTarget("message", input: "frame type u8, body of a frame to a client", check: ClientChecks.message),
+    FuzzTarget(
+      "money", input: "which u8 (question, answer, funds update, catalog update), its bytes",
+      allocationBytesPerByte: 512, check: MoneyMessageChecks.message),
     FuzzTarget("question", input: "a question about a node's history", bytesMax: 256, check: InspectionChecks.question),
     FuzzTarget(
       "inspection", input: "the answer to such a question", bytesMax: 2048, allocationBytesPerByte: 512,

@@ -64,6 +64,7 @@ struct Seeds {
     case "handshake": handshakes
     case "request": requests.map(Self.frame)
     case "message": messages.map(Self.frame)
+    case "money": moneyMessages
     case "question": RandomInspections.seeds { $0.question().bytes }
     case "inspection": RandomInspections.seeds { $0.answer().bytes }
     case "session": sessions
@@ -338,6 +339,26 @@ extension Seeds {
       var messages = RandomMessages(seed: seed)
       return ClientFrame.allCases.compactMap { messages.message($0).map(Self.bytes) }
     }
+  }
+
+  /// What an engine answers after `trading`.
+  private var moneyMessages: [[UInt8]] {
+    let engine = LedgerChecks.engine(after: Self.trading)
+    let (account, stamp, balances) = (AccountID(7), Stamp(1 << 50), engine.allBalances)
+    let records = (0..<engine.transferCount).compactMap { engine.transfer(number: $0) }
+    let questions: [MoneyQuestion] = [
+      .listings(after: .none, .final), .funds(account, after: Asset("BTC"), .tentative),
+      .transfer(TransferID(1), owner: account), .transfers(account, before: 9, count: 5), .audit(after: nil),
+    ]
+    let answers: [MoneyAnswer] = [
+      .listings(engine.listings), .funds(AccountFunds(account: account, stamp: stamp, balances: balances)),
+      .transfer(records.last), .transfers(TransferPage(records: records, next: 3)),
+      .audit(FundsAudit(stamp: stamp, assets: engine.auditFunds())),
+    ]
+    let funds: [UInt8] = [2] + FundsUpdate(stamp: stamp, balances: balances, transfers: records).bytes
+    let catalog: [UInt8] =
+      [3] + CatalogUpdate(listings: engine.listings, assets: engine.assets, isTruncated: true).bytes
+    return questions.map { [0] + $0.bytes } + answers.map { [1] + $0.bytes } + [funds, catalog]
   }
 
   /// Answers to what the session of the check has asked: see `ClientChecks`.

@@ -1,0 +1,26 @@
+import OrderBook
+import Primitives
+import RialtoClient
+
+/// What clients and nodes tell each other about money, inside other frames.
+enum MoneyMessageChecks {
+  /// First byte: which message.
+  @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {
+    guard let which = input.first else { return false }
+    let bytes = Array(input.dropFirst())
+    return switch which % 4 {
+    case 0: try check(MoneyQuestion.self, bytes)
+    case 1: try check(MoneyAnswer.self, bytes)
+    case 2: try check(FundsUpdate.self, bytes)
+    default: try check(CatalogUpdate.self, bytes)
+    }
+  }
+
+  private static func check<Message: ByteMessage & Equatable>(
+    _ type: Message.Type, _ bytes: [UInt8]
+  ) throws(Finding) -> Bool {
+    guard let message = try? Message(bytes: bytes) else { return false }
+    try expect((try? Message(bytes: message.bytes)) == message, "reads otherwise once written: \(message)")
+    return true
+  }
+}
