@@ -40,7 +40,17 @@ struct RoughComparison: ~Copyable {
         if let text = run.restart() { return "a restart after \(entry.dot): \(text)" }
       }
     }
-    return nil
+    return run.differenceInOneBatch(entries)
+  }
+
+  /// A replica applies runs of packed entries, and looks ahead in them.
+  private func differenceInOneBatch(_ entries: [Entry]) -> String? {
+    var other = MatchingEngine(clientOrderIDsMax: idsMax)
+    var batch = EntryBatch(capacity: entries.count)
+    var tape = EventTape()
+    for entry in entries { batch.append(entry.command, at: entry.dot, stamp: entry.stamp) }
+    other.apply(batch, into: &tape)
+    return Self.bytes(other) == Self.bytes(straight) ? nil : "in one batch the entries give other bytes"
   }
 
   private init(seed: UInt64) {

@@ -69,7 +69,7 @@ extension Oracle {
     if let first = transferNumbers[name].map({ transfers[$0] }) {
       return reject(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
     }
-    if transfers.count == 6_000_000 { return reject(dot, .tooManyTransfers) }
+    if transfers.count >= (name.payer == nil ? 6_000_000 : 5_000_000) { return reject(dot, .tooManyTransfers) }
     let reason = flaw(transfer)
     transferNumbers[name] = transfers.count
     transfers.append(TransferRecord(transfer, entry: dot, stamp: stamp, rejection: reason))

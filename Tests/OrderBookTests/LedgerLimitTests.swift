@@ -72,7 +72,14 @@ import Testing
   /// Six million transfers take seconds and 400 MB, so only `RIALTO_LONG=1` runs them.
   @Test(.enabled(if: ProcessInfo.processInfo.environment["RIALTO_LONG"] != nil)) func transfers() {
     var venue = Venue()
-    let rejected = venue.deposit(0..<Limits.transfersMax, Asset("USD"))
+    var rejected = venue.deposit(1..<Limits.transfersForPaymentsMax, Asset("USD"))
+    // Payments end first, which leaves ids for withdrawals.
+    let payments = [UInt64(1), 2].map {
+      Transfer(.payment(to: .fees), Amount(units: 1), Asset("USD")!, account: AccountID(1), id: TransferID($0))
+    }
+    let paid = payments.map { venue.apply(.transfer($0)) }
+    #expect(paid == [nil, .tooManyTransfers])
+    rejected += venue.deposit(Limits.transfersForPaymentsMax..<Limits.transfersMax, Asset("USD"))
     let beyond = venue.apply(Self.deposit("USD", id: 1 << 40))
     let again = venue.apply(Self.deposit("USD", id: 1))
     let count = venue.engine.transferCount
