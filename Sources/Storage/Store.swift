@@ -28,6 +28,8 @@ public final class Store {
   public static let formatVersion = 8
   /// Replaces `formatVersion` while the journal may hold commits that the file lacks.
   static let journalFormat = 9
+  /// Replaces both for good once the file holds an entry of money.
+  static let moneyFormat = 10
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.
@@ -163,6 +165,7 @@ public final class Store {
     // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
     // their current state.
     store.countsPrevented = try StoreSchema.countsPrevented(database)
+    if try !StoreSchema.hasMoneyTables(database) { try StoreSchema.shadowMoneyTables(database) }
     if holdingStill { try store.holdStill() }
     try store.load()
     if !isInUse(directory: directory) { try store.shadowJournal() }

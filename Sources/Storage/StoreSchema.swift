@@ -28,7 +28,8 @@ enum StoreSchema {
     let notesChanges = try hasTable(RowChanges.table, database)
     let countsPrevented = try countsPrevented(database)
     let keepsPresent = try hasTable("present_pieces", database)
-    if notesChanges && countsPrevented && keepsPresent { return }
+    let keepsMoney = try hasMoneyTables(database)
+    if notesChanges && countsPrevented && keepsPresent && keepsMoney { return }
     try database.transaction {
       if isNew {
         try makeTables(database, identity: identity)
@@ -36,8 +37,11 @@ enum StoreSchema {
         try database.execute("ALTER TABLE orders ADD COLUMN \(preventedSQL)")
       }
       try database.execute(accountsSQL)
-      if notesChanges && countsPrevented { return }
-      if notesChanges { try database.execute(RowChanges.dropSQL) }
+      if !keepsMoney {
+        if !isNew { try database.execute(freeingSymbolsSQL) }
+        try database.execute(moneySQL)
+      }
+      if notesChanges && !countsPrevented { try database.execute(RowChanges.dropSQL) }
       try database.execute(RowChanges.sql)
     }
   }
@@ -74,11 +78,14 @@ enum StoreSchema {
     let application = Int32(truncatingIfNeeded: try database.integer("PRAGMA application_id") ?? 0)
     guard application == Store.applicationID else { throw .otherProgram(path: path, applicationID: application) }
     let stored = Int(try database.integer("PRAGMA user_version") ?? 0)
-    let version = stored == Store.journalFormat ? Store.formatVersion : stored
+    let version = [Store.journalFormat, Store.moneyFormat].contains(stored) ? Store.formatVersion : stored
     guard version >= Store.oldestFormat else {
       throw .olderFormat(path: path, found: version, needed: Store.oldestFormat)
     }
-    guard version <= supported else { throw .newerFormat(path: path, found: version, supported: supported) }
+    guard version <= supported else {
+      let newest = supported == Store.formatVersion ? Store.moneyFormat : supported
+      throw .newerFormat(path: path, found: version, supported: newest)
+    }
     func value(_ name: String) throws(StoreError) -> Hash256 {
       let text = try database.string("SELECT value FROM identity WHERE name = ?", [name])
       guard let hash = Hash256(hex: text ?? "") else { throw database.corrupt("no \(name) in table identity") }
@@ -98,7 +105,7 @@ enum StoreSchema {
     return try database.integer("SELECT count(*) FROM \(migrationsTable)") == 0
   }
 
-  private static func hasTable(_ name: String, _ database: SQLiteConnection) throws(StoreError) -> Bool {
+  static func hasTable(_ name: String, _ database: SQLiteConnection) throws(StoreError) -> Bool {
     try database.integer("SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = ?", [name]) != 0
   }
 
@@ -205,6 +212,20 @@ enum StoreSchema {
       """
     }.joined()
 
+  static let instrumentsSQL = """
+    CREATE TABLE instruments (
+      dot INTEGER PRIMARY KEY,
+      origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
+      sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
+      symbol TEXT NOT NULL,             -- a delisted one may share it with a later one
+      tick_mantissa INTEGER NOT NULL,   -- one tick is tick_mantissa / 10^tick_scale
+      tick_scale INTEGER NOT NULL,
+      lot_mantissa INTEGER NOT NULL,
+      lot_scale INTEGER NOT NULL,
+      stamp INTEGER NOT NULL
+    );
+    """
+
   /// The effects of final entries. A dot is one integer, origin × 10^14 + sequence, which is readable and serves as the
   /// rowid.
   private static let auditSQL = """
@@ -217,17 +238,7 @@ enum StoreSchema {
       fills INTEGER NOT NULL
     );
     INSERT INTO audit_state VALUES (1, 0, 0, 0, 0, 0);
-    CREATE TABLE instruments (
-      dot INTEGER PRIMARY KEY,
-      origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
-      sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
-      symbol TEXT NOT NULL UNIQUE,
-      tick_mantissa INTEGER NOT NULL,   -- one tick is tick_mantissa / 10^tick_scale
-      tick_scale INTEGER NOT NULL,
-      lot_mantissa INTEGER NOT NULL,
-      lot_scale INTEGER NOT NULL,
-      stamp INTEGER NOT NULL
-    );
+    \(instrumentsSQL)
     CREATE TABLE orders (
       dot INTEGER PRIMARY KEY,
       origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
@@ -280,7 +291,8 @@ enum StoreSchema {
       origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
       sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
       stamp INTEGER NOT NULL,
-      kind INTEGER NOT NULL,            -- 1 instrument, 3 cancel, 4 amend, 5 cancel-all
+      kind INTEGER NOT NULL,            -- 1 instrument, 3 cancel, 4 amend, 5 cancel-all, 8 transfer, 9 change,
+                                        -- 10 cancel-after
       account INTEGER NOT NULL,
       reason INTEGER NOT NULL,
       target INTEGER NOT NULL,          -- dot of the order concerned, if it is known

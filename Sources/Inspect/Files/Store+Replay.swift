@@ -27,6 +27,6 @@ extension Store {
 extension SnapshotContents {
   package var auditSeed: AuditSeed {
     let counts = AuditCounts(entries: info.entries, orders: finalOrders, fills: finalFills)
-    return AuditSeed(bases: bases, counts: counts, instruments: instruments, open: openOrders)
+    return AuditSeed(bases: bases, counts: counts, book: engine)
   }
 }

@@ -39,6 +39,7 @@ package final class NodeDisk {
   let syncer = JournalSyncer()
   /// A present that waits until the journal has its entries.
   private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
+  private var moneyMark = MoneyMark()
   private var isCutting: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   private var present: () -> PresentState = { PresentState() }
@@ -318,6 +319,9 @@ extension NodeDisk: Disk {
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
+    if moneyMark.isDue(before: write.batches) {
+      moneyMark.isSet = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.markMoney() } != nil
+    }
     do throws(StoreError) {
       syncer.begin(try journal.begin(commit))
     } catch {

@@ -27,6 +27,9 @@ public final class ScratchTables {
 
   public var counts: AuditCounts { store.counts() }
 
+  /// As `Store.balances`.
+  public func balances() throws(StoreError) -> [Balance] { try store.balances() }
+
   /// Starts the empty tables from a snapshot; earlier history stays unknown.
   public func begin(from seed: AuditSeed) throws(StoreError) {
     try store.writeUnsynced { try store.insert(seed) }
@@ -48,10 +51,12 @@ public struct TableDifference: Hashable, Sendable {
   }
   public var table: String
   public var kind: Kind
-  /// Set for an order, instrument or rejection.
+  /// Set for the row of an entry.
   public var dot: Dot?
   /// Set for a fill.
   public var number: UInt64?
+  /// Set for a balance: `asset:account`.
+  public var name: String?
   /// The columns that differ, as they are and as they should be.
   public var columns: [Column]
 
@@ -70,7 +75,7 @@ extension Store {
   ///
   /// It skips rows from before the snapshot that `derived` started from, and rows that changed after `through`.
   /// - Parameters:
-  ///   - through: everything up to this stamp has been derived.
+  ///   - through: everything up to this stamp has been derived; `Int64.max` if that is all that the tables have.
   ///   - max: differences of a table that are returned; all are counted.
   /// - Returns: the first differences of each table, how many there are, and how many rows were compared.
   /// - Complexity: O(rows × log rows).
@@ -81,7 +86,7 @@ extension Store {
     var found: [TableDifference] = []
     var count = 0
     var rows: UInt64 = 0
-    for table in DerivedTable.all {
+    for table in DerivedTable.all where table.changed != nil || through.value == Int64.max {
       for isSeeded in [false, true] where !isSeeded || !table.seededColumns.isEmpty {
         let more = try differences(of: table, isSeeded: isSeeded, through, afterFill: scratch.firstFill)
         count += more.count
@@ -99,23 +104,23 @@ extension Store {
     let columns = isSeeded ? table.seededColumns : table.columns.filter { !table.laterColumns.contains($0) }
     let key = table.key
     func isNew(_ row: String) -> String {
-      guard table.isOfDots else { return "\(row).\(key) > \(afterFill)" }
-      let base = "coalesce((SELECT sequence FROM derived.derived_from b WHERE b.origin = \(row).origin), 0)"
-      return isSeeded ? "\(row).sequence <= \(base)" : "\(row).sequence > \(base)"
+      (isSeeded ? "NOT " : "") + table.isDerived(row, afterFill: afterFill)
     }
     // A row that changed later cannot be compared.
-    let changed = table.name == "orders" ? "changed_stamp" : "stamp"
-    let isThen = "m.\(changed) <= \(Int64(bitPattern: through.value))"
+    let end = Int64(bitPattern: through.value)
+    let isThen = table.changed.map { "m.\($0) <= \(end)" } ?? "1"
+    let wasThere = table.changed == nil ? "1" : "m.stamp <= \(end)"
+    // Without `main.`: the reader of an earlier version's file has temporary tables of money.
     let list = { (row: String) in columns.map { "\(row).\($0)" }.joined(separator: ", ") }
     var sql = """
       SELECT d.\(key), m.\(key) IS NULL, 0, \(list("m")), \(list("d")) FROM derived.\(table.name) d
-      LEFT JOIN main.\(table.name) m ON m.\(key) = d.\(key)
+      LEFT JOIN \(table.name) m ON m.\(key) = d.\(key)
       WHERE \(isNew("d")) AND (m.\(key) IS NULL OR \(isThen) AND (\(list("m"))) IS NOT (\(list("d"))))
       """
     if !isSeeded {
       sql += """
-         UNION ALL SELECT m.\(key), 0, 1, \(list("m")), \(list("m")) FROM main.\(table.name) m
-        WHERE \(isNew("m")) AND m.stamp <= \(Int64(bitPattern: through.value))
+         UNION ALL SELECT m.\(key), 0, 1, \(list("m")), \(list("m")) FROM \(table.name) m
+        WHERE \(isNew("m")) AND \(wasThere)
         AND NOT EXISTS (SELECT 1 FROM derived.\(table.name) d WHERE d.\(key) = m.\(key))
         """
     }
@@ -125,8 +130,8 @@ extension Store {
       let name = row.int(0)
       let kind: TableDifference.Kind = row.int(1) == 1 ? .missing : row.int(2) == 1 ? .extra : .differs
       var difference = TableDifference(
-        table: table.name, kind: kind, dot: table.isOfDots ? AuditDot.decode(name) : nil,
-        number: table.isOfDots ? nil : UInt64(clamping: name), columns: [])
+        table: table.name, kind: kind, dot: key == "dot" ? AuditDot.decode(name) : nil,
+        number: key == "number" ? UInt64(clamping: name) : nil, name: key == "name" ? row.string(0) : nil, columns: [])
       detailed += 1
       guard detailed <= 1_000 else { return difference }
       for (place, column) in columns.enumerated() {
@@ -154,10 +159,7 @@ extension Store {
       try putBackChangedRows()
       for table in DerivedTable.all {
         let columns = ([table.key] + table.columns).joined(separator: ", ")
-        let isNew =
-          table.isOfDots
-          ? "t.sequence > coalesce((SELECT b.sequence FROM derived.derived_from b WHERE b.origin = t.origin), 0)"
-          : "t.number > \(first)"
+        let isNew = table.isDerived("t", afterFill: first)
         try database.run("DELETE FROM main.\(table.name) AS t WHERE \(isNew)")
         try database.run(
           """
@@ -184,6 +186,18 @@ extension Store {
     try loadAuditState()
     try database.run("DETACH DATABASE derived")
     return rows
+  }
+}
+
+extension DerivedTable {
+  /// The condition that a row is derived whole: it is not from before the snapshot that `derived` started from.
+  fileprivate func isDerived(_ row: String, afterFill: UInt64) -> String {
+    switch scope {
+    case .entries:
+      "\(row).sequence > coalesce((SELECT b.sequence FROM derived.derived_from b WHERE b.origin = \(row).origin), 0)"
+    case .fills: "\(row).number > \(afterFill)"
+    case .state: "1"
+    }
   }
 }
 

@@ -52,16 +52,12 @@ extension Store {
       [auditPosition.origin, auditPosition.stamp]) != nil
   }
 
-  /// The instruments of the derived tables, each as the entry that defined it.
+  /// The instruments of the derived tables, each as the entry that defined it but without its funding.
   public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
     try database.rows(
       "SELECT dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp FROM instruments ORDER BY dot"
     ) { row in
-      guard let symbol = Symbol(row.string(1)), let tickScale = UInt8(exactly: row.int(3)),
-        let lotScale = UInt8(exactly: row.int(5)), let tick = Increment(mantissa: row.bits(2), scale: tickScale),
-        let lot = Increment(mantissa: row.bits(4), scale: lotScale)
-      else { throw StoreError.damagedAudit(table: "instruments", column: "symbol") }
-      let instrument = Instrument(symbol: symbol, tick: tick, lot: lot)
+      let instrument = try Instrument(row)
       return (
         try row.dot(0, "instruments.dot"),
         Entry(stamp: row.stamp(6), payload: .command(.instrument(instrument)))

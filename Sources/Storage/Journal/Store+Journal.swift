@@ -34,7 +34,7 @@ extension Store {
     let mark = JournalMark(id: .random(in: 1 ... .max, using: &generator))
     try write {
       try put(JournalMark.key, mark.bytes)
-      try database.execute("PRAGMA user_version = \(Self.journalFormat)")
+      try setFormat(Self.journalFormat)
     }
     journal = JournalFiler(mark: mark, files: files)
     return OpenJournal(id: mark.id, files: files, tables: progress())
@@ -44,7 +44,7 @@ extension Store {
   package func endJournal() throws(StoreError) {
     try write {
       try database.run("DELETE FROM records WHERE key = ?", [JournalMark.key])
-      try database.execute("PRAGMA user_version = \(Self.formatVersion)")
+      try setFormat(Self.formatVersion)
     }
     journal = nil
   }

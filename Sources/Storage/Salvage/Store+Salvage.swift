@@ -109,6 +109,7 @@ extension Store {
     try checkOwner()
     // A power cut before the end leaves the old file in its place.
     try database.execute("PRAGMA synchronous = OFF")
+    if (try? database.integer("PRAGMA damaged.user_version")) == Int64(Self.moneyFormat) { try markMoney() }
     salvage.areRecordsDamaged = try !copyRecords()
     try copyLog(&salvage)
     try copySnapshots(&salvage)
@@ -197,7 +198,12 @@ extension Store {
 
   private func copyDerived(_ salvage: inout Salvage) throws(StoreError) {
     var unreadable: [String] = []
-    for table in Self.derivedTables where !(try copy(table)) { unreadable.append(table) }
+    // Files of earlier versions have no tables of money.
+    let hasMoney = (try? database.integer("SELECT count(*) FROM pragma_table_info('balances', 'damaged')")) != 0
+    let absent = hasMoney ? [] : DerivedTable.ofMoney.map(\.name)
+    for table in Self.derivedTables where !absent.contains(table) {
+      if try !copy(table) { unreadable.append(table) }
+    }
     guard !unreadable.isEmpty else {
       // Rows that another program has changed are put back from here.
       try copyIfThere(RowChanges.table)

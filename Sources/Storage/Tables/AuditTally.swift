@@ -12,6 +12,12 @@ struct AuditTally {
   private(set) var fills: ContiguousArray<(fill: Fill, stamp: Stamp)> = []
   private(set) var instruments: [Int] = []
   private(set) var rejections: [(item: Int, reason: RejectReason, target: Dot)] = []
+  /// Items whose transfer, change or cancel-after took effect.
+  private(set) var done: [Int] = []
+  /// Places in `orders` of those that name a quote value.
+  private(set) var quoteOrders: [Int] = []
+  /// The older orders as they were before the run, by their place in `orders`.
+  private(set) var former: [(place: Int, priceTicks: Int64, openLots: Int64)] = []
   private(set) var placed: UInt64 = 0
   private var places: [Dot: Int] = [:]
 
@@ -30,13 +36,14 @@ struct AuditTally {
         isOrder = true
         placed += 1
         places[cause.entry] = orders.count
+        if order.quoteValue != 0 { quoteOrders.append(orders.count) }
         orders.append((OrderState(order, cause.entry, cause.stamp), true))
       }
       for event in run.events(at: index) {
         switch event {
         case .rejected(cause.entry, let reason, let order) where !isOrder: rejections.append((index, reason, order))
         case .instrumentDefined: instruments.append(index)
-        case .done: break
+        case .done: done.append(index)
         case .filled(let fill):
           fills.append((fill, cause.stamp))
           try apply(event, to: fill.maker, cause, stored)
@@ -49,11 +56,15 @@ struct AuditTally {
     }
   }
 
+  /// The owner of an order that the run has changed; nil if the tables lack it.
+  func account(of order: Dot) -> AccountID? { places[order].map { orders[$0].state.order.account } }
+
   private mutating func apply(
     _ event: OrderEvent, to dot: Dot, _ cause: OrderState.Cause, _ stored: (Dot) throws(StoreError) -> OrderState?
   ) throws(StoreError) {
     if let place = places[dot] { return orders[place].state.apply(event, by: cause) }
     guard var state = try stored(dot) else { return }
+    former.append((orders.count, state.order.priceTicks, state.openLots))
     state.apply(event, by: cause)
     places[dot] = orders.count
     orders.append((state, false))

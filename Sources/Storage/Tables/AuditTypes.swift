@@ -24,12 +24,12 @@ enum AuditDot {
   }
 }
 
-/// A cancel, amend, cancel-all or definition that had no effect.
+/// A command other than an order that had no effect.
 public struct AuditRejection: Equatable, Sendable {
   public var dot: Dot
   public var stamp: Stamp
   public var reason: RejectReason
-  /// The order or instrument concerned, if it is known.
+  /// The order, instrument or first transfer concerned, if it is known.
   public var target: Dot
 }
 
@@ -54,6 +54,30 @@ public struct AuditSeed: Sendable {
   let counts: AuditCounts
   let instruments: [(dot: Dot, instrument: Instrument)]
   let open: [RestingOrder]
+  var money = Money()
+
+  /// A snapshot has all of these, so their tables are whole on a node that joined from it.
+  struct Money {
+    /// Those that are funded or not trading.
+    var listings: [Listing] = []
+    var transfers: [TransferRecord] = []
+    var balances: [Balance] = []
+    var deadlines: [Deadline] = []
+
+    var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && deadlines.isEmpty }
+  }
+
+  /// - Complexity: O(n log n) for n orders and balances, and O(transfers).
+  package init(bases: [LogBase], counts: AuditCounts, book: borrowing MatchingEngine) {
+    let listings = book.listings
+    self.init(bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
+    money.listings = listings.filter { $0.instrument.funding != nil || $0.status != .trading }
+    money.transfers.reserveCapacity(book.transferCount)
+    for number in 0..<book.transferCount {
+      if let record = book.transfer(number: number) { money.transfers.append(record) }
+    }
+    (money.balances, money.deadlines) = (book.allBalances, book.allDeadlines)
+  }
 
   public init(
     bases: [LogBase], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)], open: [RestingOrder]

@@ -1,5 +1,15 @@
 /// A table that follows from the log: its columns, for those who compare, copy or restore its rows.
 struct DerivedTable {
+  /// Which of its rows a snapshot stands for.
+  enum Scope {
+    /// A row belongs to the entry of its dot.
+    case entries
+    /// A row belongs to the fill of its number.
+    case fills
+    /// A snapshot has every row, so none is ever missing.
+    case state
+  }
+
   var name: String
   var key: String
   /// All others.
@@ -9,9 +19,36 @@ struct DerivedTable {
   var laterColumns: [String] = []
   /// The columns that a snapshot supplies for the rows that it seeds.
   var seededColumns: [String]
-  var isOfDots: Bool { key == "dot" }
+  var scope = Scope.entries
+  /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
+  var changed: String? = "stamp"
 
-  static let all = [
+  static let all = ofOrders + ofMoney
+
+  static let ofMoney = [
+    DerivedTable(
+      name: "listings", key: "dot", columns: ["status", "base", "quote", "maker_rate", "taker_rate", "min_notional"],
+      seededColumns: [], scope: .state, changed: nil),
+    DerivedTable(
+      name: "instrument_changes", key: "dot",
+      columns: ["stamp", "instrument", "status", "maker_rate", "taker_rate", "min_notional"], seededColumns: []),
+    DerivedTable(name: "quote_orders", key: "dot", columns: ["stamp", "value", "amount"], seededColumns: []),
+    DerivedTable(
+      name: "fill_fees", key: "number", columns: ["maker_rate", "taker_rate", "maker_fee", "taker_fee"],
+      seededColumns: [], scope: .fills, changed: nil),
+    DerivedTable(
+      name: "transfers", key: "dot",
+      columns: ["stamp", "id", "from_account", "to_account", "asset", "amount", "reason"], seededColumns: [],
+      scope: .state),
+    DerivedTable(
+      name: "cancel_afters", key: "dot", columns: ["stamp", "account", "deadline"],
+      seededColumns: ["account", "deadline"]),
+    DerivedTable(
+      name: "balances", key: "name", columns: ["account", "asset", "free", "locked", "total"], seededColumns: [],
+      scope: .state, changed: nil),
+  ]
+
+  private static let ofOrders = [
     DerivedTable(
       name: "instruments", key: "dot",
       columns: ["symbol", "tick_mantissa", "tick_scale", "lot_mantissa", "lot_scale", "stamp"],
@@ -27,10 +64,11 @@ struct DerivedTable {
       laterColumns: ["prevented"],
       seededColumns: [
         "account", "instrument", "side", "price", "quantity", "open", "filled", "unfilled", "status", "reason",
-      ]),
+      ], changed: "changed_stamp"),
     DerivedTable(
       name: "fills", key: "number",
-      columns: ["maker", "taker", "taker_side", "price", "quantity", "stamp", "instrument"], seededColumns: []),
+      columns: ["maker", "taker", "taker_side", "price", "quantity", "stamp", "instrument"], seededColumns: [],
+      scope: .fills),
     DerivedTable(
       name: "rejections", key: "dot",
       columns: ["stamp", "kind", "account", "reason", "target", "target_client_order_id"], seededColumns: []),

@@ -25,7 +25,7 @@ enum RowChanges {
 
     """ + DerivedTable.all.map(triggers).joined() + """
       -- A node of an earlier version has written rows and says so here: they are as they should be.
-      CREATE TRIGGER audit_state_written AFTER UPDATE ON audit_state BEGIN DELETE FROM \(table); END;
+      CREATE TRIGGER IF NOT EXISTS audit_state_written AFTER UPDATE ON audit_state BEGIN DELETE FROM \(table); END;
       """
 
   private static func triggers(_ derived: DerivedTable) -> String {
@@ -38,16 +38,16 @@ enum RowChanges {
     // gone.
     let displaced = "\(columns) SELECT '\(name)', t.\(key), \(row("t")) FROM \(name) t WHERE t.\(key) = NEW.\(key)"
     return """
-      CREATE TRIGGER \(name)_inserting BEFORE INSERT ON \(name) BEGIN \(displaced); END;
-      CREATE TRIGGER \(name)_inserted AFTER INSERT ON \(name) BEGIN
+      CREATE TRIGGER IF NOT EXISTS \(name)_inserting BEFORE INSERT ON \(name) BEGIN \(displaced); END;
+      CREATE TRIGGER IF NOT EXISTS \(name)_inserted AFTER INSERT ON \(name) BEGIN
         \(columns) VALUES ('\(name)', NEW.\(key), NULL);
       END;
-      CREATE TRIGGER \(name)_updated BEFORE UPDATE ON \(name) BEGIN
+      CREATE TRIGGER IF NOT EXISTS \(name)_updated BEFORE UPDATE ON \(name) BEGIN
         \(columns) VALUES ('\(name)', OLD.\(key), \(row("OLD")));
         \(displaced) AND NEW.\(key) <> OLD.\(key);
         \(columns) SELECT '\(name)', NEW.\(key), NULL WHERE NEW.\(key) <> OLD.\(key);
       END;
-      CREATE TRIGGER \(name)_deleted BEFORE DELETE ON \(name) BEGIN
+      CREATE TRIGGER IF NOT EXISTS \(name)_deleted BEFORE DELETE ON \(name) BEGIN
         \(columns) VALUES ('\(name)', OLD.\(key), \(row("OLD")));
       END;
 
@@ -78,7 +78,9 @@ extension Store {
   func putBackChangedRows() throws(StoreError) -> Int {
     guard try hasChangedRows() else { return 0 }
     let changes = try database.rows("SELECT name, key, row FROM \(RowChanges.table) ORDER BY id DESC") {
-      (name: $0.string(0), key: $0.int(1), row: $0.isNull(2) ? nil : $0.string(2))
+      // A balance's key is text.
+      let key: any SQLiteValue = $0.isInteger(1) ? $0.int(1) as any SQLiteValue : $0.string(1)
+      return (name: $0.string(0), key: key, row: $0.isNull(2) ? nil : $0.string(2))
     }
     for (name, key, row) in changes {
       guard let derived = DerivedTable.all.first(where: { $0.name == name }) else { continue }

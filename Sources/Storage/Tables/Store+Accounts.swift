@@ -128,8 +128,11 @@ extension Store {
 
   private static let ownedColumns =
     StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined()
-    + "m.account, m.first_dot, t.account, t.first_dot"
-  private static let owners = "CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker"
+    + "r.maker_rate, r.taker_rate, m.account, m.first_dot, t.account, t.first_dot"
+  private static let owners = """
+    CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
+    LEFT JOIN fill_fees r ON r.number = f.number
+    """
 
   // MARK: The index of fills by account
 
@@ -168,6 +171,6 @@ extension OwnedFill {
       let first = try row.firstDot(column + 1)
       return Owner(account: AccountID(row.bits(column)), order: first.isNone ? dot : first)
     }
-    self.init(fill, maker: try owner(8, fill.maker), taker: try owner(10, fill.taker))
+    self.init(fill, maker: try owner(10, fill.maker), taker: try owner(12, fill.taker))
   }
 }

@@ -39,18 +39,22 @@ extension Store {
   /// 0 for an order that has taken its names, 1 for one that was rejected before that, 2 for one whose names were
   /// taken.
   private static let isNamesake = """
-    CASE WHEN status <> \(OrderStatus.rejected.rawValue) OR reason = \(RejectReason.wouldTrade.rawValue) THEN 0
+    CASE WHEN status <> \(OrderStatus.rejected.rawValue) OR reason IN (\(reasonsAfterNames)) THEN 0
       WHEN reason IN (\(RejectReason.repeated.rawValue), \(RejectReason.duplicateID.rawValue)) THEN 2 ELSE 1 END
     """
+
+  /// The book finds these after an order has taken its names.
+  private static let reasonsAfterNames = [RejectReason.wouldTrade, .notTrading, .belowMinimum, .insufficientFunds]
+    .map { "\($0.rawValue)" }.joined(separator: ", ")
 
   /// Every fill of an order, as maker or taker, in the order of execution.
   /// - Complexity: O(log fills + fills of that order).
   public func fills(of dot: Dot) throws(StoreError) -> [StoredFill] {
     // Two searches: an order trades with itself never, so none is found twice.
-    try fills("WHERE maker = ?1 UNION ALL SELECT \(StoredFill.columns) FROM fills WHERE taker = ?1 ORDER BY 1", [dot])
+    try fills("WHERE maker = ?1 UNION ALL \(Self.fillsSQL) WHERE taker = ?1 ORDER BY 1", [dot])
   }
 
-  /// Why a cancel, amend, cancel-all or definition had no effect; nil if it had, or is not final yet.
+  /// Why a command other than an order had no effect; nil if it had, or is not final yet.
   public func rejection(_ dot: Dot) throws(StoreError) -> AuditRejection? {
     try database.first("SELECT stamp, reason, target FROM rejections WHERE dot = ?", [dot]) { row in
       AuditRejection(
@@ -63,8 +67,11 @@ extension Store {
 
   // MARK: Rows
 
+  private static let fillsSQL =
+    "SELECT \(StoredFill.columns), maker_rate, taker_rate FROM fills LEFT JOIN fill_fees USING (number)"
+
   func fills(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [StoredFill] {
-    try database.rows("SELECT \(StoredFill.columns) FROM fills \(rest)", values) { try StoredFill($0) }
+    try database.rows("\(Self.fillsSQL) \(rest)", values) { try StoredFill($0) }
   }
 
   /// - Parameter values: from `?2` on; `?1` is the count.
@@ -75,7 +82,8 @@ extension Store {
       """
       SELECT dot, stamp, account, client_order_id, instrument, side, type, time_in_force, self_trade, post_only,
         price, stop_price, quantity, display, expiry, open, filled, unfilled, reduced, status, reason, refers_to,
-        changed_by, changed_stamp, triggered, first_dot, \(countsPrevented ? "prevented" : "0")
+        changed_by, changed_stamp, triggered, first_dot, \(countsPrevented ? "prevented" : "0"),
+        CASE type WHEN \(OrderType.market.rawValue) THEN (SELECT value FROM quote_orders q WHERE q.dot = orders.dot) END
       FROM orders \(rest)
       """, [count] + values
     ) { try OrderState($0) }
@@ -84,13 +92,14 @@ extension Store {
 
 extension OrderState {
   fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
-    let order = Order(
+    var order = Order(
       instrument: try row.dot(4, "orders.instrument"), account: AccountID(row.bits(2)),
       side: try row.value(5, "orders.side"), type: try row.value(6, "orders.type"),
       timeInForce: try row.value(7, "orders.time_in_force"), priceTicks: row.int(10), quantityLots: row.int(12),
       selfTradePrevention: try row.value(8, "orders.self_trade"), postOnly: row.int(9) != 0,
       stopPriceTicks: row.int(11), displayLots: row.int(13), expiry: row.stamp(14),
       clientOrderID: try row.clientOrderID(3, "orders.client_order_id"), firstDot: try row.firstDot(25))
+    order.quoteValue = row.int(27)
     self.init(order, try row.dot(0, "orders.dot"), row.stamp(1))
     status = try row.value(19, "orders.status")
     (openLots, filledLots, unfilledLots) = (row.int(15), row.int(16), row.int(17))
@@ -104,7 +113,7 @@ extension OrderState {
 }
 
 extension StoredFill {
-  /// In the order in which a row is read and inserted.
+  /// In the order in which a row is inserted. A read has the two fee rates after them.
   static let columns = "number, instrument, maker, taker, taker_side, price, quantity, stamp"
 
   init(_ row: SQLiteStatement) throws(StoreError) {
@@ -112,11 +121,12 @@ extension StoredFill {
       number: row.bits(0), instrument: try row.dot(1, "fills.instrument"), maker: try row.dot(2, "fills.maker"),
       taker: try row.dot(3, "fills.taker"), priceTicks: row.int(5), quantityLots: row.int(6),
       takerSide: try row.value(4, "fills.taker_side"), stamp: row.stamp(7))
+    fees = try FillFees(maker: row.rate(8, "fill_fees.maker_rate"), taker: row.rate(9, "fill_fees.taker_rate"))
   }
 }
 
 extension SQLiteStatement {
-  private func damaged(_ name: String) -> StoreError {
+  func damaged(_ name: String) -> StoreError {
     let parts = name.split(separator: ".", maxSplits: 1)
     return .damagedAudit(table: String(parts.first ?? ""), column: String(parts.last ?? ""))
   }

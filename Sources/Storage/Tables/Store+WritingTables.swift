@@ -33,6 +33,7 @@ extension Store {
       try writeFills(tally, after: audit.counts.fills)
       if !tally.fills.isEmpty { try indexFills(through: next.counts.fills) }
       try writeRejections(tally, run)
+      try writeMoney(tally, run, after: audit.counts.fills)
       try writeState(next)
     }
     audit = next
@@ -59,13 +60,14 @@ extension Store {
     tape = TradesHasher()
   }
 
-  /// Writes a snapshot's instruments and open orders, and moves the position to its end. A snapshot does not know when
+  /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not know when
   /// an order arrived or what amends took off, so these orders have no stamp.
   /// - Precondition: in a transaction.
   func insert(_ seed: AuditSeed) throws(StoreError) {
     let stamp = seed.state.position.stamp
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
+    try insert(seed.money)
     try writeState(seed.state)
   }
 
@@ -74,9 +76,11 @@ extension Store {
   package func resumeAudit(from seed: AuditSeed) throws(StoreError) {
     try write {
       // The snapshot replaces these rows.
-      try database.run("DELETE FROM instruments")
+      for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
+        try database.run("DELETE FROM \(table.name)")
+      }
       for order in seed.open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
-      for table in DerivedTable.all where table.isOfDots {
+      for table in DerivedTable.all where table.scope == .entries {
         var next: Int64 = 0
         for (place, base) in seed.bases.enumerated() {
           let origin = OriginIndex(UInt32(place))
@@ -87,7 +91,9 @@ extension Store {
         }
         try database.run("DELETE FROM \(table.name) WHERE dot >= ?", [next])
       }
-      try database.run("DELETE FROM fills WHERE number > ?", [Int64(clamping: seed.counts.fills)])
+      for table in DerivedTable.all where table.scope == .fills {
+        try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
+      }
       try forgetFillIndex()
       try insert(seed)
     }
@@ -149,15 +155,20 @@ extension Store {
       """, [dot, instrument.symbol.description, tick.mantissa, tick.scale, lot.mantissa, lot.scale, stamp])
   }
 
-  /// An open order with the columns that events change. Its terms stay blank: no event depends on them.
+  /// An open order with the columns that events change, and those that say whose money it locks. The rest is blank.
   /// - Returns: nil if the tables lack the order.
   private func progress(of dot: Dot) throws(StoreError) -> OrderState? {
     try database.first(
-      "SELECT price, quantity, open, filled, reduced, prevented, triggered FROM orders WHERE dot = ?", [dot]
+      """
+      SELECT price, quantity, open, filled, reduced, prevented, triggered, account, instrument, side
+      FROM orders WHERE dot = ?
+      """, [dot]
     ) { row in
       var state = OrderState(blank: dot, openLots: row.int(2), filledLots: row.int(3))
       (state.order.priceTicks, state.order.quantityLots) = (row.int(0), row.int(1))
       (state.reducedLots, state.preventedLots, state.triggeredStamp) = (row.int(4), row.int(5), row.stamp(6))
+      (state.order.account, state.order.side) = (AccountID(row.bits(7)), row.int(9) == 0 ? .buy : .sell)
+      state.order.instrument = AuditDot.decode(row.int(8)) ?? .none
       return state
     }
   }

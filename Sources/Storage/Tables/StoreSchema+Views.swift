@@ -5,7 +5,7 @@ extension StoreSchema {
   /// Makes the views that the file lacks, and replaces those of another version.
   static func refreshViews(_ database: SQLiteConnection) throws(StoreError) {
     var changes: [String] = []
-    for (name, select) in views {
+    for (name, select) in views + moneyViews {
       let sql = "CREATE VIEW \(name) AS \(select)"
       guard try database.string("SELECT sql FROM sqlite_master WHERE name = ?", [name]) != sql else { continue }
       changes += ["DROP VIEW IF EXISTS \(name)", sql]
@@ -47,7 +47,8 @@ extension StoreSchema {
       CASE WHEN o.refers_to > 0 THEN \(dot("o.refers_to")) END AS refers_to,
       CASE WHEN o.first_dot > 0 THEN \(dot("o.first_dot")) END AS first_id,
       \(dot("o.changed_by")) AS changed_by,
-      \(time("o.changed_stamp")) AS changed
+      \(time("o.changed_stamp")) AS changed,
+      (SELECT amount FROM quote_orders q WHERE q.dot = o.dot) AS quote_quantity
     FROM orders o LEFT JOIN instruments i ON i.dot = o.instrument
     """
 
@@ -66,15 +67,21 @@ extension StoreSchema {
       \(decimal("f.price", "i.tick")) AS price,
       \(decimal("f.quantity", "i.lot")) AS quantity,
       \(dot("f.maker")) AS maker,
-      \(dot("f.taker")) AS taker
-    FROM fills f LEFT JOIN instruments i ON i.dot = f.instrument
+      \(dot("f.taker")) AS taker,
+      r.maker_fee AS maker_fee,
+      CASE f.taker_side WHEN 0 THEN l.quote ELSE l.base END AS maker_fee_asset,
+      r.taker_fee AS taker_fee,
+      CASE f.taker_side WHEN 0 THEN l.base ELSE l.quote END AS taker_fee_asset
+    FROM fills f LEFT JOIN instruments i ON i.dot = f.instrument LEFT JOIN listings l ON l.dot = f.instrument
+      LEFT JOIN fill_fees r ON r.number = f.number
     """
 
   private static let rejectionsSQL = """
     SELECT
       \(dot("dot")) AS id,
       \(time("stamp")) AS time,
-      CASE kind WHEN 1 THEN 'instrument' WHEN 3 THEN 'cancel' WHEN 4 THEN 'amend' ELSE 'cancel-all' END AS kind,
+      CASE kind WHEN 1 THEN 'instrument' WHEN 3 THEN 'cancel' WHEN 4 THEN 'amend' WHEN 8 THEN 'transfer'
+        WHEN 9 THEN 'change' WHEN 10 THEN 'cancel-after' ELSE 'cancel-all' END AS kind,
       \(unsigned("account")) AS account,
       \(name("reason", RejectReason.self)) AS reason,
       CASE WHEN target > 0 THEN \(dot("target")) END AS target,
@@ -99,13 +106,13 @@ extension StoreSchema {
     """
 
   /// SQLite's integers are signed, so a number of 2^63 or more is stored as a negative one. It is shown as text.
-  private static func unsigned(_ column: String) -> String {
+  static func unsigned(_ column: String) -> String {
     let half = "((\(column) >> 1) & \(Int64.max))"
     return "CASE WHEN \(column) >= 0 THEN \(column) ELSE (\(half) / 5) || (\(half) % 5 * 2 + (\(column) & 1)) END"
   }
 
   /// A client's text. If it has control characters or looks like a formula, it is shown as `X'…'`.
-  private static func printable(_ column: String) -> String {
+  static func printable(_ column: String) -> String {
     """
     CASE WHEN typeof(\(column)) = 'text' AND (\(column) GLOB '=*' OR \(column) GLOB '[+@-]*[(|!]*'
         OR instr(CAST(\(column) AS BLOB), x'00')
@@ -114,17 +121,17 @@ extension StoreSchema {
     """
   }
 
-  private static func dot(_ column: String) -> String {
+  static func dot(_ column: String) -> String {
     "(\(column) / \(AuditDot.originFactor)) || '-' || (\(column) % \(AuditDot.originFactor))"
   }
 
-  private static func time(_ column: String) -> String {
+  static func time(_ column: String) -> String {
     "strftime('%Y-%m-%dT%H:%M:%fZ', (\(column) >> 16) / 1000.0, 'unixepoch')"
   }
 
   /// Exact text of an integer number of ticks or lots, by integers alone; plain units where the instrument is unknown
   /// or the product would not fit.
-  private static func decimal(_ column: String, _ increment: String) -> String {
+  static func decimal(_ column: String, _ increment: String) -> String {
     let mantissa = "\(increment)_mantissa"
     let scale = "\(increment)_scale"
     // '1' followed by `scale` zeros: SQLite has no integer power.
@@ -150,7 +157,7 @@ extension StoreSchema {
     """
   }
 
-  private static func name<Reason: CaseIterable & RawRepresentable<UInt8>>(_ column: String, _: Reason.Type) -> String {
+  static func name<Reason: CaseIterable & RawRepresentable<UInt8>>(_ column: String, _: Reason.Type) -> String {
     "CASE \(column) " + Reason.allCases.map { "WHEN \($0.rawValue) THEN '\($0)' " }.joined() + "END"
   }
 }

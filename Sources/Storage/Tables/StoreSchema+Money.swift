@@ -1,0 +1,101 @@
+/// The tables of money. They lie beside the others, so a row without money takes no byte more. Amounts are exact
+/// decimal text, because SQLite's integers have only 64 bits.
+extension StoreSchema {
+  private static let dotSQL = """
+    dot INTEGER PRIMARY KEY,
+      origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
+      sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL
+    """
+
+  static let moneySQL = """
+    CREATE TABLE listings (             -- each instrument that is funded or not trading, as it is now
+      dot INTEGER PRIMARY KEY,
+      status INTEGER NOT NULL,          -- 0 trading, 1 cancel-only, 2 delisted
+      base TEXT, quote TEXT,            -- nothing, like the rest, if it is not funded
+      maker_rate INTEGER,               -- billionths
+      taker_rate INTEGER,
+      min_notional TEXT
+    );
+    CREATE TABLE instrument_changes (   -- those that took effect; nothing: the value was kept
+      \(dotSQL),
+      stamp INTEGER NOT NULL,
+      instrument INTEGER NOT NULL,
+      status INTEGER, maker_rate INTEGER, taker_rate INTEGER, min_notional TEXT
+    );
+    CREATE TABLE quote_orders (         -- orders that name an amount of the quote asset
+      \(dotSQL),
+      stamp INTEGER NOT NULL,
+      value INTEGER NOT NULL,           -- ticks x lots
+      amount TEXT
+    );
+    CREATE TABLE fill_fees (            -- each fill of a funded instrument
+      number INTEGER PRIMARY KEY,
+      maker_rate INTEGER NOT NULL,      -- billionths
+      taker_rate INTEGER NOT NULL,
+      maker_fee TEXT NOT NULL,          -- a buyer's in the base asset, a seller's in the quote asset
+      taker_fee TEXT NOT NULL
+    );
+    CREATE TABLE transfers (            -- the first transfer of each id; the later ones are rejections
+      dot INTEGER PRIMARY KEY,
+      stamp INTEGER NOT NULL,
+      id NOT NULL,                      -- integer or text
+      from_account INTEGER,             -- nothing: the outside
+      to_account INTEGER,
+      asset TEXT NOT NULL,
+      amount TEXT NOT NULL,
+      reason INTEGER NOT NULL           -- 0 if the money moved
+    );
+    CREATE TABLE cancel_afters (        -- those that took effect
+      \(dotSQL),
+      stamp INTEGER NOT NULL,           -- 0 if a snapshot gave it
+      account INTEGER NOT NULL,
+      deadline INTEGER NOT NULL         -- stamp; 0 turns it off
+    );
+    CREATE TABLE balances (             -- those that are not empty, as of audit_state
+      name TEXT PRIMARY KEY,            -- asset:account
+      account INTEGER NOT NULL,
+      asset TEXT NOT NULL,
+      free TEXT NOT NULL,
+      locked TEXT NOT NULL,
+      total TEXT NOT NULL
+    ) WITHOUT ROWID;
+    """
+
+  static func hasMoneyTables(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+    try hasTable("balances", database)
+  }
+
+  /// Lets a reader of an earlier version's file find the tables, empty.
+  static func shadowMoneyTables(_ database: SQLiteConnection) throws(StoreError) {
+    try database.execute(moneySQL.replacing("CREATE TABLE", with: "CREATE TEMP TABLE"))
+  }
+
+  /// Earlier versions made symbols unique, but a delisted one may be defined again. SQLite cannot drop a constraint,
+  /// so the table is made again. Its triggers go with it.
+  static let freeingSymbolsSQL = """
+    CREATE TEMP TABLE kept_instruments AS SELECT \(instrumentColumns) FROM instruments;
+    DROP TABLE instruments;
+    \(instrumentsSQL)
+    INSERT INTO instruments (\(instrumentColumns)) SELECT * FROM kept_instruments;
+    DROP TABLE kept_instruments
+    """
+
+  private static let instrumentColumns = "dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp"
+}
+
+extension Store {
+  /// Gives the file a format that programs without money refuse, for good. They would take its batches for damage.
+  /// - Throws: `locked` if another program is writing; `io` stops all writing.
+  package func markMoney() throws(StoreError) {
+    if try !isMarkedForMoney() { try write { try setFormat(Self.moneyFormat) } }
+  }
+
+  /// - Precondition: in a transaction.
+  func setFormat(_ format: Int) throws(StoreError) {
+    if try !isMarkedForMoney() { try database.execute("PRAGMA user_version = \(format)") }
+  }
+
+  private func isMarkedForMoney() throws(StoreError) -> Bool {
+    try database.integer("PRAGMA user_version") == Int64(Self.moneyFormat)
+  }
+}
