@@ -217,7 +217,7 @@ enum StoreSchema {
       dot INTEGER PRIMARY KEY,
       origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
       sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
-      symbol TEXT NOT NULL,             -- a delisted one may share it with a later one
+      symbol TEXT NOT NULL,             -- not unique: delisting frees it
       tick_mantissa INTEGER NOT NULL,   -- one tick is tick_mantissa / 10^tick_scale
       tick_scale INTEGER NOT NULL,
       lot_mantissa INTEGER NOT NULL,

@@ -110,7 +110,7 @@ extension Store {
 
   /// All rows of the audit tables as text.
   func auditDump() throws -> [String] {
-    try ["instruments", "orders", "fills", "rejections", "audit_state"].flatMap { table in
+    try (DerivedTable.all.map(\.name) + ["audit_state"]).flatMap { table in
       try database.texts("SELECT * FROM \(table) ORDER BY 1").map { row in
         "\(table) \(row.sorted { $0.key < $1.key })"
       }

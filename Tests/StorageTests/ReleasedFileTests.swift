@@ -9,13 +9,13 @@ import Testing
 /// A file of an earlier version gets the columns that came later; that version can still write it.
 @Suite struct ReleasedFileTests {
   private static let released = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    .appendingPathComponent("Released/46244c0/n1.tar.gz").path
+    .appendingPathComponent("Released").path
 
-  private func unpacked() throws -> TemporaryDirectory {
+  private func unpacked(_ release: String = "46244c0") throws -> TemporaryDirectory {
     let directory = try TemporaryDirectory()
     let tar = try Process.run(
       URL(fileURLWithPath: "/usr/bin/env"),
-      arguments: ["tar", "-xzf", Self.released, "--strip-components=1", "-C", directory.path])
+      arguments: ["tar", "-xzf", "\(Self.released)/\(release)/n1.tar.gz", "--strip-components=1", "-C", directory.path])
     tar.waitUntilExit()
     try #require(tar.terminationStatus == 0)
     return directory
@@ -57,6 +57,28 @@ import Testing
     #expect(try store.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 7)
     store.close()
     try Store.open(directory: directory.path, identity: identity).close()
+  }
+
+  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal"])
+  func theTablesOfMoneyComeAndSymbolsAreFreed(release: String) throws {
+    let directory = try unpacked(release)
+    let earlier = try Store.openReadOnly(directory: directory.path)
+    let (listings, fills) = (try earlier.listings(), try earlier.fills(from: 1, count: .max))
+    let instruments = try earlier.database.texts("SELECT * FROM instruments")
+    #expect(listings.count == 2 && !fills.isEmpty)
+    #expect(try earlier.balances().isEmpty)
+    earlier.close()
+
+    let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
+    #expect(try store.listings() == listings)
+    #expect(try store.fills(from: 1, count: .max) == fills)
+    #expect(try store.database.texts("SELECT * FROM instruments") == instruments)
+    #expect(try store.database.setting("user_version") == "8", "0.1.0 can still open it")
+    #expect(try store.database.string("PRAGMA integrity_check") == "ok")
+    // A second row of a symbol is accepted, and the new table notes other programs' changes as the old one did.
+    try directory.tamper("INSERT INTO instruments SELECT 77, symbol, 1, 0, 1, 0, 5 FROM instruments LIMIT 1")
+    #expect(try store.restoreChangedRows() == 1)
+    #expect(try store.listings() == listings)
   }
 
   @Test func everyFillIsFoundByItsAccounts() throws {

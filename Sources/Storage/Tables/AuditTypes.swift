@@ -70,7 +70,8 @@ public struct AuditSeed: Sendable {
   /// - Complexity: O(n log n) for n orders and balances, and O(transfers).
   package init(bases: [LogBase], counts: AuditCounts, book: borrowing MatchingEngine) {
     let listings = book.listings
-    self.init(bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
+    self.init(
+      bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
     money.listings = listings.filter { $0.instrument.funding != nil || $0.status != .trading }
     money.transfers.reserveCapacity(book.transferCount)
     for number in 0..<book.transferCount {

@@ -84,7 +84,8 @@ extension TransferRecord {
     let kind: Transfer.Kind = from == nil ? .deposit : to.map { .payment(to: $0) } ?? .withdrawal
     let rejection: RejectReason? = row.int(7) == 0 ? nil : try row.value(7, "transfers.reason") as RejectReason
     try self.init(
-      Transfer(kind, amount, asset, account: account, id: row.clientOrderID(2, "transfers.id")), entry: row.dot(0, "transfers.dot"),
+      Transfer(kind, amount, asset, account: account, id: row.clientOrderID(2, "transfers.id")),
+      entry: row.dot(0, "transfers.dot"),
       stamp: row.stamp(1), rejection: rejection)
   }
 }

@@ -60,8 +60,8 @@ extension Store {
     tape = TradesHasher()
   }
 
-  /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not know when
-  /// an order arrived or what amends took off, so these orders have no stamp.
+  /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not
+  /// know when an order arrived or what amends took off, so these orders have no stamp.
   /// - Precondition: in a transaction.
   func insert(_ seed: AuditSeed) throws(StoreError) {
     let stamp = seed.state.position.stamp

@@ -1,0 +1,177 @@
+import EventLog
+import OrderBook
+import Primitives
+import Testing
+
+@testable import Storage
+
+/// A small market on a real engine, and what SQL says about it.
+@Suite struct MoneyTablesTests {
+  private struct Market: ~Copyable {
+    var engine = MatchingEngine()
+    /// One for each entry.
+    var runs: [AppliedRun] = []
+    var whole = AppliedRun()
+
+    @discardableResult mutating func apply(_ command: Command) -> Dot {
+      let dot = Dot(origin: OriginIndex(0), sequence: UInt64(runs.count) + 1)
+      let entry = Entry(stamp: Stamp(milliseconds: 1_000 * dot.sequence), payload: .command(command))
+      var tape = EventTape()
+      engine.apply(command, at: dot, stamp: entry.stamp, into: &tape)
+      var run = AppliedRun()
+      run.append(dot: dot, entry: entry, events: tape.events)
+      whole.append(dot: dot, entry: entry, events: tape.events)
+      runs.append(run)
+      return dot
+    }
+
+    mutating func transfer(
+      _ kind: Transfer.Kind, _ amount: String, _ asset: String, _ account: UInt64, id: String
+    ) throws {
+      apply(
+        .transfer(
+          Transfer(kind, try Amount(decimal: amount), Asset(asset)!, account: AccountID(account), id: TransferID(id)!)))
+    }
+  }
+
+  private static func market() throws -> Market {
+    var market = Market()
+    let funding = try Funding(
+      base: Asset("BTC")!, quote: Asset("USD")!, makerFee: FeeRate(decimal: "0.001"),
+      takerFee: FeeRate(decimal: "0.002"), minNotional: Amount(decimal: "5"))
+    let instrument = Instrument(
+      symbol: Symbol("BTC-USD")!, tick: Increment(mantissa: 1, scale: 2)!, lot: Increment(mantissa: 1, scale: 4)!,
+      funding: funding)
+    let first = market.apply(.instrument(instrument))
+    try market.transfer(.deposit, "99999999999999999999.000000000000000001", "USD", 7, id: "d1")
+    try market.transfer(.deposit, "2", "BTC", 8, id: "d2")
+    try market.transfer(.deposit, "2", "BTC", 8, id: "d2")
+    try market.transfer(.payment(to: AccountID(9)), "3", "BTC", 8, id: "p1")
+    market.apply(
+      .order(Order(instrument: first, account: AccountID(8), side: .sell, priceTicks: 10_000, quantityLots: 15_000)))
+    // 0-7 buys 1 BTC for 100 USD.
+    market.apply(.order(Order(instrument: first, account: AccountID(7), side: .buy, quoteValue: 100_000_000)))
+    market.apply(.cancelAfter(CancelAfter(account: AccountID(9), milliseconds: 60_000)))
+    market.apply(.cancelAfter(CancelAfter(account: AccountID(9), milliseconds: 1_000)))
+    market.apply(.change(InstrumentChange(instrument: first, status: .delisted)))
+    let second = market.apply(.instrument(instrument))
+    market.apply(.change(InstrumentChange(instrument: second, takerFee: FeeRate(billionths: 1_000_000_000))))
+    market.apply(
+      .order(Order(instrument: second, account: AccountID(8), side: .sell, priceTicks: 9_000, quantityLots: 2_500)))
+    market.apply(.cancelAfter(CancelAfter(account: AccountID(8), milliseconds: 60_000)))
+    return market
+  }
+
+  private func lines(_ store: Store, _ columns: String, _ rest: String) throws -> [String] {
+    let joined = columns.split(separator: " ").map { "coalesce(\($0), '-')" }.joined(separator: " || ' ' || ")
+    return try store.database.rows("SELECT \(joined) FROM \(rest)") { $0.string(0) }
+  }
+
+  @Test func theViewsAreExact() throws {
+    let market = try Self.market()
+    let store = try TemporaryDirectory().open()
+    try store.writeAudit(market.whole)
+    #expect(
+      try lines(store, "account asset free locked total", "balances_readable ORDER BY account, asset") == [
+        "0 BTC 0.002 0 0.002", "0 USD 0.1 0 0.1", "7 BTC 0.998 0 0.998",
+        "7 USD 99999999999999999899.000000000000000001 0 99999999999999999899.000000000000000001",
+        "8 BTC 0.75 0.25 1", "8 USD 99.9 0 99.9",
+      ])
+    #expect(
+      try lines(store, "id type from_account to_account asset status reason", "transfers_readable") == [
+        "d1 deposit - 7 USD done -", "d2 deposit - 8 BTC done -", "p1 payment 8 9 BTC rejected insufficientFunds",
+      ])
+    #expect(
+      try lines(store, "id kind reason target", "rejections_readable") == [
+        "0-4 transfer repeated 0-3", "0-5 transfer insufficientFunds -",
+      ])
+    #expect(
+      try lines(store, "maker_fee maker_fee_asset taker_fee taker_fee_asset", "fills_readable") == ["0.1 USD 0.002 BTC"]
+    )
+    #expect(
+      try lines(store, "id quantity quote_quantity status reason", "orders_readable") == [
+        "0-6 1.5000 - cancelled delisted", "0-7 1.0000 100 filled -", "0-13 0.2500 - open -",
+      ])
+    #expect(
+      try lines(store, "id symbol status base maker_fee taker_fee min_notional", "instruments_readable") == [
+        "0-1 BTC-USD delisted BTC 0.001 0.002 5", "0-11 BTC-USD trading BTC 0.001 1 5",
+      ])
+    #expect(
+      try lines(store, "instrument status maker_fee taker_fee", "instrument_changes_readable") == [
+        "0-1 delisted - -", "0-11 - - 1",
+      ])
+    #expect(
+      try lines(store, "id status", "cancel_afters_readable ORDER BY time") == [
+        "0-8 replaced", "0-9 fired", "0-14 waiting",
+      ])
+  }
+
+  @Test func everyReadHasTheFeesAndTheQuoteValue() throws {
+    let market = try Self.market()
+    let store = try TemporaryDirectory().open()
+    try store.writeAudit(market.whole)
+    let (instrument, taker) = (Dot("0-1")!, Dot("0-7")!)
+    var fills = try store.fills(from: 1, count: 9) + store.fills(of: taker)
+    fills += try store.fills(of: instrument, 1...9, count: 9, fromEnd: true)
+    fills += try store.fills(of: AccountID(8), in: instrument, 1...9, count: 9, fromEnd: false).map(\.fill)
+    fills += try store.ownedFills(of: taker).map(\.fill)
+    try store.forEachFill(after: 0) { fills.append($0.fill) }
+    let fees = FillFees(maker: FeeRate(billionths: 1_000_000)!, taker: FeeRate(billionths: 2_000_000)!)
+    #expect(fills.map(\.fees) == Array(repeating: fees, count: 6))
+    #expect(try store.order(taker)?.order.quoteValue == 100_000_000)
+    let listings = market.engine.listings
+    #expect(try store.listings() == listings)
+  }
+
+  @Test func theRowsDoNotDependOnTheRuns() throws {
+    let market = try Self.market()
+    let (one, other) = (try TemporaryDirectory().open(), try TemporaryDirectory().open())
+    try one.writeAudit(market.whole)
+    for run in market.runs { try other.writeAudit(run) }
+    #expect(try one.auditDump() == other.auditDump())
+  }
+
+  @Test func aSnapshotGivesAllBalancesAndTransfers() throws {
+    let market = try Self.market()
+    let (whole, seeded) = (try TemporaryDirectory().open(), try TemporaryDirectory().open())
+    try whole.writeAudit(market.whole)
+    let base = LogBase(head: Head(sequence: 14, hash: .zero), stamp: Stamp(milliseconds: 14_000))
+    try seeded.resumeAudit(from: AuditSeed(bases: [base], counts: whole.counts(), book: market.engine))
+    for view in ["balances", "transfers", "instruments"] {
+      let sql = "SELECT * FROM \(view)_readable"
+      #expect(try seeded.database.texts(sql) == whole.database.texts(sql))
+    }
+    #expect(try lines(seeded, "id time status", "cancel_afters_readable") == ["0-14 - waiting"])
+    #expect(try seeded.database.setting("user_version") == "10")
+  }
+
+  @Test func changesByOtherProgramsAreUndone() throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    try store.writeAudit(Self.market().whole)
+    let before = try store.auditDump()
+    let deletions = DerivedTable.ofMoney.map { "DELETE FROM \($0.name);" }.joined()
+    for sql in [deletions, "UPDATE balances SET free = '5', name = name || '0'; UPDATE transfers SET amount = 'x'"] {
+      try directory.tamper(sql)
+      #expect(try store.restoreChangedRows() > 0)
+      #expect(try store.auditDump() == before)
+    }
+  }
+
+  @Test func theMarkOfMoneyOutlivesJournalAndSalvage() throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    try store.writeAudit(Self.market().whole)
+    let before = try store.auditDump()
+    try store.markMoney()
+    _ = try store.beginJournal(reserves: false)
+    #expect(try store.database.setting("user_version") == "10")
+    try store.endJournal()
+    #expect(try store.database.setting("user_version") == "10")
+    store.close()
+    _ = try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
+    let salvaged = try directory.open()
+    #expect(try salvaged.database.setting("user_version") == "10")
+    #expect(try salvaged.auditDump() == before)
+  }
+}
