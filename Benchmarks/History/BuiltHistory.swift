@@ -28,6 +28,8 @@ public struct BuiltHistory: Sendable {
     /// Two of the three members attest nothing for this many seconds and then attest everything, as a joining node
     /// does.
     public var lateSeconds: UInt64 = 0
+    /// The first instrument is funded, and the history has transfers, changes, cancel-afters and quote orders.
+    public var isFunded = false
 
     public init(
       entries: Int = 5_000, entriesPerSecond: Int = 250, snapshotSeconds: UInt64 = 5, seed: UInt64 = 1,
@@ -197,6 +199,7 @@ private struct HistoryWriter: HistoryObserver {
   private var heads: [Head] = []
   private let sha = SHA256()
   private var instruments: [Dot] = []
+  private var money = RandomMoney()
   /// Orders that were placed of late, and whose they are.
   private var placed: [(dot: Dot, account: AccountID, stamp: Stamp)] = []
   /// By home, fills that are not published yet.
@@ -264,7 +267,9 @@ private struct HistoryWriter: HistoryObserver {
   ) -> [Batch] {
     var payloads: [Payload] = fills.map { .fill($0) } + attestations.map { .checkpoint($0) }
     if milliseconds == BuiltHistory.start, origin == 0 {
-      payloads += BuiltHistory.instruments.map { .command(.instrument($0)) }
+      var defined = BuiltHistory.instruments
+      if shape.isFunded { defined[0].funding = RandomMoney.funding }
+      payloads += defined.map { .command(.instrument($0)) }
     }
     let published = payloads.count
     let commands = max(1, shape.entriesPerSecond / 3)
@@ -303,6 +308,7 @@ private struct HistoryWriter: HistoryObserver {
   }
 
   private mutating func command(_ dot: Dot, _ stamp: Stamp) -> Command {
+    if shape.isFunded, generator.chance(1, of: 5) { return money.command(dot, instruments, &generator) }
     let choice = generator.below(100)
     if choice < 35, !placed.isEmpty {
       let place = Int(generator.below(UInt64(placed.count)))

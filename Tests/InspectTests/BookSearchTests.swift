@@ -11,7 +11,7 @@ struct BookSearchTests {
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
 
   /// A node that runs and has this book; of its log and tables it has nothing to tell.
-  private struct Held: ReplicaSource {
+  struct Held: ReplicaSource {
     var label: String
     var isStored = false
     var capture: BookCapture?

@@ -20,7 +20,7 @@ import Testing
     let history: BuiltHistory
   }
 
-  private static func make(_ shape: BuiltHistory.Shape) throws -> Made {
+  static func make(_ shape: BuiltHistory.Shape) throws -> Made {
     let scratch = try TemporaryDirectory()
     return Made(scratch: scratch, history: try BuiltHistory(shape, in: scratch.path + "/n1"))
   }

@@ -67,7 +67,7 @@ package struct DiffReport {
     if let differing = divergence.differing { lines += section("differs at", checkpointText(differing)) }
     if let entry = divergence.entry { lines += entryLines(entry) }
     if let fill = divergence.fill { lines += fillLines(fill) }
-    if let book = divergence.book { lines += bookLines(book) }
+    if let book = divergence.book { lines += bookLines(book) + book.ledger.flatMap(ledgerLines) }
     lines += section("cause", causeText)
     for remark in divergence.remarks { lines += section("", remark) }
     for fork in divergence.forks { lines += forkLines(fork) }
@@ -97,7 +97,8 @@ package struct DiffReport {
   }
 
   package var json: JSONLine {
-    JSONLine([
+    let ledger: [JSONLine] = divergence.book?.ledger.map { json($0) } ?? []
+    return JSONLine([
       "left": left, "right": right, "verdict": divergence.verdict.rawValue, "cause": divergence.cause?.rawValue,
       "checkpoint": divergence.checkpoint, "entry": divergence.entry?.dot.description,
       "fill": divergence.fill?.number, "order": divergence.order?.description,
@@ -110,6 +111,7 @@ package struct DiffReport {
           "text": finding.text,
         ])
       }, "exchanges": divergence.cost.exchanges, "bytes": divergence.cost.bytes, "milliseconds": milliseconds,
+      "ledger": ledger,
     ])
   }
 
@@ -130,9 +132,9 @@ package struct DiffReport {
 
   private static let titleColumns = 13
 
-  private func section(_ title: String, _ value: String) -> [String] { [title.padded(Self.titleColumns) + value] }
+  func section(_ title: String, _ value: String) -> [String] { [title.padded(Self.titleColumns) + value] }
 
-  private func pair(_ one: String?, _ other: String?) -> [String] {
+  func pair(_ one: String?, _ other: String?) -> [String] {
     let columns = max(left.count, right.count) + 2
     return [(left, one), (right, other)].map { name, value in
       "".padded(Self.titleColumns) + name.padded(columns) + (value ?? "nothing")

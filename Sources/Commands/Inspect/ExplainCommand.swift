@@ -9,7 +9,8 @@ struct ExplainCommand: AsyncParsableCommand {
     abstract: "Trace an order: where it entered, how it spread, when it became final, and its fills.",
     discussion: """
       ORDER is an order id (2-1234), or a client order id with --account. Every reachable node is asked when it \
-      received the order. Nodes remember this for an hour, and forget it at a restart.
+      received the order. Nodes remember this for an hour, and forget it at a restart. In a funded instrument, \
+      the report shows the order's lock and fees. The entry of a transfer or another command works as ORDER too.
 
       If a view change cut the order off its node's log, the report shows the void entry, followed by the resubmitted \
       entry or the reason for the rejection.
@@ -36,6 +37,8 @@ struct ExplainCommand: AsyncParsableCommand {
     var batch: Divergence.CheckedBatch
     var entry: Entry
     var outcome: OrderOutcome?
+    /// Nil from a node of 0.1.0.
+    var effect: EntryEffect?
     var traces: [EntryTrace] = []
     /// If its author has signed the log twice, at the order or before it.
     var fork: Divergence.Fork?
@@ -80,6 +83,7 @@ struct ExplainCommand: AsyncParsableCommand {
     }
     var lifecycle = Lifecycle(dot: now, batch: batch, entry: entry)
     if case .fate(let outcome) = try await source.ask(.fate(now)) { lifecycle.outcome = outcome }
+    if case .effect(let effect) = try await source.ask(.effect(now)) { lifecycle.effect = effect }
     lifecycle.traces = try await traces(source, now, entry.stamp)
     lifecycle.fork = fork
     if past == nil, case .command(.order(let order)) = entry.payload, !order.firstDot.isNone {
@@ -191,7 +195,7 @@ struct ExplainCommand: AsyncParsableCommand {
   private static func lines(_ lifecycle: Lifecycle, _ text: EntryText) -> [String] {
     let stored = lifecycle.batch.batch
     var lines = lifecycle.past.map { Self.lines($0, text) + [""] } ?? []
-    lines.append("order \(lifecycle.dot)   \(text.text(lifecycle.entry))")
+    lines.append("\(lifecycle.title) \(lifecycle.dot)   \(text.text(lifecycle.entry))")
     lines.append(
       "entered        at \(stored.name), stamped \(EntryText.time(lifecycle.entry.stamp)) (\(lifecycle.entry.stamp))")
     let state = lifecycle.batch.isSigned ? "signed by \(stored.name), checked" : "NOT what \(stored.name) has signed"
@@ -222,19 +226,19 @@ struct ExplainCommand: AsyncParsableCommand {
       }
     }
     lines.append("")
-    guard let outcome = lifecycle.outcome else {
-      let isOrder = if case .command(.order) = lifecycle.entry.payload { true } else { false }
-      lines.append(
-        isOrder ? "not final yet: nothing is in the tables" : "not an order, so the tables have no status for it")
-      return lines
-    }
+    guard let outcome = lifecycle.outcome else { return lines + lifecycle.commandLines }
     lines.append(
       "now            \(statusText(outcome)); last changed by \(outcome.changedBy), "
         + EntryText.time(outcome.changedStamp)
     )
+    lines += lifecycle.reasonLines + lifecycle.moneyLines
     if outcome.triggeredStamp != .zero { lines.append("triggered      \(EntryText.time(outcome.triggeredStamp))") }
-    for attested in outcome.fills {
+    for (place, attested) in outcome.fills.enumerated() {
       lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
+      if let fee = lifecycle.fee(of: attested.fill, at: place) {
+        let role = attested.fill.maker == lifecycle.dot ? "maker" : "taker"
+        lines.append("               fee \(fee.amount) \(fee.asset), at the \(role) rate of \(fee.rate)")
+      }
       lines.append(
         "               "
           + (attested.attestation.map { "published as \($0), \(EntryText.time(attested.attestedStamp))" }
@@ -261,16 +265,24 @@ struct ExplainCommand: AsyncParsableCommand {
       "first": stored.firstSequence, "last": stored.lastSequence, "hash": stored.hash.description,
       "signed": lifecycle.batch.isSigned,
     ])
+    let status: String? = lifecycle.outcome.map(statusText) ?? lifecycle.commandStatus
     var line = JSONLine([
       "order": lifecycle.dot.description, "entry": text.text(lifecycle.entry), "entered_at": stored.name,
       "stamp": lifecycle.entry.stamp.description, "batch": batch, "before": lifecycle.past.map { json($0, text) },
       "signed_twice": lifecycle.fork.map { json($0, lifecycle.dot, text) }, "nodes": lifecycle.traces.map(json),
-      "status": lifecycle.outcome.map(statusText),
+      "status": status,
     ])
+    line.add(present: lifecycle.moneyMembers)
     guard let outcome = lifecycle.outcome else { return line }
+    let fills = outcome.fills.enumerated().map { place, attested -> JSONLine in
+      var fill = json(attested)
+      let fee = lifecycle.fee(of: attested.fill, at: place)
+      fill.add(present: ["fee": fee?.amount.description, "fee_rate": fee?.rate.description])
+      return fill
+    }
     line.add(present: [
       "open_lots": outcome.openLots, "filled_lots": outcome.filledLots, "fills_total": outcome.fillsTotal,
-      "fills": outcome.fills.map(json),
+      "fills": fills,
     ])
     return line
   }

@@ -94,7 +94,7 @@ struct LogCommand: AsyncParsableCommand {
       }
       chosen = OriginIndex(place)
     }
-    let records = try await client.instruments()
+    let records = try await client.listings(level: .tentative)
     var printer = LogPrinter(
       text: EntryText(names: names, instruments: records.map { ($0.dot, $0.instrument) }), origin: chosen,
       left: limit ?? .max,

@@ -14,8 +14,8 @@ struct VerifyCommand: AsyncParsableCommand {
     abstract: "Check a node's file: log, signatures, checkpoints, snapshots and derived tables.",
     discussion: """
       DIR is a node's data directory. The check changes nothing in it, so the node may be running. It verifies every \
-      batch and its hash chain, replays the log, and compares the result with the file. It rebuilds the derived tables \
-      in a temporary directory, which needs as much space as they do.
+      batch and its hash chain, replays the log, compares the result with the file, and checks that the ledger adds \
+      up. It rebuilds the derived tables in a temporary directory, which needs as much space as they do.
 
       --repair needs a stopped node. It fetches damaged or missing batches from running nodes, and accepts them only \
       if the hash chain and the author's signature match. Replaced rows are kept in the table void_log. It then \
@@ -179,6 +179,11 @@ struct VerifyCommand: AsyncParsableCommand {
     table.add(["replayed", "\(counts.replayed.counted("entry")), \(counts.fills.counted("fill"))"])
     table.add(["checkpoints", "\(counts.checkpoints.grouped), \(counts.attestations.counted("attestation"))"])
     table.add(["snapshots", counts.snapshots.grouped])
+    if !report.assets.isEmpty {
+      let balances = report.assets.reduce(0) { $0 + $1.accounts }.counted("balance")
+      let verdict = report.count(.ledger) == 0 ? "conserved" : "NOT conserved"
+      table.add(["ledger", "\(report.assets.count.counted("asset")), \(balances), \(verdict)"])
+    }
     table.add(["table rows", counts.rows.grouped])
     table.add(["time", duration.short])
     var lines = table.lines + report.notes.map { "note: \($0)" }
@@ -191,6 +196,9 @@ struct VerifyCommand: AsyncParsableCommand {
   }
 
   private func advice(_ report: VerificationReport) -> String {
+    if report.count(.ledger) > 0 {
+      return "no repair changes what the log leads to: keep this file, stop withdrawals, and report the fault"
+    }
     if report.entriesLost > 0 {
       return "to repair it, start its node: the log has lost \(report.entriesLost.counted("entry")) at its end, and "
         + "other nodes will resend them"
@@ -212,6 +220,7 @@ struct VerifyCommand: AsyncParsableCommand {
       "damage_count": report.damageCount, "damages": report.damages.map { Self.line($0, file) },
       "notes": report.notes,
     ])
+    line.add("assets", report.assets.count)
     if repair { line.add("repairs", done) }
     line.add("seconds", duration)
     return line

@@ -40,9 +40,14 @@ public enum Answer: Hashable, Sendable {
   case derivedFills([StoredFill])
   /// Nil if its log was not ended before it, as far as this node knows.
   case past(VoidEntry?)
+  case ledger(LedgerSummary)
+  case digests([LedgerDigest])
+  case items([KeyedItem])
+  case effect(EntryEffect)
 
   public static let headsMax = 1_024
   public static let ordersMax = 256
+  public static let itemsMax = 32
   static let textBytesMax = 1_024
 }
 
@@ -72,6 +77,10 @@ extension Answer: ByteMessage {
     case .rowStamps(let stamps): writer.writeKind(20, stamps)
     case .derivedFills(let fills): writer.writeKind(21, fills.map(ComparedFill.init(fill:)))
     case .past(let past): writer.writeKind(22, past)
+    case .ledger(let summary): writer.writeKind(23, summary)
+    case .digests(let digests): writer.writeKind(24, digests)
+    case .items(let items): writer.writeKind(25, items)
+    case .effect(let effect): writer.writeKind(26, effect)
     }
   }
 
@@ -102,6 +111,10 @@ extension Answer: ByteMessage {
       case 20: try reader.readFields(Answer.rowStamps)
       case 21: try .derivedFills(Self.readFills(&reader))
       case 22: try reader.readFields(Answer.past)
+      case 23: try reader.readFields(Answer.ledger)
+      case 24: try .digests(reader.readList("digests", max: LedgerBranch.children))
+      case 25: try .items(reader.readList("items", max: Self.itemsMax))
+      case 26: try reader.readFields(Answer.effect)
       default: throw .unknown(field: "answer", value: UInt64(kind))
       }
   }
@@ -211,10 +224,11 @@ public struct RowStamps: Hashable, Sendable {
 }
 
 extension StoredFill {
-  /// Everything but its number: what two replicas' fills are compared by.
+  /// The fields by which two replicas' fills are compared: all but its number, and its fees, which no answer carries.
   public var content: StoredFill {
     var fill = self
     fill.number = 0
+    fill.fees = .none
     return fill
   }
 }

@@ -10,24 +10,34 @@ public struct BookCapture: Sendable {
   /// The orders of all levels, or only of the named ones.
   private let orders: [LevelName: [ComparedOrder]]
   private let hasAllOrders: Bool
+  private let ledger: LedgerCapture
+
+  /// The balances, transfers and other items of money that it holds.
+  public var ledgerItems: Int { ledger.summary.items }
 
   /// - Parameters:
   ///   - id: by which it is asked about.
   ///   - finalVector: hash of the vector of the entries that the book has applied.
-  /// - Complexity: O(levels).
+  /// - Complexity: O(levels + items of its ledger).
   public init(_ image: BookImage, id: UInt64, stamp: Stamp, finalVector: Hash256) {
     let sha = SHA256()
     queues = image.queues
     orders = image.orders.mapValues { $0.map { ComparedOrder($0) } }
     hasAllOrders = image.hasAllOrders
+    ledger = LedgerCapture(image.ledger, hashes: image.ledgerHashes, isWhole: image.isLedgerWhole)
     summary = BookSummary(
       id: id, stamp: stamp, finalVector: finalVector, root: image.root, ids: image.ids, stones: image.stones,
-      books: image.books.map { Self.name($0.instrument, lastTradeTicks: $0.lastTradeTicks, image.queues, sha) })
+      books: image.books.map { Self.name($0.instrument, lastTradeTicks: $0.lastTradeTicks, image.queues, sha) },
+      hasMoney: ledger.hasMoney)
   }
 
-  /// A book of which nothing but the open orders is known, as tables have them.
+  /// A book of which nothing but the open orders and the ledger is known, as tables have them.
   /// - Parameter position: stands for the vector: of what the tables know.
-  public init(orders open: [ComparedOrder], id: UInt64, position: OrderKey) {
+  public init(
+    orders open: [ComparedOrder], ledger image: LedgerImage = LedgerImage(listings: [], balances: [], transfers: []),
+    id: UInt64, position: OrderKey
+  ) {
+    ledger = LedgerCapture(image, hashes: nil, isWhole: true)
     let sha = SHA256()
     var orders: [LevelName: [ComparedOrder]] = [:]
     for compared in open { orders[Self.level(of: compared.resting), default: []].append(compared) }
@@ -52,7 +62,7 @@ public struct BookCapture: Sendable {
     hasAllOrders = true
     summary = BookSummary(
       id: id, stamp: position.stamp, finalVector: sha.hash(vector.bytes), root: sha.hash(root.bytes), ids: .zero,
-      stones: .zero, books: books)
+      stones: .zero, books: books, hasMoney: ledger.hasMoney)
   }
 
   /// - Parameter lastTradeTicks: nil if it is not known, as in tables.
@@ -113,6 +123,9 @@ public struct BookCapture: Sendable {
     case .level(_, let name):
       let levels = queues[name.queue, default: []]
       return .level(Self.place(levels, of: name.priceTicks).map { levels[$0] })
+    case .ledger: return .ledger(ledger.summary)
+    case .digests(_, let branch): return .digests(ledger.digests(below: branch))
+    case .items(_, let branch): return .items(ledger.items(in: branch))
     default: return .unavailable("not a question about a book")
     }
   }
@@ -164,8 +177,10 @@ public struct BookSummary: Hashable, Sendable {
   public var ids: Hash256
   public var stones: Hash256
   public var books: [BookName]
+  /// Nil if it came over a connection: its bytes are those of 0.1.0.
+  var hasMoney: Bool?
 
-  /// Whether the two hold the same, wherever it is kept.
+  /// Whether the two hold the same, wherever it is kept. Of the ledgers it compares only the kept hashes.
   public func isSame(as other: BookSummary) -> Bool {
     root == other.root && books == other.books && ids == other.ids && stones == other.stones
   }

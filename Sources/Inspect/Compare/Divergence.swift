@@ -126,6 +126,17 @@ public struct Divergence: Sendable {
     public var otherOrders = 0
     /// A difference outside the levels: last trade price, client order ids, instruments.
     public var other: String?
+    /// One for each part of the ledger that differs, causes before effects.
+    public var ledger: [LedgerDifference] = []
+  }
+
+  /// The first item in which a part of two ledgers differs.
+  public struct LedgerDifference: Sendable {
+    public var part: LedgerImage.Part
+    /// Nil on a side that lacks it; on both if the search did not reach it.
+    public var items = Pair<LedgerItem>(nil, nil)
+    /// At least so many more differ.
+    public var others = 0
   }
 }
 

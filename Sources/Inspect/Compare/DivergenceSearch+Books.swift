@@ -33,19 +33,14 @@ extension DivergenceSearch {
   /// - Returns: whether a difference was found.
   mutating func searchBooks(_ range: Range) async throws -> Bool {
     for plan in bookPlans() {
-      let pair: Pair?
-      switch plan {
-      case .both(let point): pair = try await capture(point, levels: [])
-      case .own(let side, let stored, let derived): pair = try await captureOwn(side, stored, derived)
-      }
-      guard let pair else {
+      guard let (pair, ledger) = try await captureWithLedgers(plan) else {
         if divergence.book != nil { return true }
         isBookUnknown = true
         continue
       }
-      if pair.left.isSame(as: pair.right) { continue }
+      if pair.left.isSame(as: pair.right), ledger.isEmpty { continue }
       let before = divergence
-      guard try await compare(pair) else {
+      guard try await compare(pair, ledger) else {
         let cost = divergence.cost
         divergence = before
         divergence.cost = cost
@@ -58,7 +53,21 @@ extension DivergenceSearch {
     return false
   }
 
-  private var hashing: BookHashing { options.isDeep ? .raw : .rawIfSmall }
+  /// - Returns: the two books, and the differences of their ledgers.
+  private mutating func captureWithLedgers(_ plan: Plan) async throws -> (Pair, [Divergence.LedgerDifference])? {
+    while true {
+      let pair: Pair?
+      switch plan {
+      case .both(let point): pair = try await capture(point, levels: [])
+      case .own(let side, let stored, let derived): pair = try await captureOwn(side, stored, derived)
+      }
+      guard let pair else { return nil }
+      if case .differences(let found) = try await compareLedgers(pair) { return (pair, found) }
+      copiesLedgers = true
+    }
+  }
+
+  private var hashing: BookHashing { options.isDeep || copiesLedgers ? .raw : .rawIfSmall }
 
   private func bookPlans() -> [Plan] {
     guard hasStored else { return [.both(.now)] }
@@ -191,8 +200,18 @@ extension DivergenceSearch {
     case .now, .at, .derivedTables, .derivedSnapshot: return nil
     }
     guard case .book(let wanted) = try await ask(left, .book(derived, hashing, levels: [])) else { return nil }
-    if wanted.isSame(as: pair.left) { return .right }
-    return wanted.isSame(as: pair.right) ? .left : nil
+    if try await isSame(wanted, pair.left, at: left) { return .right }
+    return try await isSame(wanted, pair.right, at: right) ? .left : nil
+  }
+
+  /// Whether a side's book is the one that the left side has derived.
+  private mutating func isSame(
+    _ wanted: BookSummary, _ found: BookSummary, at source: any ReplicaSource
+  ) async throws -> Bool {
+    guard wanted.isSame(as: found) else { return false }
+    if divergence.book?.ledger.isEmpty != false { return true }
+    let expected = try await ask(left, .ledger(book: wanted.id))
+    return try await ask(source, .ledger(book: found.id)) == expected
   }
 
   /// Both should have a book, and one of the two cannot be read.
@@ -214,7 +233,7 @@ extension DivergenceSearch {
   // MARK: Differences
 
   /// - Returns: false if nothing differs any more: a node that runs puts its book right by itself.
-  private mutating func compare(_ pair: Pair) async throws -> Bool {
+  private mutating func compare(_ pair: Pair, _ ledger: [Divergence.LedgerDifference]) async throws -> Bool {
     divergence.verdict = .divergent
     divergence.cause = .sameLog
     divergence.culprit = pair.culprit
@@ -225,7 +244,8 @@ extension DivergenceSearch {
       orders: Divergence.Pair(nil, nil))
     let found = try await differingLevels(pair)
     difference.otherLevels = max(0, found.count - 1)
-    if found.isEmpty { difference.other = otherDifference(pair) }
+    difference.ledger = ledger
+    if found.isEmpty, ledger.isEmpty { difference.other = otherDifference(pair) }
     divergence.book = difference
     return found.isEmpty ? true : try await compareOrders(found, pair)
   }
@@ -239,6 +259,6 @@ extension DivergenceSearch {
     }
     if pair.left.ids != pair.right.ids { return "the remembered client order ids" }
     if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders" }
-    return "the cached hashes; the orders themselves are the same"
+    return "the cached hashes; the orders and balances themselves are the same"
   }
 }

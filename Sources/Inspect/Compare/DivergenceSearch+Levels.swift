@@ -6,7 +6,7 @@ extension DivergenceSearch {
   private static let levelsMax = 64
 
   /// Asks about the books of a pair.
-  private mutating func ask(_ pair: Pair, _ question: (_ book: UInt64) -> Question) async throws -> (Answer, Answer) {
+  mutating func ask(_ pair: Pair, _ question: (_ book: UInt64) -> Question) async throws -> (Answer, Answer) {
     let first = try await ask(pair.sources.left, question(pair.left.id))
     return (first, try await ask(pair.sources.right, question(pair.right.id)))
   }

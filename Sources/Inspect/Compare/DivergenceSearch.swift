@@ -14,6 +14,7 @@ import Primitives
 ///               the batch at which the hash chains part; its bytes, hash and signature on both sides
 /// fills         if the logs are alike: prefixes of the tables
 /// book          if these are alike, too: at one point of both histories, instrument, queue, level, order
+/// ledger        at the same point: instruments' terms, transfers, balances, cancel-afters, supplies
 /// ```
 public struct DivergenceSearch: Sendable {
   let left: any ReplicaSource
@@ -23,6 +24,8 @@ public struct DivergenceSearch: Sendable {
   var divergence: Divergence
   /// A book could not be compared: that nothing else differs does not make the two equal.
   var isBookUnknown = false
+  /// The kept hashes of two large ledgers differ, so running nodes must copy them after all.
+  var copiesLedgers = false
 
   public struct Options: Sendable {
     /// Works hashes of logs and books out from what is stored instead of believing those that are kept beside it. What

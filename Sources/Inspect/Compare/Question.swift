@@ -48,12 +48,21 @@ public enum Question: Hashable, Sendable {
   case derivedFills(from: UInt64, count: Int)
   /// The fate of an entry beyond the end of a sealed log.
   case past(Dot)
+  /// The ledger of a captured book. Nodes of 0.1.0 know neither this question nor those after it.
+  case ledger(book: UInt64)
+  /// The digests of a branch's sixteen children.
+  case digests(book: UInt64, LedgerBranch)
+  case items(book: UInt64, LedgerBranch)
+  /// An order's locks and fees, or the outcome of another command.
+  case effect(Dot)
 
   /// Sequences, numbers or prices in one question.
   public static let partsMax = 16
   public static let fillsMax = 256
   public static let namedLevelsMax = 4
   public static let ordersHashedMax = 250_000
+  /// Balances and transfers that a running node copies for `BookHashing.rawIfSmall`.
+  public static let ledgerCopiedMax = 250_000
 }
 
 extension Question: ByteMessage {
@@ -82,6 +91,10 @@ extension Question: ByteMessage {
     case .rowStamps(let origin, let sequence): writer.writeKind(20, origin, sequence)
     case .derivedFills(let first, let count): writer.writeKind(21, first, count)
     case .past(let dot): writer.writeKind(22, dot)
+    case .ledger(let book): writer.writeKind(23, book)
+    case .digests(let book, let branch): writer.writeKind(24, book, branch)
+    case .items(let book, let branch): writer.writeKind(25, book, branch)
+    case .effect(let dot): writer.writeKind(26, dot)
     }
   }
 
@@ -114,6 +127,10 @@ extension Question: ByteMessage {
     case 20: self = try reader.readFields(Question.rowStamps)
     case 21: self = .derivedFills(from: try reader.readField(), count: try reader.readCount(upTo: Self.fillsMax))
     case 22: self = try reader.readFields(Question.past)
+    case 23: self = try reader.readFields(Question.ledger)
+    case 24: self = try reader.readFields(Question.digests)
+    case 25: self = try reader.readFields(Question.items)
+    case 26: self = try reader.readFields(Question.effect)
     default: throw .unknown(field: "question", value: UInt64(kind))
     }
   }
@@ -175,9 +192,9 @@ public enum BookPoint: Hashable, Sendable, ByteCodable {
 public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// Those that a replica keeps, which hide what has changed in memory by itself.
   case kept = 0
-  /// Worked out from every order, unless there are more than `Question.ordersHashedMax`: these would hold a node up.
+  /// As `raw`, unless the book exceeds `Question.ordersHashedMax` or `ledgerCopiedMax`: that would hold a node up.
   case rawIfSmall = 1
-  /// Worked out from every order.
+  /// Worked out from every order, balance and transfer.
   case raw = 2
 }
 

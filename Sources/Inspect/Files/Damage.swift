@@ -1,4 +1,5 @@
 import EventLog
+import OrderBook
 import Primitives
 import Storage
 
@@ -32,6 +33,8 @@ public struct Damage: Hashable, Sendable {
     case snapshot = "snapshot"
     case derivedRow = "derived row"
     case derivedCounts = "derived counts"
+    /// The log itself leads to a ledger that does not add up: a fault of the program.
+    case ledger = "ledger"
   }
 
   public var kind: Kind
@@ -80,6 +83,8 @@ public struct VerificationReport: Sendable {
   public var damageCount: UInt64 { counted.values.reduce(0, +) }
   /// Observations that are not damage.
   public internal(set) var notes: [String] = []
+  /// The sums of each asset at the end of the replay.
+  public internal(set) var assets: [AssetAudit] = []
   /// The checkpoints derived from the log; nil if there was no replay.
   var derivedCheckpoints: CheckpointList?
   /// False if a majority attests a checkpoint that the log does not lead to.

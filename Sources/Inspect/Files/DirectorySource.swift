@@ -61,12 +61,13 @@ public actor DirectorySource: ReplicaSource {
     case .checkpointHashes(let numbers):
       return .checkpointHashes(numbers.map { number in checkpoints.first { $0.number == number }?.hash })
     case .book(let point, _, _): return try await capture(point)
-    case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _):
+    case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _),
+      .ledger(let book), .digests(let book, _), .items(let book, _):
       return captures[book]?.answer(question) ?? .unavailable("no such book is held")
     case .trace, .past: return .unavailable("only a running node knows how an entry arrived")
     case .derivedFills(let number, let count): return try derivedFills(from: number, count: count)
     case .fork(let origin): return .fork(try fork(from: origin))
-    case .heads, .places, .batch, .fillHashes, .fills, .instruments, .fate, .damaged, .rowStamps:
+    case .heads, .places, .batch, .fillHashes, .fills, .instruments, .fate, .damaged, .rowStamps, .effect:
       return try inspector.answer(question, through: finalStamp) ?? .unavailable("not a question about a file")
     }
   }
@@ -105,7 +106,13 @@ public actor DirectorySource: ReplicaSource {
     newestCapture += 1
     let capture: BookCapture?
     switch point {
-    case .tables: capture = try inspector.tablesCapture(id: newestCapture)
+    case .tables:
+      do throws(StoreError) {
+        capture = try inspector.tablesCapture(id: newestCapture)
+      } catch {
+        guard case .damagedAudit = error else { throw error }
+        throw SearchError("\(label): \(error)")
+      }
     case .derivedTables: capture = try derivedTables()
     case .snapshot(let number):
       let info = try snapshot(number)
@@ -149,17 +156,19 @@ public actor DirectorySource: ReplicaSource {
     }
   }
 
-  /// The open orders that the log leads to at the position of the tables. Fields that a book lacks come from the
-  /// tables.
+  /// The open orders and the ledger that the log leads to at the position of the tables. Fields that a book lacks
+  /// come from the tables.
   private func derivedTables() throws -> BookCapture? {
     let position = file.store.auditPosition
     var rows: [Dot: ComparedOrder] = [:]
     for order in try inspector.tabledOrders() { rows[order.resting.dot] = order }
     return try history.replay(through: position) { replay, _ in
       replay.withBook { engine in
-        BookCapture(
-          orders: engine.openOrders.map { ComparedOrder($0, asTabled: rows[$0.dot]) }, id: newestCapture,
-          position: position)
+        let transfers = (0..<engine.transferCount).compactMap { engine.transfer(number: $0) }
+        return BookCapture(
+          orders: engine.openOrders.map { ComparedOrder($0, asTabled: rows[$0.dot]) },
+          ledger: LedgerImage(listings: engine.listings, balances: engine.allBalances, transfers: transfers),
+          id: newestCapture, position: position)
       }
     }
   }

@@ -161,7 +161,7 @@ public struct Repair {
       true
     case .journal, .decision, .checkpointRow, .checkpoint, .checkpointMissing, .checkpointExtra, .checkpointRecord,
       .snapshot,
-      .derivedRow, .derivedCounts:
+      .derivedRow, .derivedCounts, .ledger:
       false
     }
   }

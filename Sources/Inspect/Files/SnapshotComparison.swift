@@ -20,6 +20,10 @@ package enum SnapshotComparison {
       found = first.found.map(describe) ?? "not there"
       expected = first.expected.map(describe) ?? "not there"
       text += "; order \(first.dot) is \(found ?? "") and should be \(expected ?? "")"
+    } else if let balances = Self.balances(mine), let wanted = Self.balances(right),
+      let difference = LedgerCheck.firstDifference(balances, wanted)
+    {
+      text += "; " + LedgerCheck.describe(difference)
     } else {
       text += "; byte \(offset) is the first that differs"
     }
@@ -30,6 +34,8 @@ package enum SnapshotComparison {
   package static func orders(_ bytes: [UInt8]) -> [RestingOrder]? {
     try? MatchingEngine(inSnapshot: bytes).openOrders.sorted { $0.dot < $1.dot }
   }
+
+  private static func balances(_ bytes: [UInt8]) -> [Balance]? { try? MatchingEngine(inSnapshot: bytes).allBalances }
 
   private static func firstDifference(
     _ found: [RestingOrder], _ expected: [RestingOrder]

@@ -52,12 +52,13 @@ public struct StoreInspector {
           return NamedInstrument(dot: dot, instrument: instrument)
         })
     case .fate(let dot): return .fate(try fate(of: dot))
+    case .effect(let dot): return .effect(try effect(of: dot))
     case .damaged(let origin, let sequence): return try damaged(origin, sequence)
     case .rowStamps(let origin, let sequence):
       let row = try store.storedBatch(of: origin, at: sequence)?.row
       return .rowStamps(row.map { RowStamps(first: $0.firstStamp, last: $0.lastStamp) })
     case .overview, .checkpoints, .checkpoint, .checkpointHashes, .book, .queues, .levels, .level, .orders, .trace,
-      .fork, .derivedFills, .past:
+      .fork, .derivedFills, .past, .ledger, .digests, .items:
       return nil
     }
   }
@@ -81,6 +82,30 @@ public struct StoreInspector {
       openLots: order.openLots, filledLots: order.filledLots, changedBy: order.changedBy,
       changedStamp: order.changedStamp, triggeredStamp: order.triggeredStamp, fills: attested,
       fillsTotal: UInt64(fills.count))
+  }
+
+  private func effect(of dot: Dot) throws(StoreError) -> EntryEffect {
+    var effect = EntryEffect()
+    guard let state = try store.order(dot) else {
+      effect.isDone = try store.hasTakenEffect(dot)
+      if let rejection = try store.rejection(dot) {
+        (effect.rejection, effect.target) = (rejection.reason, rejection.target)
+      }
+      return effect
+    }
+    effect.listing = try store.listing(state.order.instrument)
+    guard let instrument = effect.listing?.instrument, instrument.funding != nil else { return effect }
+    let side = state.order.side
+    effect.locked = instrument.lock(side, priceTicks: state.order.priceTicks, lots: state.openLots)
+    var units: UInt128 = 0
+    for fill in try store.fills(of: dot) {
+      let rate = fill.maker == dot ? fill.fees.maker : fill.fees.taker
+      if effect.rates.count < OrderOutcome.fillsMax { effect.rates.append(rate) }
+      let fee = rate.commission(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
+      units &+= fee?.amount.units ?? 0
+    }
+    effect.fees = Amount(units: units)
+    return effect
   }
 
   /// The entry with which the taker's home node published a fill: it lies behind the taker in the same log.
@@ -148,9 +173,10 @@ public struct StoreInspector {
       lastSequence: row.lastSequence, previous: previous, hash: hash, sealed: sealed)
   }
 
-  /// The open orders as the audit tables have them.
+  /// The open orders and the ledger as the audit tables have them.
   public func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
-    BookCapture(orders: try tabledOrders(), id: id, position: store.auditPosition)
+    let ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: store.transfers())
+    return BookCapture(orders: try tabledOrders(), ledger: ledger, id: id, position: store.auditPosition)
   }
 
   func tabledOrders() throws(StoreError) -> [ComparedOrder] {

@@ -1,5 +1,6 @@
 import EventLog
 import Membership
+import OrderBook
 import Primitives
 import Replica
 import Storage
@@ -140,6 +141,7 @@ public struct Verification {
     report = observer.report
     report.counts.replayed = replay.entries - (start?.info.entries ?? 0)
     report.counts.fills = replay.fills
+    try checkLedger(&replay, derived)
     checkSnapshots(reached: observer.reached, through: final, start: start?.info)
     // With a sound log all of the tables is derived: a row that is stamped later than they go does not follow either.
     let through = soundThrough == nil ? Stamp(UInt64(Int64.max)) : min(final, position.stamp)
@@ -191,6 +193,19 @@ public struct Verification {
     }
   }
 
+  // MARK: Money
+
+  /// Checks conservation. Where the tables end with the replay, it also checks the book's balances against theirs,
+  /// which other code has worked out from transfers, fills and open orders.
+  private mutating func checkLedger(_ replay: inout HistoryReplay, _ derived: ScratchTables) throws {
+    report.assets = replay.withBook { $0.auditFunds() }
+    for damage in LedgerCheck.damages(in: report.assets) { report.add(damage) }
+    guard replay.entries == derived.counts.entries,
+      let difference = LedgerCheck.firstDifference(replay.withBook { $0.allBalances }, try derived.balances())
+    else { return }
+    report.add(Damage(kind: .ledger, text: "by its transfers, fills and orders, " + LedgerCheck.describe(difference)))
+  }
+
   // MARK: Tables
 
   private mutating func compareTables(
@@ -226,7 +241,7 @@ extension Damage {
       case .differs:
         columns.map { "\($0.name) is \($0.found), derived \($0.derived)" }.joined(separator: "; ")
       }
-    let name = difference.dot.map { "\($0)" } ?? difference.number.map { "\($0)" } ?? ""
+    let name = difference.dot.map { "\($0)" } ?? difference.number.map { "\($0)" } ?? difference.name ?? ""
     self.init(
       kind: .derivedRow, order: difference.table == "orders" ? difference.dot : nil, fill: difference.number,
       table: difference.table,

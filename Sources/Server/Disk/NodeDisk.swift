@@ -320,7 +320,8 @@ extension NodeDisk: Disk {
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
     if moneyMark.isDue(before: write.batches) {
-      moneyMark.isSet = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.markMoney() } != nil
+      moneyMark.isSet =
+        ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.markMoney() } != nil
     }
     do throws(StoreError) {
       syncer.begin(try journal.begin(commit))

@@ -10,6 +10,8 @@ import Replica
 final class NodeInspector {
   /// Books held at once; the oldest makes room.
   private static let booksMax = 8
+  /// Balances and transfers in all of them, at some 70 bytes each. The newest book is held whatever its size.
+  private static let ledgerItemsMax = 2_000_000
   private static let holdMilliseconds: Int64 = 30_000
   /// How long a capture waits for its stamp to become final.
   private static let waitMilliseconds: Int64 = 2_000
@@ -53,16 +55,17 @@ final class NodeInspector {
       }
       return .answer(.checkpointHashes(hashes))
     case .instruments:
-      return .answer(.instruments(replica.instruments.map { NamedInstrument(dot: $0.dot, instrument: $0.instrument) }))
+      return .answer(.instruments(replica.listings.map { NamedInstrument(dot: $0.dot, instrument: $0.instrument) }))
     case .book(let point, let hashing, let levels): return capture(point, hashing, levels, call, &replica)
-    case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _):
+    case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _),
+      .ledger(let book), .digests(let book, _), .items(let book, _):
       let answer = held.first { $0.capture.summary.id == book }?.capture.answer(question)
       return .answer(answer ?? .unavailable("that book is no longer held; request it again"))
     case .trace(let dot, let stamp): return .answer(.trace(trace(dot, stamp, replica)))
     case .fork(let origin): return .answer(.fork(fork(from: origin, replica)))
     case .past(let dot): return .lookUpVoid(dot)
     case .heads: return .readFileOnceDurable
-    case .places, .batch, .fillHashes, .fills, .fate, .damaged, .rowStamps: return .readFile
+    case .places, .batch, .fillHashes, .fills, .fate, .damaged, .rowStamps, .effect: return .readFile
     case .derivedFills: return .answer(.unavailable("\(name) is running: fills can be rederived only in a directory"))
     }
   }
@@ -102,7 +105,9 @@ final class NodeInspector {
     case .snapshot, .tables, .derivedSnapshot, .derivedTables:
       return .answer(.unavailable("\(name) is running: stop it or use a copy to compare snapshots and tables"))
     }
-    let isSmall = replica.status.restingOrders <= Question.ordersHashedMax
+    let isSmall =
+      replica.status.restingOrders <= Question.ordersHashedMax
+      && replica.withBook { $0.ledgerSize } <= Question.ledgerCopiedMax
     let isRaw = hashing == .raw || hashing == .rawIfSmall && isSmall
     lastBook += 1
     switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels) {
@@ -118,10 +123,19 @@ final class NodeInspector {
   private func hold(_ captured: Replica.CapturedBook) -> Answer {
     let capture = BookCapture(captured.image, id: captured.id, stamp: captured.stamp, finalVector: captured.finalVector)
     let now = NIODeadline.now()
-    held.removeAll { $0.until <= now }
-    if held.count == Self.booksMax { held.removeFirst() }
+    while !held.isEmpty,
+      held.count == Self.booksMax
+        || held.reduce(capture.ledgerItems, { $0 + $1.capture.ledgerItems }) > Self.ledgerItemsMax
+    {
+      held.removeFirst()
+    }
     held.append((capture, now + .milliseconds(Self.holdMilliseconds)))
     return .book(capture.summary)
+  }
+
+  /// Frees the books whose time is up.
+  func dropExpired() {
+    while let oldest = held.first?.until, oldest <= .now() { held.removeFirst() }
   }
 
   /// The answers for captures that are done or have timed out.

@@ -54,6 +54,7 @@ extension NodeServer {
 
   /// Called at the end of every turn.
   func serveInspections() {
+    inspector.dropExpired()
     guard inspector.isWaiting else { return }
     for (call, answer) in inspector.takeFinished(&replica) { call.send(answer) }
   }

@@ -1,0 +1,37 @@
+import OrderBook
+import Primitives
+
+/// The part of an entry's outcome that `OrderOutcome` lacks, according to one node's tables.
+public struct EntryEffect: Hashable, Sendable, ByteRecord {
+  /// Whether it is a definition, transfer, change or cancel-after that took effect.
+  public var isDone = false
+  /// Set for a rejected command that is no order.
+  public var rejection: RejectReason?
+  /// With `rejection`: the order, instrument or first transfer concerned, if one is known.
+  public var target = Dot.none
+  /// An order's instrument, with its present terms.
+  public var listing: Listing?
+  /// The money that an order locks now; nil if its instrument is not funded.
+  public var locked: Amount?
+  /// The order's own fee rate in each of its oldest fills.
+  public var rates: [FeeRate] = []
+  /// Its fees in all its fills; nil if its instrument is not funded.
+  public var fees: Amount?
+
+  init() {}
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    (isDone, rejection, target) = try (field(\.isDone), field(\.rejection), field(\.target))
+    (listing, locked, fees) = try (field(\.listing), field(\.locked), field(\.fees))
+    rates = try field.list(\.rates, "rates", max: OrderOutcome.fillsMax)
+  }
+}
+
+extension Instrument {
+  /// The money that so many open lots lock; nil if it is not funded, or nobody can have that much.
+  package func lock(_ side: Side, priceTicks: Int64, lots: Int64) -> Amount? {
+    guard funding != nil else { return nil }
+    let lots = UInt128(lots.magnitude)
+    return side == .buy ? amount(ofValue: lots * UInt128(priceTicks.magnitude)) : Amount(lots: lots, of: lot)
+  }
+}

@@ -1,0 +1,141 @@
+import OrderBook
+import Primitives
+
+/// The ledger of a captured book, as a tree of digests over its items' keys.
+struct LedgerCapture: Sendable {
+  let summary: LedgerSummary
+  private let image: LedgerImage
+  /// By part, then by place in the image.
+  private let marks: [[LedgerImage.Mark]]
+
+  /// - Complexity: O(items); so is each answer.
+  init(_ image: LedgerImage, hashes: LedgerHashes?, isWhole: Bool) {
+    self.image = image
+    marks = LedgerImage.Part.allCases.map { image.marks(of: $0) }
+    summary = LedgerSummary(
+      hashes: hashes, isWhole: isWhole, parts: marks.map { $0.reduce(into: LedgerDigest()) { $0.add($1) } })
+  }
+
+  /// Whether it holds more than instruments that trade without money.
+  var hasMoney: Bool {
+    summary.hashes != nil || summary.items > image.count(of: .listings)
+      || (0..<image.count(of: .listings)).contains { place in
+        guard case .listing(let listing) = image.item(of: .listings, at: place) else { return false }
+        return listing.status != .trading || listing.instrument.funding != nil
+      }
+  }
+
+  func digests(below branch: LedgerBranch) -> [LedgerDigest] {
+    var digests = [LedgerDigest](repeating: LedgerDigest(), count: LedgerBranch.children)
+    for mark in marks[Int(branch.part.rawValue)] where branch.contains(mark.key) {
+      digests[branch.child(with: mark.key)].add(mark)
+    }
+    return digests
+  }
+
+  /// At most `Answer.itemsMax`.
+  func items(in branch: LedgerBranch) -> [KeyedItem] {
+    var items: [KeyedItem] = []
+    for (place, mark) in marks[Int(branch.part.rawValue)].enumerated() where branch.contains(mark.key) {
+      guard items.count < Answer.itemsMax else { break }
+      items.append(KeyedItem(key: mark.key, item: image.item(of: branch.part, at: place)))
+    }
+    return items
+  }
+}
+
+/// A captured ledger as a whole.
+public struct LedgerSummary: Hashable, Sendable, ByteRecord {
+  /// The kept hashes; nil without a ledger, and for tables.
+  public var hashes: LedgerHashes?
+  /// False if the balances and transfers were too many to copy unasked.
+  public var isWhole: Bool
+  /// By `LedgerImage.Part`.
+  public var parts: [LedgerDigest]
+
+  var items: Int { parts.reduce(0) { $0 &+ Int(clamping: $1.count) } }
+
+  init(hashes: LedgerHashes?, isWhole: Bool, parts: [LedgerDigest]) {
+    (self.hashes, self.isWhole, self.parts) = (hashes, isWhole, parts)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      hashes: field(\.hashes), isWhole: field(\.isWhole), parts: field.list(\.parts, "parts", max: Question.partsMax))
+  }
+}
+
+/// Some items of a ledger, in any order.
+public struct LedgerDigest: Hashable, Sendable, ByteRecord {
+  public var count: UInt64 = 0
+  /// The sum of their marks' digests.
+  public var sum: UInt64 = 0
+
+  init() {}
+
+  mutating func add(_ mark: LedgerImage.Mark) { (count, sum) = (count + 1, sum &+ mark.digest) }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    (count, sum) = try (field(\.count), field(\.sum))
+  }
+}
+
+/// The items of one part whose keys begin with certain hexadecimal digits.
+public struct LedgerBranch: Hashable, Sendable, ByteRecord {
+  static let children = 16
+  static let depthMax: UInt8 = 16
+
+  public var part: LedgerImage.Part
+  /// How many digits `prefix` has.
+  public var depth: UInt8 = 0
+  public var prefix: UInt64 = 0
+
+  init(_ part: LedgerImage.Part) { self.part = part }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    part = try field(\.part)
+    depth = try field.varint(\.depth, "depth", in: 0...Self.depthMax)
+    prefix = try field(\.prefix)
+  }
+
+  func contains(_ key: UInt64) -> Bool { key >> UInt64(64 - 4 * depth) == prefix }
+  func child(with key: UInt64) -> Int { Int((key << UInt64(4 * depth)) >> 60) }
+
+  /// - Precondition: `depth < depthMax`.
+  func child(_ digit: Int) -> LedgerBranch {
+    var child = self
+    (child.depth, child.prefix) = (depth + 1, prefix << 4 | UInt64(digit))
+    return child
+  }
+}
+
+/// An item with the key by which two sides match it.
+public struct KeyedItem: Hashable, Sendable, ByteCodable {
+  public var key: UInt64
+  public var item: LedgerItem
+
+  init(key: UInt64, item: LedgerItem) { (self.key, self.item) = (key, item) }
+
+  public func write(to writer: inout ByteWriter) {
+    switch item {
+    case .listing(let listing): writer.writeKind(0, listing)
+    case .transfer(let number, let record): writer.writeKind(1, number, record)
+    case .balance(let balance): writer.writeKind(2, balance)
+    case .deadline(let deadline): writer.writeKind(3, deadline)
+    case .supply(let asset, let amount): writer.writeKind(4, asset, amount)
+    }
+    writer.writeFields(key)
+  }
+
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("ledger item") {
+    case 0: item = try reader.readFields(LedgerItem.listing)
+    case 1: item = try reader.readFields(LedgerItem.transfer)
+    case 2: item = try reader.readFields(LedgerItem.balance)
+    case 3: item = try reader.readFields(LedgerItem.deadline)
+    case 4: item = try reader.readFields(LedgerItem.supply)
+    case let kind: throw .unknown(field: "ledger item", value: UInt64(kind))
+    }
+    key = try reader.readField()
+  }
+}
