@@ -51,17 +51,4 @@ extension Store {
       "SELECT 1 FROM log WHERE origin = ?1 AND first_stamp <= ?2 AND last_stamp >= ?2",
       [auditPosition.origin, auditPosition.stamp]) != nil
   }
-
-  /// The instruments of the derived tables, each as the entry that defined it but without its funding.
-  public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
-    try database.rows(
-      "SELECT dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp FROM instruments ORDER BY dot"
-    ) { row in
-      let instrument = try Instrument(row)
-      return (
-        try row.dot(0, "instruments.dot"),
-        Entry(stamp: row.stamp(6), payload: .command(.instrument(instrument)))
-      )
-    }
-  }
 }

@@ -1,3 +1,4 @@
+import EventLog
 import OrderBook
 import Primitives
 
@@ -15,9 +16,17 @@ extension Store {
     try database.first("\(Self.listingsSQL) WHERE dot = ?", [dot]) { try Listing($0) }
   }
 
+  /// The same by dot, each as the entry that would define it with its present terms.
+  public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
+    try database.rows("\(Self.listingsSQL) ORDER BY dot") { row in
+      let listing = try Listing(row)
+      return (listing.dot, Entry(stamp: row.stamp(12), payload: .command(.instrument(listing.instrument))))
+    }
+  }
+
   private static let listingsSQL = """
     SELECT dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, status, base, quote, maker_rate, taker_rate,
-      min_notional
+      min_notional, stamp
     FROM instruments i LEFT JOIN listings USING (dot)
     """
 
@@ -50,7 +59,7 @@ extension Store {
 
 extension Instrument {
   /// Columns 1 to 5: symbol, then mantissa and scale of tick and lot.
-  init(_ row: SQLiteStatement) throws(StoreError) {
+  fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
     guard let symbol = Symbol(row.string(1)), let tickScale = UInt8(exactly: row.int(3)),
       let lotScale = UInt8(exactly: row.int(5)), let tick = Increment(mantissa: row.bits(2), scale: tickScale),
       let lot = Increment(mantissa: row.bits(4), scale: lotScale)

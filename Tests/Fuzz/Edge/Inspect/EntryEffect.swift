@@ -1,0 +1,1 @@
+../../../../Sources/Inspect/Compare/EntryEffect.swift

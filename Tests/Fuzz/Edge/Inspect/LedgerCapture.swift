@@ -1,0 +1,1 @@
+../../../../Sources/Inspect/Compare/LedgerCapture.swift
