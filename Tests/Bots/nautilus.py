@@ -65,8 +65,8 @@ class BuyOnce(Strategy):
 
 
 rialto = {
-    "api_key": "demo-7002",
-    "api_secret": "demo-7002",
+    "api_key": "demo-2",
+    "api_secret": "demo-2",
     "base_url_http": "http://127.0.0.1:8080",
     "instrument_provider": InstrumentProviderConfig(load_all=True),
 }

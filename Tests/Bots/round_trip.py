@@ -1,5 +1,6 @@
-"""A freqtrade strategy that buys at once, protects the position with a stop at the exchange, and then sells it."""
+"""A freqtrade strategy that buys once, protects the position with a stop at the exchange, and then sells it."""
 
+from freqtrade.persistence import Trade
 from freqtrade.strategy import IStrategy
 
 
@@ -18,6 +19,9 @@ class RoundTrip(IStrategy):
 
     def populate_exit_trend(self, dataframe, metadata):
         return dataframe.assign(exit_long=0)
+
+    def confirm_trade_entry(self, **_: object) -> bool:
+        return not Trade.get_trades_proxy()
 
     def custom_exit(self, trade, **_):
         return trade.has_open_sl_orders

@@ -1,6 +1,6 @@
-"""Starts a cluster with a moving market, runs both bots on it, and compares what they say with Rialto's records.
+"""Starts `rialto demo`, runs its own bot and both others on it, and compares what they say with Rialto's records.
 
-Scripts/bots runs this in a network namespace of its own, so the fixed port is free.
+Scripts/bots runs this in a network namespace of its own, so the demo gets its usual port.
 """
 
 import contextlib
@@ -13,15 +13,11 @@ import sys
 from decimal import Decimal
 from pathlib import Path
 
-from raw import ask, signed, succeed, wait_for
+from raw import signed, succeed, wait_for
 
 HERE = Path(__file__).parent
 GATEWAY = "127.0.0.1:8080"
 RIALTO = os.environ["RIALTO"]
-
-
-def rialto(*arguments):
-    return subprocess.run([RIALTO, *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
 @contextlib.contextmanager
@@ -38,18 +34,17 @@ def running(name, *command):
             process.kill()
 
 
-def has_trades():
-    with contextlib.suppress(ConnectionError):
-        status, trades = ask(GATEWAY, b"GET /api/v3/trades?symbol=BTCUSD HTTP/1.1\r\nHost: node\r\n\r\n")
-        return status == 200 and trades
-
-
 def records(key, path):
     return succeed(GATEWAY, signed("GET", path, key, {"symbol": "BTCUSD"}))
 
 
 def traded(key, is_buyer):
     return sum(Decimal(trade["qty"]) for trade in records(key, "myTrades") if trade["isBuyer"] == is_buyer)
+
+
+def holdings(key: str) -> dict[str, Decimal]:
+    balances = succeed(GATEWAY, signed("GET", "account", key, {}))["balances"]
+    return {balance["asset"]: Decimal(balance["free"]) + Decimal(balance["locked"]) for balance in balances}
 
 
 def ends(key):
@@ -65,42 +60,71 @@ def check_nautilus(process):
     wait_for("nautilus_trader ends", lambda: process.poll() is not None)
     assert process.returncode == 0
     logged_no_error("nautilus")
-    assert ends("demo-7002") == {("MARKET", "FILLED"), ("LIMIT_MAKER", "CANCELED")}, ends("demo-7002")
-    assert traded("demo-7002", is_buyer=True) == Decimal("0.002")
+    assert ends("demo-2") == {("MARKET", "FILLED"), ("LIMIT_MAKER", "CANCELED")}, ends("demo-2")
+    assert traded("demo-2", is_buyer=True) == Decimal("0.002")
     print("good: nautilus_trader bought, cancelled, and followed quotes, trades, the book and bars")
 
 
-def check_freqtrade(process):
+def check_own_bot() -> None:
+    wait_for("the demo's bot trades", lambda: re.search("^(bought|sold) ", Path("bot.log").read_text(), re.MULTILINE))
+    print("good: the demo's own bot quoted and traded")
+
+
+def check_freqtrade(process, before):
     def closed_trade():
         assert process.poll() is None, "freqtrade has ended"
         with (
             contextlib.suppress(sqlite3.OperationalError),
             contextlib.closing(sqlite3.connect("file:tradesv3.sqlite?mode=ro", uri=True)) as database,
         ):
-            return database.execute("SELECT amount FROM trades WHERE NOT is_open").fetchone()
+            columns = "amount, fee_open_cost, fee_close_cost, close_profit_abs"
+            return database.execute(f"SELECT {columns} FROM trades WHERE NOT is_open").fetchone()
 
     # It buys only after the first whole candle of a minute.
-    amount = Decimal(str(wait_for("freqtrade buys and sells", closed_trade)[0]))
+    amount, *reported = (Decimal(str(value)) for value in wait_for("freqtrade buys and sells", closed_trade))
     logged_no_error("freqtrade")
-    assert ends("demo-7001") >= {("LIMIT", "FILLED"), ("STOP_LOSS_LIMIT", "CANCELED")}, ends("demo-7001")
-    assert traded("demo-7001", is_buyer=True) == traded("demo-7001", is_buyer=False) == amount > 0
+    assert ends("demo-7") >= {("LIMIT", "FILLED"), ("STOP_LOSS_LIMIT", "CANCELED")}, ends("demo-7")
+    assert traded("demo-7", is_buyer=True) == traded("demo-7", is_buyer=False) == amount > 0
     print("good: freqtrade bought, placed a stop, and sold")
+    check_accounts(reported, before, holdings("demo-7"))
+
+
+def check_accounts(reported: list[Decimal], before: dict[str, Decimal], after: dict[str, Decimal]) -> None:
+    """Compares freqtrade's two fees and its profit, in USD, with the change of its balances."""
+    fills = records("demo-7", "myTrades")
+    cost, proceeds = (sum(Decimal(f["quoteQty"]) for f in fills if f["isBuyer"] == side) for side in (True, False))
+    # It sold as much as it bought, so the bitcoin that it lacks is the first fee. It counts that at the price it paid.
+    first_fee = (before["BTC"] - after["BTC"]) * cost / traded("demo-7", is_buyer=True)
+    dollars = after["USD"] - before["USD"]
+    ledger = [first_fee, proceeds - cost - dollars, dollars - first_fee]
+    # freqtrade keeps one fee rate for an order, to 8 decimals. Rounding up to a lot makes those of its fills differ.
+    rates = [Decimal(f["commission"]) / Decimal(f["qty"]) for f in fills if f["isBuyer"]]
+    tolerance = cost * (max(rates) - min(rates) + Decimal("1e-8"))
+    for name, own, kept in zip(("buying fee", "selling fee", "profit"), reported, ledger, strict=True):
+        assert kept != 0 and abs(own - kept) <= tolerance, f"{name}: freqtrade has {own}, the ledger {kept}"
+        print(f"good: {name}: {own:.5f} USD by freqtrade, {kept:.5f} by the ledger")
 
 
 def main():
     routes = Path("/proc/net/route").read_text().splitlines()[1:]
     assert not routes, "bots default to real exchanges: run this through Scripts/bots, which cuts them off"
-    nodes = ",".join(node["address"] for node in json.loads(rialto("cluster", "up", "--json"))["nodes"])
-    rialto("instrument", "define", "BTC-USD", "--to", nodes)
     Path("user_data").mkdir()
-    flow = ["flow", "random", "--mid", "6000000", "--rate", "50", "--seconds", "600", "--to", nodes]
     strategy = ["--strategy", "RoundTrip", "--strategy-path", HERE, "--config", HERE / "freqtrade.json"]
-    with running("gateway", RIALTO, "gateway", "--http", GATEWAY, "--to", nodes), running("flow", RIALTO, *flow):
-        wait_for("the market trades", has_trades)
-        with running("freqtrade", sys.executable, "-m", "freqtrade", "trade", *strategy) as freqtrade:
+    with running("demo", RIALTO, "demo", "--json") as demo:
+        wait_for("the demo runs", lambda: demo.poll() is not None or Path("demo.log").read_text().endswith("}\n"))
+        start = json.loads(Path("demo.log").read_text())
+        before = holdings("demo-7")
+        with (
+            running("freqtrade", sys.executable, "-m", "freqtrade", "trade", *strategy) as freqtrade,
+            running("bot", "sh", "-c", "exec " + start["commands"]["bot"][0]),
+        ):
             with running("nautilus", sys.executable, HERE / "nautilus.py") as nautilus:
                 check_nautilus(nautilus)
-            check_freqtrade(freqtrade)
+            check_own_bot()
+            check_freqtrade(freqtrade, before)
+        subprocess.run([RIALTO, "funds", "audit"], check=True, env={**os.environ, "RIALTO_CLUSTER": start["directory"]})
+        demo.terminate()
+        assert demo.wait() == 0
 
 
 main()
