@@ -44,7 +44,7 @@ struct DemoRun: Sendable {
   // MARK: Starting
 
   private func startNodes() async throws {
-    try directory.claim()
+    try directory.claim(making: true)
     defer { directory.release() }
     var settings = ClusterDirectory.Settings(nodes: Self.nodes, fanout: 3, seed: 0, logLevel: "warning")
     // A log of this length is a small part of the file. A node that is further behind starts from a snapshot.
