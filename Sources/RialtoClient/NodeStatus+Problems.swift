@@ -60,11 +60,12 @@ extension NodeStatus {
     [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, transfersWarning].compactMap(\.self)
   }
 
-  /// Set once nine tenths of all transfer ids are taken.
+  /// Set once three quarters of all transfer ids are taken.
   package var transfersWarning: String? {
-    guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 10 else { return nil }
-    return "the ledger holds \(count.grouped) of at most \(limit.grouped) transfers, and refuses all after that, "
-      + "withdrawals too; plan a move to a new cluster"
+    guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 4 else { return nil }
+    return "the ledger holds \(count.grouped) transfers. It refuses payments from "
+      + "\(Limits.transfersForPaymentsMax.grouped) on, and deposits and withdrawals from \(limit.grouped) on; plan a "
+      + "move to a new cluster"
   }
 
   /// Whether one sync has lasted so long that the node cannot follow the others.

@@ -134,9 +134,9 @@ import Testing
       name: "", nodeID: "", clusterID: "", origin: nil, view: 0, entries: 0, orders: 0, fills: 0, applied: 0,
       tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
       uptimeSeconds: 0, version: "")
-    (status.transfers, status.transfersMax) = (899, 1_000)
+    (status.transfers, status.transfersMax) = (749, 1_000)
     #expect(status.warnings.isEmpty)
-    status.transfers = 900
+    status.transfers = 750
     #expect(status.warnings.count == 1)
   }
 }

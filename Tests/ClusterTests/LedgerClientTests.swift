@@ -84,13 +84,16 @@ import Testing
   }
 
   @Test func aFollowerGetsChangedBalancesAndItsTransfers() async throws {
-    try await withMarket { _, buyer, seller, instrument in
+    try await withMarket { cluster, buyer, seller, instrument in
+      var fees = try await cluster.connect("n1", account: 0).fundsUpdates().makeAsyncIterator()
+      #expect(try await fees.next()?.balances == [])
       var updates = try await buyer.fundsUpdates().makeAsyncIterator()
       #expect(try await updates.next()?.balances == [Balance(1, usd, free: 10_000)])
       try await buyer.settled(.limit(instrument, .buy, 100, 100))
       #expect(try await updates.next()?.balances == [Balance(1, usd, free: 0, locked: 10_000)])
       try await seller.settled(.limit(instrument, .sell, 100, 100, account: 2))
       #expect(try await updates.next()?.balances == [Balance(1, btc, free: 99), Balance(1, usd, free: 0)])
+      #expect(try await fees.next()?.balances == [Balance(0, btc, free: 1), Balance(0, usd, free: 200)])
 
       _ = try await seller.outcome(of: Transfer(.payment(to: AccountID(1)), 99_999, of: 2, id: "refused"))
       let paid = try await seller.outcome(of: Transfer(.payment(to: AccountID(1)), 5, of: 2, id: "paid"))

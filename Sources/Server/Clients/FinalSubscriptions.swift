@@ -121,6 +121,7 @@ final class FinalSubscriptions {
     where change.steps.contains(where: { present.state.isFunded($0.order.state.order.instrument) }) {
       accounts.insert(change.account)
     }
+    if news.fills.contains(where: { $0.fees != .none }) { accounts.insert(.fees) }
     guard !accounts.isEmpty || !news.transfers.isEmpty || news.changesListings else { return }
     for subscription in subscriptions {
       subscription.funds?.take(news.transfers)
