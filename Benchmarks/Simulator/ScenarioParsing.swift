@@ -59,7 +59,8 @@ extension Scenario {
         throw words.errorBefore("a second to a day")
       }
     case "snapshots":
-      (settings.snapshotSeconds, settings.retainedEntries) = (try words.time() / 1_000_000, 0)
+      settings.snapshotSeconds = try words.time() / 1_000_000
+      (settings.retainedEntries, settings.retainedBatches) = (0, 1)
       guard settings.snapshotSeconds > 0 else { throw words.errorBefore("a second or more") }
     default: throw words.errorBefore(expected)
     }

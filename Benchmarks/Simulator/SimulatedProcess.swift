@@ -137,9 +137,16 @@ extension SimulatedProcess: Host {
   }
 
   func noticed(_ event: RuntimeEvent) {
-    if case .logRead = event { return }
-    if case .snapshotInstalled = event { world.noteView(node) }
-    node.timeline.note(.said("\(event)"), at: world.now)
+    let text: String
+    switch event {
+    case .logRead: return
+    case .snapshotKept(let info): text = "keeps a snapshot of \(info.entries) entries"
+    case .snapshotInstalled(let info):
+      world.noteView(node)
+      text = "installs a snapshot of \(info.entries) entries"
+    default: text = "\(event)"
+    }
+    node.timeline.note(.said(text), at: world.now)
   }
 
   func mustRecover() {
