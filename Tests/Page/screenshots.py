@@ -1,10 +1,12 @@
-"""Saves pictures of the page under load into the directory that the command line names."""
+"""Saves pictures of `rialto demo` and of the page under load into the directory that the command line names."""
 
+import json
 import pathlib
+import subprocess
 import sys
 
-from playwright.sync_api import expect
-from support import Screen, chromium, flow
+from playwright.sync_api import Browser, expect
+from support import RIALTO, Screen, chromium, flow
 
 # Long enough to fill the chart with candles of one second.
 FLOW_SECONDS = 60
@@ -19,16 +21,37 @@ def save(screen, directory, name):
             screen.page.screenshot(path=directory / f"{name}-{width}-{theme}.png", full_page=True)
 
 
+def demo(browser: Browser, directory: pathlib.Path) -> None:
+    """page.png is the picture in the README."""
+    with subprocess.Popen([RIALTO, "demo", "--port", "0", "--json"], stdout=subprocess.PIPE) as process:
+        try:
+            screen = Screen(browser, height=1030, http=json.loads(process.stdout.readline())["http"])
+            screen.page.wait_for_timeout(FLOW_SECONDS * 1000)
+            price = float(screen("#bids button span").first.text_content())
+            for order in [("Buy", "0.02", None, "take-1"), ("Sell", "0.01", None, "take-2"),
+                          ("Sell", "0.05", f"{price + 400:.0f}", "ask-1")]:
+                expect(screen.place(*order).locator(".badge")).to_contain_text("final")
+            expect(screen.place("Buy", "0.1", f"{price - 400:.0f}", "bid-1")).to_be_visible()
+            screen.page.screenshot(path=directory / "page.png")
+            screen.button("Audit the ledger").click()
+            expect(screen("#audit-verdict")).to_have_text("all money is accounted for")
+            save(screen, directory, "demo")
+            screen.page.close()
+        finally:
+            process.terminate()
+
+
 def main(directory):
     directory.mkdir(parents=True, exist_ok=True)
     with chromium() as browser:
+        demo(browser, directory)
         screen = Screen(browser)
         expect(screen("#no-market")).to_be_visible()
         save(screen, directory, "empty")
         with flow(rate=500):
             screen.page.wait_for_timeout(FLOW_SECONDS * 1000 / 3)
             screen.demo("Kill n3")
-            expect(screen("#events")).to_contain_text("n3 was removed")
+            expect(screen("#events")).to_contain_text("n3 stopped writing")
             save(screen, directory, "killed")
             screen.demo("Heal all")
             screen.expect_healthy()

@@ -66,8 +66,8 @@ def chromium():
 class Screen:
     """One node's page in a tab of its own. It records the tab's errors and requests."""
 
-    def __init__(self, browser, name="n1", width=1600, height=1000, **options):
-        self.url = f"http://{node(name)['http']}/"
+    def __init__(self, browser, name="n1", width=1600, height=1000, http=None, **options):
+        self.url = f"http://{http or node(name)['http']}/"
         self.errors = []
         self.requests = []
         self.page = browser.new_page(viewport={"width": width, "height": height}, **options)

@@ -120,7 +120,7 @@ groups:
           summary: "The cluster has used {{ $value | humanizePercentage }} of its transfer ids"
           action: >-
             Each transfer keeps its id for ever, a refused one too. Find the client that sends so many, and combine
-            small transfers. Plan the move to a new cluster: at the limit, withdrawals are refused as well.
+            small transfers. Payments stop at five sixths of the limit; move to a new cluster before withdrawals do.
 
       - alert: RialtoTransferIDsUsedUp
         expr: max by (job) (rialto_transfer_ids / rialto_transfer_ids_max) >= 1

@@ -108,7 +108,7 @@ async function sendTransfer() {
 }
 
 function explainTransfer(error) {
-  if (error.message.includes("'asset'")) return "An asset is a short name in capitals, such as USD.";
+  if (error.message.includes("'asset'")) return "An asset has up to 16 capitals, digits and - . _ /, such as USD.";
   if (error.message.includes("'amount'")) return "The amount may be at most 10^20.";
   return /'(toA|a)ccount'/.test(error.message) ? "No account has so large a number." : explain(error);
 }

@@ -45,7 +45,9 @@ const ownKey = () => enteredKey;
 /** Browsers offer `crypto.subtle` only to HTTPS and localhost. */
 async function signatureOf(payload, { name, secret }) {
   if (!crypto.subtle) throw new Error("Trading from this page needs HTTPS or localhost.");
-  if (!/^[!-~]+$/.test(name) || !secret) throw new Error("Enter an API key and its secret.");
+  if (!/^[!-~]+$/.test(name) || !secret) {
+    throw Object.assign(new Error("Enter an API key and its secret."), { code: -2014 });
+  }
   const bytes = text => new TextEncoder().encode(text);
   const key = await crypto.subtle.importKey("raw", bytes(secret), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
   return hex(await crypto.subtle.sign("HMAC", key, bytes(payload)));
