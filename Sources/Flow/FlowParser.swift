@@ -20,6 +20,8 @@ struct FlowParser {
   private var hasLedgerRows = false
   /// The first value in a `LedgerColumn` that its row does not use. It is an error only if the file has such rows.
   private var stray: FlowFileError?
+  /// About the first transfer of an asset that the file's instrument does not trade: it may be misspelt.
+  private var assetNote: String?
 
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
   private static let furtherBytes = 96
@@ -39,7 +41,7 @@ struct FlowParser {
     instruments = header.instrumentPositions.map { _ in nil }
   }
 
-  var notes: [String] { header.notes(hasLedgerRows: hasLedgerRows) }
+  var notes: [String] { header.notes(hasLedgerRows: hasLedgerRows) + (assetNote.map { [$0] } ?? []) }
 
   mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
     var operations = ContiguousArray<FlowOperation>()
@@ -226,7 +228,11 @@ extension FlowParser {
     guard let account else { throw lacking(.account, fields, expected: "the account whose money moves") }
     var name = try row.textID(fields[FlowColumn.id.index])
     if name == nil { name = TransferID(try id(fields)) }
-    return FlowOperation(try row.transfer(kind, id: name ?? .none, account: account, &numbers))
+    let transfer = try row.transfer(kind, id: name ?? .none, account: account, &numbers)
+    if assetNote == nil, let funding = units.funding, transfer.asset != funding.base, transfer.asset != funding.quote {
+      assetNote = "line \(rows.line) moves '\(transfer.asset)', which is neither \(funding.base) nor \(funding.quote)"
+    }
+    return FlowOperation(transfer)
   }
 
   private func lacking(_ column: FlowColumn, _ fields: Fields, expected: String) -> FlowFileError {

@@ -66,6 +66,9 @@ struct FundsCommandTests {
       try await Self.run("instrument set BTC-USD --maker-fee 0.5 --status cancel-only", cluster)
       #expect(try await Self.run(buy, cluster, code: 1).errors.contains("cancel-only"))
       #expect(try await Self.balances(8, cluster) == ["BTC 0 0.5", "USD 499.5 0"])
+      // A list has no fills, so it cannot tell the fee.
+      let open = try await Self.run("order show --account 8 --json", cluster).json()["orders"] as? [[String: Any]]
+      #expect(open?.first?["fee"] is NSNull)
       #expect(try await Self.run("funds audit --json", cluster).json()["conserved"] as? Bool == true)
 
       // Neither a later rate nor a later instrument of the same symbol changes what the order shows.

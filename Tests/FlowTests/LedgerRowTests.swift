@@ -92,6 +92,11 @@ struct LedgerRowTests {
     #expect(error?.line == 2 && error?.reason.contains(words) == true, "\(error as Any)")
   }
 
+  @Test func anAssetThatTheInstrumentLacksIsNamed() throws {
+    let content = try read(header + definition + "D,d1,,,,7,,USD.,1,,,,,,,\n")
+    #expect(content.notes == ["line 3 moves 'USD.', which is neither BTC nor USD"])
+  }
+
   @Test func anExportOfOrdersKeepsItsOwnAmountAndStatus() throws {
     let content = try read("op,id,side,price,qty,amount,status,amount\nL,1,B,5,2,10,FILLED,x\n")
     #expect(content.operations == [FlowOperation(.limit, id: 1, priceTicks: 5, quantityLots: 2, line: 2)])

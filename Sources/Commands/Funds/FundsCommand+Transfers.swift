@@ -93,7 +93,11 @@ struct TransferOptions: ParsableArguments {
     Output.result(
       asJSON: final.json, json(transfer, outcome, state: outcome.rejection == nil ? "done" : "rejected"),
       [line(transfer, outcome)])
-    if let reason = outcome.rejection { throw explained(reason, transfer, first: outcome.record) }
+    guard let reason = outcome.rejection else { return }
+    guard !outcome.isRepeat else {
+      throw ExitCode.notGood("the first attempt was rejected, and that stands", advice: "Try again with a new --id.")
+    }
+    throw explained(reason, transfer, first: outcome.record)
   }
 
   private func json(_ transfer: Transfer, _ outcome: TransferOutcome?, state: String) -> JSONLine {

@@ -60,7 +60,9 @@ struct TradesCommand: AsyncParsableCommand {
       return try await client.trades(symbol: symbol, count: count, level: read.level(usual: .final))
     } catch {
       guard case .requestRefused(let refusal) = error, refusal.code == .unknownSymbol, let symbol else { throw error }
-      throw SymbolAdvice.error(unknown: symbol, among: try await client.instruments())
+      // It says whether the symbol is unknown or delisted.
+      _ = try await Instruments.listing(symbol.description, at: client)
+      throw error
     }
   }
 }

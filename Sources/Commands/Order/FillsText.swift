@@ -63,8 +63,8 @@ struct FillsText {
     }
   }
 
-  /// - Parameter isWhole: these are all the fills of the order, so their fees are its fee.
-  func add(to line: inout JSONLine, isWhole: Bool = true) {
+  /// - Parameter filledLots: of the order. Its fee is known only if these fills add up to that.
+  func add(to line: inout JSONLine, filledLots: Int64) {
     let lines = fills.enumerated().map { place, fill -> JSONLine in
       var line = JSONLine([
         "price": instrument.price(fill.priceTicks), "quantity": instrument.quantity(fill.quantityLots),
@@ -75,7 +75,7 @@ struct FillsText {
     }
     line.add("fills", lines)
     guard let asset else { return }
-    line.add("fee", isWhole ? total?.description : nil)
+    line.add("fee", fills.reduce(0) { $0 &+ $1.quantityLots } == filledLots ? total?.description : nil)
     line.add("fee_asset", asset.description)
   }
 }

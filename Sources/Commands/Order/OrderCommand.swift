@@ -283,7 +283,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       "filled": instrument.quantity(order.filledLots), "status": "\(order.status)", "reason": reason(order),
       "final": order.isFinal,
     ])
-    fills.add(to: &line, isWhole: order.fillsOmitted == 0)
+    fills.add(to: &line, filledLots: order.filledLots)
     line.add("fills_omitted", order.fillsOmitted)
     line.add(present: ["quote_amount": order.quoteValue == 0 ? nil : instrument?.quoteAmount(order.quoteValue)])
     return line

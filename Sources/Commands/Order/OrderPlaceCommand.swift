@@ -187,7 +187,7 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     if let update = told.update {
       line.add("filled", lot.decimal(update.filledLots))
       line.add("open", lot.decimal(update.openNow))
-      fills.add(to: &line)
+      fills.add(to: &line, filledLots: update.filledLots)
     }
     Output.result(line.text)
   }
