@@ -73,7 +73,7 @@ async def money(nodes: list[str]) -> None:
         return buyer.balance["spot"].get("EUR") == euros
 
     await eventually("the events give the buyer's balance", lambda: shows({"free": 400, "used": 50, "total": 450}))
-    assert buyer.balance["spot"]["SOL"]["total"] == (await buyer.fetch_balance_ws())["SOL"]["total"] == 5.989
+    assert buyer.balance["spot"]["SOL"]["total"] == (await buyer.fetch_balance())["SOL"]["total"] == 5.989
 
     await own(nodes[0], "PUT", "instruments", ADMIN, symbol="SOL-EUR", status="DELISTED")
     await eventually("the delisting frees the buyer's money", lambda: shows({"free": 450, "used": 0, "total": 450}))
