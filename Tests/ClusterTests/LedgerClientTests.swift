@@ -168,6 +168,13 @@ import Testing
         case .order(let found?, let trades) = try HistoryAnswer(bytes: bytes)
       else { throw TimedOut(description: "no final order") }
       #expect(found.quoteValue == 0 && found.instrument.isNone && trades.map(\.feeRate) == [.zero])
+
+      old.send(.subscribe(SubscribeRequest(request: 6, symbol: nil, content: .levels)))
+      _ = try await ask(7, .instruments)
+      try await buyer.done(.change(InstrumentChange(instrument: instrument, status: .delisted)))
+      #expect(try await ask(8, .instruments) == .instruments([]))
+      try await buyer.done(.instrument(.funded))
+      #expect(try await old.end() == .goodbye("BTC-USD was delisted and defined again; reconnect"))
     }
     #expect(RejectReason.allCases.allSatisfy { $0.withoutMoney.rawValue <= 20 })
     #expect(CancelReason.allCases.allSatisfy { $0.withoutMoney.rawValue <= 7 })

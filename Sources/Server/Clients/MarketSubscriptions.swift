@@ -31,7 +31,7 @@ final class MarketSubscriptions {
   private var trades: [(fill: Fill, stamp: Stamp)] = []
   private var lastRound = NIODeadline.now()
   private var lastHash = NIODeadline.now()
-  /// Whether a change was sent without its book hash.
+  /// Whether a change has been published without its book hash, or not at all.
   private var owesHash = false
 
   var isRoundDue: Bool { !subscriptions.isEmpty && .now() - lastRound >= .milliseconds(Self.intervalMilliseconds) }
@@ -52,6 +52,9 @@ final class MarketSubscriptions {
   /// - Returns: the sessions that had subscribed.
   @discardableResult
   func removeAll() -> [ClientSession] { exchange(&subscriptions, with: []).map(\.call.session) }
+
+  /// Makes the next round happen even if no level changes.
+  func requestRound() { owesHash = true }
 
   func dropTrades() { trades.removeAll() }
 
@@ -91,6 +94,16 @@ final class MarketSubscription {
 
   fileprivate init(_ call: ClientCall, _ request: SubscribeRequest) {
     (self.call, symbol, content) = (call, request.symbol, request.content)
+  }
+
+  /// A symbol that now stands for another instrument, since the one that the client knows is delisted.
+  func redefinedSymbol(in round: MarketRound) -> Symbol? {
+    let known = round.listings.prefix { $0.status == .delisted }.filter {
+      sent[$0.instrument.symbol]?.instrument == $0.dot
+    }
+    guard !known.isEmpty else { return nil }
+    let symbols = Set(known.map(\.instrument.symbol))
+    return round.listings.first { $0.status != .delisted && symbols.contains($0.instrument.symbol) }?.instrument.symbol
   }
 
   /// The messages of a round about one instrument: a snapshot the first time, and changes from then on.

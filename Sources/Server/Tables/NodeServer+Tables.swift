@@ -16,6 +16,7 @@ extension NodeServer {
     present.bounds.areTablesNear = tables.backlog.isKeeping
     let news = present.take(run)
     market.collect(run)
+    if news.changesListings { market.requestRound() }
     if !tables.append(run) { replica.reuse(consume run) }
     followers.publish(news)
   }
