@@ -32,8 +32,14 @@ import Testing
     let maker = try await demo.connect("n2", account: 101)
     try await eventually("cancel-after removes the quotes") { try await maker.openOrders().isEmpty }
     try await eventually("the page trades again") { try await demo.paste(order).contains(#""status":"FILLED""#) }
+
+    // All nodes come back on other ports.
+    _ = try await demo.paste("rialto cluster kill n2 && rialto cluster kill n3")
+    try await eventually("the page has no node") { try await demo.paste(depth).contains("-1001") }
     #expect(try await demo.paste("curl -X POST http://\(demo.start.http)/rialto/v1/demo/heal").contains("done"))
-    try await eventually("the maker quotes again") { try await !maker.openOrders().isEmpty }
+    let returned = try await demo.connect("n2", account: 101)
+    try await eventually("the maker quotes again") { try await !returned.openOrders().isEmpty }
+    try await eventually("the page follows") { try await demo.paste(order).contains(#""status":"FILLED""#) }
     _ = try await demo.paste(demo.command("funds", 1))
 
     let nodes = try demo.nodes()

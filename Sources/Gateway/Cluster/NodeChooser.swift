@@ -70,7 +70,7 @@ actor NodeChooser {
     self.loop = loop
   }
 
-  private var hasChoice: Bool { home != nil || nodes.count > 1 }
+  private var hasChoice: Bool { home != nil || demo != nil || nodes.count > 1 }
 
   func start() {
     guard hasChoice else { return }
