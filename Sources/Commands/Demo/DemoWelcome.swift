@@ -25,10 +25,10 @@ struct DemoWelcome {
   private var suggestions: [(name: String, title: String, commands: [String])] {
     let order = """
       q="symbol=BTCUSD&side=BUY&type=MARKET&quoteOrderQty=100&timestamp=$(date +%s)000"; \
-      curl -w '\\n' -H 'X-MBX-APIKEY: demo-7' http://\(http)/api/v3/order \
+      curl -sSw '\\n' -H 'X-MBX-APIKEY: demo-7' http://\(http)/api/v3/order \
       -d "$q&signature=$(printf %s "$q" | openssl dgst -sha256 -hmac demo-7 -r | cut -c-64)"
       """
-    let depth = "curl -w '\\n' 'http://\(http)/api/v3/depth?symbol=BTCUSD&limit=3'"
+    let depth = "curl -sSw '\\n' 'http://\(http)/api/v3/depth?symbol=BTCUSD&limit=3'"
     return (setup.map { [("setup", "In a second terminal, first", [$0])] } ?? []) + [
       ("http", "Read the book, and buy bitcoin for 100 USD with a signed order", [depth, order]),
       ("funds", "Follow the money", ["rialto funds show --account 7", "rialto funds audit"]),
