@@ -1,12 +1,15 @@
 """Scenarios with money. They run in order, begin on a cluster without instruments, and leave none listed."""
 
+import json
 import re
 import shlex
+import subprocess
 
 from playwright.sync_api import Locator, Route, expect
-from support import Screen, node, rialto
+from support import RIALTO, Screen, node, rialto
 
 REFUSED = r"status of 40[01]"
+LARGE_ACCOUNT = str(2**64 - 1)
 HOSTILE_ID = "<img src=x onerror=alert(1)>&+ 🦊"
 
 
@@ -16,6 +19,17 @@ def command(line: str) -> None:
 
 def expect_balance(screen: Screen, asset: str, free: str, locked: str = "0") -> None:
     expect(screen("#balances li", has_text=asset).locator("span")).to_have_text([asset, free, locked])
+
+
+def expect_fees(screen: Screen) -> None:
+    for trade in [["Bought 0.5 at 100.10", "taker", "0.001 BTC"], ["Sold 0.5 at 100.10", "maker", "0.05005 USD"]]:
+        expect(screen("#own-trades li", has_text=trade[0]).locator("span + span")).to_have_text(trade)
+
+
+def enter_key(screen: Screen, key: dict[str, str]) -> None:
+    for field in ["key", "secret"]:
+        screen(f"#{field}").fill(key[field])
+    screen("#secret").blur()
 
 
 def move(screen: Screen, kind: str, amount: str, asset: str, party: str = "", name: str | None = None) -> Locator:
@@ -56,12 +70,9 @@ def locks_and_fees(screen: Screen) -> None:
     screen("#place").click()
     expect(screen.order("spend").locator("b")).to_have_text("Buy BTC-USD for 50.05 USD")
     expect(screen.order("spend")).to_contain_text("filled · 0.5 traded")
-    for _ in ["as events", "as history"]:
-        for trade in [["Bought 0.5 at 100.10", "taker", "0.001 BTC"], ["Sold 0.5 at 100.10", "maker", "0.05005 USD"]]:
-            expect(screen("#own-trades li", has_text=trade[0]).locator("span + span")).to_have_text(trade)
-        expect_balance(screen, "BTC", "0.999", "1")
-        expect_balance(screen, "USD", "99,999.94995")
-        screen.load()
+    expect_fees(screen)
+    expect_balance(screen, "BTC", "0.999", "1")
+    expect_balance(screen, "USD", "99,999.94995")
 
 
 def refused_orders(screen: Screen) -> None:
@@ -103,6 +114,7 @@ def lost_answer(screen: Screen) -> None:
     screen.page.route(re.compile(r"/transfers\?type=WITHDRAWAL"), lose_answer, times=1)
     expect(move(screen, "Withdraw", "0.94995", "USD")).to_contain_text("outcome of this transfer is unknown")
     screen.load()
+    expect_fees(screen)
     expect_balance(screen, "USD", "99,999")
     screen("#send").click()
     expect(screen("#transfer-note")).to_contain_text("already done under this id")
@@ -124,6 +136,32 @@ def audit(screen: Screen) -> None:
     screen.button("Close").click()
 
 
+def rights(screen: Screen) -> None:
+    """With real keys, only an admin is offered deposits and the audit. An account above 2^53 stays exact."""
+    trader, admin = [
+        json.loads(rialto(*f"account add key --account {account} --scopes {scopes} --keys keys --json".split()))
+        for account, scopes in [("8", "read,trade"), (LARGE_ACCOUNT, "read,trade,admin")]
+    ]
+    start = [RIALTO, "gateway", "--http", "127.0.0.1:0", "--to", node("n3")["address"], "--keys", "keys", "--json"]
+    with subprocess.Popen(start, stdout=subprocess.PIPE) as gateway:
+        try:
+            other = Screen(screen.page.context.browser, http=json.loads(gateway.stdout.readline())["http"])
+            expect(other("#balance-note")).to_contain_text("does not accept this API key")
+            other("#key-summary").click()
+            enter_key(other, trader)
+            expect_balance(other, "GOLD", "0.000000000000000001")
+            expect(other("#transfer [value=DEPOSIT]")).to_be_disabled()
+            expect(other("#run-audit")).to_be_hidden()
+            enter_key(other, admin)
+            expect(other("#run-audit")).to_be_visible()
+            expect(move(other, "Deposit", "1", "GOLD")).to_contain_text(f"to account {LARGE_ACCOUNT} is final")
+            expect_balance(other, "GOLD", "1")
+            other.expect_no_errors(allowed=REFUSED)
+            other.page.close()
+        finally:
+            gateway.kill()
+
+
 def cancel_after(screen: Screen) -> None:
     """A cancel-after counts down, can be turned off, and cancels the orders when it runs out."""
     screen("#deadline-summary").click()
@@ -141,9 +179,9 @@ def cancel_after(screen: Screen) -> None:
 def changed_instrument(screen: Screen) -> None:
     """The page follows an instrument that is halted, delisted and defined again."""
     expect(screen.place("Buy", "1", "10", "doomed").locator(".badge")).to_contain_text("final")
-    command("instrument set BTC-USD --status cancel-only --taker-fee 0.000000001")
+    command("instrument set BTC-USD --status cancel-only --taker-fee 0.0007")
     expect(screen("#status")).to_have_text("cancel-only")
-    expect(screen("#fees")).to_have_text("0.1 % / 0.0000001 %")
+    expect(screen("#fees")).to_have_text("0.1 % / 0.07 %")
     expect(screen("#place")).to_have_attribute("aria-disabled", "true")
     command("instrument set BTC-USD --status delisted")
     expect(screen.order("doomed")).to_contain_text("the instrument was delisted")
@@ -160,5 +198,6 @@ def changed_instrument(screen: Screen) -> None:
 
 
 SCENARIOS = [
-    pasted_commands, locks_and_fees, refused_orders, transfers, lost_answer, audit, cancel_after, changed_instrument,
+    pasted_commands, locks_and_fees, refused_orders, transfers, lost_answer, audit, rights, cancel_after,
+    changed_instrument,
 ]
