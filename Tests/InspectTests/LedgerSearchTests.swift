@@ -10,9 +10,9 @@ struct LedgerSearchTests {
   private static let usd = Asset("USD")!
 
   /// Answers in bytes, as a node does, and copies its ledger only when it is asked for raw hashes.
-  private actor Node: ReplicaSource {
-    nonisolated let label = "node"
-    nonisolated let isStored = false
+  private struct Node: ReplicaSource {
+    let label = "node"
+    let isStored = false
     private let brief: BookCapture
     private let whole: BookCapture
     private let isLarge: Bool
