@@ -77,7 +77,8 @@ import Testing
       await #expect(throws: refused) { try await client.catalogUpdates() }
       let quote = Order(instrument: record.dot, account: client.account, side: .buy, quoteValue: 5)
       #expect(try await client.submit([.order(quote)]) == [.refused(.keepsNoMoney)])
-      #expect(try await client.listings() == [Listing(dot: record.dot, instrument: record.instrument)])
+      let listings = try await client.listings()
+      #expect(listings == [Listing(dot: record.dot, instrument: record.instrument)])
       #expect(node.asked == [.query(request: 1, .instruments)])
     }
   }

@@ -182,7 +182,8 @@ import Testing
 
   @Test func aClientMayNotTickOrSetAnotherAccountsTimer() async throws {
     try await withMarket { _, buyer, _, _ in
-      #expect(try await refusalCode { _ = try await buyer.execute(.tick) } == .malformed)
+      let tick = try await refusalCode { _ = try await buyer.execute(.tick) }
+      #expect(tick == .malformed)
       let timer = Command.cancelAfter(CancelAfter(account: AccountID(2), milliseconds: 1))
       #expect(try await refusalCode { _ = try await buyer.execute(timer) } == .wrongAccount)
     }
