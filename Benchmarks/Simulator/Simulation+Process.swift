@@ -151,7 +151,8 @@ extension Simulation {
 
   func tick(_ node: SimulatedNode, _ process: SimulatedProcess) {
     closeSilent(node, process)
-    if isHealing { process.catchUpHistory() }
+    // A log is cut only below the history, and a script with snapshots relies on that cut.
+    if isHealing || recorder != nil && profile.snapshotSeconds > 0 { process.catchUpHistory() }
     process.runtime.keepSnapshots()
     if !node.disk.isUnreadable {
       process.runtime.scrubLog(bytesMax: Self.scrubBytes, passMicroseconds: profile.scrubMicroseconds)
