@@ -44,7 +44,9 @@ public actor Gateway {
     keys = KeyRing(configuration.keys)
     trust = GatewayTrust(configuration)
     limits = RateLimits(configuration)
-    survey = ClusterSurvey(seeds: configuration.nodes, demo: configuration.demo, credential: configuration.credential)
+    // A local cluster names its nodes. Their first addresses would stay as unreachable nodes after a restart.
+    let seeds = configuration.demo == nil || configuration.isInNode ? configuration.nodes : []
+    survey = ClusterSurvey(seeds: seeds, demo: configuration.demo, credential: configuration.credential)
   }
 
   /// Listens at once; until a node answers, requests that need one are refused with the reason.

@@ -40,6 +40,9 @@ import Testing
     let returned = try await demo.connect("n2", account: 101)
     try await eventually("the maker quotes again") { try await !returned.openOrders().isEmpty }
     try await eventually("the page follows") { try await demo.paste(order).contains(#""status":"FILLED""#) }
+    try await eventually("the page shows three sound nodes, and no others") {
+      try await demo.paste("curl http://\(demo.start.http)/rialto/v1/cluster").contains(#""good":true"#)
+    }
     _ = try await demo.paste(demo.command("funds", 1))
 
     let nodes = try demo.nodes()
