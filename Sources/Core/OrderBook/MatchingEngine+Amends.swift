@@ -27,7 +27,7 @@ extension MatchingEngine {
     let keepsPlace = ticks == ticksBefore && open <= order.openLots && !amend.forfeitsPriority
     let display = order.terms == noSlot ? 0 : orders.terms[order.terms].displayLots
     if hasTooManySlices(open, display) { return tape.refuse(dot, .invalidDisplay, order.dot) }
-    if !keepsPlace, let reason = refusal(ofReplacing: slot, ticks: ticks, open: open) {
+    if !keepsPlace, books[book(of: slot)].hasRules, let reason = refusal(ofReplacing: slot, ticks: ticks, open: open) {
       return tape.refuse(dot, reason, order.dot)
     }
     if order.flags.isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {

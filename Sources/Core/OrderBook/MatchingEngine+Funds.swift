@@ -78,9 +78,34 @@ extension MatchingEngine {
     return .granted(balance: balance, units: units)
   }
 
+  /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
+  /// - Returns: false if the order has ended, which the tape then says.
+  @inline(never) func isAdmitted(_ order: Order, _ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
+    func refuse(_ reason: RejectReason) -> Bool {
+      tape.refuse(incoming.dot, reason)
+      return false
+    }
+    guard books[incoming.book].status == .trading else { return refuse(.notTrading) }
+    if order.hasQuoteValue {
+      guard let lots = quantity(for: order.quoteValue, incoming) else { return refuse(.belowMinimum) }
+      incoming.openLots = lots
+    }
+    if books[incoming.book].money.isFunded {
+      switch admit(order, incoming.book, lots: incoming.openLots) {
+      case .granted(let balance, _): incoming.balance = balance
+      case .refused(let reason): return refuse(reason)
+      }
+    }
+    if order.hasQuoteValue { tape.append(.sized(order: incoming.dot, quantityLots: incoming.openLots)) }
+    if incoming.openLots > 0 { return true }
+    tape.append(.accepted(order: incoming.dot))
+    tape.append(.cancelled(order: incoming.dot, reason: .market, openLots: 0))
+    return false
+  }
+
   /// Judges an order of any type in a funded book that is trading.
   /// - Parameter lots: its quantity, or the one that its quote value gives.
-  @inline(never) func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
+  private func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
     let (account, side, money) = (order.account.value, order.side, books[book].money)
     if order.priceTicks != 0 { return admit(book, account, side, order.priceTicks, lots) }
     let best = ladder.best(book, side.opposite)

@@ -83,10 +83,9 @@ extension MatchingEngine {
     var incoming = Incoming(
       dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.limitTicks, book: book,
       clientRecord: record, flags: OrderFlags(order), displayLots: order.displayLots, expiry: order.expiry.value)
-    if let reason = refusal(of: order, &incoming) { return tape.refuse(dot, reason) }
-    if order.quoteValue != 0 { tape.append(.sized(order: dot, quantityLots: incoming.openLots)) }
+    if books[book].hasRules || order.hasQuoteValue, !isAdmitted(order, &incoming, &tape) { return }
+    if order.postOnly && crosses(book, order.side, incoming.limitTicks) { return tape.refuse(dot, .wouldTrade) }
     tape.append(.accepted(order: dot))
-    if incoming.openLots == 0 { return tape.append(.cancelled(order: dot, reason: .market, openLots: 0)) }
     if order.stopPriceTicks != 0 {
       guard isReached(order.stopPriceTicks, order.side, book) else {
         wait(incoming, stop: order.stopPriceTicks, limit: order.priceTicks, since: lastKey)
@@ -97,22 +96,6 @@ extension MatchingEngine {
     }
     enter(&incoming, order.timeInForce, &tape)
     if triggered.count != 0 { enterTriggered(&tape) }
-  }
-
-  /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
-  @inline(__always) private func refusal(of order: Order, _ incoming: inout Incoming) -> RejectReason? {
-    guard books[incoming.book].status == .trading else { return .notTrading }
-    if order.quoteValue != 0 {
-      guard let lots = quantity(for: order.quoteValue, incoming) else { return .belowMinimum }
-      incoming.openLots = lots
-    }
-    if books[incoming.book].hasRules {
-      switch admit(order, incoming.book, lots: incoming.openLots) {
-      case .granted(let balance, _): incoming.balance = balance
-      case .refused(let reason): return reason
-      }
-    }
-    return order.postOnly && crosses(incoming.book, order.side, incoming.limitTicks) ? .wouldTrade : nil
   }
 
   @inline(__always) func crosses(_ book: UInt32, _ side: Side, _ limit: Int64) -> Bool {
@@ -173,9 +156,9 @@ extension Order {
 
   /// Why the order could never be taken, whatever the book holds; nil if it could.
   @inline(never) func flaw(_ bounds: Bounds) -> RejectReason? {
-    if quoteValue != 0 {
+    if hasQuoteValue {
       if type != .market || quantityLots != 0 { return .invalidCombination }
-      if quoteValue < 0 || quoteValue > Limits.quoteValueMax { return .invalidQuantity }
+      if quoteValue < 0 || quoteValue > bounds.quoteValueMax { return .invalidQuantity }
     } else if quantityLots < 1 || quantityLots > bounds.quantityLotsMax {
       return .invalidQuantity
     }

@@ -247,6 +247,7 @@ public struct MatchingEngine: ~Copyable {
 struct Bounds {
   let priceTicksMax = Limits.priceTicksMax
   let quantityLotsMax = Limits.quantityLotsMax
+  let quoteValueMax = Limits.quoteValueMax
   let windowMilliseconds = Limits.clientOrderIDWindowMilliseconds
 }
 

@@ -84,10 +84,9 @@ struct UndoRecord {
   }
 
   @inline(__always) var kind: UndoKind {
-    guard let kind = UndoKind(rawValue: UInt8(truncatingIfNeeded: tag & 31)) else {
-      preconditionFailure("the undo log is damaged")
-    }
-    return kind
+    // `init(rawValue:)` is a call with so many kinds. The cast is safe: they are declared in order, without gaps.
+    precondition(tag & 31 <= UndoKind.disarmed.rawValue, "the undo log is damaged")
+    return unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 8 }
   /// 1 if an order's slot is let go when it is settled, else 0.
