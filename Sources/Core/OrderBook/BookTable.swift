@@ -88,7 +88,7 @@ struct BookTable: ~Copyable {
     books[book].isDirty = true
     recentDot = .none
     guard let funding = listing.instrument.funding else { return }
-    let (whole, rest) = funding.minNotional.units.quotientAndRemainder(dividingBy: books[book].money.valueUnits)
+    let (whole, rest) = funding.minNotional.units.quotientAndRemainder(dividingBy: tender(book, .buy).stepUnits)
     books[book].money.valueMin = whole + min(rest, 1)
     books[book].money.fees = FillFees(maker: funding.makerFee, taker: funding.takerFee)
   }

@@ -1,47 +1,5 @@
 import Primitives
 
-/// The sizes and places that a funded book needs for every order. They follow from its instrument and the ledger.
-struct BookMoney {
-  /// By the side that pays: units of the quote asset in one tick times one lot, and of the base asset in one lot.
-  var units = InlineArray<2, UInt128>(repeating: 0)
-  /// Likewise the places of the assets, and the slots of the balances that receive their fees.
-  var assets: (quote: UInt32, base: UInt32) = (0, 0)
-  var feeBalances = InlineArray<2, UInt32>(repeating: noSlot)
-  /// The minimum, in ticks × lots.
-  var valueMin: UInt128 = 0
-  var fees = FillFees.none
-
-  @inline(__always) var isFunded: Bool { feeBalances[0] != noSlot }
-  @inline(__always) var valueUnits: UInt128 { units[0] }
-
-  /// The asset that an order of this side pays with.
-  @inline(__always) func asset(paidBy side: Side) -> UInt32 {
-    assets.quote ^ (assets.quote ^ assets.base) & (0 &- UInt32(side.rawValue))
-  }
-
-  /// The most that an order can cost. An overflow is more than anybody has.
-  @inline(__always) func cost(_ side: Side, _ ticks: Int64, _ lots: Int64) -> (units: UInt128, overflow: Bool) {
-    // Without a branch: nobody can predict the side.
-    let steps = value(ticks &- (ticks &- 1) &* Int64(side.rawValue), lots)
-    let unit = units[0] ^ (units[0] ^ units[1]) & (0 &- UInt128(side.rawValue))
-    if (steps | unit) &>> 64 == 0 {
-      return (UInt128(UInt64(truncatingIfNeeded: steps)) &* UInt128(UInt64(truncatingIfNeeded: unit)), false)
-    }
-    let (units, overflow) = steps.multipliedReportingOverflow(by: unit)
-    return (units, overflow)
-  }
-
-  /// Ticks × lots.
-  @inline(__always) func value(_ ticks: Int64, _ lots: Int64) -> UInt128 {
-    UInt128(UInt64(bitPattern: ticks)) &* UInt128(UInt64(bitPattern: lots))
-  }
-}
-
-extension AccountID {
-  /// Receives all fees.
-  @inlinable public static var fees: AccountID { AccountID(0) }
-}
-
 /// Money for orders: checks, locks and the settlement of fills.
 ///
 /// An open order locks what it may cost. The changes that open, reduce and end orders lock and unlock as they go, and
@@ -58,13 +16,16 @@ extension MatchingEngine {
 
   // MARK: Checks
 
+  /// True, unless a test has planted a defect.
+  var checksFunds: Bool { @inline(never) get { seam(.funds, true) } }
+
   /// Judges an order with a limit price.
   @inline(__always) func admit(
     _ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
   ) -> Admission {
     guard books[book].status == .trading else { return .refused(.notTrading) }
     guard books[book].money.isFunded else { return .granted(balance: noSlot) }
-    guard books[book].money.value(ticks, lots) >= books[book].money.valueMin else { return .refused(.belowMinimum) }
+    guard notional(ticks, lots) >= books[book].money.valueMin else { return .refused(.belowMinimum) }
     return cover(book, account, side, ticks, lots)
   }
 
@@ -72,9 +33,10 @@ extension MatchingEngine {
   @inline(__always) func cover(
     _ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64, _ lots: Int64
   ) -> Admission {
-    let balance = ledger.find(account, books[book].money.asset(paidBy: side))
-    let (units, overflow) = books[book].money.cost(side, ticks, lots)
-    guard !overflow, units <= ledger[balance].free || !seam(.funds, true) else { return .refused(.insufficientFunds) }
+    let tender = books.tender(book, side)
+    let balance = ledger.find(account, tender.asset)
+    let (units, overflow) = tender.cost(ticks, lots)
+    guard !overflow, units <= ledger[balance].free || !checksFunds else { return .refused(.insufficientFunds) }
     return .granted(balance: balance, units: units)
   }
 
@@ -106,12 +68,12 @@ extension MatchingEngine {
   /// Judges an order of any type in a funded book that is trading.
   /// - Parameter lots: its quantity, or the one that its quote value gives.
   private func admit(_ order: Order, _ book: UInt32, lots: Int64) -> Admission {
-    let (account, side, money) = (order.account.value, order.side, books[book].money)
+    let (account, side) = (order.account.value, order.side)
     if order.priceTicks != 0 { return admit(book, account, side, order.priceTicks, lots) }
     let best = ladder.best(book, side.opposite)
     let ticks = order.type == .stop ? order.stopPriceTicks : best == noSlot ? 0 : ladder.pages.price(of: best)
-    let value = order.quoteValue != 0 ? UInt128(order.quoteValue) : money.value(ticks, lots)
-    guard value == 0 || value >= money.valueMin else { return .refused(.belowMinimum) }
+    let value = order.quoteValue != 0 ? UInt128(order.quoteValue) : notional(ticks, lots)
+    guard value == 0 || value >= books[book].money.valueMin else { return .refused(.belowMinimum) }
     if side == .sell { return cover(book, account, .sell, 0, lots) }
     // A stop is judged when it triggers. A market buy needs the value that it names, or else one lot at the best price.
     if order.type == .stop { return .granted(balance: noSlot) }
@@ -124,9 +86,9 @@ extension MatchingEngine {
     let (order, book) = (orders.address(slot), book(of: slot))
     guard books[book].status == .trading else { return .notTrading }
     guard books[book].money.isFunded else { return nil }
-    let value = books[book].money.value(ticks, open &+ order.pointee.filledLots)
+    let value = notional(ticks, open &+ order.pointee.filledLots)
     guard ticks == 0 || value >= books[book].money.valueMin else { return .belowMinimum }
-    let (units, overflow) = books[book].money.cost(order.pointee.side, ticks, open)
+    let (units, overflow) = books.tender(book, order.pointee.side).cost(ticks, open)
     let available = ledger[order.pointee.balance].free &+ cost(of: order, lots: order.pointee.openLots)
     return overflow || units > available ? .insufficientFunds : nil
   }
@@ -174,8 +136,8 @@ extension MatchingEngine {
 
   /// The free balance of a market buy's account, in ticks × lots.
   @inline(never) func freeValue(_ incoming: borrowing Incoming) -> UInt128 {
-    let money = books[incoming.book].money
-    return ledger[ledger.find(incoming.account, money.asset(paidBy: .buy))].free / money.valueUnits
+    let tender = books.tender(incoming.book, .buy)
+    return ledger[ledger.find(incoming.account, tender.asset)].free / tender.stepUnits
   }
 
   // MARK: Locks
@@ -185,9 +147,9 @@ extension MatchingEngine {
     let level = order.pointee.level
     if order.pointee.isWaiting {
       let ticks = orders.terms[order.pointee.terms].limitTicks
-      return books[stops.pages.row(of: level) / 2].money.cost(order.pointee.side, ticks, lots).units
+      return books.tender(stops.pages.row(of: level) / 2, order.pointee.side).units(ticks, lots)
     }
-    return books[ladder.pages.row(of: level)].money.cost(order.pointee.side, ladder.pages.price(of: level), lots).units
+    return books.tender(ladder.pages.row(of: level), order.pointee.side).units(ladder.pages.price(of: level), lots)
   }
 
   /// - Precondition: a balance backs the order, here and below.
@@ -233,24 +195,20 @@ extension MatchingEngine {
   @inline(never) mutating func settle(
     _ lots: Int64, at ticks: Int64, maker: UnsafeMutablePointer<OrderSlot>, taker: borrowing Incoming
   ) {
-    let money = books[taker.book].money
-    let takerPays =
-      taker.balance != noSlot ? taker.balance : ledger.open(taker.account, money.asset(paidBy: taker.side))
-    pay(maker.pointee.account, maker.pointee.side, from: takerPays, money.fees.maker, ticks, lots, money)
-    pay(taker.account, taker.side, from: maker.pointee.balance, money.fees.taker, ticks, lots, money)
+    let (book, side, fees) = (taker.book, taker.side, books[taker.book].money.fees)
+    let takerPays = taker.balance != noSlot ? taker.balance : ledger.open(taker.account, books.tender(book, side).asset)
+    pay(maker.pointee.account, from: takerPays, books.tender(book, side), fees.maker, ticks, lots)
+    pay(taker.account, from: maker.pointee.balance, books.tender(book, side.opposite), fees.taker, ticks, lots)
   }
 
-  /// Gives one side of a fill what it receives, less its fee.
+  /// Gives one side of a fill what the other side pays, less its fee.
   @inline(__always) private mutating func pay(
-    _ account: UInt64, _ side: Side, from payer: UInt32, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64,
-    _ money: BookMoney
+    _ account: UInt64, from payer: UInt32, _ tender: Tender, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64
   ) {
-    let received = Int(side.opposite.rawValue)
-    let units = money.cost(side.opposite, ticks, lots).units
-    let fee =
-      rate.steps(for: side, priceTicks: ticks, quantityLots: lots) &* money.units[received]
+    let units = tender.units(ticks, lots)
+    let fee = rate.fee(on: tender.steps(ticks, lots)) &* tender.stepUnits
     credit(payer, 0 &- units)
-    credit(ledger.open(account, money.asset(paidBy: side.opposite)), units &- fee)
-    if fee != 0 { credit(money.feeBalances[received], seam(.fee, fee)) }
+    credit(ledger.open(account, tender.asset), units &- fee)
+    if fee != 0 { credit(tender.feeBalance, seam(.fee, fee)) }
   }
 }

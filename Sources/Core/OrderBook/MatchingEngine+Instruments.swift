@@ -25,9 +25,10 @@ extension MatchingEngine {
       guard let base = ledger.place(of: funding.base), let quote = ledger.place(of: funding.quote),
         let valueUnits = listing.instrument.valueUnits
       else { preconditionFailure("a funded instrument needs its assets") }
-      books[book].money = BookMoney(
-        units: [valueUnits, listing.instrument.lot.units], assets: (quote, base),
-        feeBalances: [ledger.open(AccountID.fees.value, quote), ledger.open(AccountID.fees.value, base)])
+      let fees = AccountID.fees.value
+      let buyers = Tender(stepUnits: valueUnits, priceMask: -1, asset: quote, feeBalance: ledger.open(fees, quote))
+      let sellers = Tender(stepUnits: listing.instrument.lot.units, asset: base, feeBalance: ledger.open(fees, base))
+      books[book].money = BookMoney(tenders: [buyers, sellers], isFunded: true)
     }
     books.relist(book, as: listing)
     return book

@@ -32,7 +32,7 @@ extension MatchingEngine {
       return ledger.assets[Int(asset)].supply <= Amount.max.units - transfer.amount.units ? nil : .invalidAmount
     }
     let isCovered = transfer.amount.units <= ledger[ledger.find(from.value, asset)].free
-    return isCovered || !seam(.funds, true) ? nil : .insufficientFunds
+    return isCovered || !checksFunds ? nil : .insufficientFunds
   }
 
   mutating func addAsset(_ asset: Asset) -> UInt32 {
@@ -89,7 +89,7 @@ extension MatchingEngine {
     for book in 0..<books.count where books[book].money.isFunded {
       forEachOrder(of: book) { slot in
         let order = orders.address(slot)
-        let asset = books[book].money.asset(paidBy: order.pointee.side)
+        let asset = books.tender(book, order.pointee.side).asset
         let units = cost(of: order, lots: order.pointee.openLots)
         add(units, to: &audits[Int(asset)].needed)
         needs[Int(ledger.find(order.pointee.account, asset))] &+= units

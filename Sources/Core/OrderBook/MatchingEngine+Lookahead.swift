@@ -51,9 +51,8 @@ extension MatchingEngine {
 
   /// Asks for the balances that would back the entries, if they are orders in the recent book.
   @inline(never) private mutating func prepareBalances(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
-    let money = books[books.recentBook].money
     for place in 0..<count {
-      let cell = ledger.home(entries[place].account, money.asset(paidBy: entries[place].side))
+      let cell = ledger.home(entries[place].account, books.tender(books.recentBook, entries[place].side).asset)
       awaited[place] = cell
       ledger.prefetch(cell: cell)
     }

@@ -1,5 +1,10 @@
 import Primitives
 
+extension AccountID {
+  /// Receives all fees.
+  @inlinable public static var fees: AccountID { AccountID(0) }
+}
+
 /// A transfer's name: an integer, or 1 to 36 bytes of UTF-8.
 public typealias TransferID = ClientOrderID
 

@@ -1,0 +1,51 @@
+import Primitives
+
+/// How one side of a funded book pays: buyers in the quote asset, sellers in the base asset.
+struct Tender {
+  /// Units of the asset in one step: one tick times one lot for buyers, one lot for sellers.
+  var stepUnits: UInt128 = 0
+  /// All ones if the price counts, else 0. A mask needs no branch, and nobody can predict an order's side.
+  var priceMask: Int64 = 0
+  /// Place of the asset in the ledger.
+  var asset: UInt32 = 0
+  /// The balance that receives fees in this asset.
+  var feeBalance = noSlot
+
+  @inline(__always) func steps(_ ticks: Int64, _ lots: Int64) -> UInt128 {
+    notional((ticks &- 1) & priceMask &+ 1, lots)
+  }
+
+  /// The most that an order can cost. An overflow is more than anybody has.
+  @inline(__always) func cost(_ ticks: Int64, _ lots: Int64) -> (units: UInt128, overflow: Bool) {
+    let steps = steps(ticks, lots)
+    if (steps | stepUnits) &>> 64 == 0 {
+      return (UInt128(UInt64(truncatingIfNeeded: steps)) &* UInt128(UInt64(truncatingIfNeeded: stepUnits)), false)
+    }
+    let (units, overflow) = steps.multipliedReportingOverflow(by: stepUnits)
+    return (units, overflow)
+  }
+
+  /// As `cost`, of an order that was admitted.
+  @inline(__always) func units(_ ticks: Int64, _ lots: Int64) -> UInt128 { steps(ticks, lots) &* stepUnits }
+}
+
+/// The sizes and places that a funded book needs for every order. They follow from its instrument and the ledger.
+struct BookMoney {
+  /// By side.
+  var tenders = InlineArray<2, Tender>(repeating: Tender())
+  /// The minimum, in ticks × lots.
+  var valueMin: UInt128 = 0
+  var fees = FillFees.none
+  var isFunded = false
+}
+
+extension BookTable {
+  @inline(__always) func tender(_ book: UInt32, _ side: Side) -> Tender {
+    self[book].money.tenders[unchecked: Int(side.rawValue)]
+  }
+}
+
+/// Ticks × lots.
+@inline(__always) func notional(_ ticks: Int64, _ lots: Int64) -> UInt128 {
+  UInt128(UInt64(bitPattern: ticks)) &* UInt128(UInt64(bitPattern: lots))
+}
