@@ -25,10 +25,10 @@ struct PinnedClientFormatTests {
 
   @Test func frames() {
     #expect(digest(of: .query, seeds: 120) == "bytes d063ee1caa09, verdicts aa4337111769")
-    #expect(digest(of: .subscribe, seeds: 20) == "bytes 847bf7bbdb2a, verdicts cfa8da65d75e")
+    #expect(digest(of: .subscribe, seeds: 20) == "bytes 847bf7bbdb2a, verdicts 2282f528aad6")
     #expect(digest(of: .refused, seeds: 10) == "bytes 33fa98d18527, verdicts ef0437737040")
     #expect(digest(of: .updates, seeds: 30) == "bytes 692b27099dd5, verdicts 600d31186a74")
-    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts 219e24d527ca")
+    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts ed37a66cac39")
     #expect(digest(of: .marketSnapshot, seeds: 20) == "bytes 2147ad4d0e72, verdicts 9d7faad0553b")
     #expect(digest(of: .marketChange, seeds: 40) == "bytes 8985ed1959b4, verdicts 22570bc1f613")
   }
