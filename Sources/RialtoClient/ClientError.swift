@@ -51,8 +51,8 @@ extension ClientError: CustomStringConvertible {
     case .timedOut(let milliseconds): "no answer within \(milliseconds) ms. \(Self.fateUnknown)"
     case .requestRefused(let refusal): "the node refused: \(refusal)"
     case .void(let dot):
-      "entry \(dot) is void: its node was sealed before enough others had it. That node sends a resting limit order "
-        + "again, with its client order id; anything else has had no effect. Submitting it again with the same id is safe."
+      "entry \(dot) is void: its node was sealed before enough others had it. That node sends cancels and resting "
+        + "limit orders again, but no transfer. Submitting it again with the same id is safe."
     case .protocolViolation(let text):
       "the node broke the protocol: \(text). Client and node may be of different versions. \(Self.fateUnknown)"
     case .tooManyWaiting: "too many requests wait already; this one was not sent. Submit again when some are answered."
