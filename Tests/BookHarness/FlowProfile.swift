@@ -92,10 +92,18 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   static let money = FlowProfile(name: "money", money: MoneyProfile(), markets: 14)
   /// Chains of stops whose accounts run out of money on the way.
   static let poorStops = FlowProfile(
-    name: "poor stops", prices: 10, lots: 6, withIDs: false,
-    money: MoneyProfile(changes: 10, extreme: 5, depositLots: 16),
-    orders: 80, cancels: 6, amends: 12, markets: 12, stops: 24, stopLimits: 16, icebergs: 250, selfTrade: 300,
-    invalid: 5, extreme: 3, pauses: 2)
+    name: "poor stops", prices: 8, lots: 6, withIDs: false,
+    money: MoneyProfile(
+      transfers: 80, changes: 4, cancelAfters: 3, quoteOrders: 100, extreme: 2, depositLots: 150, quoteDepositLots: 4,
+      accounts: 2), orders: 88, cancels: 4, amends: 7, cancelAlls: 0, markets: 14, stops: 22, stopLimits: 24,
+    icebergs: 250, fillOrKill: 200, selfTrade: 150, invalid: 5, extreme: 3, pauses: 2)
+  /// Amends of small orders, while minimums change and instruments are halted.
+  static let halts = FlowProfile(
+    name: "halts", lots: 4, withIDs: false,
+    money: MoneyProfile(changes: 110, cancelAfters: 3, extreme: 5, depositLots: 80),
+    orders: 52, cancels: 3, amends: 44, cancelAlls: 0, markets: 4, stops: 6, stopLimits: 10, tillDate: 40,
+    immediate: 20,
+    fillOrKill: 20, invalid: 5, extreme: 3, pauses: 2)
   /// Amounts, prices and quantities at their limits and beyond.
   static let extremeMoney = FlowProfile(
     name: "extreme money", money: MoneyProfile(transfers: 180, extreme: 150), markets: 14, invalid: 80, extreme: 100)
@@ -104,5 +112,5 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     name: "deadlines", withAges: true, money: MoneyProfile(cancelAfters: 60, depositLots: 120), orders: 70, cancels: 10,
     amends: 10, cancelAlls: 2, pauses: 20, resubmitted: 300)
 
-  static let funded = [money, poorStops, extremeMoney, deadlines]
+  static let funded = [money, poorStops, halts, extremeMoney, deadlines]
 }

@@ -12,6 +12,9 @@ struct MoneyProfile: Sendable {
   var extreme: UInt64 = 25
   /// Lots that one deposit pays for, at most.
   var depositLots: UInt64 = 40
+  /// Of a quote asset, if less: then buyers run out of money before the asks run out.
+  var quoteDepositLots = UInt64.max
+  var accounts: UInt64 = 3
 }
 
 /// The commands about money that another flow mixes with its orders: funded instruments that are halted, delisted and
@@ -63,9 +66,9 @@ struct MoneyFlow {
     return repair == nil && happens(profile.extreme / 2) ? .instrument(oddInstrument()) : nil
   }
 
-  /// Mostly 1 to 3; also the account that receives fees, and the greatest.
+  /// Mostly from 1 on; also the account that receives fees, and the greatest.
   mutating func account() -> AccountID {
-    AccountID(generator.chance(1, of: 10) ? pick([0, 0, .max]) : 1 + generator.below(3))
+    AccountID(generator.chance(1, of: 10) ? pick([0, 0, .max]) : 1 + generator.below(profile.accounts))
   }
 
   /// Lets some market orders name a value, and a few others too, which is wrong.
@@ -163,7 +166,8 @@ struct MoneyFlow {
     let names = instrument.symbol.description.split(separator: "-")
     let isBase = generator.chance(1, of: 2)
     let isDeposit = transfers.count < 16 || generator.chance(1, of: 2)
-    let lots = UInt128(1 + generator.below(isDeposit ? profile.depositLots : profile.depositLots / 2))
+    let lotsMax = min(profile.depositLots, isBase ? .max : profile.quoteDepositLots)
+    let lots = UInt128(1 + generator.below(isDeposit ? lotsMax : lotsMax / 2))
     let amount =
       isBase ? Amount(lots: lots, of: instrument.lot) : instrument.amount(ofValue: lots * UInt128(priceTicks))
     let number = UInt64(transfers.count)

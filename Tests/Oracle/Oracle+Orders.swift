@@ -14,6 +14,9 @@ extension Oracle {
     }
     let isCancelled = liftStones(of: order) || isEntombed
     if isCancelled || precedesCancelAll(order, key.stamp) {
+      // Only a cancel-after reaches into the future.
+      let hasFired = cancelAlls(of: order.account).contains { $0.firstStamp > key.stamp }
+      if hasFired && !isCancelled { tally.voidsAfterDeadline += 1 }
       events.append(.accepted(order: dot))
       events.append(.cancelled(order: dot, reason: isCancelled ? .tombstone : .cancelAll, openLots: order.quantityLots))
       return

@@ -35,7 +35,7 @@ extension Oracle {
   }
 
   /// Those that are remembered.
-  private func cancelAlls(of account: AccountID) -> [CancelAll] {
+  func cancelAlls(of account: AccountID) -> [CancelAll] {
     taken.indices.filter(isRecent).compactMap { taken[$0].cancelAll }.filter { $0.account == account }
   }
 

@@ -227,6 +227,8 @@ extension Oracle {
     package var mostRefreshes = 0
     /// Market buys that ran out of money while a triggered stop of their account held some.
     package var starvedByTriggered = 0
+    /// Void orders that came again after their account's cancel-after had fired.
+    package var voidsAfterDeadline = 0
 
     package init() {}
   }

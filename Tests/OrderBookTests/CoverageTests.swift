@@ -95,6 +95,7 @@ import Testing
       counts.see("fill-or-kill killed by self-trade prevention", oracle.tally.killedBySelfTrade)
       counts.see("fill-or-kill killed, for what is hidden comes behind an own order", oracle.tally.killedByTurn)
       counts.see("buy starved by a triggered stop", oracle.tally.starvedByTriggered)
+      counts.see("void order after a cancel-after", oracle.tally.voidsAfterDeadline)
       for (mode, times) in oracle.tally.selfTrades { counts.see("prevented: \(mode)", times) }
       oracle.tally = Oracle.Tally()
     }
@@ -155,10 +156,6 @@ import Testing
       counts.see("quote order that the book does not use up")
     case (.cancelled(entry.dot, .insufficientFunds, _), .order(let order)) where order.timeInForce == .fillOrKill:
       counts.see("fill-or-kill without the money")
-    case (.cancelled(entry.dot, .cancelAll, _), .order(let order)):
-      if before.deadlines.contains(where: { $0.account == order.account && $0.stamp <= entry.stamp }) {
-        counts.see("void order after a cancel-after")
-      }
     case (.cancelled(_, .cancelAfter, _), nil): counts.see("deadline passed by an ignored entry")
     case (.instrumentDefined, .instrument(let instrument)):
       if before.books.contains(where: { $0.instrument.symbol == instrument.symbol }) {

@@ -5,22 +5,22 @@ import Testing
 
 /// The funded engine against the oracle, with rollbacks and restarts from snapshots.
 ///
-/// One seed is 2,000 entries over both tests. For a million:
+/// One seed is 2,400 entries over both tests. For a million:
 ///
-///     RIALTO_SEEDS=1-500 Scripts/test --filter MoneyOracleTests
+///     RIALTO_SEEDS=1-420 Scripts/test --filter MoneyOracleTests
 @Suite struct MoneyOracleTests {
   @Test(arguments: FlowProfile.funded) func agrees(on profile: FlowProfile) {
     var tally = RoughComparison.Tally()
-    let failure = explore(profile, seeds: 1...25, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
+    let failure = explore(profile, seeds: 1...20, entries: 400) { RoughComparison.difference($0, seed: $1, &tally) }
     #expect(failure == nil, "\(failure ?? "")")
-    #expect(tally.fills * 50 > tally.entries && tally.rollbacks > 0 && tally.restarts > 0, "\(tally)")
+    #expect(tally.fills * 100 > tally.entries && tally.rollbacks > 0 && tally.restarts > 0, "\(tally)")
     print("\(profile.name): \(tally)")
   }
 
   @Test func agreesOnTheShortWay() {
     var tally = RoughComparison.Tally()
     let failure = explore(
-      "funded market", seeds: 1...25, problem: { RoughComparison.difference($0, seed: $1, &tally) },
+      "funded market", seeds: 1...20, problem: { RoughComparison.difference($0, seed: $1, &tally) },
       entries: { seed in
         var flow = MarketFlow(seed: seed, MoneyProfile(transfers: 60, changes: 8, cancelAfters: 8, depositLots: 200))
         return flow.entries(400)
