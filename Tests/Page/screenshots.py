@@ -25,7 +25,7 @@ def demo(browser: Browser, directory: pathlib.Path) -> None:
     """page.png is the picture in the README."""
     with subprocess.Popen([RIALTO, "demo", "--port", "0", "--json"], stdout=subprocess.PIPE) as process:
         try:
-            screen = Screen(browser, height=1030, http=json.loads(process.stdout.readline())["http"])
+            screen = Screen(browser, height=1010, http=json.loads(process.stdout.readline())["http"])
             screen.page.wait_for_timeout(FLOW_SECONDS * 1000)
             price = float(screen("#bids button span").first.text_content())
             for order in [("Buy", "0.02", None, "take-1"), ("Sell", "0.01", None, "take-2"),

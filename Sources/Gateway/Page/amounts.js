@@ -26,7 +26,7 @@ const isLess = (one, other) => difference(one, other).startsWith("-");
 
 /** With separators and without trailing zeros, and never rounded: 1,000.5. */
 const formatExact = decimal => trimZeros(decimal).replace(/\d+/, whole => wholeNumbers.format(BigInt(whole)));
-const formatMoney = (decimal, asset) => `${formatExact(decimal)}\u00a0${asset}`;
+const formatMoney = (decimal, asset) => `${formatExact(decimal)} ${asset}`;
 const formatRate = rate => `${trimZeros(product(rate, "100"))}\u00a0%`;
 
 /** Shows an amount so that the points of a right-aligned column line up. */
