@@ -271,6 +271,13 @@ import Testing
     }
   }
 
+  /// A lost overflow page would make the list of tables unreadable for good, and so all of the file.
+  @Test func everyDefinitionFitsOnePage() throws {
+    let store = try TemporaryDirectory().open()
+    let longest = try store.database.integer("SELECT max(length(CAST(sql AS BLOB))) FROM sqlite_master")
+    #expect(try #require(longest) < Store.pageBytes - 128)
+  }
+
   @Test func callerMayEndARecovery() throws {
     struct Enough: Error {}
     let (directory, batches) = try fixture()

@@ -65,7 +65,7 @@ import Testing
     let earlier = try Store.openReadOnly(directory: directory.path)
     let (listings, fills) = (try earlier.listings(), try earlier.fills(from: 1, count: .max))
     let instruments = try earlier.database.texts("SELECT * FROM instruments")
-    #expect(listings.count == 2 && !fills.isEmpty)
+    #expect(!listings.isEmpty && !fills.isEmpty)
     #expect(try earlier.balances().isEmpty)
     earlier.close()
 

@@ -1,6 +1,8 @@
 import OrderBook
 
 /// Views for people with `sqlite3`: names instead of numbers, decimals instead of ticks, dates instead of stamps.
+///
+/// A definition must fit one page of the file: `DamagedFile` cannot restore an overflow page.
 extension StoreSchema {
   /// Makes the views that the file lacks, and replaces those of another version.
   static func refreshViews(_ database: SQLiteConnection) throws(StoreError) {
@@ -135,13 +137,12 @@ extension StoreSchema {
     let mantissa = "\(increment)_mantissa"
     let scale = "\(increment)_scale"
     // '1' followed by `scale` zeros: SQLite has no integer power.
-    let power = "CAST('1' || substr('000000000000000000', 1, \(scale)) AS INTEGER)"
+    let power = "CAST(printf('1%0*d', \(scale), 0) AS INT)"
     let product = "(\(column) * \(mantissa))"
     return """
       CASE WHEN \(scale) IS NULL OR typeof\(product) <> 'integer' THEN \(column) || ' units'
         WHEN \(scale) = 0 THEN CAST(\(product) AS TEXT)
-        ELSE CAST(\(product) / \(power) AS TEXT) || '.' ||
-          substr('000000000000000000' || (\(product) % \(power)), -\(scale)) END
+        ELSE (\(product) / \(power)) || '.' || substr('000000000000000000' || (\(product) % \(power)), -\(scale)) END
       """
   }
 
