@@ -48,6 +48,8 @@ def new_instruments(screen):
         rialto("instrument", "define", symbol, "--to", node("n2")["address"])
         expect(screen("#instrument")).to_contain_text(symbol)
     expect(screen("#no-market")).to_contain_text("--symbol ETH-USD")
+    expect(screen("#fees")).to_have_text("none: not funded")
+    expect(screen("#balances li", has_text="ETH")).to_contain_text("ETH*")
 
 
 @scenario

@@ -53,10 +53,14 @@ function followAccount(state) {
 function takeAccountEvent(state, event) {
   if (event.e === "outboundAccountPosition") {
     const heardAt = performance.now();
-    for (const { a, f, l } of event.B) state.balances.set(a, { asset: a, free: f, locked: l, heardAt });
+    for (const { a: asset, f: free, l: locked } of event.B) {
+      state.balances.set(asset, { ...state.balances.get(asset), asset, free, locked, heardAt });
+    }
     drawSoon(drawBalances, drawTicket);
   } else if (event.e === "balanceUpdate") {
     loadTransfers();
+    // A deposit may have added its asset to the ledger.
+    if (!state.facts?.rialto.ledgerAssets.includes(event.a)) loadBalances();
   } else if (event.x === "TRADE" && event.s === market.instrument?.symbol) {
     const { t: id, T: time, L: price, l: qty, n: commission, N: commissionAsset, m: isMaker, S } = event;
     takeOwnTrades(state, [{ id, time, price, qty, commission, commissionAsset, isMaker, isBuyer: S === "BUY" }]);
@@ -84,6 +88,8 @@ const loadBalances = accountLoader("balances", drawBalances, async state => {
   // An event or answer that came meanwhile is newer than this answer.
   const newer = [...state.balances.values()].filter(({ heardAt }) => heardAt > began);
   state.balances = new Map([...facts.balances, ...newer].map(balance => [balance.asset, balance]));
+  const inLedger = new Set(facts.rialto.ledgerAssets);
+  for (const { asset } of facts.balances) state.balances.get(asset).isCredit = !inLedger.has(asset);
   if (!(state.cancelTimeSetAt > began)) state.cancelTime = facts.rialto.cancelTime;
   drawSoon(drawTicket, drawTransferForm, drawCancelAfter, drawEmptyState);
 });
@@ -113,19 +119,18 @@ function takeOwnTrades(state, trades) {
 
 // Text
 
-const isInLedger = asset => account.facts?.rialto.ledgerAssets.includes(asset);
 const cells = count => element("li", "", ...Array.from({ length: count }, () => element("span")));
 
 function drawBalances() {
   const balances = [...account.balances.values()];
   show(byId("account-name"), account.facts ? `account ${account.facts.uid}` : "");
   showList(byId("balances"), balances, ({ asset }) => asset, () => cells(3), (row, balance) => {
-    show(row.children[0], balance.asset + (isInLedger(balance.asset) ? "" : "*"));
+    show(row.children[0], balance.asset + (balance.isCredit ? "*" : ""));
     showAligned(row.children[1], balance.free, balances.map(({ free }) => free));
     showAligned(row.children[2], balance.locked, balances.map(({ locked }) => locked));
   });
   const trouble = keyTrouble || account.troubles.balances;
-  const hasOthers = balances.some(({ asset }) => !isInLedger(asset));
+  const hasOthers = balances.some(({ isCredit }) => isCredit);
   const remark = hasOthers ? "* No money: the gateway adds up your trades in markets that are not funded." : "";
   show(byId("balance-note"), trouble || remark, trouble ? "note warn" : "note");
 }

@@ -62,7 +62,7 @@ function onHeartbeat(event) {
   heartbeats += 1;
   if (isWatching) {
     refreshMarket();
-    if (!market.instrument || heartbeats % 3 === 0) loadInstruments();
+    if (market.instrument?.status !== "TRADING" || heartbeats % 3 === 0) loadInstruments();
     if (heartbeats % 3 === 1) refreshAccount();
     if (heartbeats % 3 === 2) loadClock();
     if (account.cancelTime) drawSoon(drawCancelAfter);
