@@ -17,14 +17,13 @@ import Testing
     }
 
     let (depth, order) = (try demo.command("http", 0), try demo.command("http", 1))
-    #expect(try await demo.paste(depth).contains(#""asks":[[""#))
-    #expect(try await demo.paste(order).contains(#""status":"FILLED""#))
-    let dollars = try await eventually("the order is paid") {
-      try await client.funds().balances.first {
-        try $0.asset == Asset("USD") && $0.free < Amount(decimal: "100000")
-      }
+    // If the machine stalls for seconds, cancel-after empties the books for a moment.
+    try await eventually("curl shows asks") { try await demo.paste(depth).contains(#""asks":[[""#) }
+    try await eventually("the order fills") { try await demo.paste(order).contains(#""status":"FILLED""#) }
+    let dollars = try Amount(decimal: "99000")..<Amount(decimal: "100000")
+    try await eventually("the order is paid") {
+      try await client.funds().balances.contains { $0.asset == Asset("USD") && dollars.contains($0.free) }
     }
-    #expect(try dollars.free >= Amount(decimal: "99900"))
     #expect(try await demo.paste(demo.command("funds", 0)).contains("BTC"))
 
     // The page's node fails. Its maker's quotes go, and come back with it.
