@@ -136,6 +136,67 @@ struct FlowDriverTests {
     await node.stop()
   }
 
+  // MARK: Transfers
+
+  private static let header = "op,id,side,price,qty,account,asset,amount,to_account\n"
+
+  /// Deposits, a payment that needs the last of them, and an order.
+  private static func fundedFlow(deposits: Int) throws -> FlowSource {
+    var rows = header
+    for number in 1...deposits { rows += "D,d\(number),,,,1,EUR,1,\n" }
+    rows += "Y,p,,,,1,EUR,\(deposits),2\nL,1,B,50,5,1,,,\n"
+    return FlowSource(try FlowFile.parse(Array(rows.utf8)))
+  }
+
+  @Test(arguments: [true, false]) func consecutiveTransfersShareFramesAndWaits(isCausal: Bool) async throws {
+    let node = try await ScriptedNode.trading { _ in .accept }
+    let driver = try await Self.driver([("a", node)], isCausal: isCausal)
+    let report = await driver.run(try Self.fundedFlow(deposits: 1_200))
+    #expect(report.isGood && report.total.accepted == 1_202)
+    let steps = node.asked.compactMap { request -> String? in
+      if case .submit(let submit) = request { return "\(submit.commands.count)" }
+      if case .query(_, .finality) = request { return "final" }
+      return nil
+    }
+    #expect(steps == ["1000", "final", "201", "final", "1"])
+    let ids = node.commands.compactMap { if case .transfer(let transfer) = $0 { "\(transfer.id)" } else { nil } }
+    #expect(ids == (1...1_200).map { "d\($0)" } + ["p"])
+    _ = await driver.verdicts(on: report)
+    await node.stop()
+  }
+
+  @Test(arguments: [true, false]) func aLostWindowIsSentAgainAndCountsOnce(isVoid: Bool) async throws {
+    let lost = try await ScriptedNode.trading(keepsLog: false) { _ in isVoid ? .accept : .hangUp }
+    let node = try await ScriptedNode.trading { _ in .accept }
+    let driver = try await Self.driver([("lost", lost), ("here", node)], comesBack: false, isCausal: true)
+    let report = await driver.run(try Self.fundedFlow(deposits: 9))
+    #expect(report.isGood && report.total.accepted == 11 && report.total.retried == 10)
+    #expect(lost.frameSizes.first == 10 && node.frameSizes.first == 10)
+    #expect(lost.commands.prefix(10) == node.commands.prefix(10))
+    _ = await driver.verdicts(on: report)
+    await lost.stop()
+    await node.stop()
+  }
+
+  /// A rate limit may refuse the payment alone, and the withdrawal would then be rejected for ever.
+  @Test func aTransferDoesNotOvertakeAPaymentThatALimitMayRefuse() async throws {
+    let node = try await ScriptedNode.trading { _ in .accept }
+    let driver = try await Self.driver([("a", node)])
+    let rows = Self.header + "Y,a,,,,1,EUR,1,2\nY,b,,,,1,EUR,1,2\nW,c,,,,2,EUR,2,\n"
+    let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
+    #expect(report.isGood && node.frameSizes == [2, 1])
+    await node.stop()
+  }
+
+  @Test func aRefusedWindowStopsTheFlowAtItsFirstLine() async throws {
+    let node = try await ScriptedNode.trading { _ in .refuse(RequestRefusal(.wrongAccount, "this needs admin")) }
+    let driver = try await Self.driver([("a", node)])
+    let report = await driver.verdicts(on: await driver.run(try Self.fundedFlow(deposits: 9)))
+    #expect(report.total.refused == 10 && report.unsent == 1 && node.frameSizes == [10])
+    #expect(report.lineNotes == ["2: the flow stopped here, because this row was not accepted"])
+    await node.stop()
+  }
+
   @Test func pausesGrowAndHaveABound() {
     var backoff = Backoff("", since: .now)
     for most in [20, 40, 80, 160, 320, 640, 1_280, 2_000, 2_000, 2_000] {
@@ -170,9 +231,10 @@ extension ScriptedNode {
   /// A node that takes part in a flow.
   /// - Parameters:
   ///   - orders: the only ones that it knows.
+  ///   - keepsLog: if not, all its entries turn out to be void.
   ///   - deed: what to do with the commands of a frame, given how many frames came before.
   fileprivate static func trading(
-    orders: [OrderDetail] = [], _ deed: @escaping @Sendable (_ frame: Int) -> Deed
+    orders: [OrderDetail] = [], keepsLog: Bool = true, _ deed: @escaping @Sendable (_ frame: Int) -> Deed
   ) async throws -> ScriptedNode {
     let frames = Atomic<Int>(0)
     return try await start(script: { request, connection in
@@ -185,6 +247,9 @@ extension ScriptedNode {
         status.tellsRejections = true
         if let answer = ClientAnswer.status(status) { connection.send(.answer(request: number, answer)) }
       case .query(let number, .finality): connection.send(.answer(request: number, .finality(Stamp(.max))))
+      case .query(let number, .log): connection.send(.answer(request: number, .log([], held: keepsLog ? 1 << 40 : 0)))
+      case .query(let number, .inspect):
+        connection.send(.answer(request: number, .inspection(MoneyAnswer.transfer(nil).bytes)))
       case .query(let number, .order(.client(let id), _)):
         if let order = orders.first(where: { $0.clientOrderID == id }) {
           connection.send(.answer(request: number, .order(order)))

@@ -23,7 +23,8 @@ struct FlowCommand: AsyncParsableCommand {
       its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
 
       A transfer or a change of the instrument waits for the rows above it, and must be final before the flow \
-      continues. If it is refused or does not become final, the flow stops. A secure cluster asks for an admin key.
+      continues. Consecutive transfers go out together, in their order. If a node refuses one, or it does not become \
+      final, the flow stops. A secure cluster asks for an admin key.
 
       Operations go to the given nodes in turn. Without --rate, as fast as answers come, with up to 1,000 unanswered \
       at each node. An operation that a node could not take is retried; a client order id takes effect once. A failing \

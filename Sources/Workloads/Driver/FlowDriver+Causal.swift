@@ -9,8 +9,6 @@ extension FlowDriver {
     /// The flow's own orders, in case another client's order already has one of its ids. The book then rejects the
     /// flow's order, and a cancel by id would hit the other one.
     var orders: FlowOrders?
-    /// The newest acceptance, and the connection that got it.
-    var accepted: (Acceptance, RialtoClient)?
   }
 
   /// How long a node may take until it shows what others have taken.
@@ -28,7 +26,8 @@ extension FlowDriver {
       number += 1
       let pending = FlowPending(operation: operation, due: Self.clock.now, clientTimeMilliseconds: nowMilliseconds)
       if operation.kind.mustBeFinal {
-        guard let unsent = await sendUntilFinal(pending, &state) else { continue }
+        let window = window(from: pending, &source, issued: &number, start)
+        guard let unsent = await sendUntilFinal(window, &state) else { continue }
         return mustStop ? 0 : (source.remaining ?? 0) + unsent
       }
       let unsent = await sendAlone(pending, &state)
@@ -42,21 +41,11 @@ extension FlowDriver {
   func sendAlone(_ operation: FlowPending, _ state: inout CausalState) async -> FlowPending? {
     var pending: FlowPending? = operation
     let place = group(of: operation.operation, in: state.groups)
-    let lanes = state.groups[place].lanes.map { self.lanes[$0] }
-    while var sent = pending, !mustStop, !isStuck {
-      let lane = lanes[state.groups[place].turn]
-      state.groups[place].turn = (state.groups[place].turn + 1) % lanes.count
-      guard lane.capacity(of: 1) > 0 else {
-        if !lanes.contains(where: { $0.capacity(of: 1) > 0 }) {
-          try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
-        }
-        continue
-      }
+    while var sent = pending, let lane = await nextLane(of: place, &state) {
       let client = lane.begin(1)
       let outcome = await submit(&sent, state, to: client)
       if case .accepted(let acceptance) = outcome {
         state.last = max(state.last, acceptance.stamp)
-        state.accepted = (acceptance, client)
         state.orders?.add(sent.operation, acceptance.dot, settings.account)
         settings.onAccepted?(sent.operation, acceptance)
       }
@@ -66,6 +55,20 @@ extension FlowDriver {
     }
     guard let pending, pending.isUncertain || pending.refusal != nil else { return pending }
     retries.withLock { $0.append(pending) }
+    return nil
+  }
+
+  /// Waits for the next lane of a group that has room; nil if the flow must end.
+  func nextLane(of place: Int, _ state: inout CausalState) async -> FlowLane? {
+    let lanes = state.groups[place].lanes.map { self.lanes[$0] }
+    while !mustStop, !isStuck {
+      let lane = lanes[state.groups[place].turn]
+      state.groups[place].turn = (state.groups[place].turn + 1) % lanes.count
+      if lane.capacity(of: 1) > 0 { return lane }
+      if !lanes.contains(where: { $0.capacity(of: 1) > 0 }) {
+        try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
+      }
+    }
     return nil
   }
 

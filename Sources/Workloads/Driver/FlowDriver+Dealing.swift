@@ -57,10 +57,12 @@ extension FlowDriver {
           undealt.alone = await sendAlone(alone, &state)
           continue
         }
-        if let unsent = await sendUntilFinal(alone, &state) {
+        let window = window(from: alone, &undealt.source, issued: &issued, start)
+        if let unsent = await sendUntilFinal(window, &state) {
           return mustStop ? 0 : unsent + (undealt.source.remaining ?? 0)
         }
         undealt.alone = nil
+        undealt.groups = state.groups
         continue
       }
       if mustStop || !undealt.isExhausted && settings.ratePerSecond != nil && hasCapacity {

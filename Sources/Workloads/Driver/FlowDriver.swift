@@ -115,11 +115,10 @@ package final class FlowDriver: Sendable {
     let ledger = ledgerResults.withLock { $0 }
     report.lineNotes = ledger.rejections.notes(reusesIDs: false)
     report.ledgerDuplicates = ledger.duplicates
-    if let (operation, isAccepted) = ledger.failure {
-      let fate = isAccepted ? "did not become final, and may still do so" : "was not accepted"
-      report.lineNotes.append("\(operation.line): the flow stopped here, because this row \(fate)")
+    if let failure = ledger.failure {
+      let fate = failure.isUncertain ? "did not become final, and may still do so" : "was not accepted"
+      report.lineNotes.append("\(failure.operation.line): the flow stopped here, because this row \(fate)")
       report.isCutShort = true
-      if isAccepted { report.total.unknown += 1 }
     }
     return report
   }
@@ -184,7 +183,6 @@ package final class FlowDriver: Sendable {
   }
 
   func group(of operation: FlowOperation, in groups: [Group]) -> Int {
-    if operation.kind.isAdministrative { return 0 }
     let account = operation.account ?? settings.account
     guard let place = groups.firstIndex(where: { $0.account == account }) else {
       preconditionFailure("no connection acts for account \(account)")

@@ -92,6 +92,14 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     }
   }
 
+  /// Takes the next operation of a file or of the opening deposits, if it passes the test.
+  mutating func next(if isWanted: (FlowOperation) -> Bool) -> FlowOperation? {
+    var upcoming = opening.first
+    if upcoming == nil, left > 0, case .list(let operations, let next) = kind { upcoming = operations[next] }
+    guard let upcoming, isWanted(upcoming) else { return nil }
+    return next()
+  }
+
   package mutating func next() -> FlowOperation? {
     if !opening.isEmpty { return opening.removeFirst() }
     guard left > 0 else { return nil }
