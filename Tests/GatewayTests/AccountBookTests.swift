@@ -48,6 +48,18 @@ struct AccountBookTests {
       ])
   }
 
+  @Test(arguments: [false, true]) func aHoldSurvivesAMoveBetweenVersions(isUpgrade: Bool) {
+    let bySymbol = AccountOrder.limit("0-7", .sell, priceTicks: 100, lots: 75_000_000)
+    var byDot = bySymbol
+    byDot.detail.instrument = Market.bitcoin.dot
+    let (before, after) = isUpgrade ? (bySymbol, byDot) : (byDot, bySymbol)
+    var book = AccountBook([before])
+    book.take(AccountEvent(.amended, after))
+    #expect(Self.balances(book).first == "BTC 999999.25000000 0.75000000")
+    book.take(AccountEvent(.cancelled, before.cancelled()))
+    #expect(Self.balances(book).first == "BTC 1000000.00000000 0.00000000")
+  }
+
   @Test func tradesMoveBalancesOnce() {
     let order = AccountOrder.limit("0-7", .buy, priceTicks: 6_425_025, lots: 100_000_000, name: "mine")
     var book = AccountBook([order])

@@ -72,10 +72,12 @@ struct AccountBook: Sendable {
     if order.detail.expiry != .zero { dates[order.dot] = isOpen ? order.detail.expiry : nil }
     let (lots, value) = isOpen ? order.locked : (0, 0)
     let (lotsBefore, valueBefore) = before?.locked ?? (0, 0)
-    guard lots != lotsBefore || value != valueBefore else { return }
-    hold((lots, value), of: order.instrumentName)
-    positions[order.instrumentName, default: .none].lockedLots -= lotsBefore
-    positions[order.instrumentName, default: .none].lockedValue -= valueBefore
+    // The names differ after a move between a node of version 0.1.0 and a later one.
+    let (name, nameBefore) = (order.instrumentName, (before ?? order).instrumentName)
+    guard lots != lotsBefore || value != valueBefore || name != nameBefore else { return }
+    hold((lots, value), of: name)
+    positions[nameBefore, default: .none].lockedLots -= lotsBefore
+    positions[nameBefore, default: .none].lockedValue -= valueBefore
   }
 
   mutating func hold(_ more: Hold, of instrument: InstrumentName) {
