@@ -20,7 +20,8 @@ extension Gateway {
           session.funds = FundsSubscription()
           _ = try await client.follow(.funds) { session.take(funds: $0, connection) }
         }
-        try await client.ping()
+        // The first update comes before this answer.
+        _ = try await client.funds()
       } catch {
         if session.connection == connection { session.loseConnection(error) }
         throw APIError(reading: error)

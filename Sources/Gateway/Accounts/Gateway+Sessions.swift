@@ -94,14 +94,17 @@ extension Gateway {
       await old.close()
     }
     do throws(ClientError) {
-      // Money first: the old node then catches up with the start of both subscriptions.
+      // Money first: the old node then catches up with the start of both subscriptions. A node may delay its updates of
+      // money, but sends them before it answers a final read of funds.
       if client.keepsMoney, !session.followers.isEmpty {
         _ = try await client.follow(.funds) { session.take(funds: $0, connection) }
-        try await client.ping()
+        _ = try await client.funds()
       }
       _ = try await client.follow(.accountOrders) { session.take($0, connection) }
       let stamp = try await drain(old, of: session, for: connection)
-      _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: configuration.moveMilliseconds))
+      let level = ReadLevel.atLeast(stamp, waitMilliseconds: configuration.moveMilliseconds)
+      if session.funds != nil { _ = try await old.funds(level: level) }
+      _ = try await client.finalStamp(level: level)
       try session.completeMove(to: client, connection, through: stamp)
     } catch {
       await client.close()
