@@ -58,7 +58,7 @@ struct GatewayTrust {
   fileprivate mutating func spend(_ signature: Hash256) throws(APIError) {
     guard signatures[signature] == nil else { throw .signature }
     guard signatures.count < Self.signaturesMax else {
-      throw .unavailable("Too many recent logon and cancel-all requests.")
+      throw .unavailable("Too many recent logon, cancel-all and cancel-after requests.")
     }
     signatures[signature] = .now() + .milliseconds(Self.signatureMilliseconds)
   }
