@@ -1,3 +1,4 @@
+import NIOCore
 import Primitives
 import RialtoClient
 import Testing
@@ -12,6 +13,25 @@ struct SignatureTests {
     let (query, body) = (Form(Array(query.utf8)), Form(Array(body.utf8)))
     try demo.check(
       query.signature ?? body.signature, of: query.signed + body.signed, by: try demo.key(name, for: .read))
+  }
+
+  @Test func anAccountUsesUpOnlyItsOwnRoomForSignatures() {
+    var spent = SpentSignatures()
+    func code(_ number: Int, account: UInt64, second: Int64 = 0) -> Int {
+      let now = NIODeadline.uptimeNanoseconds(0) + .seconds(second)
+      var signature = Hash256.zero
+      signature.word0 = UInt64(number)
+      spent.forget(now)
+      do throws(APIError) { try spent.spend(signature, of: AccountID(account), now: now) } catch { return error.code }
+      return 0
+    }
+    let limit = SpentSignatures.perAccountMax
+    let taken = (0..<limit).count { code($0, account: 7) == 0 }
+    #expect(taken == limit)
+    #expect(code(limit, account: 7) == -1001)
+    #expect(code(limit, account: 8) == 0)
+    #expect(code(0, account: 7, second: 60) == -1022)
+    #expect(code(limit + 1, account: 7, second: 61) == 0)
   }
 
   @Test func workedExamplesAreRight() throws {

@@ -167,7 +167,7 @@ extension Gateway {
     let market = try await self.market(call)
     let within = try call.parameters.finalWithin()
     let account = try call.signer()
-    try refuseReplay(call.parameters)
+    try refuseReplay(call.parameters, of: account)
     let all = CancelAll(account: account, instrument: market.dot)
     let completion = await submit(.cancelAll(all), market, within: within, try await session(account))
     let (entry, wasSentBefore) = try completion.finalEntry()

@@ -3,11 +3,6 @@ import RialtoClient
 
 /// The sockets that use each key, the signatures that were spent, and the counts of refusals.
 struct GatewayTrust {
-  /// With more signatures that may not come again, further such requests are refused.
-  private static let signaturesMax = 100_000
-  /// The longest time in which a signed request is fresh.
-  private static let signatureMilliseconds = Int64(Parameters.windowMillisecondsMax) + 1_000
-
   var tls: TLSContext?
   /// The last fault of the certificate that was logged.
   fileprivate var loggedCertificateFault: String?
@@ -17,14 +12,12 @@ struct GatewayTrust {
   /// Sockets and streams that have used a key.
   private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
   private var socketCounts: [AccountID: Int] = [:]
-  private var signatures: [Hash256: NIODeadline] = [:]
+  fileprivate var signatures = SpentSignatures()
 
   init(_ configuration: GatewayConfiguration) {
     tls = configuration.tls
     limits = AccountLimits.of(configuration.keys ?? [])
   }
-
-  // MARK: Sockets
 
   /// - Throws: -1015 if the account has all the sockets that it may have.
   fileprivate mutating func attach(
@@ -52,18 +45,6 @@ struct GatewayTrust {
   fileprivate func closers(outside ring: KeyRing) -> [() -> Void] {
     sockets.values.filter { !$0.keys.allSatisfy(ring.isValid) }.map(\.close)
   }
-
-  // MARK: Signatures
-
-  fileprivate mutating func spend(_ signature: Hash256) throws(APIError) {
-    guard signatures[signature] == nil else { throw .signature }
-    guard signatures.count < Self.signaturesMax else {
-      throw .unavailable("Too many recent logon, cancel-all and cancel-after requests.")
-    }
-    signatures[signature] = .now() + .milliseconds(Self.signatureMilliseconds)
-  }
-
-  fileprivate mutating func forgetSignatures(_ now: NIODeadline) { signatures = signatures.filter { $0.value > now } }
 }
 
 extension Gateway {
@@ -114,8 +95,8 @@ extension Gateway {
 
   /// For requests that would do harm a second time, and name no order.
   /// - Throws: -1022 if this gateway has seen the request before.
-  func refuseReplay(_ parameters: Parameters) throws(APIError) {
-    if let signature = signature(parameters) { try trust.spend(signature) }
+  func refuseReplay(_ parameters: Parameters, of account: AccountID) throws(APIError) {
+    if let signature = signature(parameters) { try trust.signatures.spend(signature, of: account, now: .now()) }
   }
 
   /// Counts an error, if its cause is a missing permission or an exceeded limit.
@@ -125,7 +106,7 @@ extension Gateway {
 
   /// Called once a second.
   func checkTrust(_ now: NIODeadline) {
-    trust.forgetSignatures(now)
+    trust.signatures.forget(now)
     checkCertificate()
     if let line = trust.refusals.takeLine() { logger.warning("the gateway has \(line)") }
   }

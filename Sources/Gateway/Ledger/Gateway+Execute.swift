@@ -9,7 +9,7 @@ extension Gateway {
       throw .invalid("timeout", because: "It is above the limit of \(Limits.cancelAfterMillisecondsMax) ms.")
     }
     let account = try call.signer()
-    try refuseReplay(call.parameters)
+    try refuseReplay(call.parameters, of: account)
     let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), as: account)
     if let rejection = outcome.rejection { throw rejection.apiError }
     let start = outcome.acceptance.stamp.milliseconds

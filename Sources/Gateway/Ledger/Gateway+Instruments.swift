@@ -10,7 +10,7 @@ extension Gateway {
   /// A definition that repeats the instrument's present terms is answered like the first.
   func defineInstrument(_ call: Call) async throws(APIError) -> JSON {
     let instrument = try Instrument(call.parameters)
-    try refuseReplay(call.parameters)
+    try refuseReplay(call.parameters, of: try call.signer())
     let outcome = try await execute(.instrument(instrument), as: try call.signer())
     if let rejection = outcome.rejection, rejection != .instrumentExists { throw rejection.apiError }
     try? await synchronizeMarket(withInstruments: true)
@@ -23,7 +23,7 @@ extension Gateway {
 
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
     let change = try InstrumentChange(call.parameters, of: try await market(call).dot)
-    try refuseReplay(call.parameters)
+    try refuseReplay(call.parameters, of: try call.signer())
     if let rejection = try await execute(.change(change), as: try call.signer()).rejection { throw rejection.apiError }
     // The change has happened, so no error may say that nothing has.
     do { try await synchronizeMarket(withInstruments: true) } catch { throw .timeout }

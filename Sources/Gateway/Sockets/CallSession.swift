@@ -111,7 +111,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     switch method {
     case "session.logon":
       let key = try key(signed, for: [], gateway)
-      try gateway.refuseReplay(signed.parameters)
+      try gateway.refuseReplay(signed.parameters, of: key.account)
       logon = (key, NodeClock.machineMilliseconds)
       return status(gateway)
     case "session.status": return status(gateway)
