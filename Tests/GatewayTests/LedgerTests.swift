@@ -64,6 +64,26 @@ struct LedgerTests {
     #expect(assets.names == ["BTC", "ETH", "EUR", "GOLD", "SOL", "USD"])
   }
 
+  @Test func aVoidDefinitionHidesNoCredit() throws {
+    let unfunded = Self.unfunded("0-2", "BTC-EUR")
+    var assets = Assets()
+    assets.take(Markets([try Self.funded(), unfunded]))
+    assets.take([Self.usd])
+    #expect(assets.onCredit == ["EUR"])
+    assets.take(Markets([unfunded]))
+    #expect(assets.onCredit == ["BTC", "EUR"] && assets.inLedger == ["USD"])
+  }
+
+  @Test func aHaltIsInDoubtUntilItIsFinalOrVoid() throws {
+    var state = MarketState(node: try #require(Address("127.0.0.1:1")))
+    let (trading, halted) = ([try Self.funded()], [try Self.funded("0-1", .cancelOnly)])
+    state.finalListings = trading
+    state.take(halted)
+    #expect(state.differsFromFinal)
+    state.take(trading)
+    #expect(!state.differsFromFinal)
+  }
+
   @Test(arguments: [
     ("12.5", 4, "12.5000"), ("0.000000000000000001", 2, "0.000000000000000001"), ("7", 20, "7.00000000000000000000"),
     ("100000000000000000000", 0, "100000000000000000000"),

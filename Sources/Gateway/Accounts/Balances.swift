@@ -41,7 +41,9 @@ struct Assets: Sendable {
 
   /// The most that any instrument gives each.
   private var decimals: [String: Int] = [:]
-  /// The ledger never drops an asset.
+  /// The final ledger never drops an asset.
+  private var inFinalLedger: Set<String> = []
+  /// With the assets of funded instruments, whose definitions may still become void.
   private(set) var inLedger: Set<String> = []
   /// Ascending.
   private(set) var names: [String] = []
@@ -56,7 +58,7 @@ struct Assets: Sendable {
   var onCredit: [String] { names.filter { !inLedger.contains($0) } }
 
   mutating func take(_ markets: Markets) {
-    decimals = [:]
+    (decimals, inLedger) = ([:], inFinalLedger)
     for market in markets.includingDelisted {
       decimals[market.base] = max(decimals[market.base] ?? 0, market.quantityDecimals)
       decimals[market.quote] = max(decimals[market.quote] ?? 0, market.moneyDecimals)
@@ -65,9 +67,11 @@ struct Assets: Sendable {
     names = inLedger.union(decimals.keys).sorted()
   }
 
+  /// - Parameter ledger: assets of the final ledger.
   mutating func take(_ ledger: [Asset]) {
-    let count = inLedger.count
-    inLedger.formUnion(ledger.lazy.map(\.description))
+    let (count, added) = (inLedger.count, ledger.map(\.description))
+    inFinalLedger.formUnion(added)
+    inLedger.formUnion(added)
     if inLedger.count != count { names = inLedger.union(decimals.keys).sorted() }
   }
 }

@@ -72,6 +72,7 @@ extension Gateway {
     // The last node may have told trades of a wrong book. This one has the newest in memory.
     (market.trades, market.candles) = ([:], [:])
     market.clock = try await client.clock()
+    market.finalListings = nil
     market.take(try await client.listings(level: .tentative))
     if client.keepsMoney {
       _ = try await client.followCatalog { [weak self] result in
@@ -102,10 +103,16 @@ extension Gateway {
 
   // MARK: Updates from the node
 
-  /// The catalog is final, and the gateway may know newer instruments already. So it asks for the newest list.
   private func take(_ catalog: Catalog) {
     market.take(ledgerAssets: catalog.assets)
-    if !market.knows(catalog.listings) { Task { try await synchronizeMarket(withInstruments: true) } }
+    market.finalListings = catalog.listings
+    renewListings()
+  }
+
+  /// Asks for the newest list unless the gateway has the final one. Also called once a second, since a node does not
+  /// tell when a definition or a change becomes void.
+  func renewListings() {
+    if market.differsFromFinal { Task { try await synchronizeMarket(withInstruments: true) } }
   }
 
   private func take(_ event: MarketEvent) {

@@ -16,6 +16,8 @@ struct MarketState {
   var timer: RepeatedTask?
 
   private(set) var markets = Markets()
+  /// Nil until the node has told them; a node of version 0.1.0 never does.
+  var finalListings: [Listing]?
   private(set) var assets = Assets()
   /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
   private(set) var descriptions: [JSON] = []
@@ -41,7 +43,10 @@ struct MarketState {
   /// By the node's clock, since 1970.
   var milliseconds: UInt64 { clock.nowMilliseconds }
 
-  func knows(_ listings: [Listing]) -> Bool {
+  /// Whether `markets` is behind the final listings, or rests on entries that may become void.
+  var differsFromFinal: Bool { finalListings.map { !knows($0) } ?? false }
+
+  private func knows(_ listings: [Listing]) -> Bool {
     listings.elementsEqual(markets.includingDelisted) {
       $0.dot == $1.dot && $0.instrument == $1.instrument && $0.status == $1.status
     }

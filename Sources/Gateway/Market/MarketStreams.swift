@@ -71,6 +71,7 @@ extension Gateway {
       if case .allTickers(let kind) = feed.stream.content { publishAllTickers(kind, to: feed, now) }
     }
     maintainBooks(now)
+    renewListings()
     Task { await publishCandles() }
     if second % 10 == 0 || market.clock.hasDrifted { renewClock() }
   }
