@@ -88,9 +88,11 @@ struct FundsCommandTests {
 
   @Test(
     arguments: [
-      ("funds deposit -5 USD --id a", "amount: '-5' is negative"), ("funds deposit 0 USD --id a", "must be above 0"),
-      ("funds deposit 0.0000000000000000001 USD --id a", "more than 18 decimals"),
-      ("funds deposit 100000000000000000001 USD --id a", "above the limit"),
+      ("funds deposit -5 USD --account 7 --id a", "amount: '-5' is negative"),
+      ("funds deposit 0 USD --account 7 --id a", "must be above 0"),
+      ("funds deposit 0.0000000000000000001 USD --account 7 --id a", "more than 18 decimals"),
+      ("funds deposit 100000000000000000001 USD --account 7 --id a", "above the limit"),
+      ("funds deposit 1 USD --id a", "Name the account"), ("funds withdraw 1 USD --id a", "Name the account"),
       ("funds transfer 1 USD --id a --account 7 --to-account 7", "cannot pay itself"),
       ("instrument define GOLD --funded", "--base and --quote"), ("instrument define A-B --maker-fee 0", "--funded"),
       ("instrument define A-B --funded --taker-fee 2", "--taker-fee: '2' is above"),

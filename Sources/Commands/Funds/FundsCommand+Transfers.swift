@@ -16,7 +16,8 @@ extension FundsCommand {
     static let configuration = CommandConfiguration(
       commandName: "deposit", abstract: "Credit money from outside to an account.",
       discussion: """
-        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key.
+        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key. \
+        Here --account is required: it has no default.
 
         Example:
           rialto funds deposit 1000 USD --account 7 --id d1
@@ -25,6 +26,8 @@ extension FundsCommand {
         """)
     @OptionGroup var options: TransferOptions
 
+    func validate() throws { try options.requireAccount() }
+
     func run() async throws { try await options.send(.deposit) }
   }
 
@@ -32,7 +35,8 @@ extension FundsCommand {
     static let configuration = CommandConfiguration(
       commandName: "withdraw", abstract: "Take free money out of an account.",
       discussion: """
-        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key.
+        \(rules) All deposits and withdrawals share one set of ids. A secure cluster asks for an admin key. \
+        Here --account is required: it has no default.
 
         Example:
           rialto funds withdraw 250 USD --account 7 --id w1
@@ -40,6 +44,8 @@ extension FundsCommand {
         \(exitCodes)
         """)
     @OptionGroup var options: TransferOptions
+
+    func validate() throws { try options.requireAccount() }
 
     func run() async throws { try await options.send(.withdrawal) }
   }
@@ -75,6 +81,11 @@ struct TransferOptions: ParsableArguments {
   @OptionGroup var final: FinalOptions
 
   var nodes: NodeOptions { final.nodes }
+
+  /// An admin moves the money of others, so its own account is no sensible default.
+  func requireAccount() throws {
+    guard nodes.givenAccount != nil else { throw ValidationError("Name the account with --account.") }
+  }
 
   func send(_ kind: Transfer.Kind) async throws {
     let transfer = Transfer(

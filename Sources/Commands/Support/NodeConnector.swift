@@ -26,8 +26,12 @@ package struct NodeOptions: ParsableArguments {
       "Node addresses, separated by commas. (default: the nodes of `rialto cluster up` or `rialto demo`)",
       valueName: "host:port"))
   package var to: AddressList?
-  @Option(help: "Account to act for; with RIALTO_KEY_FILE, the key's account.")
-  package var account = NodeConnector.ownAccount.value
+  @Option(
+    name: .customLong("account"),
+    help: ArgumentHelp("Account to act for. (default: the key's with RIALTO_KEY_FILE, else 1)", valueName: "account"))
+  var givenAccount: UInt64?
+
+  package var account: UInt64 { givenAccount ?? NodeConnector.ownAccount.value }
 
   /// Those of `--to`, or else the running nodes of the local cluster.
   package func addresses() throws -> [Address] { try to?.addresses ?? ClusterDirectory.localAddresses() }
