@@ -95,6 +95,7 @@ struct FundsCommandTests {
       ("funds deposit 1 USD --id a", "Name the account"), ("funds withdraw 1 USD --id a", "Name the account"),
       ("funds transfer 1 USD --id a --account 7 --to-account 7", "cannot pay itself"),
       ("instrument define GOLD --funded", "--base and --quote"), ("instrument define A-B --maker-fee 0", "--funded"),
+      ("instrument define A-B-C --funded --quote C", "--base and --quote"),
       ("instrument define A-B --funded --taker-fee 2", "--taker-fee: '2' is above"),
       ("order cancel-after 25h", "at most 24h"), ("order place buy 1 --price 1 --in-quote", "--market"),
     ])

@@ -123,6 +123,14 @@ struct LedgerTests {
     }
   }
 
+  @Test func aSymbolOfThreePartsNamesNoAssetsToFund() {
+    #expect(throws: APIError.missing("base")) {
+      try Instrument(Self.parameters("symbol=A-B-C&tick=1&lot=1&funded=true&quote=C"))
+    }
+    let market = Markets([Self.unfunded("0-1", "A-B-C")]).all[0]
+    #expect([market.name, market.base, market.quote] == ["AB-C", "A", "B-C"])
+  }
+
   @Test func theBestLevelsGiveTheLotsOfAnAmount() {
     var bids = BookSide(isBid: true)
     #expect(bids.lots(worth: 100, after: 0) == 0)

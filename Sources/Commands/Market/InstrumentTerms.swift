@@ -1,4 +1,5 @@
 import ArgumentParser
+import Gateway
 import RialtoClient
 
 extension InstrumentStatus: ExpressibleByArgument {
@@ -46,9 +47,7 @@ extension Funding {
   ///   - base: nil takes the first part of a symbol such as `BTC-USD`.
   ///   - quote: nil takes the second.
   init(for symbol: Symbol, base: String? = nil, quote: String? = nil, advice: String) throws {
-    var parts = symbol.description.split(omittingEmptySubsequences: false) { "-/_".contains($0) }.map(String.init)
-    if parts.count != 2 || parts.contains("") { parts = [] }
-    guard let base = base ?? parts.first, let quote = quote ?? parts.last else {
+    guard let base = base ?? symbol.assetNames?.base, let quote = quote ?? symbol.assetNames?.quote else {
       throw CommandError("\(symbol) does not name two assets, as BTC-USD does", advice: advice)
     }
     self.init(base: try parseAsset(base), quote: try parseAsset(quote))

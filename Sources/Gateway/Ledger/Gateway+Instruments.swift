@@ -48,7 +48,7 @@ extension Instrument {
       try parameters.refuse(where: ["base", "quote", "makerFee", "takerFee", "minNotional"].contains)
       return
     }
-    let pair = symbol.pairNames
+    let pair = symbol.assetNames
     guard let base = try parameters.asset("base") ?? pair.flatMap({ Asset($0.base) }) else { throw .missing("base") }
     guard let quote = try parameters.asset("quote") ?? pair.flatMap({ Asset($0.quote) }) else {
       throw .missing("quote")
