@@ -35,6 +35,8 @@ struct Ledger: ~Copyable {
   /// Open addressing.
   private var cells = Slab<UInt32>(capacity: 4)
   private var mask = 3
+  /// Differs from process to process, since a payer could choose accounts that collide. Only time depends on it.
+  private let seed = UInt64(truncatingIfNeeded: 0.hashValue)
   private var dirty = SlabList<UInt32>(capacity: 1)
 
   /// In the order in which they were first named.
@@ -77,7 +79,7 @@ struct Ledger: ~Copyable {
 
   /// The first cell to try. Fibonacci hashing spreads consecutive accounts evenly.
   @inline(__always) func home(_ account: UInt64, _ asset: UInt32) -> Int {
-    let bits = (account &+ UInt64(asset) &* 0xBF58_476D_1CE4_E5B9) &* 0x9E37_79B9_7F4A_7C15
+    let bits = ((account ^ seed) &+ UInt64(asset) &* 0xBF58_476D_1CE4_E5B9) &* 0x9E37_79B9_7F4A_7C15
     return Int(truncatingIfNeeded: bits &>> UInt64(truncatingIfNeeded: mask.leadingZeroBitCount))
   }
 
