@@ -67,7 +67,7 @@ public struct TransferPage: Hashable, Sendable, ByteRecord {
 
   /// Newest first.
   public var records: [TransferRecord]
-  /// Pass it as `before` to get the older ones, of which there may be none. Nil if the history begins here.
+  /// Pass it as `before` to get the older ones. Nil if the history begins here.
   public var next: UInt64?
 
   public init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }

@@ -92,22 +92,12 @@ extension RialtoClient {
   ///   - account: nil for this connection's. Another one needs the scope `admin`.
   ///   - before: the `next` of an earlier page, from any node; nil begins with the newest transfer.
   ///   - count: `1...TransferPage.countMax`. A page has fewer only if the history begins there.
-  /// - Complexity: the node searches the transfers of all accounts, as far back as the page reaches.
   public func transfers(
     of account: AccountID? = nil, before: UInt64? = nil, count: Int = 100
   ) async throws(ClientError) -> TransferPage {
-    let count = min(max(count, 1), TransferPage.countMax)
-    var whole = TransferPage(records: [], next: before)
-    repeat {
-      let question = MoneyQuestion.transfers(
-        account ?? self.account, before: whole.next, count: count - whole.records.count)
-      let page = try await ask(question) { if case .transfers(let page) = $0 { page } else { nil } }
-      guard page.next ?? 0 < whole.next ?? .max || page.next == nil else {
-        throw .protocolViolation("a page of transfers does not continue the one before")
-      }
-      whole = TransferPage(records: whole.records + page.records, next: page.next)
-    } while whole.next != nil && whole.records.count < count
-    return whole
+    let question = MoneyQuestion.transfers(
+      account ?? self.account, before: before, count: min(max(count, 1), TransferPage.countMax))
+    return try await ask(question) { if case .transfers(let page) = $0 { page } else { nil } }
   }
 
   // MARK: Following

@@ -51,8 +51,7 @@ import Testing
       #expect(try await buyer.outcome(of: large).rejection == .insufficientFunds)
       let again = try await buyer.outcome(of: large)
       #expect(again.isRepeat && again.rejection == .insufficientFunds)
-      // More transfers of others than one answer searches.
-      let others = (0...LedgerReader.searchedTransfersMax).map { Transfer(.deposit, 1, of: 9, id: "o\($0)") }
+      let others = (0...100).map { Transfer(.deposit, 1, of: 9, id: "o\($0)") }
       _ = try await buyer.submit(others.map(Command.transfer))
       try await buyer.done(.transfer(Transfer(.withdrawal, 1, of: 1, id: "w1")))
 

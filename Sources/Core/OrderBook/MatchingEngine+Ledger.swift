@@ -79,6 +79,12 @@ extension MatchingEngine {
     (0..<transfers.count).contains(number) ? transfers[number] : nil
   }
 
+  /// The numbers of the transfers below `end` that an account has made or was paid by, newest first.
+  /// - Complexity: O(count) if the transfer just below `end` is one of them; else also O(its transfers from `end` on).
+  package func transferNumbers(of account: AccountID, below end: Int, count: Int) -> [Int] {
+    transfers.numbers(of: account, below: end, count: count)
+  }
+
   /// Adds up balances and open orders, for each asset, alphabetically.
   /// - Complexity: O(balances + open orders).
   public func auditFunds() -> [AssetAudit] {

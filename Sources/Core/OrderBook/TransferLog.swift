@@ -9,15 +9,22 @@ struct TransferLog: ~Copyable {
   struct Place {
     /// Offset after the record's bytes.
     var end: UInt32
-    /// A mix of its id and the id's owner.
+    /// A hash of its id and the id's owner.
     var key: UInt32
+    /// The previous records that concern its own account, and its payee.
+    var earlier: (own: Link, payee: Link)
   }
+
+  /// Leads to a record of an account: its number plus one, doubled, and 1 more if the account is its payee. 0 is none.
+  typealias Link = UInt32
 
   private var bytes = Slab<UInt8>(capacity: 1)
   private var places = SlabList<Place>(capacity: 1)
   /// Open addressing: a record's number plus one.
   private var cells = Slab<UInt32>(capacity: 4)
   private var mask = 3
+  /// The newest record that concerns each account. Looked up, never iterated.
+  private var newest: [AccountID: Link] = [:]
   /// The chain's hash after each full block of records, as far as it was computed.
   private var links = SlabList<Hash256>(capacity: 1)
 
@@ -53,6 +60,22 @@ struct TransferLog: ~Copyable {
     return nil
   }
 
+  /// The numbers of an account's records below `end`, newest first.
+  /// - Complexity: O(count) if the record just below `end` is one of them; else also O(its records from `end` on).
+  func numbers(of account: AccountID, below end: Int, count: Int) -> [Int] {
+    var link = newest[account] ?? 0
+    if end > 0, end <= self.count, let last = self[end - 1], last.concerns(account) {
+      link = Link(end) << 1 | (last.transfer.account == account ? 0 : 1)
+    }
+    var (found, bound): ([Int], Int) = ([], self.count)
+    // Numbers fall along sound links.
+    while found.count < count, case let number = Int(link >> 1) - 1, (0..<bound).contains(number) {
+      if number < end { found.append(number) }
+      (link, bound) = (link & 1 == 0 ? places[number].earlier.own : places[number].earlier.payee, number)
+    }
+    return found
+  }
+
   /// - Precondition: its id is not in the log.
   mutating func append(_ record: TransferRecord) {
     var writer = ByteWriter(reserving: 128)
@@ -65,7 +88,11 @@ struct TransferLog: ~Copyable {
       cells = Slab(capacity: mask + 1)
       for number in 0..<count { cells[cell(holding: 0, for: number)] = UInt32(number + 1) }
     }
-    places.append(Place(end: UInt32(start + writer.count), key: Self.key(record.transfer.id, record.transfer.idOwner)))
+    let (transfer, link) = (record.transfer, Link(count + 1) << 1)
+    let own = newest.updateValue(link, forKey: transfer.account) ?? 0
+    let payee = record.payee.flatMap { newest.updateValue(link | 1, forKey: $0) } ?? 0
+    places.append(
+      Place(end: UInt32(start + writer.count), key: Self.key(transfer.id, transfer.idOwner), earlier: (own, payee)))
     cells[cell(holding: 0, for: count - 1)] = UInt32(count)
   }
 
@@ -73,7 +100,9 @@ struct TransferLog: ~Copyable {
   mutating func removeLast() -> TransferRecord? {
     let record = self[count - 1]
     cells[cell(holding: UInt32(count), for: count - 1)] = 0
-    _ = places.removeLast()
+    let earlier = places.removeLast().earlier
+    if let account = record?.transfer.account { newest[account] = earlier.own }
+    if let payee = record?.payee { newest[payee] = earlier.payee }
     links.removeAll(after: min(links.count, count / HashTag.blockMax))
     return record
   }
@@ -85,8 +114,12 @@ struct TransferLog: ~Copyable {
     return cell
   }
 
+  /// Keyed for each process, since clients choose the ids and could make them collide. Only time depends on it.
   private static func key(_ id: TransferID, _ owner: AccountID?) -> UInt32 {
-    UInt32(truncatingIfNeeded: mixed(id.mixed(with: mixed(owner?.value ?? .max))))
+    var hasher = Hasher()
+    hasher.combine(id)
+    hasher.combine(owner)
+    return UInt32(truncatingIfNeeded: hasher.finalize())
   }
 
   // MARK: Hashing

@@ -66,10 +66,3 @@ private func parts<First, Second, Update>(
       start + rowsMax < count)
   }
 }
-
-extension TransferRecord {
-  /// Whether the account made the transfer or received its money.
-  func concerns(_ account: AccountID) -> Bool {
-    transfer.account == account || transfer.to == account && rejection == nil
-  }
-}

@@ -4,9 +4,6 @@ import RialtoClient
 
 /// Answers `MoneyQuestion`s from one book.
 struct LedgerReader {
-  /// Transfers that one answer searches, which takes a few milliseconds.
-  static let searchedTransfersMax = 16_384
-
   /// The stamp that answers carry.
   private let stamp: Stamp
   /// Transfers with a later key are not final.
@@ -52,15 +49,11 @@ struct LedgerReader {
       let text = "only \(number.counted("transfer")) of the cluster are final here; check the page's position, or retry"
       return .failure(RequestRefusal(.busy, text))
     }
-    if let before { number = Int(before) }
-    let lowest = max(0, number - Self.searchedTransfersMax)
-    var records: [TransferRecord] = []
-    while number > lowest, records.count < count {
-      number -= 1
-      guard let record = book.transfer(number: number) else { return .failure(.rebuilding) }
-      if record.concerns(account) { records.append(record) }
-    }
-    return .success(TransferPage(records: records, next: number > 0 ? UInt64(number) : nil))
+    // One more than the page holds: the next page begins with it.
+    let numbers = book.transferNumbers(of: account, below: before.map { Int($0) } ?? number, count: count + 1)
+    let records = numbers.prefix(count).compactMap { book.transfer(number: $0) }
+    guard records.count == min(count, numbers.count) else { return .failure(.rebuilding) }
+    return .success(TransferPage(records: records, next: numbers.dropFirst(count).first.map { UInt64($0 + 1) }))
   }
 
   private func isFinal(_ record: TransferRecord) -> Bool {
