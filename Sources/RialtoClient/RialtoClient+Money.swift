@@ -56,34 +56,59 @@ extension RialtoClient {
 
   /// Moves money, and waits until the outcome is final.
   ///
+  /// A withdrawal also waits until a majority of the members has attested the same book, which takes about a second.
+  ///
   /// After any error it is safe to send the same transfer again, to any node, at any time: its id counts once.
   /// Deposits and withdrawals need the scope `admin`. A payment needs the right to trade for its account.
   /// - Throws: as `execute`.
   public func transfer(
     _ transfer: Transfer, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> TransferOutcome {
+    let deadline = ContinuousClock.now + .milliseconds(min(timeoutMilliseconds, ClientLimits.waitMillisecondsMax))
     let outcome = try await execute(.transfer(transfer), timeoutMilliseconds: timeoutMilliseconds)
     let (entry, rejection) = (outcome.acceptance, outcome.rejection)
     if transfer.id.isNone || rejection == .tooManyTransfers {
       return TransferOutcome(record: nil, isRepeat: false, rejection: rejection)
     }
-    guard rejection == .repeated || rejection == .duplicateID else {
+    guard rejection == .repeated || rejection == .duplicateID || transfer.kind == .withdrawal else {
       let record = TransferRecord(transfer, entry: entry.dot, stamp: entry.stamp, rejection: rejection)
       return TransferOutcome(record: record, isRepeat: false, rejection: rejection)
     }
-    guard let first = try await self.transfer(id: transfer.id, owner: transfer.idOwner) else {
+    let first: TransferRecord?
+    do throws(ClientError) {
+      first = try await self.transfer(id: transfer.id, owner: transfer.idOwner, until: deadline)
+    } catch .requestRefused(let refusal) {
+      // Any other code would say that the transfer has had no effect.
+      throw .requestRefused(RequestRefusal(.timedOut, refusal.text))
+    }
+    guard let first else {
       throw .protocolViolation("the node does not know the first transfer of an id that is taken")
     }
-    let isRepeat = rejection == .repeated
-    return TransferOutcome(record: first, isRepeat: isRepeat, rejection: isRepeat ? first.rejection : rejection)
+    guard first.transfer == transfer else {
+      return TransferOutcome(record: first, isRepeat: false, rejection: .duplicateID)
+    }
+    return TransferOutcome(record: first, isRepeat: first.entry != entry.dot, rejection: first.rejection)
   }
 
-  /// The first transfer of an id; nil if none is final.
+  /// The first transfer of an id; nil if none is final. For a withdrawal it waits until a majority has confirmed it.
   /// - Parameter owner: the paying account of a payment; nil for a deposit or withdrawal. Without the scope `admin`,
   ///   only this account's transfers are found.
   public func transfer(id: TransferID, owner: AccountID?) async throws(ClientError) -> TransferRecord? {
-    try await ask(.transfer(id, owner: owner)) { answer -> TransferRecord?? in
-      if case .transfer(let record) = answer { .some(record) } else { nil }
+    try await transfer(id: id, owner: owner, until: .now + .seconds(10))
+  }
+
+  private func transfer(
+    id: TransferID, owner: AccountID?, until deadline: ContinuousClock.Instant
+  ) async throws(ClientError) -> TransferRecord? {
+    while true {
+      do throws(ClientError) {
+        return try await ask(.transfer(id, owner: owner)) { answer -> TransferRecord?? in
+          if case .transfer(let record) = answer { .some(record) } else { nil }
+        }
+      } catch {
+        guard case .requestRefused(let refusal) = error, refusal.code == .timedOut, .now < deadline else { throw error }
+        guard (try? await Task.sleep(for: .milliseconds(50))) != nil else { throw .cancelled }
+      }
     }
   }
 

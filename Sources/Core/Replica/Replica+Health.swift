@@ -271,7 +271,7 @@ extension Replica {
   }
 
   /// The newest checkpoint with which more than half of the members agree; 0 if there is none.
-  var newestAttestedByMajority: UInt64 {
+  package var newestAttestedByMajority: UInt64 {
     let numbers = view.members.map { audit.checkpoints.attested(by: $0) }.sorted(by: >)
     return numbers.count >= view.majority ? numbers[view.majority - 1] : 0
   }

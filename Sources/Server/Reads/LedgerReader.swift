@@ -8,10 +8,14 @@ struct LedgerReader {
   private let stamp: Stamp
   /// Transfers with a later key are not final.
   private let finalKey: OrderKey
+  /// A majority of the members has attested this node's book up to here.
+  private let attestedThrough: Stamp
   /// Added up once, for all who ask.
   private var audit: [AssetAudit]?
 
-  init(stamp: Stamp, finalKey: OrderKey) { (self.stamp, self.finalKey) = (stamp, finalKey) }
+  init(stamp: Stamp, finalKey: OrderKey, attestedThrough: Stamp) {
+    (self.stamp, self.finalKey, self.attestedThrough) = (stamp, finalKey, attestedThrough)
+  }
 
   /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
   mutating func answer(
@@ -27,6 +31,10 @@ struct LedgerReader {
     case .transfer(let id, let owner):
       guard let record = book.transfer(id, owner: owner), isFinal(record), account.map(record.concerns) ?? true else {
         return .success(.transfer(nil))
+      }
+      // Money leaves the venue on this answer, so one node's memory is not enough for it.
+      guard record.transfer.kind != .withdrawal || record.stamp <= attestedThrough else {
+        return .failure(RequestRefusal(.timedOut, "a majority has not confirmed this withdrawal's outcome yet"))
       }
       return .success(.transfer(record))
     case .transfers(let account, let before, let count):

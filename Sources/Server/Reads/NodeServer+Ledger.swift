@@ -1,3 +1,4 @@
+import EventLog
 import OrderBook
 import Primitives
 import Replica
@@ -7,7 +8,7 @@ import RialtoClient
 extension NodeServer {
   /// Answers a question for which the book need not be rolled back.
   func answer(_ question: MoneyQuestion, _ call: ClientCall, isFinal: Bool) {
-    var reader = LedgerReader(stamp: isFinal ? replica.finalThrough : replica.clockStamp, finalKey: replica.finalKey)
+    var reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp)
     call.send(replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) })
   }
 
@@ -20,7 +21,7 @@ extension NodeServer {
     }
     guard !questions.isEmpty || followers.awaitsLedger else { return }
     let stamp = replica.finalThrough
-    var reader = LedgerReader(stamp: stamp, finalKey: replica.finalKey)
+    var reader = ledgerReader(at: stamp)
     // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp)
@@ -32,6 +33,12 @@ extension NodeServer {
     }
     followers.sendWaiting()
     for (asked, answer) in zip(questions, answers) { asked.call.send(answer) }
+  }
+
+  private func ledgerReader(at stamp: Stamp) -> LedgerReader {
+    let attested = replica.newestAttestedByMajority
+    return LedgerReader(
+      stamp: stamp, finalKey: replica.finalKey, attestedThrough: attested == 0 ? .zero : Checkpoint.lastStamp(attested))
   }
 }
 

@@ -1,0 +1,29 @@
+import OrderBook
+import Primitives
+import RialtoClient
+import Testing
+
+@testable import Server
+
+@Suite struct LedgerReaderTests {
+  @Test func aWithdrawalIsToldOnlyOnceAMajorityHasAttestedIt() {
+    var book = MatchingEngine()
+    var tape = EventTape()
+    // The last one is refused.
+    let steps: [(Transfer.Kind, UInt128)] = [(.deposit, 10), (.withdrawal, 4), (.withdrawal, 7)]
+    for (number, (kind, units)) in zip(UInt64(1)..., steps) {
+      let transfer = Transfer(kind, Amount(units: units), Asset("USD")!, account: AccountID(7), id: TransferID(number))
+      let dot = Dot(origin: OriginIndex(0), sequence: number)
+      book.apply(.transfer(transfer), at: dot, stamp: Stamp(number), into: &tape)
+    }
+    for attested in UInt64(0)...3 {
+      var reader = LedgerReader(stamp: Stamp(3), finalKey: book.newestKey, attestedThrough: Stamp(attested))
+      var told: [UInt64] = []
+      for number in UInt64(1)...3 {
+        let answer = reader.answer(.transfer(TransferID(number), owner: nil), for: nil, from: book)
+        if case .success(.transfer(_?)) = answer { told.append(number) }
+      }
+      #expect(told == Array(1...max(1, attested)))
+    }
+  }
+}
