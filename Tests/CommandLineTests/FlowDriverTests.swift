@@ -237,7 +237,7 @@ extension ScriptedNode {
     orders: [OrderDetail] = [], keepsLog: Bool = true, _ deed: @escaping @Sendable (_ frame: Int) -> Deed
   ) async throws -> ScriptedNode {
     let frames = Atomic<Int>(0)
-    return try await start(script: { request, connection in
+    return try await start(keepsMoney: true) { request, connection in
       switch request {
       case .query(let number, .status):
         var status = NodeStatus(
@@ -268,7 +268,7 @@ extension ScriptedNode {
         }
       case .query, .unsubscribe, .ping, .ownUpdates: break
       }
-    })
+    }
   }
 
   fileprivate func connect() async throws -> RialtoClient {

@@ -62,8 +62,9 @@ public final class ScriptedNode: Sendable {
   /// - Parameters:
   ///   - admission: refuses the handshake.
   ///   - isSilent: takes connections and never says a word.
+  ///   - keepsMoney: if not, clients take it for a node of 0.1.0.
   public static func start(
-    admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false,
+    admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false, keepsMoney: Bool = false,
     script: @escaping Script = { _, _ in }
   ) async throws -> ScriptedNode {
     let record = Record()
@@ -73,7 +74,8 @@ public final class ScriptedNode: Sendable {
         channel.eventLoop.makeCompletedFuture {
           if isSilent { return }
           let handler = ScriptedNodeHandler(
-            connection: Connection(channel: channel), record: record, admission: admission, script: script)
+            connection: Connection(channel: channel), record: record, keepsMoney: keepsMoney, admission: admission,
+            script: script)
           try channel.pipeline.syncOperations.addHandler(handler)
         }
       }
@@ -95,7 +97,7 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
   private var splitter = FrameSplitter()
 
   init(
-    connection: ScriptedNode.Connection, record: ScriptedNode.Record,
+    connection: ScriptedNode.Connection, record: ScriptedNode.Record, keepsMoney: Bool,
     admission: @escaping @Sendable (Hello) -> Refusal?, script: @escaping ScriptedNode.Script
   ) {
     self.connection = connection
@@ -103,8 +105,8 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
     self.script = script
     handshake = .responder(
       clusterID: ScriptedNode.clusterID, boot: 1, listenAddress: nil, welcome: ScriptedNode.welcome,
-      nonce: Array(repeating: 0x55, count: 32), signatures: ScriptedNode.key, admits: { _ in true },
-      admission: admission)
+      nonce: keepsMoney ? Hello.newNonce() : Array(repeating: 0x55, count: 32), signatures: ScriptedNode.key,
+      admits: { _ in true }, admission: admission)
   }
 
   func channelActive(context: ChannelHandlerContext) { _ = handshake.start() }
