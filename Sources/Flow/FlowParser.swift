@@ -226,9 +226,8 @@ extension FlowParser {
     }
     // Money never goes to a default account.
     guard let account else { throw lacking(.account, fields, expected: "the account whose money moves") }
-    var name = try row.textID(fields[FlowColumn.id.index])
-    if name == nil { name = TransferID(try id(fields)) }
-    let transfer = try row.transfer(kind, id: name ?? .none, account: account, &numbers)
+    let name = try row.transferID(fields[FlowColumn.id.index])
+    let transfer = try row.transfer(kind, id: name, account: account, &numbers)
     if assetNote == nil, let funding = units.funding, transfer.asset != funding.base, transfer.asset != funding.quote {
       assetNote = "line \(rows.line) moves '\(transfer.asset)', which is neither \(funding.base) nor \(funding.quote)"
     }

@@ -75,16 +75,15 @@ struct LedgerRow {
     return .quote(amount, value: value)
   }
 
-  /// A transfer's id that is no number; nil for a number, which has many spellings.
-  func textID(_ field: FlowRows.Field) throws(FlowFileError) -> TransferID? {
+  /// An id is text, even if it looks like a number: `007` and `7` are two transfers.
+  func transferID(_ field: FlowRows.Field) throws(FlowFileError) -> TransferID {
     let field = rows.trimmed(field)
     let bytes = UnsafeBufferPointer(rebasing: rows.bytes[field])
-    if (try? FlowNumber(bytes, habit: .point)) != nil { return nil }
     let isPlain = bytes.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 26 || Self.idMarks.contains($0) }
     guard isPlain, !rows.isMissing(field), let id = TransferID(utf8: Array(bytes)) else {
       throw FlowFileError(
         line: rows.line, column: FlowColumn.id.rawValue, value: rows.text(field),
-        .invalid(expected: "an integer, or up to \(Limits.clientOrderIDBytesMax) letters, digits and - _ . : /"))
+        .invalid(expected: "up to \(Limits.clientOrderIDBytesMax) letters, digits and - _ . : /"))
     }
     return id
   }

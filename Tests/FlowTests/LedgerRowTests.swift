@@ -56,9 +56,15 @@ struct LedgerRowTests {
     #expect(String(decoding: FlowFile.write(content.operations, units: content.units), as: UTF8.self) == sample)
   }
 
+  @Test(arguments: ["007", "7", "7.0", "1e3", "-1", "18446744073709551615", "123456789012345678901234567890"])
+  func aTransferKeepsItsIDByteForByte(id: String) throws {
+    let content = try read(header + "D,\(id),,,,7,,USD,1,,,,,,,\n")
+    #expect(content.operations.map(\.transfer?.id) == [TransferID(id)])
+  }
+
   @Test func aSpreadsheetsSpellingMeansTheSame() throws {
     let plain = try read("op,id,side,price,qty,account,asset,amount\nD,1000,,,,7,USD,1234.5\n")
-    let saved = try read("Op;ID;Side;Price;Qty;Account;Asset;Amount\nd;1000,0;;NA;;7,0; usd ;1.234,50\n")
+    let saved = try read("Op;ID;Side;Price;Qty;Account;Asset;Amount\nd; 1000 ;;NA;;7,0; usd ;1.234,50\n")
     #expect(plain.operations == saved.operations)
   }
 
@@ -70,6 +76,7 @@ struct LedgerRowTests {
       ("D,d1,,,,7,,USD,1.23457e+06,,,,,,,", "amount", "rounded"), ("D,d1,,,5,7,,USD,,,,,,,,", "amount", "is empty"),
       ("D,d1,,,,,,USD,1,,,,,,,", "account", "is empty"), ("D,,,,,7,,USD,1,,,,,,,", "id", "is empty"),
       ("D,d1,,,,7,,$,1,,,,,,,", "asset", "such as USD"), ("D,d1,,,,7,,USD,1,8,,,,,,", "to_account", "means nothing"),
+      ("D,1.2E+11,,,,7,,USD,1,,,,,,,", "id", "letters, digits"),
       ("D,d1,,,,7,,USD,1", "to_account", "ends before"), ("Y,p,,,,7,,USD,1,7,,,,,,", "to_account", "that pays"),
       ("U,,,,,,,,,,,,,,,", "status", "is empty"), ("U,,,,,,,,,,halted,,,,,", "status", "cancel_only"),
       ("U,,,,,,,,,,,,,1.5,,", "maker_fee", "from 0 to 1"), ("K,,,,,7,,,,,,,,,,", "expire", "is empty"),
