@@ -114,6 +114,14 @@ struct LedgerTests {
     }
   }
 
+  @Test func onlyTheTradingAPITakesAnEmptyValueAsAbsent() throws {
+    let (account, fee) = (Parameters([("account", "")]), Parameters([("makerFee", "")]))
+    #expect(throws: APIError.empty("account")) { try Operation.transfer.check(account) }
+    #expect(throws: APIError.empty("account")) { try Operation.transfers.check(account) }
+    #expect(throws: APIError.empty("makerFee")) { try Operation.defineInstrument.check(fee) }
+    try Operation.placeOrder.check(Parameters([("stopPrice", "")]))
+  }
+
   @Test func aDefinitionTakesItsAssetsFromTheSymbol() throws {
     let terms = "symbol=BTC-USD&tick=0.01&lot=0.00000001&makerFee=0.001&takerFee=0.002&minNotional=5"
     #expect(try Instrument(Self.parameters(terms + "&funded=true")) == Self.funded().instrument)

@@ -78,6 +78,7 @@ extension APIError {
   static func missing(_ name: String) -> APIError {
     APIError(400, -1102, "Mandatory parameter '\(name)' was not sent, was empty/null, or malformed.")
   }
+  static func empty(_ name: String) -> APIError { APIError(400, -1105, "Parameter '\(name)' was empty.") }
   static func noReference(number: String, name: String) -> APIError {
     APIError(400, -1102, "Param '\(name)' or '\(number)' must be sent, but both were empty/null!")
   }

@@ -147,8 +147,14 @@ enum Operation: Int, CaseIterable, Sendable {
   /// Refuses parameters that the operation does not take, so that none is silently ignored.
   ///
   /// A read of the trading API does ignore names that the API does not have at all: clients add them to bypass caches.
-  /// - Throws: -1106 with the name of the first such parameter.
+  /// Rialto's own operations refuse empty values too: an unset variable must not send money to a default account.
+  /// - Throws: -1106 or -1105 with the name of the first such parameter.
   func check(_ parameters: Parameters) throws(APIError) {
+    if let name = parameters.emptyNames.first(where: { !$0.isEmpty && !Route.common.contains($0) }),
+      Self.routes[rawValue].isOwn
+    {
+      throw .empty(name)
+    }
     let known = Self.routes[rawValue].parameters
     try parameters.refuse {
       !known.contains($0) && (permission == .trade || Self.routes[rawValue].isOwn || Self.apiParameters.contains($0))

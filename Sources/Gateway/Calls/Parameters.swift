@@ -6,14 +6,20 @@ struct Parameters: Sendable {
   private var names: [String] = []
   /// In the order of `names`.
   private var values: [String] = []
+  /// The names that came with an empty value.
+  private(set) var emptyNames: [String] = []
 
   init() {}
 
   /// - Parameter pairs: where a name comes twice, the first counts.
   init(_ pairs: some Sequence<(String, String)>) {
-    for (name, value) in pairs where !value.isEmpty {
-      names.append(name)
-      values.append(value)
+    for (name, value) in pairs {
+      if value.isEmpty {
+        emptyNames.append(name)
+      } else {
+        names.append(name)
+        values.append(value)
+      }
     }
   }
 
