@@ -78,6 +78,8 @@ import Testing
         #expect(
           try await first.ask("PUT", Self.instruments, "symbol=ETHUSD&status=\(status)", as: 0)["status"] == status)
       }
+      _ = try await order(first, limit("SELL", "1", at: 101), as: 8)
+      let filled = try await order(second, limit("BUY", "1", at: 101), as: 7)
       let resting = try await order(second, limit("BUY", "1", at: 100), as: 7)
       try await set("CANCEL_ONLY")
       try await expectAtSecond(#""status":"HALT""#)
@@ -92,6 +94,10 @@ import Testing
       try await expectAtSecond(#""tickSize":"5""#)
       #expect(try await order(second, limit("BUY", "2", at: 100), as: 7)["price"] == "100")
       #expect(try await second.ask("GET", "depth", "symbol=ETHUSD").description.contains(#""bids":[["100","2"]]"#))
+      let old = "symbol=ETHUSD&orderId=\(filled["orderId"])"
+      let shown = try await second.ask("GET", "order", old, as: 7)
+      #expect(shown["status"] == "FILLED" && shown["price"] == filled["price"], "\(shown)")
+      #expect(try await second.ask("GET", "myTrades", old, as: 7).column("price") == [filled["price"]])
       #expect(try await second.ask("GET", Self.instruments).column("status").count { $0 == "DELISTED" } == 1)
     }
   }

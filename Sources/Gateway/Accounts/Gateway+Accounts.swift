@@ -134,14 +134,18 @@ extension Gateway {
   }
 
   func accountTrades(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
-    let window = try call.parameters.window(first: "fromId")
+    var market = try await self.market(call)
+    let (account, window) = (try call.signer(), try call.parameters.window(first: "fromId"))
     var order = Dot.none
     if let number = try call.parameters.integer("orderId") {
       guard let dot = Dot(orderNumber: number) else { return .raw("[]") }
       order = dot
+      if self.market.markets.hasNamesake(market) {
+        let found = try await ask(account) { (client) throws(ClientError) in try await client.finalOrder(.dot(dot)) }
+        if let found { market = self.market.markets.namesake(of: market, with: found.order) }
+      }
     }
-    let trades = try await ask(try call.signer()) { (client) throws(ClientError) in
+    let trades = try await ask(account) { [market] (client) throws(ClientError) in
       try await client.finalTrades(of: market.dot, order: order, window)
     }
     return JSON.array { json in for trade in trades { json.element(trade.json(market)) } }

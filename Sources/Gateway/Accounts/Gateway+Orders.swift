@@ -121,9 +121,10 @@ extension Gateway {
   func order(_ call: Call) async throws(APIError) -> JSON {
     let market = try await self.market(call)
     let naming = try OrderNaming(call.parameters)
-    guard let order = try await find(naming.references, of: try call.signer()), naming.fits(order, market)
-    else { throw .unknownOrder }
-    return order.json(market)
+    guard let order = try await find(naming.references, of: try call.signer()) else { throw .unknownOrder }
+    let own = self.market.markets.namesake(of: market, with: order)
+    guard naming.fits(order, own) else { throw .unknownOrder }
+    return order.json(own)
   }
 
   func openOrders(_ call: Call) async throws(APIError) -> JSON {

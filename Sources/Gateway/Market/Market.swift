@@ -113,6 +113,17 @@ struct Markets: Sendable {
   /// As streams call it: in lower case.
   func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
 
+  /// Whether another instrument has had its symbol.
+  func hasNamesake(_ market: Market) -> Bool {
+    includingDelisted.contains { $0.dot != market.dot && $0.instrument.symbol == market.instrument.symbol }
+  }
+
+  /// The order's own instrument if that has had the symbol of `market`; else `market`.
+  func namesake(of market: Market, with order: AccountOrder) -> Market {
+    guard let own = self[order.instrumentName], own.instrument.symbol == market.instrument.symbol else { return market }
+    return own
+  }
+
   /// Whether another instrument has taken its symbol.
   func isReplaced(_ dot: Dot) -> Bool {
     guard all.count < includingDelisted.count, let place = byDot[dot] else { return false }
