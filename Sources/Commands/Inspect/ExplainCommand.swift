@@ -74,7 +74,8 @@ struct ExplainCommand: AsyncParsableCommand {
       if let fork { return tellVoid(dot, fork, text) }
       throw ExitCode.notGood(
         "\(client.welcome.nodeName) has no entry \(dot) in its log",
-        advice: "it may be on its way, or be part of a snapshot; ask another node")
+        advice: "it may be on its way, or be part of a snapshot; ask another node. "
+          + "For an order's status and fills: rialto order show \(dot) --account \(nodes.account)")
     }
     let batch = Divergence.CheckedBatch(
       checking: stored, of: now.origin, cluster: overview.cluster, NodeFile.signatures)
