@@ -53,6 +53,22 @@ struct FundsCommandTests {
     }
   }
 
+  @Test func tradesOfARedefinedSymbolKeepTheirOwnDecimals() async throws {
+    try await BackgroundCluster.with(nodes: 1) { cluster in
+      for (tick, price) in [("0.01", "1.25"), ("0.5", "2.5"), ("1", "3")] {
+        if tick != "0.01" { try await Self.run("instrument set A-B --status delisted", cluster) }
+        for line in [
+          "instrument define A-B --tick \(tick) --lot 1", "order place sell 1 --price \(price) --account 8",
+          "order place buy 1 --price \(price) --account 7 --wait-final 10s",
+        ] { try await Self.run(line, cluster) }
+      }
+      let trades = try await Self.run("trades --json", cluster).json()["trades"] as? [[String: Any]]
+      #expect(trades?.map { $0["price"] as? String } == ["3", "2.5", "1.25"])
+      let absent = try await Self.run("explain 0-999 --account 7", cluster, code: 1)
+      #expect(absent.errors.contains("status and fills"), "\(absent)")
+    }
+  }
+
   @Test func ordersShowTheFeesThatTheyPaid() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
       for line in [

@@ -32,6 +32,7 @@ struct TradesCommand: AsyncParsableCommand {
     let client = try await nodes.connectToAny()
     let trades = try await self.trades(of: wanted, at: client)
     let instruments = try await Instruments.known(to: client, live: wanted)
+    let namesakes = try await Namesakes(of: Set(trades.map(\.symbol).filter { instruments[$0] == nil }), at: client)
     await client.close()
     var table = TextTable([
       ("stamp", .left), ("symbol", .left), ("taker", .left), ("price", .right), ("quantity", .right),
@@ -39,8 +40,8 @@ struct TradesCommand: AsyncParsableCommand {
     ])
     var lines: [JSONLine] = []
     for trade in trades {
-      let price = instruments[trade.symbol].price(trade.priceTicks)
-      let quantity = instruments[trade.symbol].quantity(trade.quantityLots)
+      let instrument = instruments[trade.symbol] ?? namesakes.instrument(of: trade)
+      let (price, quantity) = (instrument.price(trade.priceTicks), instrument.quantity(trade.quantityLots))
       table.add([
         trade.stamp.description, trade.symbol.description, trade.takerSide.word, price, quantity,
         trade.maker.description, trade.taker.description, trade.isFinal ? "final" : "tentative",
