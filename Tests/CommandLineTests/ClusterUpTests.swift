@@ -90,6 +90,18 @@ import Testing
     }
   }
 
+  @Test func theDemoQuotesTheLogThatItDeletes() async throws {
+    try await BackgroundCluster.with { background in
+      let directory = background.directory
+      try directory.create(.init(nodes: 3, fanout: 3, seed: 0, logLevel: "info"))
+      try Data("nothing".utf8).write(to: URL(fileURLWithPath: directory.node("n1").keyPath))
+      let error = await #expect(throws: CommandError.self) {
+        try await DemoRun.start(LocalCluster(directory: directory))
+      }
+      #expect(error?.quoted.isEmpty == false && error?.description.contains(directory.node("n1").logPath) == false)
+    }
+  }
+
   @Test func oneThatDoesNotStartIsNamedAndTheOthersRun() async throws {
     try await BackgroundCluster.with { background in
       let directory = background.directory

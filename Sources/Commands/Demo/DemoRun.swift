@@ -7,6 +7,7 @@ import RialtoClient
 struct DemoRun: Sendable {
   private static let nodes = 3
   private static let portsMax = 100
+  private static let quotedLinesMax = 60
   private static let restockSeconds = 10
   /// The least time between two replacements of a node's file.
   private static let renewalSeconds = 60
@@ -51,7 +52,18 @@ struct DemoRun: Sendable {
     let entries = "\(options.fileMegabytes * 400)"
     settings.nodeOptions = ["--retain": entries, "--join-entries": entries, "--scrub-interval": "2s"]
     try directory.create(settings)
-    try await cluster.startAll(Self.nodes)
+    try await Self.start(cluster)
+  }
+
+  /// - Throws: with more of the failed node's log than usual, and without its path: the demo deletes the file.
+  static func start(_ cluster: LocalCluster) async throws {
+    for name in ClusterDirectory.names(nodes) {
+      do { try await cluster.start(name) } catch var error as CommandError {
+        error.quoted = cluster.directory.node(name).logTail(lines: quotedLinesMax)
+        error.advice = "The demo deletes its files. To keep the logs, run `rialto cluster up`."
+        throw error
+      }
+    }
   }
 
   /// Nodes that have just started refuse money until they all know each other.
