@@ -10,7 +10,7 @@ import Testing
 struct ReplicaFundsTests {
   private static let account = AccountID(7)
   private static let usd = Asset("USD")!
-  private static let thousand = try! Amount(decimal: "1000")
+  private static let thousand = Amount(lots: 1_000, of: .one)!
   private static let deposit = Command.transfer(Transfer(.deposit, thousand, usd, account: account, id: TransferID(1)))
   private static let funded = Command.instrument(
     Instrument(symbol: Symbol("BTC-USD")!, tick: .one, lot: .one, funding: Funding(base: Asset("BTC")!, quote: usd)))
