@@ -53,7 +53,9 @@ extension PriceLadder {
   }
 
   /// The level had no mark, yet its bit was set: memory has lost the mark. Keep the orders that wait there.
-  @inline(never) private func appendToUnmarked(
+  ///
+  /// Rare, but inlined: for a call, every order would first copy `orders` to the stack.
+  @inline(__always) private func appendToUnmarked(
     _ slot: UInt32, _ order: UnsafeMutablePointer<OrderSlot>, _ orders: borrowing OrderStore,
     _ level: UnsafeMutablePointer<Level>
   ) {
