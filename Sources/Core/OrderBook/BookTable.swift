@@ -31,12 +31,13 @@ struct TrieRoot {
 struct BookTable: ~Copyable {
   private var books: Slab<Book>
   private(set) var count: UInt32 = 0
+  /// Whether the book found last is funded or not trading. It lies in what would be padding.
+  private(set) var recentHasRules = false
   private var byDot = Slab<UInt32>(capacity: 64)
   private var mask = 63
   /// Caches the last lookup: consecutive orders mostly name the same instrument.
   private var recentDot = Dot.none
   private(set) var recentBook: UInt32 = 0
-  private(set) var recentHasRules = false
 
   init() {
     books = Slab(capacity: 4)
