@@ -1,21 +1,33 @@
+import ArgumentParser
 import Glibc
 import RialtoClient
 import Server
+import Synchronization
 
 /// The key with which commands connect. It comes from a file, so that no list of processes shows it.
 package struct ClientKey: Sendable {
   package static let variable = "RIALTO_KEY_FILE"
 
   package let credential: Credential
-  /// Nil for the key of a node.
+  /// Nil for the key of a node, and for the cluster secret.
   let account: AccountID?
   private(set) var isAdmin = true
 
-  /// - Returns: nil if the environment names no file.
+  /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET.
+  /// - Returns: nil if none of them names a file.
   package static func given() throws -> ClientKey? {
-    guard let path = getenv(variable).map({ String(cString: $0) }), !path.isEmpty else { return nil }
-    do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
+    let (option, ambient) = (ClusterSecretOption.given, path(in: ClusterSecretOption.variable))
+    if option == nil || option == ambient, let path = path(in: variable) {
+      do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
+    }
+    return try (option ?? ambient).map { ClientKey(try ClusterSecret(file: $0)) }
   }
+
+  private static func path(in variable: String) -> String? {
+    getenv(variable).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+  }
+
+  private init(_ secret: ClusterSecret) { (credential, account) = (secret.credential, nil) }
 
   private init(path: String) throws {
     let text = try AccountKeyFile.read(path)
@@ -29,5 +41,22 @@ package struct ClientKey: Sendable {
     }
     (credential, account) = (Credential(keys[0]), keys[0].account)
     isAdmin = keys[0].scopes == .admin
+  }
+}
+
+/// `--cluster-secret` of a command that connects to nodes. Parsing it is enough: `ClientKey.given` then finds it.
+package struct ClusterSecretOption: ParsableArguments {
+  static let variable = "RIALTO_CLUSTER_SECRET"
+  private static let parsed = Mutex<String?>(nil)
+
+  @Option(help: ArgumentHelp("Connect as an admin, with the cluster secret in this file.", valueName: "file"))
+  var clusterSecret: String?
+
+  package init() {}
+
+  fileprivate static var given: String? { parsed.withLock { $0 } }
+
+  package func validate() {
+    if let clusterSecret { Self.parsed.withLock { $0 = clusterSecret } }
   }
 }

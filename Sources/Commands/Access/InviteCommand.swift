@@ -8,8 +8,10 @@ struct MemberOptions: ParsableArguments {
   var data: String?
   @Option(
     help: ArgumentHelp(
-      "Address of a member, instead of --data; RIALTO_KEY_FILE must name an admin key.", valueName: "host:port"))
+      "Address of a member, instead of --data; needs --cluster-secret, or an admin key in RIALTO_KEY_FILE.",
+      valueName: "host:port"))
   var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
 
   func validate() throws {
     guard (data == nil) != (to == nil) else { throw ValidationError("Name a member, with either --data or --to.") }

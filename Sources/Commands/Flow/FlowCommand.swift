@@ -48,6 +48,7 @@ struct FlowCommand: AsyncParsableCommand {
   var flow: String
   @Option(help: ArgumentHelp("Nodes to send to, with commas between them.", valueName: "host:port,…"))
   var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
   @Option(help: "Operations per second to all nodes together; without it, as fast as answers come.") var rate: Int?
   @Option(help: "Stop after this time; random flow: 30 unless --count is given.") var seconds: Int?
   @Option(help: "Seed of the random flow; without it, a new one that is printed.") var seed: UInt64?

@@ -25,6 +25,7 @@ struct GatewayCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Where to listen; port 0 means any free port.", valueName: "host:port")) var http: String
   @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList
+  @OptionGroup var secret: ClusterSecretOption
   @OptionGroup var access: AccessOptions
   @OptionGroup var options: GatewayOptions
   @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")

@@ -27,6 +27,7 @@ struct DiffCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: ArgumentHelp("Addresses of nodes, or data directories.", valueName: "A B")) var replicas: [String]
+  @OptionGroup var secret: ClusterSecretOption
   @Flag(help: "Compare every node of the cluster with the first.") var cluster = false
   @Flag(
     help: """

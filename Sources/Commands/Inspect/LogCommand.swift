@@ -28,6 +28,7 @@ struct LogCommand: AsyncParsableCommand {
   @Option(help: "Only the log of this origin: its index, or a node's name (its newest origin).")
   var origin: String?
   @Option(help: "Print at most this many lines.") var limit: Int?
+  @OptionGroup var secret: ClusterSecretOption
   @Flag(help: "Print batches rather than entries.") var batches = false
   @Option(help: "Member list of the cluster. (default: genesis.json in the directory or above it)") var genesis: String?
   @Flag(help: "Print one JSON object per line.") var json = false

@@ -25,6 +25,7 @@ struct LeaveCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp("Address of the leaving node or, with a name, of any member.", valueName: "host:port"))
   var to: String
+  @OptionGroup var secret: ClusterSecretOption
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   func validate() throws { try name.map(MemberOptions.check) }

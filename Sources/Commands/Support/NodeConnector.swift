@@ -26,6 +26,7 @@ package struct NodeOptions: ParsableArguments {
       "Node addresses, separated by commas. (default: the nodes of `rialto cluster up` or `rialto demo`)",
       valueName: "host:port"))
   package var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
   @Option(
     name: .customLong("account"),
     help: ArgumentHelp("Account to act for. (default: the key's with RIALTO_KEY_FILE, else 1)", valueName: "account"))

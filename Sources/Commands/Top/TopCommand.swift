@@ -30,6 +30,7 @@ struct TopCommand: AsyncParsableCommand {
   @Argument(help: "Instrument to begin with. (default: the first)") var symbol: String?
   @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
   @OptionGroup var place: ClusterCommand.DirectoryOption
   @Flag(help: "Print one screen and exit.") var once = false
   @Flag(help: "Print the nodes as one JSON object on one line, and exit.") var json = false

@@ -24,6 +24,8 @@ public struct NodeConfiguration: Sendable {
   public var isSecure = false
   /// The keys of accounts; nil without a key file. With one, clients on other hosts need a key.
   public var keys: [AccountKey]?
+  /// Clients that prove it may do everything, and so nodes that prove it may join.
+  package var clusterSecret: ClusterSecret?
   /// Its invitation, if it is not in the member list.
   package var invitation: AcceptedInvitation?
   public var key: Ed25519

@@ -14,6 +14,8 @@ enum Principal: Hashable {
   /// A node that has not joined yet.
   case invitee(PublicKey, InvitationGrant)
   case account(AccountKey)
+  /// A client that has proved this line of the cluster secret. May do everything.
+  case clusterSecret([UInt8])
 }
 
 /// Decides who may connect, and who may stay. It has neither clock nor socket.
@@ -31,6 +33,7 @@ struct AccessPolicy {
   let evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
+  var clusterSecret: ClusterSecret?
   /// Nodes, tickets of invitations and marks of departures; in the order in which they became known here.
   private(set) var expelled: [PublicKey]
 
@@ -40,6 +43,7 @@ struct AccessPolicy {
     introduction = configuration.invitation?.introduction
     evidence = isSecure ? configuration.invitation?.proof.bytes ?? [] : Self.openEvidence
     self.expelled = expelled
+    clusterSecret = configuration.clusterSecret
     if let keys = configuration.keys { setKeys(keys) }
   }
 
@@ -98,6 +102,7 @@ struct AccessPolicy {
       guard !expelled.contains(node) else { throw .expelled }
       guard isInTransition else { throw .plainNode }
     case .account(let key): guard keys?[key.key]?.grantsSame(as: key) == true else { throw .wrongKey }
+    case .clusterSecret(let secret): guard clusterSecret?.accepts(secret) == true else { throw .wrongSecret }
     case .invitee(let node, let grant):
       guard !expelled.contains(node) else { throw .expelled }
       if knows(node, view) { return .node(node) }
@@ -132,6 +137,10 @@ struct AccessPolicy {
       throw isSecure && binding == nil ? .plainClient : .noKey
     }
     switch try? ClientEvidence(bytes: evidence) {
+    case .account(ClusterSecret.keyName, let code):
+      guard let clusterSecret else { throw .noSecret }
+      guard let secret = clusterSecret.secret(behind: code, binding: binding) else { throw .wrongSecret }
+      return (.clusterSecret(secret), ClientEvidence.code(of: .member, secret, binding).bytes)
     case .account(let name, let code):
       guard let keys else { throw .noKeys }
       // An unknown name takes as long as a wrong secret.

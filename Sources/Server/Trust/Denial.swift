@@ -24,7 +24,8 @@ struct Denial: Error, Hashable {
 
 extension Denial {
   private static let invite = "get one with `rialto invite` at a member, and give it to --join"
-  private static let key = "give a credential; commands read one from the file that RIALTO_KEY_FILE names"
+  private static let key =
+    "give a credential; commands read one from the file that RIALTO_KEY_FILE or --cluster-secret names"
 
   /// Nodes of all versions recognise this refusal and `expelled` by their texts, which must not change.
   static let plainNode = Denial(
@@ -44,6 +45,8 @@ extension Denial {
   static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
   static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
   static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
+  static let wrongSecret = Denial(.wrongKey, .badProof, "this node has another cluster secret")
+  static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
   static let noKeys = Denial(
     .wrongKey, .badProof, "this node has no key file: start it with --keys, or connect without a key")
 }
