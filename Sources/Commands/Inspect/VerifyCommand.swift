@@ -79,7 +79,7 @@ struct VerifyCommand: AsyncParsableCommand {
   /// The file's owner according to the key and member list beside it. The file's own record may be lost.
   private func owner(_ genesis: Genesis?) -> StoreIdentity? {
     guard let genesis, let key = try? KeyFile.load(directory + "/key") else { return nil }
-    return StoreIdentity(cluster: genesis.clusterID, node: key.publicKey.nodeID)
+    return StoreIdentity(cluster: genesis.logID, node: key.publicKey.nodeID)
   }
 
   /// - Returns: no file if its pages are damaged.

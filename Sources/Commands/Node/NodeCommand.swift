@@ -200,7 +200,7 @@ struct NodeCommand: AsyncParsableCommand {
     let accepted = try AcceptedInvitation.load(from: data)
     let addresses = accepted?.introduction.addresses ?? []
     let isFar = addresses.contains { HostReach(host: $0.host) == .network }
-    let listed = members.members.first { $0.publicKey == secret.publicKey }?.name ?? accepted?.introduction.grant.name
+    let listed = members.founderName(of: secret.publicKey) ?? accepted?.introduction.grant.name
     let own = listed ?? name ?? URL(fileURLWithPath: data).lastPathComponent
     guard !own.isEmpty, own.utf8.count <= Limits.nameBytesMax else {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")

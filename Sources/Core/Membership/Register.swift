@@ -74,7 +74,7 @@ public struct View: Hashable, Sendable {
   public func isWriter(_ origin: OriginIndex) -> Bool { writers.contains(origin) }
 }
 
-/// The members of view 0, from which the cluster's id follows.
+/// The members of view 0 and the restores since, from which the cluster's id follows.
 public struct Genesis: Hashable, Sendable {
   public struct Member: Hashable, Sendable {
     public let publicKey: PublicKey
@@ -90,6 +90,8 @@ public struct Genesis: Hashable, Sendable {
 
   /// By node id.
   public let members: [Member]
+  /// Oldest first.
+  public var restores: [Restore] = []
 
   /// - Throws: `GenesisError`, if there is nobody, too many, or a key or name appears twice.
   public init(members: [Member]) throws(GenesisError) {
@@ -105,9 +107,11 @@ public struct Genesis: Hashable, Sendable {
     for member in members where member.token == .none { throw .noToken(member.name) }
   }
 
+  /// The root of all chains, checkpoints and signatures in the log. It is the cluster's id until a restore.
+  ///
   /// `SHA-256("rialto.cluster.1" ‖ count u32 ‖ (public key ‖ name length u8 ‖ name ‖ store token u64)…)`, members by
   /// node id.
-  public var clusterID: Hash256 {
+  public var logID: Hash256 {
     var writer = ByteWriter()
     writer.write(Array("rialto.cluster.1".utf8))
     writer.writeFixed(UInt32(members.count))

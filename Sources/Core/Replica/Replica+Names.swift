@@ -15,9 +15,14 @@ extension Replica {
       membership.namesakeSince = nil
       return true
     }
+    let isThere = peers.peer(with: value.origins[namesake.int].publicKey) != nil
+    // Without a majority nobody can remove it, so the wait begins when there is one.
+    guard isThere || views.hearsMajority else {
+      membership.namesakeSince = nil
+      return false
+    }
     let since = membership.namesakeSince ?? now.monotonicMicroseconds
     membership.namesakeSince = since
-    let isThere = peers.peer(with: value.origins[namesake.int].publicKey) != nil
     if isThere || now.monotonicMicroseconds >= since + Self.namesakeMicroseconds {
       if let other = configuration.otherName, membership.name != other {
         membership.name = other

@@ -44,10 +44,10 @@ public final class NodeFile {
       throw Inconclusive(error)
     }
     self.genesis = genesis
-    if let genesis, genesis.clusterID != store.identity.cluster {
+    if let genesis, genesis.logID != store.identity.cluster {
       throw Inconclusive(
         "\(directory) belongs to cluster \(store.identity.cluster.prefix(16)), the member list to "
-          + "\(genesis.clusterID.prefix(16)); pass the matching member list")
+          + "\(genesis.logID.prefix(16)); pass the matching member list")
     }
     do {
       decision = try Decision.stored(store.record) ?? genesis.map { Decision(genesis: $0) }

@@ -87,6 +87,8 @@ public struct Handshake: Sendable {
   package var binding: Hash256?
   /// Nil shows nothing, and lets everybody in.
   package var gate: (any HandshakeGate)?
+  /// The clusters from which this side's was restored.
+  package var earlierClusters: [Hash256] = []
   private let own: Hello
   private let signatures: any Signatures
   private let admits: @Sendable (PublicKey) -> Bool
@@ -222,6 +224,10 @@ extension Handshake {
     let takesAny = peer.sender.role == .client && peer.clusterID == .zero || acceptsAnyCluster
     guard takesAny || peer.clusterID == own.clusterID else {
       let (mine, other) = (own.clusterID.prefix(8), peer.clusterID.prefix(8))
+      guard !earlierClusters.contains(peer.clusterID) else {
+        let advice = peer.sender.role == .member ? "start the old node with an empty directory" : "connect again"
+        throw Refusal(.cluster, "cluster \(other)… was replaced by a restore, as \(mine)…: to use that one, \(advice)")
+      }
       throw Refusal(.cluster, "this side is in cluster \(mine)…, the other in \(other)…: check cluster id and address")
     }
     guard peer.nonce != own.nonce else { throw Refusal(.badProof, "the hello repeats this side's nonce") }

@@ -23,7 +23,7 @@ struct DiskLoader {
   }
 
   private var identity: StoreIdentity {
-    StoreIdentity(cluster: configuration.genesis.clusterID, node: configuration.key.publicKey.nodeID)
+    StoreIdentity(cluster: configuration.genesis.logID, node: configuration.key.publicKey.nodeID)
   }
 
   func open(on loop: any EventLoop) throws -> (NodeDisk, ReplicaConfiguration) {
@@ -57,13 +57,18 @@ struct DiskLoader {
       from: disk, genesis: configuration.genesis, publicKey: configuration.key.publicKey
     ) {
       // A founder drew its token before the member list was written. A new token makes this node a joiner.
-      try TokenFile.load(directory) ?? .random()
+      try configuration.genesis.restores.isEmpty ? TokenFile.load(directory) ?? .random() : .random()
+    }
+    guard configuration.genesis.owns(records) else {
+      throw StartError(
+        "\(directory) and the member list are of different clusters: one was restored from the other. To join the "
+          + "cluster of the member list, start with an empty directory")
     }
     TokenFile.remove(directory)
     // Each start has a seed of its own, also within one process: a token that is drawn twice admits nobody.
     let boot = configuration.wallClock()
     var settings = ReplicaConfiguration(
-      cluster: configuration.genesis.clusterID, records: records, name: configuration.name,
+      cluster: configuration.genesis.logID, records: records, name: configuration.name,
       listenAddress: addresses.initial?.description ?? "", seeds: configuration.peers.map(\.description),
       bootMilliseconds: boot, seed: configuration.seed &+ boot)
     settings.otherName = configuration.otherName

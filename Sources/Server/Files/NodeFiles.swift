@@ -41,7 +41,7 @@ public enum KeyFile {
 }
 
 extension StoreToken {
-  static func random() -> StoreToken { StoreToken(UInt64.random(in: 1 ... .max)) }
+  package static func random() -> StoreToken { StoreToken(UInt64.random(in: 1 ... .max)) }
 
   /// 16 hexadecimal digits.
   public var digits: String {
@@ -70,7 +70,20 @@ public enum GenesisFile {
         case token
       }
     }
+    struct Restored: Codable {
+      var name: String
+      var publicKey: String
+      var origin: UInt16
+      /// As text, since JSON tools round large numbers.
+      var completeThrough: String
+      enum CodingKeys: String, CodingKey {
+        case name, origin
+        case publicKey = "public_key"
+        case completeThrough = "complete_through"
+      }
+    }
     var members: [Member]
+    var restores: [Restored]?
   }
 
   public static func load(_ path: String) throws(StartError) -> Genesis {
@@ -95,19 +108,34 @@ public enum GenesisFile {
       }
       members.append(Genesis.Member(publicKey: key, name: member.name, token: token))
     }
+    var genesis: Genesis
     do throws(GenesisError) {
-      return try Genesis(members: members)
+      genesis = try Genesis(members: members)
     } catch {
       throw StartError("\(path): \(error)")
     }
+    for restore in file.restores ?? [] {
+      guard let key = PublicKey(hex: restore.publicKey), let stamp = UInt64(restore.completeThrough),
+        restore.name.utf8.count <= Limits.nameBytesMax
+      else { throw StartError("the member list \(path): \"restores\" is damaged; copy the file from a member") }
+      let origin = OriginIndex(UInt32(restore.origin))
+      genesis.restores.append(
+        Restore(publicKey: key, name: restore.name, origin: origin, completeThrough: Stamp(stamp)))
+    }
+    return genesis
   }
 
   /// The file's content.
   public static func encode(_ genesis: Genesis) throws -> [UInt8] {
+    let restores = genesis.restores.map {
+      File.Restored(
+        name: $0.name, publicKey: $0.publicKey.description, origin: UInt16($0.origin.value),
+        completeThrough: "\($0.completeThrough.value)")
+    }
     let file = File(
       members: genesis.members.map {
         .init(name: $0.name, publicKey: $0.publicKey.description, token: $0.token.digits)
-      })
+      }, restores: restores.isEmpty ? nil : restores)
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
     return try [UInt8](encoder.encode(file))

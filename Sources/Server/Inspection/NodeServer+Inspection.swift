@@ -80,7 +80,8 @@ extension NodeServer {
   private func overview() -> Overview {
     let status = replica.status
     return Overview(
-      name: name, node: configuration.key.publicKey.nodeID, cluster: cluster, isRunning: true, view: status.view,
+      name: name, node: configuration.key.publicKey.nodeID, cluster: disk.store.identity.cluster, isRunning: true,
+      view: status.view,
       members: status.members.count, finalStamp: replica.finalThrough, finalEntries: replica.finalEntries,
       finalVector: replica.finalVectorHash(), checkpoint: replica.checkpoints.newest,
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
@@ -94,7 +95,7 @@ extension NodeServer {
   private func voidEntry(_ dot: Dot, _ account: AccountID) -> VoidEntry? {
     guard let end = replica.presentEnd(of: dot.origin), dot.sequence > end else { return nil }
     var past = VoidEntry(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
-    let stored = StoreInspector(disk.store, register: replica.viewValue.register, cluster: cluster)
+    let stored = StoreInspector(disk.store, register: replica.viewValue.register, cluster: disk.store.identity.cluster)
     past.batch = try? stored.voidBatch(with: dot)
     var owner = account
     if case .command(.order(let order))? = (try? disk.store.voidEntry(dot))?.payload { owner = order.account }
@@ -121,10 +122,11 @@ extension NodeServer {
         let reason = disk.report.lock.map { "\($0.error)" } ?? "retry in a few seconds"
         return call.send(.unavailable("the file of \(name) is behind its journal: \(reason)"))
       }
-      readInBackground(call) { [register = replica.viewValue.register, cluster] store in
+      readInBackground(call) { [register = replica.viewValue.register] store in
         // Origins may have been added, and logs compacted, since the last read.
         try store.refresh()
-        return try StoreInspector(store, register: register, cluster: cluster).answer(question, through: final)
+        return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(
+          question, through: final)
       } then: {
         call.send($0 ?? .unavailable("not a question about a file"))
       }

@@ -71,10 +71,12 @@ extension NodeServer: ConnectionOwner {
     }
     let here = NIOLoopBound(self, eventLoop: loop)
     let connection = Connection(dialedAddress: nil, owner: self) { [self] connection in
-      Handshake.responder(
+      var handshake = Handshake.responder(
         clusterID: cluster, boot: boot, listenAddress: addresses.advertised(over: connection),
         welcome: Welcome(nodeName: name, origin: replica.member, stamp: replica.clockStamp), nonce: Hello.newNonce(),
         signatures: configuration.key, admits: { _ in true }, admission: { here.value.refusal(of: $0) })
+      handshake.earlierClusters = configuration.genesis.earlierClusterIDs
+      return handshake
     }
     add(connection, to: channel, mayUseTLS: true)
   }

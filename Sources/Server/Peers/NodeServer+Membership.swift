@@ -9,7 +9,9 @@ import Wire
 
 /// Inviting, expelling and leaving, and the review of who may stay connected.
 extension NodeServer {
-  var roster: Roster { Roster(view: replica.viewValue, expelled: access.policy.expelled) }
+  var roster: Roster {
+    Roster(view: replica.viewValue, expelled: access.policy.expelled, firstOrigin: configuration.genesis.firstOrigin)
+  }
 
   /// Milliseconds since 1970 in the cluster's time, on which most members agree.
   var timeOfDay: UInt64 { replica.time(now()).wallMilliseconds }

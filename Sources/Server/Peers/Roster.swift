@@ -28,6 +28,8 @@ struct Roster {
 
   let view: ViewValue
   let expelled: [PublicKey]
+  /// Lower origins are of the cluster from which this one was restored.
+  var firstOrigin = OriginIndex(0)
 
   /// The members of the view that have neither left nor been expelled.
   var members: [Node] {
@@ -41,7 +43,7 @@ struct Roster {
   }
 
   /// The last origin of each node, oldest first.
-  private var nodes: [Node] { view.register.newest.map { ($0, view.origins[$0.int]) } }
+  private var nodes: [Node] { view.register.newest.filter { $0 >= firstOrigin }.map { ($0, view.origins[$0.int]) } }
 
   /// One for each key that may return, oldest first.
   var formerMembers: [RegisteredOrigin] {
@@ -97,7 +99,8 @@ struct Roster {
   func keysToExpel(
     named name: String, own: PublicKey, links: [(key: PublicKey?, principal: Principal?)]
   ) throws(RequestRefusal) -> [PublicKey] {
-    var keys = (view.origins.filter { $0.name == name } + formerMembers.filter { $0.shortID == name }).map(\.publicKey)
+    let named = view.origins.dropFirst(firstOrigin.int).filter { $0.name == name }
+    var keys = (named + formerMembers.filter { $0.shortID == name }).map(\.publicKey)
     for case .invitee(let node, let grant)? in links.map(\.principal) where grant.name == name {
       keys += [node, grant.ticket]
     }

@@ -24,6 +24,8 @@ struct AccessPolicy {
   private static let openEvidence: [UInt8] = [0]
 
   private let cluster: Hash256
+  /// The keys of lower origins are those of the cluster from which this one was restored.
+  private let firstOrigin: OriginIndex
   private let own: Ed25519
   let isSecure: Bool
   /// The cluster is becoming secure node by node, so members that are not secure yet may connect.
@@ -40,6 +42,7 @@ struct AccessPolicy {
   init(_ configuration: NodeConfiguration, expelled: [PublicKey], isInTransition: Bool) {
     self.isInTransition = isInTransition
     (cluster, own, isSecure) = (configuration.genesis.clusterID, configuration.key, configuration.isSecure)
+    firstOrigin = configuration.genesis.firstOrigin
     introduction = configuration.invitation?.introduction
     evidence = isSecure ? configuration.invitation?.proof.bytes ?? [] : Self.openEvidence
     self.expelled = expelled
@@ -72,7 +75,7 @@ struct AccessPolicy {
     if let introduction, view.number < introduction.grant.view {
       return introduction.members.contains { $0.key == node }
     }
-    return view.register.index(of: node) != nil
+    return view.register.index(of: node).map { $0 >= firstOrigin } ?? false
   }
 
   /// - Parameters:

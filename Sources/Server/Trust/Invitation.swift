@@ -7,7 +7,8 @@ import RialtoClient
 /// All that a new node has to know of its cluster. It holds no secret.
 ///
 /// ```
-/// InvitationGrant · secure u8 · founders (public key · name · token u64)… · members (public key · address)…
+/// InvitationGrant · flags u8 (1 secure, 2 restored) · founders (public key · name · token u64)… ·
+/// members (public key · address)… · [restored: Restore…]
 /// ```
 package struct Introduction: Hashable, Sendable {
   package struct Member: Hashable, Sendable {
@@ -30,11 +31,16 @@ package struct Introduction: Hashable, Sendable {
 
 extension Introduction: ByteRecord, ByteMessage {
   package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    (grant, isSecure) = try (field(\.grant), field(\.isSecure))
+    grant = try field(\.grant)
+    let flags = try field.flags("flags", known: 3) { ($0.isSecure ? 1 : 0) | ($0.genesis.restores.isEmpty ? 0 : 2) }
+    isSecure = flags & 1 != 0
     let founders = try field.list(\.genesis.members, "founders", max: Limits.membersMax)
     guard let genesis = try? Genesis(members: founders) else { throw .invalid(field: "founders") }
     self.genesis = genesis
     members = try field.list(\.members, "members", max: Limits.membersMax)
+    guard flags & 2 != 0 else { return }
+    self.genesis.restores = try field.list(\.genesis.restores, "restores", max: Limits.originsMax)
+    try field.require(!self.genesis.restores.isEmpty, "restores")
   }
 }
 
