@@ -63,7 +63,10 @@ struct VerifyCommand: AsyncParsableCommand {
         (file, report) = try look(options)
         file?.store.close()
       }
-      if let cluster = file?.cluster, !report.isSound { done += try await repairFile(report, of: cluster, options) }
+      if let file, !report.isSound {
+        let cluster = try DataDirectory.genesis(genesis, near: directory)?.clusterID ?? file.cluster
+        done += try await repairFile(report, of: cluster, options)
+      }
       (file, report) = try look(options)
       if !json {
         Output.result("")

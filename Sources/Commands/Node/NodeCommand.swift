@@ -103,6 +103,7 @@ struct NodeCommand: AsyncParsableCommand {
 
   func run() async throws {
     Output.stopWaitingForReaders()
+    try RestoreTarget(path: data).expectNoRestore()
     let configuration = try makeConfiguration()
     var access = access
     access.secure = configuration.isSecure

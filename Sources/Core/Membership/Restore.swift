@@ -21,12 +21,15 @@ public struct Restore: Hashable, Sendable {
   public let origin: OriginIndex
   /// The earlier cluster's history is complete up to this stamp.
   public let completeThrough: Stamp
+  /// The earlier cluster's entries have stamps up to this one, and the new cluster's have later ones.
+  public let floor: Stamp
 
-  public init(publicKey: PublicKey, name: String, origin: OriginIndex, completeThrough: Stamp) {
-    (self.publicKey, self.name, self.origin, self.completeThrough) = (publicKey, name, origin, completeThrough)
+  public init(publicKey: PublicKey, name: String, origin: OriginIndex, completeThrough: Stamp, floor: Stamp) {
+    (self.publicKey, self.name, self.origin) = (publicKey, name, origin)
+    (self.completeThrough, self.floor) = (completeThrough, floor)
   }
 
-  /// `SHA-256("rialto.restore.1" ‖ the id before ‖ public key ‖ name prefixed ‖ origin varint ‖ stamp)`.
+  /// `SHA-256("rialto.restore.1" ‖ the id before ‖ public key ‖ name prefixed ‖ origin varint ‖ both stamps)`.
   func clusterID(after previous: Hash256) -> Hash256 {
     var writer = ByteWriter(signing: "rialto.restore.1", cluster: previous)
     writer.writeFields(self)
@@ -38,7 +41,7 @@ extension Restore: ByteRecord {
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       publicKey: field(\.publicKey), name: field.text(\.name, "name", max: Limits.nameBytesMax),
-      origin: field.viewOrigin(\.origin), completeThrough: field(\.completeThrough))
+      origin: field.viewOrigin(\.origin), completeThrough: field(\.completeThrough), floor: field(\.floor))
   }
 }
 
@@ -78,11 +81,10 @@ extension Decision {
   /// The first view of a restored cluster. It seals every origin, and the founder alone signs it.
   /// - Parameters:
   ///   - heads: where each origin's log ends, by place.
-  ///   - floor: at least the stamp of every entry that is kept.
   ///   - founder: the key that `restore` names.
   /// - Returns: nil unless the restore skips an origin, and its own is within the limit.
   public init?(
-    _ restore: Restore, after last: ViewValue, heads: (OriginIndex) -> Head, floor: Stamp, token: StoreToken,
+    _ restore: Restore, after last: ViewValue, heads: (OriginIndex) -> Head, token: StoreToken,
     logID: Hash256, founder: any Signatures
   ) {
     // A joiner in view 0 accepts electors that it does not know only if it has missed a view.
@@ -100,7 +102,7 @@ extension Decision {
     admit(restore.publicKey, name: restore.name)
     table.archive { $0 != restore.origin }
     let value = ViewValue(
-      number: number, members: [ViewMember(origin: restore.origin, token: token)], table: table, floor: floor,
+      number: number, members: [ViewMember(origin: restore.origin, token: token)], table: table, floor: restore.floor,
       checkpoint: nil, writers: nil, rules: .newest)
     let vote = Self.voteBytes(
       cluster: logID, view: number - 1, ballot: .none, electors: [restore.origin], valueHash: value.hash)

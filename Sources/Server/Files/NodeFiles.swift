@@ -76,8 +76,9 @@ public enum GenesisFile {
       var origin: UInt16
       /// As text, since JSON tools round large numbers.
       var completeThrough: String
+      var floor: String
       enum CodingKeys: String, CodingKey {
-        case name, origin
+        case name, origin, floor
         case publicKey = "public_key"
         case completeThrough = "complete_through"
       }
@@ -116,11 +117,11 @@ public enum GenesisFile {
     }
     for restore in file.restores ?? [] {
       guard let key = PublicKey(hex: restore.publicKey), let stamp = UInt64(restore.completeThrough),
-        restore.name.utf8.count <= Limits.nameBytesMax
+        let floor = UInt64(restore.floor), restore.name.utf8.count <= Limits.nameBytesMax
       else { throw StartError("the member list \(path): \"restores\" is damaged; copy the file from a member") }
       let origin = OriginIndex(UInt32(restore.origin))
       genesis.restores.append(
-        Restore(publicKey: key, name: restore.name, origin: origin, completeThrough: Stamp(stamp)))
+        Restore(publicKey: key, name: restore.name, origin: origin, completeThrough: Stamp(stamp), floor: Stamp(floor)))
     }
     return genesis
   }
@@ -130,7 +131,7 @@ public enum GenesisFile {
     let restores = genesis.restores.map {
       File.Restored(
         name: $0.name, publicKey: $0.publicKey.description, origin: UInt16($0.origin.value),
-        completeThrough: "\($0.completeThrough.value)")
+        completeThrough: "\($0.completeThrough.value)", floor: "\($0.floor.value)")
     }
     let file = File(
       members: genesis.members.map {

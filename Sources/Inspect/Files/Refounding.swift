@@ -1,0 +1,108 @@
+import EventLog
+import Membership
+import Primitives
+import Replica
+import Storage
+
+/// Turns a copy of a node's file into that of the only member of a new cluster.
+///
+/// It keeps every entry of the copy, also those that were not final there: another node may have told a client so.
+/// - Source: `docs/internals/views.md`, rule 38.
+package struct Refounding {
+  /// A restore skips at least this many origins, which the old cluster may have used since the copy was made.
+  package static let skippedOriginsMin = 1_000
+
+  /// The member list of the new cluster.
+  package let genesis: Genesis
+  package let restore: Restore
+  /// Entries that the copy held beyond its final ones. The new cluster makes them final.
+  package let laterEntries: UInt64
+  /// The newest stamp of an entry that is kept.
+  package let newestStamp: Stamp
+
+  private let last: ViewValue
+  private let identity: StoreIdentity
+  private let heads: [OriginIndex: Head]
+
+  /// Reads the end of the log. It changes nothing.
+  /// - Parameters:
+  ///   - firstOrigin: nil for the second multiple of `skippedOriginsMin` above those that the file knows.
+  ///   - now: batches beyond it that are not final are dropped, since the cluster would have to wait for their time.
+  /// - Throws: `Inconclusive`, `StoreError`.
+  package init(
+    _ file: NodeFile, of earlier: Genesis, key: PublicKey, name: String, firstOrigin: Int?, now: Stamp
+  ) throws {
+    last = (file.decision ?? Decision(genesis: earlier)).value
+    identity = file.store.identity
+    let (known, step) = (last.origins.count, Self.skippedOriginsMin)
+    let origin = firstOrigin ?? (known + 2 * step - 1) / step * step
+    guard origin > known, origin < ViewLimits.admissionsMax else {
+      throw Inconclusive(
+        "the first origin cannot be \(origin.grouped): the old cluster has used \(known.grouped), and the limit is "
+          + "\(ViewLimits.admissionsMax.grouped); choose one between them with --first-origin")
+    }
+    let final = try file.finalStamp()
+    let ends = try LogEnds(file, final: final, through: max(final, now))
+    (heads, laterEntries, newestStamp) = (ends.heads, ends.laterEntries, ends.newestStamp)
+    // No later entry may fall into a second that a checkpoint has closed.
+    let floor = Checkpoint.lastStamp(Checkpoint.number(closing: max(ends.newestStamp, final, last.floor)))
+    restore = Restore(
+      publicKey: key, name: name, origin: OriginIndex(UInt32(origin)), completeThrough: final, floor: floor)
+    var genesis = earlier
+    genesis.restores.append(restore)
+    self.genesis = genesis
+  }
+
+  /// Rewrites the file in `directory`, which no other store has open.
+  /// - Parameter token: of the new disk.
+  package func rewrite(_ directory: String, founder: Ed25519, token: StoreToken) throws {
+    let none = Head(sequence: 0, hash: .zero)
+    guard
+      let decision = Decision(
+        restore, after: last, heads: { heads[$0] ?? none }, token: token, logID: genesis.logID,
+        founder: founder)
+    else { throw Inconclusive("the old cluster has used up the numbers of its views") }
+    let store = try Store.open(directory: directory, identity: identity)
+    defer { store.close() }
+    let ends = store.heads.compactMap { origin, head -> (origin: OriginIndex, sequence: UInt64)? in
+      let end = (heads[origin] ?? none).sequence
+      return head.sequence > end ? (origin, end) : nil
+    }
+    try store.commit(batches: [], ends: ends)
+    let records: [ViewRecord] = [
+      .store(token), .identity(ViewMember(origin: restore.origin, token: token)), .view(decision),
+      .ceiling(restore.floor),
+    ]
+    try store.handOver(
+      to: founder.publicKey.nodeID,
+      removing: ViewRecord.Key.allCases.map(\.rawValue) + [
+        RecordKey.ahead, RecordKey.findings, RecordKey.equivocations,
+      ],
+      records: records.map { ($0.key.rawValue, $0.bytes) }
+        + decision.value.archiveRecords(after: ViewValue(genesis: genesis)))
+  }
+}
+
+/// Where a file's logs end, if only the batches up to a stamp count.
+private struct LogEnds {
+  var heads: [OriginIndex: Head] = [:]
+  var laterEntries: UInt64 = 0
+  var newestStamp = Stamp.zero
+
+  init(_ file: NodeFile, final: Stamp, through limit: Stamp) throws {
+    let bases = try file.store.snapshots.last.map { try file.store.snapshot($0).bases } ?? file.bases
+    for (place, base) in bases.enumerated() where base.head.sequence > 0 {
+      heads[OriginIndex(UInt32(place))] = base.head
+      newestStamp = max(newestStamp, base.stamp)
+    }
+    let damages = try file.readLog(from: bases) { batch in
+      guard batch.lastStamp <= limit, batch.origin.int < file.origins.count else { return true }
+      heads[batch.origin] = batch.head
+      if batch.lastStamp > final { laterEntries += UInt64(batch.entries.count { $0.stamp > final }) }
+      newestStamp = max(newestStamp, batch.lastStamp)
+      return true
+    }
+    guard let damage = damages.first else { return }
+    throw Inconclusive("the log is damaged after its newest snapshot: \(damage); restore from another copy")
+  }
+}
