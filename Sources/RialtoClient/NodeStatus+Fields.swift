@@ -42,7 +42,8 @@ extension NodeStatus {
       Row(
         "finality_stopped", cluster.isFinalityStopped, gauge: "rialto_finality_stopped",
         "Whether the node reaches too few members for finality."),
-      Row("awaited", cluster.awaited),
+      Row("awaited", cluster.awaited), Row("lost_disks", cluster.lostDisks),
+      Row("awaits_reconciliation", cluster.awaitsReconciliation),
       Row("view_changes", cluster.viewChanges, counter: "rialto_view_changes_total", "Views the node has entered."),
       Row("view_entered_us", cluster.viewEnteredAt), Row("events", cluster.events.map(Self.json)),
       Row("pauses", cluster.pauses.map { JSONLine(["from_us": $0.from, "us": $0.microseconds]) }),

@@ -186,6 +186,10 @@ extension NodeStatus {
     public var isFinalityStopped = false
     /// The members that it is waiting for, such as `n3 (127.0.0.1:7003)`; nil if nobody is missing.
     public var awaited: String?
+    /// The members whose disks are gone, if the others are too few for a majority. Only a restore helps then.
+    public var lostDisks: [String]?
+    /// The cluster was restored, and refuses withdrawals until `rialto funds reconcile`.
+    public var awaitsReconciliation: Bool?
     /// Since the node started.
     public var viewChanges: UInt64 = 0
     /// When the view was entered, by this node's clock: microseconds since 1970.

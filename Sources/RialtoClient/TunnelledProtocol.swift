@@ -6,6 +6,8 @@ package enum TunnelledProtocol: UInt8 {
   case fault = 0
   /// The `Question`s that compare two nodes. It has all first bytes that no other protocol has.
   case comparison = 1
+  /// The byte alone: see `RialtoClient.bookPaidOutWithdrawals`.
+  case paidOut = 245
   /// `MoneyQuestion`.
   case money = 251
   /// The byte alone asks for a status without the hash of the trades.

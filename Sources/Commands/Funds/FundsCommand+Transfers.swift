@@ -44,10 +44,12 @@ extension FundsCommand {
         \(exitCodes)
         """)
     @OptionGroup var options: TransferOptions
+    @Flag(help: "Book a withdrawal that was paid out before a restore; see `rialto funds reconcile`.") var paidOut =
+      false
 
     func validate() throws { try options.requireAccount() }
 
-    func run() async throws { try await options.send(.withdrawal) }
+    func run() async throws { try await options.send(.withdrawal, isPaidOut: paidOut) }
   }
 
   struct Pay: AsyncParsableCommand {
@@ -87,11 +89,12 @@ struct TransferOptions: ParsableArguments {
     guard nodes.givenAccount != nil else { throw ValidationError("Name the account with --account.") }
   }
 
-  func send(_ kind: Transfer.Kind) async throws {
+  func send(_ kind: Transfer.Kind, isPaidOut: Bool = false) async throws {
     let transfer = Transfer(
       kind, try parseAmount(amount, "amount", mayBeZero: false), try parseAsset(asset),
       account: AccountID(nodes.account), id: try parseTransferID(id))
     let client = try await nodes.connectToAny()
+    if isPaidOut { try await client.bookPaidOutWithdrawals() }
     let outcome: TransferOutcome
     do throws(ClientError) {
       outcome = try await client.transfer(transfer, timeoutMilliseconds: final.timeout.milliseconds)

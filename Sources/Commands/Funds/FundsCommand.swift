@@ -5,7 +5,7 @@ import RialtoClient
 struct FundsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "funds", abstract: "Move money, show balances and audit the ledger.",
-    subcommands: [Deposit.self, Withdraw.self, Pay.self, Show.self, History.self, Audit.self])
+    subcommands: [Deposit.self, Withdraw.self, Pay.self, Show.self, History.self, Audit.self, Reconcile.self])
 
   struct Show: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -146,6 +146,7 @@ private struct Survey {
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
     [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
+      + restoreAdvice
   }
 
   private var faults: [String] {
@@ -162,7 +163,7 @@ private struct Survey {
 
   private var problems: [String] {
     let warnings = found.flatMap { node in node.status.warnings.map { "\(node.status.name): \($0)" } }
-    let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
+    let reasons = unready.filter { $0.lostDisks?.isEmpty != false }.map { "\($0.name): \($0.notReadyReason ?? "")" }
     let outlooks = missing.compactMap { writers?.outlook(ofMissing: $0.name) }
     return warnings + (writers?.remarks ?? []) + reasons + answers.missingLines + outlooks
   }
@@ -203,6 +204,16 @@ private struct Survey {
     return areAllUp ? "all of them are running: check the network between them" : "start the nodes that are down"
   }
 
+  /// The members whose disks are gone; nil unless that leaves no majority.
+  private var lostDisks: [String]? { found.compactMap(\.status.lostDisks).first { !$0.isEmpty } }
+
+  private var restoreAdvice: [String] {
+    let isHeld = found.contains { $0.status.awaitsReconciliation == true && $0.status.ready }
+    let mayBeLost = !stopped.isEmpty && lostDisks == nil && !missing.isEmpty
+    return (isHeld ? [Reconciliation.refusalText] : [])
+      + (mayBeLost ? ["if the disks of the missing nodes are gone for good, see `rialto restore --help`"] : [])
+  }
+
   var verdict: String {
     let full = found.filter { $0.status.health == NodeStatus.diskFull }.map(\.status.name)
     if !full.isEmpty {
@@ -212,6 +223,11 @@ private struct Survey {
     let ill = found.filter { !$0.status.serves }.map { "\($0.status.name) is \($0.status.health)" }
     if !ill.isEmpty { return ill.joined(separator: ", ") + ": it refuses requests; see `rialto findings`" }
     if !agrees { return "DISAGREEMENT: nodes with the same entries have different books" }
+    if let lost = lostDisks {
+      return
+        "A MAJORITY OF THE DISKS IS GONE (\(lost.joined(separator: ", "))): waiting does not help. Stop all nodes, "
+        + "and run `rialto restore DIR|FILE --data NEW` with a surviving directory or a backup"
+    }
     if !stopped.isEmpty {
       let waiting = found.compactMap { node in node.status.awaited.map { "\(node.status.name) waits for \($0)" } }
       return "FINALITY HAS STOPPED at \(stopped.joined(separator: ", ")): "

@@ -20,6 +20,8 @@ final class ClientSession {
   let key: AccountKey?
   /// Whether the client can decode the reasons and fields of money.
   let knowsMoney: Bool
+  /// Its withdrawals were paid out before a restore.
+  var booksPaidOut = false
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.
   private(set) var wantsRejections = false

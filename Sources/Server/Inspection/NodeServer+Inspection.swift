@@ -24,6 +24,9 @@ extension NodeServer {
     case .leave: leave(call)
     case .briefStatus:
       call.answerIfFits(ClientAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
+    case .paidOut:
+      call.session.booksPaidOut = true
+      call.answer(.inspection([]))
     case .fault(let fault): call.answer(try inject(fault))
     case .slowSyncs(let fault): call.answer(try inject(fault))
     case .comparison(let question): answer(question, call)

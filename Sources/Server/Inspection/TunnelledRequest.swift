@@ -6,6 +6,7 @@ import RialtoClient
 enum TunnelledRequest {
   case leave
   case briefStatus
+  case paidOut
   case fault(LogFault)
   case slowSyncs(SyncFault)
   case comparison(Question)
@@ -21,6 +22,7 @@ enum TunnelledRequest {
     case .fault: self = .fault(try LogFault(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
     case .briefStatus: self = .briefStatus
+    case .paidOut: self = .paidOut
     case .present: self = .present(try PresentQuestion(bytes: bytes))
     case .members: self = .members(try MemberRequest(bytes: bytes))
     case .money: self = .money(try MoneyQuestion(bytes: bytes))

@@ -52,6 +52,7 @@ public final class NodeServer: @unchecked Sendable {
   let dials: DialHistory
   let access: AccessControl
   let leaving = PendingLeave()
+  let lostDisks = LostDisks()
 
   let sessions: ClientSessions
   let orders = OrderIntake()

@@ -159,6 +159,9 @@ extension NodeServer: ConnectionOwner {
         if frame.type == AccessControl.expelledFrameType {
           return expelOrLog(try access.credibleKeys(in: frame, from: connection, replica.viewValue))
         }
+        if frame.type == LostDisks.frameType, let key = connection.established?.publicKey {
+          return try receiveLostDisk(frame.body, from: key)
+        }
         let message = try frame.decodePeerMessage()
         if case .view(let signed) = message, let principal = connection.authenticator?.principal,
           let denial = access.policy.denial(of: signed, from: principal, replica.viewValue)
@@ -244,6 +247,7 @@ extension NodeServer: ConnectionOwner {
     guard timer.takeSweep(at: now) else { return }
     reviewConnections()
     replaceAbsentNamesake()
+    watchForLostDisks(at: now)
     sessions.dropSilent(at: now)
   }
 }

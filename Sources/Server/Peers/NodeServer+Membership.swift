@@ -17,7 +17,7 @@ extension NodeServer {
   var timeOfDay: UInt64 { replica.time(now()).wallMilliseconds }
 
   /// The keys of this node and of its linked peers.
-  private var connectedKeys: [PublicKey] {
+  var connectedKeys: [PublicKey] {
     links.all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
   }
 

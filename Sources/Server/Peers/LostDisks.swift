@@ -1,0 +1,74 @@
+import Membership
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Transport
+
+/// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.
+///
+/// A node that cannot join says so on its links. It stands for a lost disk if a member has its key or its name.
+final class LostDisks {
+  /// `name prefixed`. The sender is no member, wants to be one, and hears no majority.
+  static let frameType: UInt8 = 0x3d
+  /// A claim is repeated every second, and counts for this long.
+  private static let claimSeconds: Int64 = 3
+  /// Two members replace a lost disk by themselves, within this time.
+  private static let patienceSeconds: Int64 = 3
+
+  private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
+  private var lostSince: NIODeadline?
+  /// The members whose disks are gone; empty unless the others are too few for a majority.
+  private(set) var names: [String] = []
+
+  func note(_ key: PublicKey, waitsAs name: String, at now: NIODeadline) {
+    if claims[key] != nil || claims.count < Limits.membersMax { claims[key] = (name, now) }
+  }
+
+  /// - Parameter linked: the keys of the nodes that run: this one and its peers.
+  /// - Returns: whether the loss of the majority is news.
+  func review(_ view: ViewValue, linked: [PublicKey], at now: NIODeadline) -> Bool {
+    claims = claims.filter { now - $0.value.at < .seconds(Self.claimSeconds) }
+    let lost = view.members.map { view.origins[$0.origin.int] }.filter { member in
+      claims[member.publicKey] != nil
+        || !linked.contains(member.publicKey) && claims.values.contains { $0.name == member.name }
+    }
+    lostSince = view.members.count - lost.count < view.view.majority ? lostSince ?? now : nil
+    let wasKnown = !names.isEmpty
+    let isLost = lostSince.map { now - $0 >= .seconds(Self.patienceSeconds) } ?? false
+    names = isLost ? lost.map(\.name).sorted() : []
+    return isLost && !wasKnown
+  }
+
+  /// Why no order can become final, and what helps; nil unless a majority is lost.
+  var obstacle: String? { names.isEmpty ? nil : NodeStatus.lostDisksText(names) }
+}
+
+extension NodeServer {
+  /// Called every second.
+  func watchForLostDisks(at now: NIODeadline) {
+    let view = replica.viewValue
+    // A joiner of a restored cluster knows only the old founders at first.
+    guard view.number > 0 || configuration.genesis.restores.isEmpty else { return }
+    if configuration.wantsMembership, replica.member == nil, !replica.hearsMajority {
+      lostDisks.note(configuration.key.publicKey, waitsAs: name, at: now)
+      var body = ByteWriter()
+      body.writeText(name)
+      // Earlier versions end a link at a frame that they do not know.
+      for (peer, link) in links.all where replica.rules(of: peer) ?? .first > .first {
+        link.write(ByteBuffer(bytes: [UInt8].frame(type: LostDisks.frameType, body: body.bytes)))
+        link.flush()
+      }
+    }
+    if lostDisks.review(view, linked: connectedKeys, at: now), let text = lostDisks.obstacle {
+      logger.critical("\(text)")
+    }
+  }
+
+  func receiveLostDisk(_ body: ByteBuffer, from key: PublicKey) throws(CodecError) {
+    let name = try Array(body.readableBytesView).decode { (reader) throws(CodecError) in
+      try reader.readText("name", max: Limits.nameBytesMax)
+    }
+    lostDisks.note(key, waitsAs: name, at: .now())
+  }
+}
