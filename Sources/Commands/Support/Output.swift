@@ -1,5 +1,4 @@
 import ArgumentParser
-import Dispatch
 import Glibc
 import RialtoClient
 import Synchronization
@@ -82,7 +81,7 @@ package enum Output {
   /// One line on stderr, at once: tables, progress, warnings. Where it cannot be written there is nowhere to say so.
   package static func note(_ line: String) { note(lines: [line]) }
 
-  fileprivate static func note(lines: [String]) {
+  static func note(lines: [String]) {
     let text = lines.map(\.printable).joined(separator: "\n")
     if let queue = queues.withLock({ $0?.notes }) { return queue.add(text) }
     _ = write(text + "\n", to: STDERR_FILENO)
@@ -127,69 +126,6 @@ package enum Output {
   private static func write(_ text: String, to descriptor: Int32) -> Int32 {
     Files.write(Array(text.utf8), to: descriptor)
   }
-}
-
-extension AsyncParsableCommand {
-  /// The whole life of a program whose root command this is.
-  ///
-  /// Not `async`: valgrind 3.19 cannot run a program whose main thread waits in libdispatch.
-  package static func runAsProgram() -> Never {
-    Task { await runAndExit() }
-    dispatchMain()
-  }
-
-  /// Parses the arguments, runs the command, exits.
-  ///
-  /// As ArgumentParser's own `main`, but a mistake in the arguments exits with 2, as everything does that could not be
-  /// done, and so does a result, a help text or a version that could not be written.
-  package static func runAndExit() async -> Never {
-    do {
-      let arguments = Array(CommandLine.arguments.dropFirst())
-      try checkCommand(in: arguments)
-      var command = try parseAsRoot(NegativeNumbers.asValues(arguments))
-      if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
-    } catch {
-      let code = exitCode(for: error)
-      // A command failed. An `ExitCode` passes silently: the code that threw it has printed the reason.
-      if code == .failure, !(error is ExitCode) {
-        Output.explain(error)
-        Output.end(.couldNot)
-      }
-      let text = wrappingUsage(fullMessage(for: error))
-      if code == .validationFailure {
-        Output.note(lines: lines(of: "error: " + text.dropFirst("Error: ".count)))
-        Output.end(.couldNot)
-      }
-      if !text.isEmpty {
-        if code == .success { Output.verbatim(text) } else { Output.note(lines: lines(of: text)) }
-      }
-      Output.end(code)
-    }
-    Output.end(.good)
-  }
-}
-
-private func lines(of text: String) -> [String] {
-  text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-}
-
-/// ArgumentParser wraps everything but the usage line.
-func wrappingUsage(_ text: String) -> String {
-  var lines = lines(of: text)
-  for (place, line) in lines.enumerated() where line.count > 80 && line.lowercased().hasPrefix("usage: ") {
-    var rows = [""]
-    var word = ""
-    for part in line.split(separator: " ") {
-      word += word.isEmpty ? String(part) : " " + part
-      // An option stays with its value.
-      if word.hasPrefix("[") && !word.hasSuffix("]") || word.hasPrefix("--") && !word.hasSuffix(">") { continue }
-      if rows[rows.count - 1].count + word.count >= 80 { rows.append("      ") }
-      rows[rows.count - 1] += rows[rows.count - 1].isEmpty ? word : " " + word
-      word = ""
-    }
-    lines[place] = rows.joined(separator: "\n") + (word.isEmpty ? "" : " " + word)
-  }
-  return lines.joined(separator: "\n")
 }
 
 // MARK: Tables
