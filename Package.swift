@@ -86,8 +86,9 @@ let package = Package(
       swiftSettings: strict),
     .target(name: "Flow", dependencies: ["Primitives", "OrderBook"], swiftSettings: strict),
     // Shells: they interpret effects.
+    .target(name: "Resources", dependencies: ["CMemory"], swiftSettings: strict),
     .target(
-      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSQLite"],
+      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSQLite", "Resources"],
       swiftSettings: strict),
     .target(
       name: "Wire", dependencies: ["Primitives", "CTLS", nioCore], path: "Sources/Protocol/Wire", swiftSettings: strict),
@@ -106,14 +107,15 @@ let package = Package(
       name: "Server",
       dependencies: [
         "CMemory", "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
-        "RialtoClient", nioCore, nioPosix, log,
+        "RialtoClient", "Resources", nioCore, nioPosix, log,
       ],
       swiftSettings: strict),
     // HTTP, WebSocket, metrics and the page: a client of a node, like any other.
     .target(
       name: "Gateway",
       dependencies: [
-        "RialtoClient", "OrderBook", "Primitives", "COpenSSL", "CPage", nioCore, nioPosix, nioHTTP, nioWebSocket, log,
+        "RialtoClient", "OrderBook", "Primitives", "Resources", "COpenSSL", "CPage", nioCore, nioPosix, nioHTTP,
+        nioWebSocket, log,
       ],
       exclude: [
         "page.html", "page.css", "base.js", "amounts.js", "instruments.js", "market.js", "orders.js", "account.js",
@@ -126,7 +128,7 @@ let package = Package(
     .target(
       name: "Commands",
       dependencies: [
-        "Gateway", "Server", "RialtoClient", "Flow", "Workloads", "Storage", "Inspect", "Gossip", "CZlib",
+        "Gateway", "Server", "RialtoClient", "Flow", "Workloads", "Storage", "Inspect", "Gossip", "Resources", "CZlib",
         argumentParser, log, nioCore, nioPosix,
       ],
       swiftSettings: cold),

@@ -27,10 +27,13 @@ public actor Gateway {
   /// Actions of the demo cluster that are running.
   var demoActions = 0
   private(set) var listener: HTTPListener?
+  /// Set while the process is near its memory limit.
+  var memoryShortage: String?
 
   public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
-  private init(_ configuration: GatewayConfiguration) {
+  /// Neither listens nor follows the market: as it is, it only answers a `ProbeServer`.
+  package init(reportingOn configuration: GatewayConfiguration) {
     precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     self.configuration = configuration
     market = MarketState(node: configuration.nodes[0])
@@ -53,7 +56,7 @@ public actor Gateway {
   /// - Returns: the gateway, and where it listens.
   /// - Throws: `GatewayError` if it cannot listen.
   public static func start(_ configuration: GatewayConfiguration) async throws -> (gateway: Gateway, address: Address) {
-    let gateway = Gateway(configuration)
+    let gateway = Gateway(reportingOn: configuration)
     do {
       return (gateway, try await gateway.open())
     } catch {
@@ -89,6 +92,7 @@ public actor Gateway {
   /// Answers a call, whichever way it came.
   func answer(_ call: Call) async throws(APIError) -> Answer {
     try call.operation.check(call.parameters)
+    if memoryShortage != nil { try refuseForMemory(call.operation) }
     return switch call.operation {
     case .ping: Answer(.raw("{}"))
     case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })

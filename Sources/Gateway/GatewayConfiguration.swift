@@ -1,4 +1,5 @@
 import Logging
+import Resources
 import RialtoClient
 
 /// All that a gateway needs to know before it starts.
@@ -29,6 +30,8 @@ public struct GatewayConfiguration: Sendable {
   public var logger: Logger
   /// How many lines of its log this process has dropped, for the metrics.
   package var droppedLogLines: @Sendable () -> UInt64 = { 0 }
+  /// How near the process is to its memory limit; nil without one.
+  package var memoryUse: @Sendable () -> MemoryUse? = { nil }
   /// The local cluster that the page may control; nil for any other.
   package var demo: (any DemoCluster)?
 

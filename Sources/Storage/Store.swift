@@ -2,6 +2,7 @@ import CSQLite
 import EventLog
 import Foundation
 import Primitives
+import Resources
 
 /// The cluster and node that own a file.
 public struct StoreIdentity: Hashable, Sendable {
@@ -38,7 +39,7 @@ public final class Store {
   /// runs more than they save on batches of 8 to 35 kB. Measured from 4 to 32 kB, this size is best or nearly best for
   /// all three.
   static let pageBytes = 8_192
-  static let cacheKilobytes = 65_536
+  static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
 
   public let path: String
   var directory: String { String(path.dropLast(Self.fileName.count + 1)) }

@@ -1,4 +1,5 @@
 import Flow
+import Resources
 import TestSupport
 import Testing
 
@@ -54,7 +55,9 @@ struct LargeFileTests {
       "/sys/fs/cgroup/memory/memory.limit_in_bytes": "500\n", "/sys/fs/cgroup/memory/memory.usage_in_bytes": "200\n",
       "/sys/fs/cgroup/memory/memory.stat": "inactive_file 1\ntotal_inactive_file 50\n",
     ]
-    func rooms(_ membership: String) -> [Int] { AvailableMemory.cgroups(membership) { files[$0] ?? "" }.map(\.bytes) }
+    func rooms(_ membership: String) -> [Int] {
+      AvailableMemory.rooms(in: ControlGroup(membership: membership) { files[$0] ?? "" }).map(\.bytes)
+    }
     #expect(rooms("0::/a/b\n") == [700])
     #expect(rooms("5:cpu:/a\n4:memory:/docker/1\n0::/\n") == [350])
   }

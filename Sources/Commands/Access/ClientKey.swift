@@ -13,14 +13,15 @@ package struct ClientKey: Sendable {
   let account: AccountID?
   private(set) var isAdmin = true
 
-  /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET.
+  /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the `HostNode`.
   /// - Returns: nil if none of them names a file.
   package static func given() throws -> ClientKey? {
     let (option, ambient) = (ClusterSecretOption.given, path(in: ClusterSecretOption.variable))
     if option == nil || option == ambient, let path = path(in: variable) {
       do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
     }
-    return try (option ?? ambient).map { ClientKey(try ClusterSecret(file: $0)) }
+    if let path = option ?? ambient { return ClientKey(try ClusterSecret(file: path)) }
+    return try HostNode.keyPath.map(ClientKey.init(path:))
   }
 
   private static func path(in variable: String) -> String? {

@@ -16,11 +16,12 @@ extension ClusterDirectory {
     return DemoDirectory.running().first ?? usual
   }
 
-  /// The nodes of `local` that can answer.
+  /// The nodes of `local` that can answer; without such a cluster, this host's node.
   /// - Throws: `CommandError` if there is none.
   static func localAddresses() throws -> [Address] {
     let directory = local
     guard directory.exists(directory.settingsPath) else {
+      if pathInVariable == nil, let address = try HostNode.choose() { return [address] }
       throw CommandError(
         pathInVariable.map { "there is no cluster in \($0), which \(variable) names" }
           ?? "no node was named, and no local cluster is running",

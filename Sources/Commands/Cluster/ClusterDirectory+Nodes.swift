@@ -1,6 +1,7 @@
 import Foundation
 import NIOCore
 import RialtoClient
+import Server
 
 extension ClusterDirectory {
   /// Time for a node to exit before it is killed. Killing loses nothing: acknowledged entries are on disk.
@@ -46,6 +47,8 @@ extension ClusterDirectory {
     try make(files.path)
     // Remove the record of an earlier process, whose pid may be reused.
     if !files.isInUse { files.removeRunning() }
+    // A local cluster's settings say which nodes belong to it.
+    try LeftFile(in: files.path).remove()
     // Any one address would do; those of the others that run are all given, since some may be about to stop.
     let peers = try running().filter { $0.name != name }.map(\.address)
     var arguments = [

@@ -34,6 +34,11 @@ enum ProcessTable {
     return text[text.index(after: end)...].split(separator: " ")
   }
 
+  /// This process's namespace of a kind, such as `pid:[4026531836]`.
+  static func namespace(_ kind: String) -> String? {
+    try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/\(kind)")
+  }
+
   /// Whether SIGSTOP has paused the process.
   static func isStopped(_ pid: Int32) -> Bool { fields(pid).first == "T" }
 

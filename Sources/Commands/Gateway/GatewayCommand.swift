@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import Logging
+import Resources
 import RialtoClient
 import Server
 
@@ -28,6 +29,7 @@ struct GatewayCommand: AsyncParsableCommand {
   @OptionGroup var secret: ClusterSecretOption
   @OptionGroup var access: AccessOptions
   @OptionGroup var options: GatewayOptions
+  @OptionGroup var probing: ProbeOptions
   @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
   @Flag(help: "Print one line of JSON on stdout once the gateway listens.") var json = false
@@ -46,6 +48,9 @@ struct GatewayCommand: AsyncParsableCommand {
         advice: "Create one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
     ConnectionLimits.raiseFilesMax()
+    let memory = MemoryWatch(logger: configuration.logger)
+    configuration.memoryUse = { memory.use }
+    let probes = try await Probes(probing, http: (configuration.listen, nil))
     let open = try await RunningGateway(configuration)
     let watches = [
       options.watchCertificate(for: open.gateway, logger: configuration.logger),
@@ -54,11 +59,16 @@ struct GatewayCommand: AsyncParsableCommand {
     let (stops, stop) = AsyncStream.makeStream(of: Never.self)
     let signals = StopSignals { _ in stop.finish() }
     open.tell()
-    if json { Output.result(json: ["http": open.address.description, "pid": getpid()]) }
+    await probes.serve(open.gateway)
+    probes.tell()
+    if json {
+      Output.result(json: ["http": open.address.description, "pid": getpid(), "metrics": probes.address?.description])
+    }
     let manager = ServiceNotifier()
     manager?.ready("answers HTTP at \(open.listening)")
     for await _ in stops {}
     manager?.stopping()
+    await probes.stopping()
     await watches.end()
     await open.gateway.stop()
     signals.cancel()

@@ -70,7 +70,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
     return origin
   }
 
-  private func tls() throws -> TLSContext? {
+  func tls() throws -> TLSContext? {
     guard let tlsCert, let tlsKey else { return nil }
     do {
       return try .serving(chain: tlsCert, key: tlsKey)

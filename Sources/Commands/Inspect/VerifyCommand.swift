@@ -3,6 +3,7 @@ import EventLog
 import Foundation
 import Inspect
 import Membership
+import Resources
 import RialtoClient
 import Server
 import Storage
@@ -50,7 +51,7 @@ struct VerifyCommand: AsyncParsableCommand {
     let start = ContinuousClock.now
     var options = Verification.Options()
     options.damagesMax = list
-    options.threads = ProcessInfo.processInfo.activeProcessorCount
+    options.threads = ControlGroup.own.processors(of: ProcessInfo.processInfo.activeProcessorCount)
     var done: [String] = []
     var (file, report) = try look(options)
     if repair, !report.isSound {

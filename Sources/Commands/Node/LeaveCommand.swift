@@ -7,8 +7,8 @@ struct LeaveCommand: AsyncParsableCommand {
     commandName: "leave", abstract: "Remove a node from its cluster and stop it; its files stay.",
     discussion: """
       A node that is only stopped stays a member, and resumes its place when it returns. This command ends the \
-      membership. The node's orders become final first; then the others continue without it. If you start it again, it \
-      joins as a new member.
+      membership. The node's orders become final first; then the others continue without it. It refuses to start \
+      again, unless `rialto node --rejoin` lets it join as a new member.
 
       A node that is down cannot leave by itself. It stays a member and counts for the majority, and `rialto status` \
       lists it as missing. If it will never return, give its name and the address of any member. A majority of the \
@@ -23,15 +23,17 @@ struct LeaveCommand: AsyncParsableCommand {
 
   @Argument(help: "Name of a node that is permanently down. (default: the node at --to leaves)") var name: String?
   @Option(
-    help: ArgumentHelp("Address of the leaving node or, with a name, of any member.", valueName: "host:port"))
-  var to: String
+    help: ArgumentHelp(
+      "Address of the leaving node or, with a name, of any member. (default: this host's node)", valueName: "host:port")
+  )
+  var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   func validate() throws { try name.map(MemberOptions.check) }
 
   func run() async throws {
-    let client = try await NodeConnector.connect(to: try .dialable(to, option: "--to"))
+    let client = try await connect()
     let asked = try await client.status().name
     let name = name ?? asked
     let refusal =
@@ -46,6 +48,14 @@ struct LeaveCommand: AsyncParsableCommand {
     guard let refusal else { return }
     if !json { Output.errorLine(CommandError("\(name) has not left: \(refusal.text)")) }
     throw ExitCode.notGood
+  }
+
+  private func connect() async throws -> RialtoClient {
+    let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
+    guard name != nil || addresses.count == 1 else {
+      throw CommandError("it is not clear which node should leave", advice: "Give --to the address of that node only.")
+    }
+    return try await NodeConnector.connect(toAny: addresses, account: AccountID(1))
   }
 }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import Gateway
 import Logging
+import Resources
 import RialtoClient
 import Server
 
@@ -47,14 +48,15 @@ struct NodeCommand: AsyncParsableCommand {
     false
   @Option(
     help: """
-      Where to listen; a host name means all its addresses, port 0 any free port. (default: 127.0.0.1:0, or \
-      0.0.0.0:0 if invited from another host)
+      Where to listen; a host name means all its addresses, port 0 any free port. (default: 127.0.0.1, or \
+      0.0.0.0 if invited from another host; the port of the last start, else any)
       """)
   var listen: String?
   @Option(
     help: ArgumentHelp(
       "An invitation from `rialto invite`, a file with one, or - for stdin. Needed only once.", valueName: "line"))
   var join: String?
+  @Flag(help: "Join as a new member if this node has left the cluster with `rialto leave`.") var rejoin = false
   @OptionGroup var access: AccessOptions
   @Option(help: "Address that peers should dial, if it is not an address of this host.") var advertise: String?
   @Option(
@@ -65,6 +67,7 @@ struct NodeCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Serve the live page, metrics, HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
   var http: String?
+  @OptionGroup var probing: ProbeOptions
   @OptionGroup(title: "HTTP and WebSocket") var gateway: GatewayOptions
   @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
   @OptionGroup var gossip: GossipOptions
@@ -79,6 +82,12 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(help: "Seed of the node's random choices. (default: random)") var seed: UInt64?
   @OptionGroup var trading: SelfTradingOptions
   @Flag(help: "Print one line of JSON on stdout once the node listens.") var json = false
+  @Flag(
+    help: """
+      Run under a service manager: the default port is 7001, and the exit code is 78 instead of 2 if a restart \
+      cannot help.
+      """)
+  var service = false
   @Flag(help: "Run as a demo node, which accepts injected faults, such as partitions, from any client.")
   var demo = false
   /// The directory of the local cluster that has started this node, for the buttons of its page.
@@ -104,16 +113,23 @@ struct NodeCommand: AsyncParsableCommand {
   func run() async throws {
     Output.stopWaitingForReaders()
     try RestoreTarget(path: data).expectNoRestore()
-    let configuration = try makeConfiguration()
+    try NodeStart.expectNotLeft(data, rejoins: rejoin)
+    let probes = try await Probes(probing, http: http.map { (try .listening($0, option: "--http"), try gateway.tls()) })
+    var configuration = try makeConfiguration()
+    let memory = MemoryWatch(logger: configuration.logger)
+    configuration.memoryUse = { memory.use }
     var access = access
     access.secure = configuration.isSecure
     var offer = try http.map { try gateway.configuration(listen: $0, access, logger: configuration.logger) }
+    offer?.memoryUse = configuration.memoryUse
     if demo, let clusterDir { offer?.demo = ClusterControls(path: clusterDir) }
     ConnectionLimits.raiseFilesMax()
     let manager = ServiceNotifier()
     let starting = manager?.starting()
     defer { starting?.cancel() }
-    let server = try await NodeServer.start(configuration)
+    await probes.starting("this node is reading its log")
+    let server = try await NodeStart(isListenGiven: listen != nil, isService: service).run(configuration)
+    await probes.makeWay()
     let open = try await Self.openGateway(offer, to: server)
     let watches = [
       open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: configuration.logger) },
@@ -127,6 +143,7 @@ struct NodeCommand: AsyncParsableCommand {
       manager?.stopping()
       Self.exitSoon(logger) { server.isDiskStalled }
       _ = Task {
+        await probes.stopping()
         await watches.end()
         // The answers that are under way come from the node.
         await open?.gateway.stop()
@@ -134,13 +151,15 @@ struct NodeCommand: AsyncParsableCommand {
         Self.exitSoon(logger) { true }
       }
     }
+    if let open { await probes.serve(open.gateway) } else { await probes.serve(server, logger: logger, memory: memory) }
     let signals = StopSignals { _ in stop() }
     if stopWithStdin { StdinWatch.onEnd(stop) }
     let files = NodeDirectory(path: data)
     try files.writeRunning(
       RunningNode(
-        name: server.name, address: server.address.description, pid: getpid(), http: open?.address.description))
-    announce(server, open)
+        name: server.name, address: server.address.description, pid: getpid(), http: open?.address.description,
+        outsideAddress: server.outsideAddress?.description))
+    announce(server, open, probes)
     starting?.cancel()
     manager?.ready("\(server.name) listens on \(server.listening)")
     var trader: Task<Void, Never>?
@@ -149,9 +168,10 @@ struct NodeCommand: AsyncParsableCommand {
     trader?.cancel()
     signals.cancel()
     files.removeRunning()
+    AddressFile.flush()
     if let failure {
       manager?.failed(failure)
-      throw CommandError(failure)
+      throw server.needsOperator ? CommandError(failure) as any Error : PassingFailure(description: failure)
     }
   }
 
@@ -245,17 +265,18 @@ struct NodeCommand: AsyncParsableCommand {
     return configuration
   }
 
-  private func announce(_ server: NodeServer, _ open: RunningGateway?) {
+  private func announce(_ server: NodeServer, _ open: RunningGateway?, _ probes: Probes) {
     if json {
       Output.result(json: [
         "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,
-        "pid": Int(getpid()), "http": open?.address.description,
+        "pid": Int(getpid()), "http": open?.address.description, "metrics": probes.address?.description,
       ])
     } else {
       Output.note("node \(server.name) of cluster \(server.clusterID.prefix(12)) listens on \(server.listening)")
     }
     if let exposure = server.exposure { Output.note("warning: " + exposure) }
     open?.tell()
+    probes.tell()
   }
 
   private func trade(_ server: NodeServer) async {

@@ -10,6 +10,14 @@ package struct RunningNode: Codable, Hashable {
   package var http: String?
   /// A partition that began or ended while the process was paused. It is delivered on resume.
   var missedPartition: PartitionPlan?
+  /// Where other hosts reach it; nil if it does not know.
+  var outsideAddress: String?
+  /// The namespaces in which `pid` and `address` have their meaning; nil in the records of earlier versions.
+  var pidNamespace = ProcessTable.namespace("pid")
+  var networkNamespace = ProcessTable.namespace("net")
+
+  /// Whether it runs in another container than this process, so that its pid here is another's or nobody's.
+  var hasForeignPID: Bool { pidNamespace != nil && pidNamespace != ProcessTable.namespace("pid") }
 }
 
 package struct NodeDirectory {
@@ -36,17 +44,23 @@ package struct NodeDirectory {
   ///
   /// The file may be stale and its pid reused, and a copy of the directory still names the
   /// original node. So the record counts only if the process has this directory's lock open.
+  /// A process in another container cannot be found by its pid; it is enough that the lock is held.
   package var running: RunningNode? {
     guard let data = FileManager.default.contents(atPath: runningPath),
-      let running = try? JSONDecoder().decode(RunningNode.self, from: data),
-      ProcessTable.has(running.pid, open: lockPath) ?? isInUse
+      var running = try? JSONDecoder().decode(RunningNode.self, from: data),
+      running.hasForeignPID ? isInUse : ProcessTable.has(running.pid, open: lockPath) ?? isInUse
     else { return nil }
+    if let outside = running.outsideAddress, running.networkNamespace != ProcessTable.namespace("net") {
+      running.address = outside
+    }
     return running
   }
 
   /// The running process, distinct from any later one with its pid.
   var process: ProcessIdentity? {
-    guard let running, let process = ProcessIdentity(running.pid), self.running?.pid == process.pid else { return nil }
+    guard let running, !running.hasForeignPID, let process = ProcessIdentity(running.pid),
+      self.running?.pid == process.pid
+    else { return nil }
     return process
   }
 

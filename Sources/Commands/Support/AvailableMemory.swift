@@ -1,5 +1,6 @@
 import Glibc
 import Primitives
+import Resources
 
 /// How much more memory this process may take, and which limit decides that.
 ///
@@ -19,16 +20,16 @@ struct AvailableMemory: Equatable {
   /// The tightest of `ulimit -v`, `ulimit -d`, the cgroups and the machine's free memory.
   /// - Parameter isGrowing: the memory is for tables that grow by doubling.
   static func now(isGrowing: Bool = false) -> AvailableMemory {
-    let (status, machine) = (text("/proc/self/status"), text("/proc/meminfo"))
-    var rooms = cgroups(text("/proc/self/cgroup"), read: text)
+    let (status, machine) = (ControlGroup.text("/proc/self/status"), ControlGroup.text("/proc/meminfo"))
+    var rooms = Self.rooms(in: .current())
     for (resource, field, name) in [(RLIMIT_AS, "VmSize:", "ulimit -v"), (RLIMIT_DATA, "VmData:", "ulimit -d")] {
       var limit = rlimit()
       guard getrlimit(Int32(resource.rawValue), &limit) == 0, let bytes = Int(exactly: limit.rlim_cur) else { continue }
-      let used = (number(after: field, in: status) ?? 0) << 10
+      let used = (ControlGroup.number(after: field, in: status) ?? 0) << 10
       rooms.append(AvailableMemory(bytes: bytes - used, limit: name, countsAddressSpace: true))
     }
-    if let free = number(after: "MemAvailable:", in: machine) {
-      let swap = number(after: "SwapFree:", in: machine) ?? 0
+    if let free = ControlGroup.number(after: "MemAvailable:", in: machine) {
+      let swap = ControlGroup.number(after: "SwapFree:", in: machine) ?? 0
       rooms.append(AvailableMemory(bytes: (free + swap) << 10, limit: "this machine"))
     }
     let usable = rooms.map { room in
@@ -62,36 +63,8 @@ struct AvailableMemory: Equatable {
       advice: "split the file, or allow more memory")
   }
 
-  /// The memory left under each limit, from the process's own cgroup up to the root; cgroups of version 1 and 2.
-  /// - Parameter membership: the text of `/proc/self/cgroup`.
-  static func cgroups(_ membership: String, read: (String) -> String) -> [AvailableMemory] {
-    var rooms: [AvailableMemory] = []
-    for line in membership.split(separator: "\n") {
-      let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-      guard parts.count == 3, parts[1].isEmpty || parts[1].split(separator: ",").contains("memory") else { continue }
-      let (root, limitFile, usageFile, prefix) =
-        parts[1].isEmpty
-        ? ("/sys/fs/cgroup", "max", "current", "")
-        : ("/sys/fs/cgroup/memory", "limit_in_bytes", "usage_in_bytes", "total_")
-      let names = parts[2].split(separator: "/").map(String.init)
-      for depth in 0...names.count {
-        let files = ([root] + names.prefix(depth)).joined(separator: "/") + "/memory."
-        guard let limit = number(in: read(files + limitFile)) else { continue }
-        // The kernel drops cached files before it kills anything.
-        let statistics = read(files + "stat")
-        let cached = ["active_file ", "inactive_file "].compactMap { number(after: prefix + $0, in: statistics) }
-        let used = max(0, (number(in: read(files + usageFile)) ?? 0) - cached.reduce(0, +))
-        rooms.append(AvailableMemory(bytes: limit - used, limit: "the cgroup's limit"))
-      }
-    }
-    return rooms
-  }
-
-  private static func text(_ path: String) -> String { String(decoding: (try? Files.read(path)) ?? [], as: UTF8.self) }
-
-  /// The first word of the line that starts with `name`, after that name.
-  private static func number(after name: String = "", in text: String) -> Int? {
-    let line = text.split(separator: "\n").first { $0.hasPrefix(name) }
-    return line?.dropFirst(name.count).split(whereSeparator: \.isWhitespace).first.flatMap { Int($0) }
+  /// The memory left under each limit of the cgroups.
+  static func rooms(in group: ControlGroup) -> [AvailableMemory] {
+    group.memories.map { AvailableMemory(bytes: $0.limitBytes - $0.usedBytes, limit: "the cgroup's limit") }
   }
 }

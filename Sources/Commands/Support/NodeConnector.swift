@@ -23,7 +23,7 @@ package struct NodeOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Node addresses, separated by commas. (default: the nodes of `rialto cluster up` or `rialto demo`)",
+      "Node addresses, separated by commas. (default: the local cluster or demo, else this host's node)",
       valueName: "host:port"))
   package var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption

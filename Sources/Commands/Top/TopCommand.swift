@@ -81,6 +81,9 @@ struct TopCommand: AsyncParsableCommand {
   private func survey() throws -> ClusterSurvey {
     if let to { return ClusterSurvey(seeds: to.addresses, credential: try ClientKey.given()?.credential) }
     guard place.directory.exists(place.directory.settingsPath) else {
+      if place.dir == nil, let address = try HostNode.choose() {
+        return ClusterSurvey(seeds: [address], credential: try ClientKey.given()?.credential)
+      }
       throw CommandError(
         "there is no cluster in \(place.directory.path)",
         advice: "Name a node with --to host:port, or start a cluster with `rialto cluster up`.")

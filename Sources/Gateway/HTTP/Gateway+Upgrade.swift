@@ -15,6 +15,7 @@ extension Gateway {
     let query = Parameters(Form(request.query).pairs)
     let session: any SocketSession
     try limits.countRequest(of: connection.address)
+    if let reason = shortageForOrders { throw .unavailable(reason) }
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }

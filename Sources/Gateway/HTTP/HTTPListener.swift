@@ -2,6 +2,7 @@ import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import Resources
 import RialtoClient
 
 /// A connection of any protocol, as the listener sees it.
@@ -17,9 +18,12 @@ protocol ListenerConnection: AnyObject {
 /// Accepts and supervises connections. Belongs to the gateway's event loop.
 final class HTTPListener: @unchecked Sendable {
   /// Further ones are closed as they come. A node beside the gateway needs files, too.
-  private let connectionsMax = min(16_384, HTTPListener.filesMax / 2)
+  private let connectionsMax = min(
+    ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2), HTTPListener.filesMax / 2)
   /// The limit on bytes queued for all slow clients together. Beyond it the connections with the most are closed.
-  static let waitingBytesMax = 512 * 1024 * 1024
+  static let waitingBytesMax = ControlGroup.own.fit(512 * 1024 * 1024, parts: 8)
+  /// The same near the memory limit.
+  private static let waitingBytesMaxIfShort = 1024 * 1024
   /// How long answers that are under way may take when the gateway stops.
   static let stoppingSeconds: Int64 = 3
 
@@ -85,15 +89,19 @@ final class HTTPListener: @unchecked Sendable {
 
   private func check() {
     let now = NIODeadline.now()
-    gateway.assumeIsolated { $0.checkTrust(now) }
+    let bytesMax = gateway.assumeIsolated { gateway in
+      gateway.checkTrust(now)
+      gateway.checkMemory()
+      return gateway.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
+    }
     var slow: [(bytes: Int, channel: any Channel)] = []
     for (channel, connection) in connections.values {
       connection.check(now)
       if !channel.isWritable { slow.append((channel.waitingBytes + connection.waitingBytes, channel)) }
     }
     var total = slow.reduce(0) { $0 + $1.bytes }
-    guard total > Self.waitingBytesMax else { return }
-    for (bytes, channel) in slow.sorted(by: { $0.bytes > $1.bytes }) where total > Self.waitingBytesMax {
+    guard total > bytesMax else { return }
+    for (bytes, channel) in slow.sorted(by: { $0.bytes > $1.bytes }) where total > bytesMax {
       channel.close(promise: nil)
       total -= bytes
     }

@@ -1,4 +1,5 @@
 import Glibc
+import Resources
 import RialtoClient
 
 /// `GET /metrics`. The dashboard and the alerts in `docs/monitoring` rely on these names.
@@ -7,7 +8,7 @@ extension Gateway {
   func metrics() async -> HTTPResponse {
     let status = try? await reportedNode()?.briefStatus()
     var metrics = MetricsText()
-    metrics.gauge("rialto_node_up", "Whether the node behind this address answers.", status != nil)
+    metrics.addNode(isUp: status != nil)
     if let status { metrics.add(status) }
     metrics.family(
       "rialto_http_requests_total", "counter", "HTTP requests that were answered, by status code.",
@@ -25,12 +26,36 @@ extension Gateway {
     metrics.family(
       "rialto_log_dropped_lines_total", "counter", "Log lines that were dropped because nothing read them in time.",
       [([:], "\(configuration.droppedLogLines())")])
+    metrics.addLimits(configuration.memoryUse())
     metrics.addProcess()
-    return HTTPResponse(type: MetricsText.contentType, Array(metrics.text.utf8))
+    return metrics.response
   }
 }
 
 extension MetricsText {
+  /// The metrics of a process whose node has not started, or is stopping.
+  static var withoutNode: HTTPResponse {
+    var metrics = MetricsText()
+    metrics.addNode(isUp: false)
+    metrics.addProcess()
+    return metrics.response
+  }
+
+  fileprivate var response: HTTPResponse { HTTPResponse(type: Self.contentType, Array(text.utf8)) }
+
+  fileprivate mutating func addNode(isUp: Bool) {
+    gauge("rialto_node_up", "Whether the node behind this address answers.", isUp)
+  }
+
+  fileprivate mutating func addLimits(_ memory: MemoryUse?) {
+    gauge("rialto_memory_limit_bytes", "Memory limit of this process's cgroup; 0 without one.", memory?.limitBytes ?? 0)
+    gauge("rialto_memory_used_bytes", "Memory that counts against that limit.", memory?.usedBytes ?? 0)
+    gauge("rialto_memory_short", "Whether memory is so short that new orders may be refused.", memory?.isShort == true)
+    family(
+      "rialto_cpu_limit_cores", "gauge", "CPU quota of this process's cgroup; 0 without one.",
+      [([:], Self.seconds(UInt64(ControlGroup.own.milliprocessors ?? 0) &* 1_000))])
+  }
+
   mutating func add(_ status: NodeStatus) {
     family(
       "rialto_node_info", "gauge", "Name, cluster and version of the node.",
@@ -102,13 +127,7 @@ extension MetricsText {
     family(
       "process_cpu_seconds_total", "counter", "User and system time of this process.",
       [([:], Self.seconds(UInt64(time.tv_sec) * 1_000_000 + UInt64(time.tv_nsec) / 1_000))])
-    let file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return }
-    defer { close(file) }
-    var bytes = [UInt8](repeating: 0, count: 128)
-    let count = read(file, &bytes, bytes.count)
-    let fields = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).split(separator: " ")
-    guard fields.count > 1, let pages = Int(fields[1]) else { return }
-    gauge("process_resident_memory_bytes", "Resident memory of this process.", pages * Int(getpagesize()))
+    guard let bytes = MemoryWatch.residentBytes else { return }
+    gauge("process_resident_memory_bytes", "Resident memory of this process.", bytes)
   }
 }

@@ -58,9 +58,10 @@ extension NodeServer {
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
     if holdsBack(submit.commands, of: session) { return refuse(.unsupported, Reconciliation.refusalText) }
-    let runs = access.runsWithinLimits(submit, session) {
+    var runs = access.runsWithinLimits(submit, session) {
       replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
     }
+    if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
     for run in runs { orders.add(run, of: submit, from: session) }
   }
 

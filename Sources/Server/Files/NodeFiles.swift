@@ -5,7 +5,14 @@ import Primitives
 /// Why a node cannot start; the text says what to do.
 public struct StartError: Error, CustomStringConvertible {
   public let description: String
-  public init(_ description: String) { self.description = description }
+  /// Whether the node could not listen. The port may be free, or the network up, at the next try.
+  package let isOfAddress: Bool
+
+  public init(_ description: String) { self.init(description, isOfAddress: false) }
+
+  package init(_ description: String, isOfAddress: Bool) {
+    (self.description, self.isOfAddress) = (description, isOfAddress)
+  }
 }
 
 /// A node's secret key: a file of 64 hexadecimal digits that only its owner may read.

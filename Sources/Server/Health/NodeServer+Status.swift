@@ -130,6 +130,7 @@ extension NodeServer {
       let counts = replica.withBook { (transfers: $0.transferCount, assets: $0.assets.count, timers: $0.deadlineCount) }
       (status.transfers, status.assets, status.cancelAfters) = (counts.transfers, counts.assets, counts.timers)
     }
+    status.obstacle = status.obstacle ?? memory.refusal?.text
     blameDisk(&status)
     return status
   }

@@ -4,6 +4,7 @@ import Logging
 import Membership
 import Primitives
 import Replica
+import Resources
 import RialtoClient
 import Wire
 
@@ -50,7 +51,11 @@ public struct NodeConfiguration: Sendable {
   /// Entries of each origin that are kept below the older of two snapshots; nil keeps all.
   public var retainedEntries: UInt64?
   /// Final entries that may wait in memory for the audit tables; more are derived from the log later.
-  public var auditBacklogMax = 200_000
+  public var auditBacklogMax = ControlGroup.own.fit(200_000, unitBytes: 512, parts: 16)
+  /// How near the process is to its memory limit; nil without one.
+  package var memoryUse: @Sendable () -> MemoryUse? = { nil }
+  /// Whether it keeps its `AddressFile` up to date.
+  package var remembersAddresses = false
   /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.
   package var walHeldBytesMax: UInt64 = 8 << 20
   /// Whether the journal gets its length at the first start: commits take half the time.

@@ -69,7 +69,7 @@ extension NodeServer: Host {
   // MARK: The node itself
 
   package func becameFinal() { collectFinal() }
-  package func halt(_ reason: String) { fail(reason) }
+  package func halt(_ reason: String) { stopForGood(reason, hasFailed: true) }
 
   package func willReadLog() {
     tables.reset()

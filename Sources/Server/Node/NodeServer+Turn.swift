@@ -93,6 +93,7 @@ extension NodeServer {
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, salvages(after: damage) { return }
     health.tick(&replica, now: now(), awaitedByReads: reads.nextStamp)
+    checkMemory()
     runtime.input(.tick)
     turn()
     // Each step can fail, and end the active phase.

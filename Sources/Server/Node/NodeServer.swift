@@ -39,6 +39,7 @@ public final class NodeServer: @unchecked Sendable {
   let timer: TurnTimer
   let health: HealthMonitor
   let inspector: NodeInspector
+  var memory = MemoryGuard()
 
   package let disk: NodeDisk
   let backgroundReader: BackgroundReader
@@ -52,6 +53,10 @@ public final class NodeServer: @unchecked Sendable {
   let dials: DialHistory
   let access: AccessControl
   let leaving = PendingLeave()
+  /// The content of the node's `AddressFile`; nil if it keeps none.
+  var savedAddresses: AddressFile?
+  /// Whether the node has stopped for a cause that a restart would meet again. Read it after `waitUntilStopped`.
+  package private(set) var needsOperator = false
   let lostDisks = LostDisks()
 
   let sessions: ClientSessions
@@ -94,6 +99,8 @@ public final class NodeServer: @unchecked Sendable {
   public var clusterID: Hash256 { cluster }
   /// Where this node listens, as text for people.
   public var listening: String { addresses.listening }
+  /// Where other hosts reach this node, as far as it knows without asking them.
+  package var outsideAddress: Address? { addresses.initial }
   /// A warning about what other hosts can do; nil if they cannot reach this node or must authenticate.
   package var exposure: String? { addresses.exposure }
   /// Whether a write has been waiting for the disk for long. Any thread may ask.
@@ -122,7 +129,8 @@ public final class NodeServer: @unchecked Sendable {
         ) { relay.accept($0) }
       } catch {
         throw StartError(
-          "cannot listen on \(configuration.listen): \(Sockets.reason(error)). Try another --listen, or port 0")
+          "cannot listen on \(configuration.listen): \(Sockets.reason(error)). Try another --listen, or port 0",
+          isOfAddress: true)
       }
       let opening = group.next().submit {
         let server = try open(configuration, group: group, addresses: NodeAddresses(listeners, configuration))
@@ -158,6 +166,10 @@ public final class NodeServer: @unchecked Sendable {
     server.endTransitionIfDone()
     if server.access.policy.isInTransition {
       server.logger.warning("this node admits members without --secure until it has seen all members secure")
+    }
+    if configuration.remembersAddresses {
+      server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
+      server.rememberAddresses()
     }
     server.scheduleTick(milliseconds: 0)
     return server
@@ -301,6 +313,7 @@ public final class NodeServer: @unchecked Sendable {
   private func handOver() {
     guard !phase.isStopping, leaving.beginHandOver() else { return }
     guard phase == .running else { return stopNow(nil) }
+    rememberAddresses()
     input(.handOver)
     scheduleTurn()
     loop.scheduleTask(in: .milliseconds(PendingLeave.handOverMillisecondsMax)) { [self] in stopNow(nil) }
@@ -311,6 +324,12 @@ public final class NodeServer: @unchecked Sendable {
 
   /// Stops without writing or sending anything more, because the node cannot keep a promise.
   func fail(_ reason: String) { stopNow(reason, hasFailed: true) }
+
+  /// Stops for a cause that only an operator can remove.
+  func stopForGood(_ reason: String, hasFailed: Bool = false) {
+    needsOperator = true
+    stopNow(reason, hasFailed: hasFailed)
+  }
 
   /// - Parameter reason: nil if the node was asked to stop.
   func stopNow(_ reason: String?, hasFailed: Bool = false) {

@@ -238,7 +238,7 @@ extension NodeServer: ConnectionOwner {
     guard refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure else { return }
     // An open joiner stops at once: members of earlier versions cannot tell that it is open, and would send it the log.
     guard links.noteRefusal() || lacksSecure && isUninvited, !replica.isOnlyMember else { return }
-    stopNow("no peer admits this node: \(refusal.text)")
+    stopForGood("no peer admits this node: \(refusal.text)")
   }
 
   func closeSilentConnections() {
@@ -247,6 +247,7 @@ extension NodeServer: ConnectionOwner {
     guard timer.takeSweep(at: now) else { return }
     reviewConnections()
     replaceAbsentNamesake()
+    rememberAddresses()
     watchForLostDisks(at: now)
     sessions.dropSilent(at: now)
   }

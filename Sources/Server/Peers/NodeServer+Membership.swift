@@ -162,6 +162,8 @@ extension NodeServer {
     logger.notice("this node has left the cluster")
     // The mark tells the members not to report this node as missing.
     if let mark = roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
+    let file = LeftFile(in: configuration.dataDirectory)
+    do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch { logger.error("\(error)") }
     leaving.end()?.answer(.done)
     stopNow(nil)
   }

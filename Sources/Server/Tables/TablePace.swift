@@ -1,8 +1,9 @@
 import Glibc
 import NIOCore
+import Resources
 
 /// How much time the tables of orders and fills get. Orders come first: while a node takes them, its tables get what
-/// the machine's processors have to spare, and a small share if that is nothing.
+/// the machine's processors and the cgroup's quota have to spare, and a small share if that is nothing.
 struct TablePace {
   /// The least share of the time, in thousandths, and the share for a few seconds after a client has asked for more.
   private static let leastPerMille: Int64 = 20
@@ -62,6 +63,8 @@ struct ProcessorTimes {
 
   var idle: UInt64
   var all: UInt64
+  /// Under a cgroup's quota: the time that it has granted since boot, and the time that this process has used.
+  var quota: (grantedMicroseconds: Int64, usedMicroseconds: Int64)?
 
   /// - Parameter line: the first of `/proc/stat`, `cpu  4705 150 1120 16250 520 30 45 0 0 0`: user, nice, system,
   ///   idle, waiting for disks, interrupts, soft interrupts, stolen, and guests, who count as users.
@@ -80,13 +83,25 @@ struct ProcessorTimes {
     defer { fclose(file) }
     var line = [CChar](repeating: 0, count: 256)
     guard fgets(&line, 255, file) != nil else { return nil }
-    return ProcessorTimes(line.prefix { $0 != 0 && $0 != 10 }.map { UInt8(bitPattern: $0) })
+    var times = ProcessorTimes(line.prefix { $0 != 0 && $0 != 10 }.map { UInt8(bitPattern: $0) })
+    if let share = ControlGroup.own.milliprocessors {
+      var used = timespec()
+      clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used)
+      // In milliseconds since boot, so that the product cannot overflow.
+      let granted = Int64(NIODeadline.now().uptimeNanoseconds / 1_000_000) * Int64(min(share, 1_000_000))
+      times?.quota = (granted, Int64(used.tv_sec) * 1_000_000 + Int64(used.tv_nsec) / 1_000)
+    }
+    return times
   }
 
   /// Time that nobody has used, beyond what is to stay free; negative if less is free.
   func spare(since before: ProcessorTimes) -> TimeAmount {
     guard all > before.all, idle >= before.idle else { return .zero }
     let free = Int64(clamping: all - before.all) * Self.freePerMille / 1_000
-    return .nanoseconds((Int64(clamping: idle - before.idle) - free) * Self.tickNanoseconds)
+    let ofMachine = TimeAmount.nanoseconds((Int64(clamping: idle - before.idle) - free) * Self.tickNanoseconds)
+    guard let quota, let earlier = before.quota else { return ofMachine }
+    // A process that exceeds its quota is stopped whole, with the thread that takes orders.
+    let granted = (quota.grantedMicroseconds - earlier.grantedMicroseconds) * (1_000 - Self.freePerMille) / 1_000
+    return min(ofMachine, .microseconds(granted - (quota.usedMicroseconds - earlier.usedMicroseconds)))
   }
 }

@@ -22,6 +22,12 @@ void rialto_memory_keep(void) {
 #endif
 }
 
+void rialto_memory_trim(void) {
+#ifdef __GLIBC__
+  malloc_trim(0);
+#endif
+}
+
 // From this size on memory comes from the kernel: zero without being touched, and moved without being copied.
 static const size_t mapped_from = 1 << 18;
 // From this size on large pages are asked for: random access to a large book mostly waits for address translation.

@@ -13,6 +13,9 @@ void *_Nonnull rialto_memory_grow(void *_Nonnull memory, size_t bytes, size_t wi
 /// come and go are pages that come and go. Does nothing where the C library has no such setting.
 void rialto_memory_keep(void);
 
+/// Returns freed memory to the kernel. Other threads that allocate wait meanwhile.
+void rialto_memory_trim(void);
+
 void rialto_memory_release(void *_Nonnull memory, size_t bytes);
 
 /// Asks for the cache line of an address that is about to be used; any address will do.

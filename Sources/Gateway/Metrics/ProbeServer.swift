@@ -1,0 +1,166 @@
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import RialtoClient
+import Synchronization
+
+/// Serves liveness, readiness and metrics, and nothing else: on a port of their own, or in place of a gateway that
+/// cannot start yet.
+///
+/// It has its own thread, so it answers before there is a node and while a gateway is busy. Each connection gets one
+/// answer.
+package final class ProbeServer: Sendable {
+  /// Beyond this, the oldest connection is closed: idle ones must not lock a probe out.
+  static let connectionsMax = 64
+  static let connectionSecondsMax: Int64 = 10
+  /// How long `pause` waits for the answers that a gateway still owes.
+  private static let drainMillisecondsMax = 3_000
+
+  private struct State {
+    var gateway: Gateway?
+    /// Why there is no gateway.
+    var reason: String
+    var answersUnderWay = 0
+    /// Oldest first.
+    var connections: [any Channel] = []
+  }
+
+  private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  private let state: Mutex<State>
+  private let standsIn: Bool
+
+  /// - Parameters:
+  ///   - reason: why it is not ready, until `serve` is called.
+  ///   - standsIn: it holds a gateway's address, so other routes are unavailable rather than unknown.
+  package init(reason: String, standsIn: Bool = false) {
+    state = Mutex(State(reason: reason))
+    self.standsIn = standsIn
+  }
+
+  /// - Parameter option: the one that gave the address, for the message.
+  /// - Returns: the address, with the port that it got.
+  /// - Throws: `GatewayError`; the server is closed then.
+  package func listen(on address: Address, tls: TLSContext? = nil, option: String) async throws -> Address {
+    do {
+      let channel = try await ServerBootstrap(group: group)
+        .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+        .serverChannelInitializer { channel in
+          channel.eventLoop.makeCompletedFuture {
+            try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
+          }
+        }
+        .childChannelOption(.allowRemoteHalfClosure, value: true)
+        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.take(channel, tls) } }
+        .bind(to: .makeAddressResolvingHost(address.host, port: Int(address.port))).get()
+      return Address(host: address.host, port: UInt16(channel.localAddress?.port ?? Int(address.port)))
+    } catch {
+      await close()
+      throw GatewayError("cannot listen on \(address): \(ErrorText.words(error)). Try another \(option), or port 0")
+    }
+  }
+
+  /// Answers from this gateway from now on.
+  package func serve(_ gateway: Gateway) { state.withLock { $0.gateway = gateway } }
+
+  /// Answers "not ready" from now on. Returns once it no longer uses the gateway, which may then stop.
+  package func pause(_ reason: String) async {
+    state.withLock { ($0.gateway, $0.reason) = (nil, reason) }
+    let deadline = ContinuousClock.now + .milliseconds(Self.drainMillisecondsMax)
+    while state.withLock({ $0.answersUnderWay > 0 }), .now < deadline {
+      try? await Task.sleep(for: .milliseconds(2))
+    }
+  }
+
+  /// Frees the address and ends all connections.
+  package func close() async { try? await group.shutdownGracefully() }
+
+  private func take(_ channel: any Channel, _ tls: TLSContext?) throws {
+    if let tls { try channel.pipeline.syncOperations.addHandler(TLSHandler(tls)) }
+    try channel.pipeline.syncOperations.addHandlers([ByteToMessageHandler(RequestDecoder()), ProbeConnection(self)])
+    let oldest = state.withLock { state in
+      state.connections.append(channel)
+      return state.connections.count > Self.connectionsMax ? state.connections.removeFirst() : nil
+    }
+    oldest?.close(promise: nil)
+    let timeout = channel.eventLoop.scheduleTask(in: .seconds(Self.connectionSecondsMax)) {
+      channel.close(promise: nil)
+    }
+    channel.closeFuture.whenComplete { _ in
+      timeout.cancel()
+      self.state.withLock { $0.connections.removeAll { $0 === channel } }
+    }
+  }
+
+  /// - Parameter send: takes the answer, on any thread.
+  fileprivate func answer(_ request: HTTPRequest, send: @escaping @Sendable (HTTPResponse) -> Void) {
+    let isMetrics = request.path == "/metrics"
+    let (isLive, isReady) = (request.path == Gateway.ownPrefix + "live", request.path == Gateway.ownPrefix + "ready")
+    guard isMetrics || isLive || isReady else {
+      return send(HTTPResponse(standsIn ? .unavailable(state.withLock { $0.reason }) : .unknownPath))
+    }
+    guard request.method == .GET else {
+      var response = HTTPResponse(.otherMethod)
+      response["Allow"] = "GET, HEAD"
+      return send(response)
+    }
+    if isLive { return send(HTTPResponse(200, Gateway.liveness)) }
+    let (gateway, reason) = state.withLock { state in
+      if state.gateway != nil { state.answersUnderWay += 1 }
+      return (state.gateway, state.reason)
+    }
+    guard let gateway else { return send(isMetrics ? MetricsText.withoutNode : HTTPResponse(.notReady(reason))) }
+    Task {
+      send(isMetrics ? await gateway.metrics() : await gateway.probeReadiness())
+      state.withLock { $0.answersUnderWay -= 1 }
+    }
+  }
+}
+
+/// Reads one request, and closes after its answer.
+private final class ProbeConnection: ChannelInboundHandler {
+  typealias InboundIn = HTTPServerRequestPart
+
+  private let server: ProbeServer
+  private var request: HTTPRequest?
+  private var isAnswering = false
+
+  init(_ server: ProbeServer) { self.server = server }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard !isAnswering else { return }
+    switch Self.unwrapInboundIn(data) {
+    case .head(let head): request = HTTPRequest(head)
+    case .body: break
+    case .end:
+      guard let request else { return }
+      isAnswering = true
+      let channel = context.channel
+      server.answer(request) { response in
+        var buffer = ByteBuffer()
+        let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
+        response.write(to: &buffer, request: request.head, date: date, isLast: true)
+        channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }
+      }
+    }
+  }
+
+  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+}
+
+extension Gateway {
+  static var liveness: JSON { JSON.object { $0["live"] = true } }
+
+  /// In a node, the node itself must take orders: its native clients cannot trade through another writer.
+  fileprivate func probeReadiness() async -> HTTPResponse {
+    do throws(APIError) {
+      if configuration.isInNode {
+        let status = try await askNode { (client) throws(ClientError) in try await client.briefStatus() }
+        if let reason = status.notReadyReason { throw .notReady("\(status.name): \(reason)") }
+      }
+      if listener != nil { _ = try await readiness() }
+      return HTTPResponse(200, JSON.object { $0["ready"] = true })
+    } catch {
+      return HTTPResponse(error)
+    }
+  }
+}

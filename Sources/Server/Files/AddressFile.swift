@@ -1,0 +1,56 @@
+import Foundation
+import Logging
+import Wire
+
+/// The file `addresses` in a node's directory: its port, and where it last knew the other members.
+///
+/// With it, nodes that were started without `--listen` and `--peer` find each other after all of them have stopped. It
+/// is only a hint: a node ignores a damaged one, and runs on if it cannot write it.
+package struct AddressFile: Codable, Equatable, Sendable {
+  package static let name = "addresses"
+  private static let writer = DispatchQueue(label: "addresses")
+
+  package var port: UInt16
+  /// By the member's public key.
+  var members: [String: String] = [:]
+
+  package var peers: [Address] { members.values.sorted().compactMap { Address($0) }.filter { $0.port > 0 } }
+
+  package static func load(from directory: String) -> AddressFile? {
+    (try? TextFile.read(directory + "/" + name)).flatMap { try? JSONDecoder().decode(AddressFile.self, from: $0) }
+  }
+
+  /// Returns before the file is written.
+  fileprivate func save(in directory: String, logger: Logger) {
+    Self.writer.async {
+      do {
+        let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
+        try SecretFile.replace(directory + "/" + Self.name, text + "\n")
+      } catch {
+        logger.warning("cannot remember this node's port and peers: \(error)")
+      }
+    }
+  }
+
+  /// Waits a moment for a write that is under way, before the process ends.
+  package static func flush() {
+    let done = DispatchSemaphore(value: 0)
+    writer.async { done.signal() }
+    _ = done.wait(timeout: .now() + .milliseconds(200))
+  }
+}
+
+extension NodeServer {
+  /// Saves the addresses if they have changed.
+  func rememberAddresses() {
+    guard let old = savedAddresses else { return }
+    var new = AddressFile(port: addresses.listeners.port)
+    for (origin, node) in roster.members where node.publicKey != configuration.key.publicKey {
+      let key = node.publicKey.description
+      new.members[key] = replica.address(of: origin) ?? old.members[key]
+    }
+    guard new != old else { return }
+    savedAddresses = new
+    new.save(in: configuration.dataDirectory, logger: logger)
+  }
+}

@@ -1,0 +1,62 @@
+import Logging
+import OrderBook
+import Resources
+import RialtoClient
+
+/// Decides when a node refuses new orders, so that the kernel does not kill it for its memory.
+///
+/// A book reuses the memory of orders that have ended, but never returns it. So a node that is short of memory takes
+/// orders again once its book has shrunk, up to the size that the book had before.
+struct MemoryGuard {
+  /// While memory is short, a client that has this much to read is dropped.
+  static let clientQueueBytesMax = 1 << 20
+
+  /// The resting orders when memory became short.
+  private var ordersMax: Int?
+  /// Nil while the node takes new orders.
+  private(set) var refusal: RequestRefusal?
+
+  mutating func update(_ use: MemoryUse?, restingOrders: @autoclosure () -> Int) {
+    guard let use, use.isShort else { return (ordersMax, refusal) = (nil, nil) }
+    let resting = restingOrders()
+    let limit = ordersMax ?? resting
+    ordersMax = limit
+    let isFull = use.pressure == .critical || resting >= (refusal == nil ? limit : limit - limit / 10)
+    guard isFull != (refusal != nil) else { return }
+    let text =
+      "this node is near its memory limit of \(use.limitBytes >> 20) MiB and takes no new orders; cancel orders, or "
+      + "raise the limit"
+    refusal = isFull ? RequestRefusal(.busy, text) : nil
+  }
+}
+
+extension NodeServer {
+  func checkMemory() {
+    let wasRefusing = memory.refusal != nil
+    let use = configuration.memoryUse()
+    memory.update(use, restingOrders: replica.status.restingOrders)
+    if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
+    if memory.refusal == nil, wasRefusing { logger.warning("this node takes new orders again") }
+    guard use?.isShort == true else { return }
+    for session in sessions.all where session.connection.queuedBytes > MemoryGuard.clientQueueBytesMax {
+      session.drop("too slow for a node that is near its memory limit")
+    }
+  }
+
+  /// Refuses the new orders among some commands of a request.
+  /// - Returns: the indices of the other commands, in runs.
+  func refuseOrders(
+    in runs: [Range<Int>], of submit: SubmitRequest, _ session: ClientSession, with refusal: RequestRefusal
+  ) -> [Range<Int>] {
+    var kept: [Range<Int>] = []
+    for index in runs.joined() {
+      if case .order = submit.commands[index] {
+        session.refuse(submit.firstRequest + UInt64(index), refusal)
+      } else {
+        let first = kept.last?.upperBound == index ? kept.removeLast().lowerBound : index
+        kept.append(first..<index + 1)
+      }
+    }
+    return kept
+  }
+}
