@@ -1,5 +1,3 @@
-import RialtoClient
-
 extension String {
   /// The text as one field of a CSV file (RFC 4180) that a spreadsheet does not run.
   ///
