@@ -29,7 +29,8 @@ enum StoreSchema {
     let countsPrevented = try countsPrevented(database)
     let keepsPresent = try hasTable("present_pieces", database)
     let keepsMoney = try hasMoneyTables(database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney { return }
+    let exports = try hasExportIndexes(database)
+    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports { return }
     try database.transaction {
       if isNew {
         try makeTables(database, identity: identity)
@@ -41,6 +42,7 @@ enum StoreSchema {
         if !isNew { try database.execute(freeingSymbolsSQL) }
         try database.execute(moneySQL)
       }
+      try database.execute(exportSQL)
       if notesChanges && !countsPrevented { try database.execute(RowChanges.dropSQL) }
       try database.execute(RowChanges.sql)
     }

@@ -118,6 +118,14 @@ extension Store {
     }
   }
 
+  /// The next fills after a number, ascending. A fill is left out if the tables lack one of its orders.
+  package func ownedFills(after number: UInt64, count: Int) throws(StoreError) -> [OwnedFill] {
+    try database.rows(
+      "SELECT \(Self.ownedColumns) FROM fills f \(Self.owners) WHERE f.number > ? ORDER BY f.number LIMIT ?",
+      [Int64(clamping: number), count]
+    ) { try OwnedFill($0) }
+  }
+
   /// Every fill after a number, ascending.
   package func forEachFill(after number: UInt64, _ body: (OwnedFill) -> Void) throws(StoreError) {
     let row = try database.statement(

@@ -43,9 +43,11 @@ extension Store {
 
   /// The first transfer of every id, in the order of entries.
   /// - Complexity: O(n log n) for n transfers.
-  public func transfers() throws(StoreError) -> [TransferRecord] {
+  public func transfers() throws(StoreError) -> [TransferRecord] { try transfers("ORDER BY stamp, dot", []) }
+
+  func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
     try database.rows(
-      "SELECT dot, stamp, id, from_account, to_account, asset, amount, reason FROM transfers ORDER BY stamp, dot"
+      "SELECT dot, stamp, id, from_account, to_account, asset, amount, reason FROM transfers \(rest)", values
     ) { try TransferRecord($0) }
   }
 
