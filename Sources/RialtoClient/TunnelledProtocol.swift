@@ -8,6 +8,8 @@ package enum TunnelledProtocol: UInt8 {
   case comparison = 1
   /// The byte alone: see `RialtoClient.bookPaidOutWithdrawals`.
   case paidOut = 245
+  /// `ExportQuestion`.
+  case export = 247
   /// `MoneyQuestion`.
   case money = 251
   /// The byte alone asks for a status without the hash of the trades.

@@ -29,6 +29,7 @@ extension NodeServer {
       call.answer(.inspection([]))
     case .fault(let fault): call.answer(try inject(fault))
     case .slowSyncs(let fault): call.answer(try inject(fault))
+    case .export(let question): answer(question, call)
     case .comparison(let question): answer(question, call)
     case .present(let question): answer(question, call)
     case .members(let request): call.answer(.inspection(try perform(request)))

@@ -10,6 +10,7 @@ enum TunnelledRequest {
   case fault(LogFault)
   case slowSyncs(SyncFault)
   case comparison(Question)
+  case export(ExportQuestion)
   case present(PresentQuestion)
   case members(MemberRequest)
   case history(HistoryQuestion)
@@ -20,6 +21,7 @@ enum TunnelledRequest {
     case .fault where ClientQuery.inspect(bytes) == .leave: self = .leave
     case .fault where bytes.starts(with: SyncFault.prefix): self = .slowSyncs(try SyncFault(bytes: bytes))
     case .fault: self = .fault(try LogFault(bytes: bytes))
+    case .export: self = .export(try ExportQuestion(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
     case .briefStatus: self = .briefStatus
     case .paidOut: self = .paidOut

@@ -98,7 +98,7 @@ extension NodeServer {
   }
 
   /// Why the node cannot answer from its present now; nil if it can.
-  private var presentRefusal: RequestRefusal? {
+  var presentRefusal: RequestRefusal? {
     replica.healthState.serves ? health.isFetchingLog(replica) ? .fetchingLog : nil : .rebuilding
   }
 

@@ -1,0 +1,69 @@
+import ArgumentParser
+import Glibc
+import Inspect
+import Primitives
+import Server
+import Storage
+
+/// Exports from a node's file, whether the node runs or not.
+struct DirectoryExport {
+  /// How long the tables of a running node may stand still before they have all its stored entries.
+  private static let patienceSeconds = 5
+  private static let pauseMicroseconds: UInt32 = 100_000
+
+  private let directory: String
+  private let sink: ExportSink
+  private let store: Store
+  private let lineage: ExportLineage
+
+  init(_ directory: String, _ sink: ExportSink) throws {
+    guard DataDirectory.isDirectory(directory) else {
+      throw CommandError("\(directory) is not a directory", advice: "give the data directory of a node")
+    }
+    (self.directory, self.sink) = (directory, sink)
+    store = try Store.openReadOnly(directory: directory)
+    lineage = ExportLineage(try DataDirectory.genesis(nil, near: directory))
+  }
+
+  func run() throws {
+    // The oldest files have no such table.
+    guard (try? store.hasChangedRows()) != true else {
+      throw CommandError(
+        "another program has changed the tables of \(directory)", advice: "Start its node, which restores them.")
+    }
+    let stored = store.heads.values.reduce(0) { $0 + $1.sequence }
+    var progress = (entries: store.counts().entries, at: ContinuousClock.now)
+    while true {
+      try exportTables()
+      let entries = store.counts().entries
+      if entries >= stored { return }
+      if entries > progress.entries { progress = (entries, .now) }
+      guard Store.isInUse(directory: directory), .now - progress.at < .seconds(Self.patienceSeconds) else { break }
+      usleep(Self.pauseMicroseconds)
+    }
+    sink.endProgress()
+    throw ExitCode.notGood(
+      "the newest rows may be missing: the tables of \(directory) lack \((stored - progress.entries).counted("entry")) "
+        + "of its log",
+      advice: "Get the rest from a running node, with --to and --after \(sink.question.after).")
+  }
+
+  /// Exports all that the tables hold.
+  private func exportTables() throws {
+    // A transaction for each page lets a running node truncate its write-ahead log while a slow reader blocks stdout.
+    if try store.hasExportIndexes() { return try exportPages { try store.withTables($0) } }
+    try store.withTables { try exportPages { try $0() } }
+  }
+
+  private func exportPages(within transaction: (() throws -> ExportAnswer) throws -> ExportAnswer) throws {
+    let reader = ExportReader(lineage, releasedThrough: Stamp(.max), final: (0, .zero))
+    while true {
+      let answer = try transaction { try reader.answer(sink.question, from: store) }
+      if let problem = sink.problem(answer, at: directory) { throw problem }
+      if case .searching(let mark) = answer { sink.resumeSearch(at: mark) }
+      guard case .page(let page) = answer else { continue }
+      try sink.take(page)
+      if !page.hasMore { return }
+    }
+  }
+}

@@ -1,0 +1,93 @@
+import ArgumentParser
+import RialtoClient
+import Server
+
+struct ExportCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "export", abstract: "Write final fills, ended orders or transfers as JSON Lines or CSV.",
+    discussion: """
+      Rows are numbered from 1 in the order in which they happened, and never change. Every node gives the same \
+      bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number; after a \
+      restore it also names the restored cluster, as in 1234@9f3c01ab.
+
+      Without --follow, the export ends once it has all rows that were final at its start. If a node fails or lacks \
+      rows, the export continues at the next one of --to. A secure cluster asks for an admin key.
+
+      Prices and amounts are exact decimal text. Times are UTC. An order appears once, and its `time` says when it \
+      ended. Each side of a fill pays its fee from what it receives, to account 0. In CSV, an id that looks like a \
+      formula gets an apostrophe in front; JSON keeps it as it is.
+
+      \(columns)
+
+      Examples:
+        rialto export fills --format csv > fills.csv
+        rialto export orders --after 1200 --follow --to a:7001,b:7001,c:7001
+        rialto export transfers --data rialto-cluster/n1
+
+      Exit codes: 0 exported, or the reader closed the pipe; 1 the newest rows may be missing; 2 error.
+      """)
+
+  private static let columns = ExportTable.allCases.map { "Columns of \($0): \($0.columns.joined(separator: ", "))." }
+    .joined(separator: "\n\n")
+
+  @Argument(help: ArgumentHelp("The rows to export.", valueName: "table")) var table: ExportTable
+  @Option(help: ArgumentHelp("Begin after the row with this cursor.", valueName: "cursor"))
+  var after = ExportCursor(number: 0)
+  @Flag(help: "Keep writing new rows, and wait for nodes that are down.") var follow = false
+  @Option(help: "JSON Lines, or CSV with a header.") var format = ExportFormat.jsonl
+  @Flag(help: "Leave out the header of a CSV file, to append to one.") var noHeader = false
+  @Flag(
+    help: """
+      Also export orders that the node knows only from a snapshot. They lack `placed`, and may differ from other \
+      nodes' rows.
+      """)
+  var allowIncomplete = false
+  @Option(help: ArgumentHelp("Read this data directory instead of asking a node.", valueName: "dir"))
+  var data: String?
+  @Option(
+    help: ArgumentHelp(
+      "Node addresses, separated by commas. (default: the local cluster, or this host's node)", valueName: "host:port"))
+  var to: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
+
+  func validate() throws {
+    guard data == nil || to == nil else { throw ValidationError("Give --data or --to, not both.") }
+    guard data == nil || !follow else { throw ValidationError("--follow needs running nodes: give --to, not --data.") }
+    guard format == .csv || !noHeader else { throw ValidationError("--no-header needs --format csv.") }
+    guard table == .orders || !allowIncomplete else { throw ValidationError("--allow-incomplete is for orders only.") }
+  }
+
+  func run() async throws {
+    let question = ExportQuestion(table, format, after: after, allowsIncomplete: allowIncomplete)
+    let sink = ExportSink(question, writesHeader: format == .csv && !noHeader)
+    defer { sink.endProgress() }
+    if let data { return try DirectoryExport(data, sink).run() }
+    try await NodeExport(to?.addresses ?? ClusterDirectory.localAddresses(), sink, follows: follow).run()
+  }
+}
+
+extension ExportTable: ExpressibleByArgument {
+  package init?(argument: String) {
+    guard let table = Self.allCases.first(where: { "\($0)" == argument }) else { return nil }
+    self = table
+  }
+
+  package static var allValueStrings: [String] { allCases.map { "\($0)" } }
+  package static var allValueDescriptions: [String: String] { [:] }
+  package var defaultValueDescription: String { "\(self)" }
+}
+
+extension ExportFormat: ExpressibleByArgument {
+  package init?(argument: String) {
+    guard let format = Self.allCases.first(where: { "\($0)" == argument }) else { return nil }
+    self = format
+  }
+
+  package static var allValueStrings: [String] { allCases.map { "\($0)" } }
+  package static var allValueDescriptions: [String: String] { [:] }
+  package var defaultValueDescription: String { "\(self)" }
+}
+
+extension ExportCursor: ExpressibleByArgument {
+  package init?(argument: String) { self.init(argument) }
+}

@@ -1,0 +1,175 @@
+import OrderBook
+import Primitives
+import Storage
+
+/// Answers an `ExportQuestion` from the tables, with a bounded amount of work.
+///
+/// Fills have stored numbers. Ended orders and transfers are numbered by their place in the order of entries. The
+/// reader finds such a number by counting back from the last row, so it needs no older history.
+package struct ExportReader: Sendable {
+  /// Rows that one answer reads, and index entries that it steps over in search of a cursor.
+  var rowsMax = 512
+  var stepsMax: UInt64 = 500_000
+
+  private let lineage: ExportLineage
+  /// Later rows are held back.
+  private let releasedThrough: Stamp
+  /// Tables with so many entries are complete through this stamp.
+  private let final: (entries: UInt64, stamp: Stamp)
+
+  package init(_ lineage: ExportLineage, releasedThrough: Stamp, final: (entries: UInt64, stamp: Stamp)) {
+    (self.lineage, self.releasedThrough, self.final) = (lineage, releasedThrough, final)
+  }
+
+  /// Ends a search with an answer that is no page.
+  private struct Detour: Error {
+    let answer: ExportAnswer
+    init(_ answer: ExportAnswer) { self.answer = answer }
+  }
+
+  /// - Precondition: within `Store.withTables`.
+  /// - Throws: `StoreError`.
+  package func answer(_ question: ExportQuestion, from store: Store) throws -> ExportAnswer {
+    do {
+      switch question.table {
+      case .fills: return .page(try fills(question, store))
+      case .orders: return .page(try orders(question, store))
+      case .transfers: return .page(try transfers(question, store))
+      }
+    } catch let detour as Detour {
+      return detour.answer
+    }
+  }
+
+  // MARK: Tables
+
+  private func fills(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+    let (after, total) = (question.after.number, store.counts().fills)
+    try checkEnd(question.after, total: total, store)
+    let beginning = try store.historyBeginning() ?? (fills: 0, stamp: .zero)
+    guard after >= beginning.fills else {
+      throw Detour(.begins(after: lineage.cursor(beginning.fills, at: beginning.stamp), beginning.stamp))
+    }
+    let own = try store.fills(of: .none, after...after, count: 1, fromEnd: false).first
+    try checkLineage(question.after, at: own?.stamp ?? beginning.stamp, isExact: own != nil)
+    let rows = try store.ownedFills(after: after, count: rowsMax)
+    guard rows.count == min(UInt64(rowsMax), total - after),
+      rows.last?.fill.number ?? after == after + UInt64(rows.count)
+    else { throw StoreError.damagedAudit(table: "fills", column: "number") }
+    var instruments = Instruments(store: store)
+    return try page(of: rows, question, mark: nil, store, stamp: \.fill.stamp) { text, row, cursor in
+      text.add(row, cursor, try instruments.known(row.fill.instrument))
+      return nil
+    }
+  }
+
+  private func orders(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+    let mark = try find(question, in: .endedOrders, floor: try store.historyBeginning()?.stamp ?? .zero, store)
+    let rows = try store.endedOrders(after: mark.key, count: rowsMax)
+    var instruments = Instruments(store: store)
+    return try page(of: rows, question, mark: mark, store, stamp: \.changedStamp) { text, row, cursor in
+      guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
+      // A later entry may define the instrument that such an order named.
+      let isUnknown = row.rejectReason == .unknownInstrument
+      text.add(row, cursor, isUnknown ? nil : try instruments.known(row.order.instrument))
+      return RowKey(row)
+    }
+  }
+
+  private func transfers(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
+    let mark = try find(question, in: .transfers, floor: .zero, store)
+    let rows = try store.transfers(after: mark.key, count: rowsMax)
+    return try page(of: rows, question, mark: mark, store, stamp: \.stamp) { text, row, cursor in
+      text.add(row, cursor)
+      return RowKey(row)
+    }
+  }
+
+  /// - Parameter add: writes a row, and returns its key if it has one. A `Detour` ends the page before that row.
+  private func page<Row>(
+    of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, _ store: Store, stamp: (Row) -> Stamp,
+    add: (inout ExportText, Row, ExportCursor) throws -> RowKey?
+  ) throws -> ExportPage {
+    var page = ExportPage(last: question.after, mark: mark)
+    var text = ExportText(question.table, question.format)
+    var taken = 0
+    for row in rows {
+      guard stamp(row) <= releasedThrough, text.bytes.count < ExportPage.textBytesTarget else { break }
+      let cursor = lineage.cursor(page.last.number + 1, at: stamp(row))
+      do {
+        page.mark = try add(&text, row, cursor).map { ExportMark(cursor.number, $0) }
+      } catch is Detour where taken > 0 {
+        break
+      }
+      page.last = cursor
+      taken += 1
+    }
+    page.text = String(decoding: text.bytes, as: UTF8.self)
+    page.finalStamp = final.stamp
+    // The first row that is left, or else the last of a full read: others may share its stamp.
+    if let next = rows.dropFirst(taken).first ?? (rows.count == rowsMax ? rows.last : nil) {
+      (page.completeThrough, page.hasMore) = (stamp(next).previous, stamp(next) <= releasedThrough)
+    } else {
+      page.completeThrough = max(store.auditPosition.stamp.previous, isComplete(store) ? final.stamp : .zero)
+    }
+    return page
+  }
+
+  // MARK: Cursors
+
+  /// The mark of the question's cursor.
+  /// - Parameter floor: the tables have all rows with later stamps.
+  private func find(_ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, _ store: Store) throws -> ExportMark {
+    let (after, bottom) = (question.after.number, RowKey(endOf: floor))
+    if after == 0, floor == .zero { return ExportMark(0, bottom) }
+    let given = question.mark.flatMap { $0.number >= after && ($0.stamp > bottom.stamp || $0.key == bottom) ? $0 : nil }
+    if let given, given.number == after { return given }
+    let total = try store.total(of: rows)
+    try checkEnd(question.after, total: total, store)
+    // A mark from a node that is further ahead may be beyond the last row here.
+    let start = given.flatMap { $0.number <= total ? $0 : nil } ?? ExportMark(total, RowKey(endOf: Stamp(.max)))
+    let (key, steps) = try store.stepBack(min(start.number - after, stepsMax), in: rows, from: start.key, floor: floor)
+    let mark = ExportMark(start.number - steps, key ?? bottom)
+    guard mark.number == after else {
+      throw Detour(key == nil ? .begins(after: lineage.cursor(mark.number, at: floor), floor) : .searching(mark))
+    }
+    try checkLineage(question.after, at: Stamp(UInt64(clamping: mark.stamp)), isExact: key != nil)
+    return mark
+  }
+
+  private func checkEnd(_ cursor: ExportCursor, total: UInt64, _ store: Store) throws {
+    guard cursor.number > total else { return }
+    throw Detour(isComplete(store) ? lineage.divergence(ofFuture: cursor) ?? .beyond(rows: total) : .behind)
+  }
+
+  private func checkLineage(_ cursor: ExportCursor, at stamp: Stamp, isExact: Bool) throws {
+    if let answer = lineage.divergence(of: cursor, at: stamp, isExact: isExact) { throw Detour(answer) }
+  }
+
+  private func isComplete(_ store: Store) -> Bool { store.counts().entries >= final.entries }
+}
+
+/// Reads each instrument of a page once. Only terms that never change are used.
+private struct Instruments {
+  let store: Store
+  var read: [Dot: Instrument] = [:]
+
+  mutating func known(_ dot: Dot) throws(StoreError) -> Instrument {
+    if let instrument = read[dot] { return instrument }
+    guard let listing = try store.listing(dot) else { throw .damagedAudit(table: "instruments", column: "dot") }
+    read[dot] = listing.instrument
+    return listing.instrument
+  }
+}
+
+extension ExportMark {
+  fileprivate init(_ number: UInt64, _ key: RowKey) {
+    self.init(number: number, stamp: key.stamp, entry: key.entry, dot: key.dot)
+  }
+
+  fileprivate var key: RowKey { RowKey(stamp: stamp, entry: entry, dot: dot) }
+}
+
+extension Stamp {
+  fileprivate var previous: Stamp { Stamp(max(value, 1) - 1) }
+}

@@ -1,0 +1,188 @@
+import Foundation
+import OrderBook
+import Primitives
+import RialtoClient
+
+extension ExportTable {
+  package var columns: [String] {
+    let own =
+      switch self {
+      case .fills:
+        """
+        symbol price quantity value base_asset quote_asset taker_side maker_order maker_account maker_fee \
+        maker_fee_asset taker_order taker_account taker_fee taker_fee_asset
+        """
+      case .orders:
+        """
+        id first_id client_id account symbol side type tif price stop quantity display quote_amount expires \
+        post_only stp placed triggered filled status reason
+        """
+      case .transfers: "entry id type from_account to_account asset amount status reason"
+      }
+    return ["number", "cursor", "time"] + own.split(separator: " ").map(String.init)
+  }
+}
+
+/// Writes rows as lines of JSON or CSV. A row's text depends on nothing that changes later, or differs between nodes.
+struct ExportText {
+  private(set) var bytes: [UInt8] = []
+  private let format: ExportFormat
+  /// The bytes before each column's value.
+  private let prefixes: [[UInt8]]
+  private var column = 0
+  /// Times without their fraction, by second.
+  private var seconds: [UInt64: String] = [:]
+
+  init(_ table: ExportTable, _ format: ExportFormat) {
+    self.format = format
+    prefixes = table.columns.enumerated().map { place, name in
+      switch format {
+      case .jsonl: Array("\(place == 0 ? "{" : ",")\"\(name)\":".utf8)
+      case .csv: Array((place == 0 ? "" : ",").utf8)
+      }
+    }
+  }
+
+  // MARK: Rows
+
+  mutating func add(_ owned: OwnedFill, _ cursor: ExportCursor, _ instrument: Instrument) {
+    let (fill, tick, lot) = (owned.fill, instrument.tick, instrument.lot)
+    begin(cursor, fill.stamp)
+    put(text: instrument.symbol.description)
+    put(tick.decimal(fill.priceTicks))
+    put(lot.decimal(fill.quantityLots))
+    put(Self.value(fill.value, in: instrument))
+    put(text: instrument.funding?.base.description)
+    put(text: instrument.funding?.quote.description)
+    put(Self.word(fill.takerSide))
+    for (order, owner, side, rate) in [
+      (fill.maker, owned.maker, fill.takerSide.opposite, fill.fees.maker),
+      (fill.taker, owned.taker, fill.takerSide, fill.fees.taker),
+    ] {
+      let fee = rate.commission(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
+      put(order.description)
+      put(bare: owner.account.description)
+      put(fee?.amount.description)
+      put(text: fee?.asset.description)
+    }
+    end()
+  }
+
+  /// - Parameter instrument: nil if the order named none that existed. Its ticks and lots then have no meaning.
+  mutating func add(_ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?) {
+    let order = state.order
+    func price(_ ticks: Int64) -> String? { ticks == 0 ? nil : instrument?.tick.decimal(ticks) }
+    begin(cursor, state.changedStamp)
+    put(state.dot.description)
+    put(order.firstDot.isNone ? nil : order.firstDot.description)
+    put(text: order.clientOrderID.isNone ? nil : order.clientOrderID.description)
+    put(bare: order.account.description)
+    put(text: instrument?.symbol.description)
+    put(Self.word(order.side))
+    put("\(order.type)")
+    put(Self.word(order.timeInForce))
+    put(price(order.priceTicks))
+    put(price(order.stopPriceTicks))
+    put(instrument?.lot.decimal(order.quantityLots))
+    put(order.displayLots == 0 ? nil : instrument?.lot.decimal(order.displayLots))
+    put(order.quoteValue > 0 ? instrument.map { Self.value(UInt128(order.quoteValue), in: $0) } : nil)
+    put(time: order.expiry)
+    put(bare: order.postOnly.description)
+    put(Self.word(order.selfTradePrevention))
+    put(time: state.stamp)
+    put(time: state.triggeredStamp)
+    put(instrument?.lot.decimal(state.filledLots))
+    put("\(state.status)")
+    put(state.rejectReason.map { "\($0)" } ?? state.cancelReason.map { "\($0)" })
+    end()
+  }
+
+  mutating func add(_ record: TransferRecord, _ cursor: ExportCursor) {
+    let transfer = record.transfer
+    begin(cursor, record.stamp)
+    put(record.entry.description)
+    put(text: transfer.id.description)
+    put(transfer.from == nil ? "deposit" : transfer.to == nil ? "withdrawal" : "payment")
+    put(bare: transfer.from?.description)
+    put(bare: transfer.to?.description)
+    put(text: transfer.asset.description)
+    put(transfer.amount.description)
+    put(record.rejection == nil ? "done" : "rejected")
+    put(record.rejection.map { "\($0)" })
+    end()
+  }
+
+  private mutating func begin(_ cursor: ExportCursor, _ stamp: Stamp) {
+    put(bare: cursor.number.description)
+    put(cursor.description)
+    put(time: stamp)
+  }
+
+  private mutating func end() {
+    precondition(column == prefixes.count)
+    column = 0
+    if format == .jsonl { bytes.append(UInt8(ascii: "}")) }
+    bytes.append(UInt8(ascii: "\n"))
+  }
+
+  // MARK: Values
+
+  /// A value that needs no quotes. Nil is `null`, or an empty field.
+  private mutating func put(bare value: String?) {
+    bytes += prefixes[column]
+    column += 1
+    bytes += (value ?? (format == .jsonl ? "null" : "")).utf8
+  }
+
+  /// A string that needs no escapes.
+  private mutating func put(_ word: String?) {
+    guard let word, format == .jsonl else { return put(bare: word) }
+    put(bare: "\"")
+    bytes += word.utf8
+    bytes.append(UInt8(ascii: "\""))
+  }
+
+  /// A string that a client has chosen.
+  private mutating func put(text: String?) {
+    guard let text else { return put(bare: nil) }
+    put(bare: format == .csv ? text.csvField : JSON(string: text).text.printable)
+  }
+
+  /// Zero is no time.
+  private mutating func put(time stamp: Stamp) {
+    guard stamp != .zero else { return put(bare: nil) }
+    let second =
+      seconds[stamp.second]
+      ?? String(Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double(stamp.second))).dropLast())
+    seconds[stamp.second] = second
+    put("\(second).\(String(1_000 + stamp.milliseconds % 1_000).dropFirst())Z")
+  }
+
+  /// Ticks × lots in the quote asset.
+  private static func value(_ steps: UInt128, in instrument: Instrument) -> String {
+    let (tick, lot) = (instrument.tick, instrument.lot)
+    return Increment.decimal(
+      steps, times: UInt128(tick.mantissa) * UInt128(lot.mantissa), decimals: Int(tick.scale) + Int(lot.scale))
+  }
+
+  private static func word(_ side: Side) -> String { side == .buy ? "buy" : "sell" }
+
+  private static func word(_ timeInForce: TimeInForce) -> String {
+    switch timeInForce {
+    case .goodTillCancel: "gtc"
+    case .immediateOrCancel: "ioc"
+    case .fillOrKill: "fok"
+    case .goodTillDate: "gtd"
+    }
+  }
+
+  private static func word(_ prevention: SelfTradePrevention) -> String {
+    switch prevention {
+    case .none: "none"
+    case .cancelNewest: "cancel-newest"
+    case .cancelOldest: "cancel-oldest"
+    case .cancelBoth: "cancel-both"
+    case .decrement: "decrement"
+    }
+  }
+}

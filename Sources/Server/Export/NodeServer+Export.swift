@@ -1,0 +1,45 @@
+import EventLog
+import Primitives
+import Replica
+import RialtoClient
+import Storage
+
+/// Serves exports from the tables, off the loop.
+extension NodeServer {
+  /// A row waits at most this long for a majority's attestations. Members that joined an idle cluster attest nothing.
+  private static let attestationWaitMilliseconds: Int64 = 3_000
+
+  func answer(_ question: ExportQuestion, _ call: ClientCall) {
+    if let presentRefusal { return call.refuse(presentRefusal) }
+    collectFinal()
+    tableReader.restoreChangedRows()
+    let reader = ExportReader(
+      ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
+      final: (replica.finalEntries, replica.finalKey.stamp))
+    readInBackground(call) { store in
+      try store.withTables { try reader.answer(question, from: store) }
+    } then: { [self] found in
+      var answer = found
+      if case .page(var page) = found {
+        page.stall = exportStall.clipped(utf8Max: Limits.reasonBytesMax)
+        if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
+        answer = .page(page)
+      }
+      if found == .behind { tables.prioritize() }
+      call.answer(.inspection(answer.bytes))
+    }
+  }
+
+  /// An exported row cannot be recalled. So it leaves only after the other members could contradict this node's book.
+  private var exportableThrough: Stamp {
+    let (attested, time) = (replica.newestAttestedByMajority, now())
+    let old = Int64(clamping: time.wallMilliseconds) + replica.clockLeadMilliseconds(time)
+    let waited = Stamp(UInt64(clamping: old - Self.attestationWaitMilliseconds) << 16)
+    return max(waited, attested == 0 ? .zero : Checkpoint.lastStamp(attested))
+  }
+
+  private var exportStall: String {
+    let status = briefStatus(isOnSameHost: false)
+    return status.isOutOfService || status.isFinalityStopped ? status.notReadyReason ?? "" : ""
+  }
+}

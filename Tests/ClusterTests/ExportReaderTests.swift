@@ -1,0 +1,199 @@
+import EventLog
+import Foundation
+import OrderBook
+import Primitives
+import Testing
+
+@testable import Server
+@testable import Storage
+
+/// Exports from tables that a real engine has filled.
+@Suite struct ExportReaderTests {
+  /// Applies commands as if two origins had written them, often with the same stamp.
+  private struct Market: ~Copyable {
+    var engine = MatchingEngine()
+    var runs: [AppliedRun] = []
+    var bases = [UInt64](repeating: 0, count: 2)
+    var stamp = Stamp(milliseconds: 1_700_000_000_000)
+    var instrument = Dot.none
+    /// The ended orders, in the order in which an export must give them.
+    var ended: [Dot] = []
+    private var states: [Dot: OrderState] = [:]
+
+    init() {
+      let funding = Funding(
+        base: btc, quote: usd, makerFee: FeeRate(billionths: 1_000_000)!, takerFee: FeeRate(billionths: 2_000_000)!)
+      let (tick, lot) = (Increment(mantissa: 1, scale: 2)!, Increment(mantissa: 1, scale: 4)!)
+      instrument = apply(.instrument(Instrument(symbol: TestCluster.symbol, tick: tick, lot: lot, funding: funding)))
+      apply(.transfer(Transfer(.deposit, 1_000_000, of: 1, id: "=1+\"a\",\u{1b}")))
+      apply(.transfer(Transfer(.deposit, 1_000, btc, of: 2, id: "2")))
+    }
+
+    @discardableResult mutating func apply(_ command: Command) -> Dot {
+      let origin = runs.count % 2
+      if origin == 0 { stamp = Stamp(milliseconds: stamp.milliseconds + 250) }
+      bases[origin] += 1
+      let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: bases[origin])
+      var tape = EventTape()
+      engine.apply(command, at: dot, stamp: stamp, into: &tape)
+      var run = AppliedRun()
+      run.append(dot: dot, entry: Entry(stamp: stamp, payload: .command(command)), events: tape.events)
+      runs.append(run)
+      if case .order(let order) = command { states[dot] = OrderState(order, dot, stamp) }
+      for event in run.events(at: 0) {
+        for case let order? in [event.subjects.first, event.subjects.second] {
+          states[order]?.apply(event, by: OrderState.Cause(entry: dot, stamp: stamp))
+        }
+      }
+      ended += states.values.filter(\.status.isTerminal).map(\.dot).sorted()
+      states = states.filter { !$0.value.status.isTerminal }
+      return dot
+    }
+
+    mutating func place(_ side: Side, _ ticks: Int64, _ lots: Int64) {
+      let account = AccountID(side == .buy ? 1 : 2)
+      apply(.order(Order(instrument: instrument, account: account, side: side, priceTicks: ticks, quantityLots: lots)))
+    }
+
+    /// - Parameter count: even, so that the last stamp is complete.
+    mutating func trade(_ count: Int, _ generator: inout SeededGenerator) {
+      for _ in 0..<count {
+        switch generator.below(20) {
+        case 0: apply(.cancelAll(CancelAll(account: AccountID(1 + generator.below(2)))))
+        case 1, 2: apply(.transfer(Transfer(.payment(to: AccountID(3)), 1, of: 1, id: "p\(runs.count)")))
+        case let number:
+          place(number % 2 == 0 ? .buy : .sell, 9_995 + Int64(generator.below(10)), 1 + Int64(generator.below(900)))
+        }
+      }
+    }
+  }
+
+  private final class Tables {
+    let folder: TemporaryDirectory
+    let store: Store
+    var lineage = ExportLineage(nil)
+    var releasedThrough = Stamp(.max)
+
+    init(_ runs: some Sequence<AppliedRun>) throws {
+      folder = try TemporaryDirectory()
+      store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
+      for run in runs { try store.writeAudit(run) }
+    }
+
+    /// Asks until there are no further rows, in small steps, and moves the question on.
+    /// - Returns: the lines, and the last answer.
+    func read(_ question: inout ExportQuestion) throws -> (lines: [String], last: ExportAnswer) {
+      var reader = ExportReader(lineage, releasedThrough: releasedThrough, final: (0, .zero))
+      (reader.rowsMax, reader.stepsMax) = (7, 11)
+      var lines: [String] = []
+      while true {
+        let asked = try ExportQuestion(bytes: question.bytes)
+        let answer = try ExportAnswer(bytes: store.withTables { try reader.answer(asked, from: store) }.bytes)
+        if case .searching(let mark) = answer {
+          question.mark = mark
+          continue
+        }
+        guard case .page(let page) = answer else { return (lines, answer) }
+        lines += page.text.split(separator: "\n").map(String.init)
+        (question.after, question.mark) = (page.last, page.mark)
+        if !page.hasMore { return (lines, answer) }
+      }
+    }
+
+    func read(
+      _ table: ExportTable, _ format: ExportFormat = .csv, after: String = "0"
+    ) throws -> (lines: [String], last: ExportAnswer) {
+      var question = ExportQuestion(table, format, after: try #require(ExportCursor(after)))
+      return try read(&question)
+    }
+  }
+
+  private static func runs(seed: UInt64) -> (runs: [AppliedRun], ended: [Dot]) {
+    var market = Market()
+    var generator = SeededGenerator(seed: seed)
+    market.trade(121, &generator)
+    return (market.runs, market.ended)
+  }
+
+  @Test func rowsAreExactAndTextStaysText() throws {
+    var market = Market()
+    market.place(.sell, 10_000, 15_000)
+    market.place(.buy, 10_050, 10_000)
+    let tables = try Tables(market.runs)
+    #expect(
+      try tables.read(.fills).lines == [
+        "1,1,2023-11-14T22:13:20.750Z,BTC-USD,100.00,1.0000,100.000000,BTC,USD,buy,1-2,2,0.1,USD,0-3,1,0.002,BTC"
+      ])
+    #expect(
+      try tables.read(.orders).lines == [
+        "1,1,2023-11-14T22:13:20.750Z,0-3,,,1,BTC-USD,buy,limit,gtc,100.50,,1.0000,,,,false,none,"
+          + "2023-11-14T22:13:20.750Z,,1.0000,filled,"
+      ])
+    #expect(
+      try tables.read(.transfers).lines.first
+        == #"1,1,2023-11-14T22:13:20.250Z,1-1,"'=1+""a"",\u001b",deposit,,1,USD,1000000,done,"#)
+    #expect(
+      try tables.read(.transfers, .jsonl).lines.first
+        == #"{"number":1,"cursor":"1","time":"2023-11-14T22:13:20.250Z","entry":"1-1","id":"=1+\"a\",\u001b","#
+        + #""type":"deposit","from_account":null,"to_account":1,"asset":"USD","amount":"1000000","status":"done","#
+        + #""reason":null}"#)
+  }
+
+  @Test(arguments: ExportTable.allCases) func everyCursorResumesAndFollowingGivesTheSameRows(table: ExportTable) throws
+  {
+    let (runs, ended) = Self.runs(seed: UInt64(table.rawValue))
+    let growing = try Tables([])
+    var question = ExportQuestion(table, .csv, after: ExportCursor(number: 0))
+    var followed: [String] = []
+    for run in runs {
+      try growing.store.writeAudit(run)
+      followed += try growing.read(&question).lines
+    }
+    let all = try growing.read(table).lines
+    #expect(all.count > 7 && followed == all)
+    #expect(all.map { String($0.prefix { $0 != "," }) } == all.indices.map { "\($0 + 1)" })
+    if table == .orders { #expect(all.map { String($0.split(separator: ",")[3]) } == ended.map(\.description)) }
+    for after in stride(from: all.count, through: 0, by: -3) {
+      #expect(try growing.read(table, after: "\(after)").lines == Array(all.dropFirst(after)))
+    }
+    #expect(try growing.read(table, after: "\(all.count + 1)").last == .beyond(rows: UInt64(all.count)))
+    // As a file of an earlier version.
+    try growing.store.database.execute("DROP INDEX orders_by_end; DROP INDEX transfers_by_stamp")
+    #expect(try growing.read(table, after: "2").lines == Array(all.dropFirst(2)))
+  }
+
+  @Test func heldRowsKeepThePageIncomplete() throws {
+    let (runs, _) = Self.runs(seed: 4)
+    let tables = try Tables(runs)
+    tables.releasedThrough = runs[60].items[0].entry.stamp
+    var question = ExportQuestion(.fills, .csv, after: ExportCursor(number: 0))
+    let (early, last) = try tables.read(&question)
+    #expect(try early == Tables(runs.prefix(62)).read(.fills).lines)
+    guard case .page(let page) = last else { throw CodecError.invalid(field: "page") }
+    #expect(page.completeThrough < tables.store.auditPosition.stamp)
+    tables.releasedThrough = Stamp(.max)
+    #expect(try early + tables.read(&question).lines == tables.read(.fills).lines)
+  }
+
+  @Test(arguments: ExportTable.allCases) func cursorsOfALostHistoryAreRefused(table: ExportTable) throws {
+    let (runs, _) = Self.runs(seed: 5)
+    let kept = try Tables(runs.prefix(62)).read(table).lines
+    let (tables, stamp) = (try Tables(runs), runs[60].items[0].entry.stamp)
+    tables.lineage = ExportLineage(restores: [(stamp, "9f3c01ab")])
+    let (all, next) = (try tables.read(table).lines, kept.count + 1)
+    #expect(all.starts(with: kept) && all[kept.count].hasPrefix("\(next),\(next)@9f3c01ab,"))
+    #expect(try tables.read(table, after: "\(kept.count)").lines == Array(all.dropFirst(kept.count)))
+    #expect(try tables.read(table, after: "\(next)@9f3c01ab").lines == Array(all.dropFirst(next)))
+    #expect(try tables.read(table, after: "\(next)").last == .diverged(stamp))
+    #expect(try tables.read(table, after: "9999").last == .diverged(stamp))
+    #expect(try tables.read(table, after: "9999@9f3c01ab").last == .beyond(rows: UInt64(all.count)))
+    #expect(try tables.read(table, after: "\(next)@00000000").last == .diverged(nil))
+  }
+
+  @Test func cursorsAreDigitsAndATag() {
+    for text in ["", "-1", "+1", "1.0", "@9f3c01ab", "1@", "1@9F3C01AB", "1@9f3c", "9223372036854775808"] {
+      #expect(ExportCursor(text) == nil, "\(text)")
+    }
+    for text in ["0", "9223372036854775807", "7@9f3c01ab"] { #expect(ExportCursor(text)?.description == text) }
+  }
+}

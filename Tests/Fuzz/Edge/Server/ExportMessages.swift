@@ -1,0 +1,1 @@
+../../../../Sources/Server/Export/ExportMessages.swift
