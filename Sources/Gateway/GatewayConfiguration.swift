@@ -14,6 +14,8 @@ public struct GatewayConfiguration: Sendable {
   package var moveMilliseconds: UInt64 = 1_000
   /// The keys that may sign requests; nil accepts the demo keys.
   public var keys: [AccountKey]?
+  /// More keys will come from a node. The gateway is not ready before `Gateway.noteKeysArrived`.
+  package var awaitsKeys = false
   /// The credential for connecting to nodes. It must be valid for every account.
   public var credential: Credential?
   /// With it, clients must speak TLS.

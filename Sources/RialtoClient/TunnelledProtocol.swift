@@ -10,6 +10,8 @@ package enum TunnelledProtocol: UInt8 {
   case paidOut = 245
   /// `ExportQuestion`.
   case export = 247
+  /// `KeyRequest`.
+  case keys = 249
   /// `MoneyQuestion`.
   case money = 251
   /// The byte alone asks for a status without the hash of the trades.

@@ -41,7 +41,7 @@ let package = Package(
       "RialtoClient", ["Primitives", "OrderBook", "Wire", nioCore, nioPosix], path: "Rialto/RialtoClient"),
     // Of these three only the files that read what comes from outside.
     decoder("Commands", ["OrderBook", "Flow"], path: "Edge/Commands"),
-    decoder("Server", ["Primitives", "EventLog", "Membership", "RialtoClient"], path: "Edge/Server"),
+    decoder("Server", ["Primitives", "OrderBook", "EventLog", "Membership", "RialtoClient"], path: "Edge/Server"),
     decoder("Inspect", ["Primitives", "OrderBook", "EventLog"], path: "Edge/Inspect"),
     .target(
       name: "FuzzChecks",

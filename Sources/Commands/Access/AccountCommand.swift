@@ -1,45 +1,60 @@
 import ArgumentParser
+import Glibc
 import RialtoClient
 import Server
 
 struct AccountCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "account", abstract: "Add, list and remove account keys.",
+    commandName: "account", abstract: "Add, list and remove account keys, and set limits.",
     discussion: """
-      All keys are in one file, which nodes and gateways load with --keys. They reload it within a second of a change \
-      and close the connections of removed keys. Every host needs a copy.
+      A secure cluster keeps its keys itself. Change them at any member, as an admin; the other members and all \
+      gateways follow within two seconds, and close the connections of removed keys.
 
-      Each line has a key, its secret, an account, scopes and limits. `#` begins a comment.
+      With --keys, these commands edit a file instead. Nodes and gateways load it with --keys, in addition to the \
+      cluster's keys, and reload it within a second of a change. Every host needs a copy. If a key is in both places, \
+      the cluster decides, also after a removal. Of two limits the lower applies.
+
+      Each line of the file has a key, its secret, an account, scopes and limits. `#` begins a comment.
 
         bot-3f9a1c… 5c1e07… 7 read trade orders=100 open=1000 sockets=4
 
       `read` shows the account's orders; `trade` places and cancels them. `admin` does both for every account, and may \
-      also define instruments, read the log, invite and expel.
+      also define instruments, read the log, invite, expel, and read and change the cluster's keys.
 
       Commands connect with the key in the file that RIALTO_KEY_FILE names. It holds one such line, or a node's own \
       key.
 
       Examples:
-        rialto account add bot --account 7 --keys keys --out bot.key
+        rialto account add bot --account 7 --out bot.key --data n1
+        rialto account add bot --account 7 --out bot.key --keys keys
         RIALTO_KEY_FILE=bot.key rialto book --to 10.0.0.1:7001
+
+      Exit codes: 0 done, in a cluster on the disks of a majority; 1 done at fewer members; 2 error.
       """,
-    subcommands: [Add.self, List.self, Remove.self])
+    subcommands: [Add.self, List.self, Remove.self, Limit.self])
 
   struct Common: ParsableArguments {
-    @Option(help: ArgumentHelp("The account key file.", valueName: "file")) var keys: String
+    @OptionGroup var member: MemberOptions
+    @Option(help: ArgumentHelp("Use this key file instead of a cluster's keys.", valueName: "file")) var keys: String?
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func validate() throws {
+      guard keys == nil || member.data == nil && member.to == nil else {
+        throw ValidationError("Name either a file with --keys, or a member with --data or --to.")
+      }
+    }
   }
 
-  struct Add: ParsableCommand {
+  struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "add", abstract: "Create a key and its secret, and add them to the file.",
+      commandName: "add", abstract: "Create a key and its secret.",
       discussion: """
-        Limits apply to the account, and each node enforces them separately. If the account's keys have different \
-        limits, the lowest applies. A new key inherits the account's limits unless you give others. To lift a limit, \
-        delete it from the file.
+        Limits apply to the account, and each node enforces them separately. A new key inherits the account's limits \
+        unless you give others. In a cluster, those replace the account's. In a file, the lowest among the account's \
+        keys applies; to lift one, delete it from the file.
 
         Example:
-          rialto account add bot --account 7 --orders-per-second 100 --keys keys
+          rialto account add bot --account 7 --orders-per-second 100 --data n1
         """)
 
     @Argument(help: "A name for the key's purpose. The key is this label plus random digits.")
@@ -49,114 +64,219 @@ struct AccountCommand: ParsableCommand {
     @Option(help: "New orders per second. (default: the account's limit, if any)") var ordersPerSecond: Int?
     @Option(help: "Orders that rest in the book. (default: the account's limit, if any)") var openOrders: Int?
     @Option(help: "Connections and WebSockets. (default: the account's limit, if any)") var sockets: Int?
-    @Option(help: "A comment for the key's line in the file.") var comment: String?
+    @Option(help: "A comment to keep with the key.") var comment: String?
     @Option(help: ArgumentHelp("Write the key to this new file instead of printing its secret.", valueName: "file"))
     var out: String?
     @OptionGroup var common: Common
 
     func validate() throws {
-      guard (1...64).contains(label.count),
-        label.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
-      else { throw ValidationError("The label must be 1 to 64 of the characters A-Z a-z 0-9 - _ .") }
-      guard [ordersPerSecond, openOrders, sockets].allSatisfy({ (1...AccountKeyFile.limitMax).contains($0 ?? 1) })
-      else {
-        throw ValidationError("A limit must be between 1 and \(AccountKeyFile.limitMax.grouped).")
+      guard AccountKey.isLabel(label) else {
+        throw ValidationError("The label must be 1 to 64 of the characters A-Z a-z 0-9 - _ .")
+      }
+      guard [ordersPerSecond, openOrders, sockets].allSatisfy({ (1...LimitChange.valueMax).contains($0 ?? 1) }) else {
+        throw ValidationError("A limit must be between 1 and \(LimitChange.valueMax.grouped).")
       }
       guard comment?.contains(where: \.isNewline) != true else { throw ValidationError("--comment must be one line.") }
+      guard common.keys != nil || comment?.utf8.count ?? 0 <= KeyRecord.commentBytesMax else {
+        throw ValidationError("--comment may have \(KeyRecord.commentBytesMax) bytes at most.")
+      }
     }
 
-    func run() throws {
-      func digits(_ bytes: Int) -> String { (0..<bytes).map { _ in UInt8.random(in: .min ... .max) }.hex }
-      let secret = digits(32)
-      var key = AccountKey(
-        key: label + "-" + digits(AccountKey.randomByteCount), secret: Array(secret.utf8), account: AccountID(account),
-        scopes: [],
-        limits: AccountLimits(ordersPerSecond: ordersPerSecond, openOrders: openOrders, sockets: sockets))
+    private var limits: AccountLimits {
+      AccountLimits(ordersPerSecond: ordersPerSecond, openOrders: openOrders, sockets: sockets)
+    }
+
+    private var done: String { "added a key for account \(account)" + (out.map { "; its user needs \($0)" } ?? "") }
+
+    func run() async throws {
+      var granted: AccountKey.Scopes = []
       for word in scopes.lowercased().split(separator: ",", omittingEmptySubsequences: false) {
         guard let scope = AccountKey.Scopes(word: word) else {
           throw CommandError("--scopes \(scopes) may contain only read, trade and admin")
         }
-        key.scopes.formUnion(scope)
+        granted.formUnion(scope)
       }
-      try AccountKeyFile.edit(common.keys) { lines, keys in
+      if let path = common.keys { try add(granted, toFile: path) } else { try await addToCluster(granted) }
+    }
+
+    private func add(_ scopes: AccountKey.Scopes, toFile path: String) throws {
+      var key = AccountKey(label: label, account: AccountID(account), scopes: scopes)
+      key.limits = limits
+      try AccountKeyFile.edit(path) { lines, keys in
         key = AccountKeyFile.add(key, comment: comment, to: &lines, keys)
-        if let out, try !SecretFile.create(out, AccountKeyFile.line(key) + "\n") {
-          throw CommandError("\(out) exists, and may hold another key", advice: "Choose another --out, or remove it.")
-        }
+        try create(AccountKeyFile.line(key) + "\n")
       }
+      Output.note("\(path): \(done)")
+      Output.result(asJSON: common.json, json(key), lines(key))
+    }
+
+    private func addToCluster(_ scopes: AccountKey.Scopes) async throws {
+      let cluster = try await ClusterKeys(common.member)
+      // Find out before the cluster has a key whose secret nobody got.
+      try create("")
+      if let out { unlink(out) }
+      let outcome = try await cluster.change(
+        .add(label: label, AccountID(account), scopes, comment: comment ?? "", LimitChange.setting(limits)))
+      guard var key = outcome.key else { throw CommandError("the node's answer has no key") }
+      key.limits = outcome.limits
+      do { try create(AccountKeyFile.line(key) + "\n") } catch {
+        _ = try? await cluster.change(.remove(key: key.key))
+        throw error
+      }
+      try outcome.report(done, asJSON: common.json, json(key), lines(key))
+    }
+
+    /// Writes the file of `--out`, if that is given.
+    private func create(_ text: String) throws {
+      guard let out, try !SecretFile.create(out, text) else { return }
+      throw CommandError("\(out) exists, and may hold another key", advice: "Choose another --out, or remove it.")
+    }
+
+    private func json(_ key: AccountKey) -> JSONLine {
       var line = key.json
-      if out == nil { line.add("secret", secret) }
-      Output.note(
-        "\(common.keys): added a key for account \(account)" + (out.map { "; its user needs \($0)" } ?? ""))
-      Output.result(asJSON: common.json, line, ["key     " + key.key] + (out == nil ? ["secret  " + secret] : []))
+      if out == nil { line.add("secret", String(decoding: key.secret, as: UTF8.self)) }
+      return line
+    }
+
+    private func lines(_ key: AccountKey) -> [String] {
+      ["key     " + key.key] + (out == nil ? ["secret  " + String(decoding: key.secret, as: UTF8.self)] : [])
     }
   }
 
-  struct List: ParsableCommand {
+  struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "list", abstract: "List the keys in the file, without their secrets.",
+      commandName: "list", abstract: "List the keys of a cluster or of a file, without their secrets.",
       discussion: """
+        A cluster's list leaves out the keys and limits that its nodes load with --keys.
+
         Example:
-          rialto account list --keys keys
+          rialto account list --data n1
         """)
 
     @OptionGroup var common: Common
 
-    func run() throws {
-      var keys = try AccountKeyFile.load(common.keys)
-      let limits = AccountLimits.of(keys)
-      for place in keys.indices { keys[place].limits = limits[keys[place].account] ?? AccountLimits() }
-      var table = TextTable([("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)])
+    func run() async throws {
+      let file = try common.keys.map(AccountKeyFile.load)
+      let shared = file == nil ? try await ClusterKeys(common.member).read() : SharedKeys()
+      var keys = shared.keys(andOfFile: file ?? [])
+      if file == nil { keys.sort { ($0.account, $0.key) < ($1.account, $1.key) } }
+      var comments: [String: String] = [:]
+      for case .key(let key, let comment, _) in shared.all where !comment.isEmpty { comments[key.key] = comment }
+      var table = TextTable(
+        [("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)]
+          + (comments.isEmpty ? [] : [("comment", .left)]))
+      var objects: [JSONLine] = []
       for key in keys {
-        let limits = key.limits.words.joined(separator: " ")
-        table.add([key.key, "\(key.account)", key.scopes.words.joined(separator: " "), limits.isEmpty ? "-" : limits])
+        let cells = [key.key, "\(key.account)", key.scopes.words.joined(separator: " "), key.limits.text ?? "-"]
+        table.add(cells + (comments.isEmpty ? [] : [comments[key.key] ?? ""]))
+        var object = key.json
+        if file == nil { object.add("comment", comments[key.key]) }
+        objects.append(object)
       }
-      Output.result(asJSON: common.json, JSONLine(["keys": keys.map(\.json)]), keys.isEmpty ? ["no keys"] : table.lines)
+      Output.result(asJSON: common.json, JSONLine(["keys": objects]), keys.isEmpty ? ["no keys"] : table.lines)
     }
   }
 
-  struct Remove: ParsableCommand {
+  struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "remove", abstract: "Remove a key from the file. The account's orders and limits stay.",
+      commandName: "remove", abstract: "Remove a key. The account's orders and limits stay.",
       discussion: """
         Example:
-          rialto account remove bot --keys keys
+          rialto account remove bot --data n1
         """)
 
     @Argument(help: "The key, or its label if that is unique.") var key: String
     @OptionGroup var common: Common
 
-    func run() throws {
+    func run() async throws {
+      guard let path = common.keys else { return try await removeFromCluster() }
       // Fail here, so that `edit` does not create the file.
-      _ = try AccountKeyFile.load(common.keys)
-      try AccountKeyFile.edit(common.keys) { lines, keys in
-        let found = keys.first { $0.key == key }.map { [$0] } ?? keys.filter { $0.label == key }
-        guard found.count == 1 else {
-          throw CommandError(
-            "\(common.keys) has \(found.isEmpty ? "no such key" : "\(found.count) keys with that label")",
-            advice: "Give a key that `rialto account list` shows.")
-        }
-        AccountKeyFile.remove(found[0], from: &lines, keys)
+      _ = try AccountKeyFile.load(path)
+      try AccountKeyFile.edit(path) { lines, keys in
+        AccountKeyFile.remove(try find(among: keys, of: path), from: &lines, keys)
       }
-      Output.result(asJSON: common.json, JSONLine(["removed": true]), ["removed the key from \(common.keys)"])
+      Output.result(asJSON: common.json, JSONLine(["removed": true]), ["removed the key from \(path)"])
+    }
+
+    private func removeFromCluster() async throws {
+      let cluster = try await ClusterKeys(common.member)
+      let shared = try await cluster.read()
+      // Removing a key again shows how far the removal has spread.
+      let isRemoved = shared.all.contains(.removal(key: key))
+      let name = isRemoved ? key : try find(among: shared.keys(andOfFile: []), of: "the cluster").key
+      let outcome = try await cluster.change(.remove(key: name))
+      try outcome.report("removed the key", asJSON: common.json, JSONLine(["removed": true]), [])
+    }
+
+    private func find(among keys: [AccountKey], of place: String) throws -> AccountKey {
+      let found = keys.first { $0.key == key }.map { [$0] } ?? keys.filter { $0.label == key }
+      if found.count == 1 { return found[0] }
+      let file = found.isEmpty && common.keys == nil ? " For a key in a file, give --keys FILE." : ""
+      throw CommandError(
+        "\(place) has \(found.isEmpty ? "no such key" : "\(found.count) keys with that label")",
+        advice: "Give a key that `rialto account list` shows." + file)
+    }
+  }
+
+  struct Limit: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "limit", abstract: "Set or lift an account's limits in a secure cluster.",
+      discussion: """
+        Limits that you do not name stay as they are. They hold for all keys of the account, also for those in a file.
+
+        Example:
+          rialto account limit --account 7 --sockets 8 --open-orders none --data n1
+        """)
+
+    struct Value: ExpressibleByArgument {
+      let number: Int?
+
+      init?(argument: String) {
+        number = Int(argument)
+        guard argument == "none" || (1...LimitChange.valueMax).contains(number ?? 0) else { return nil }
+      }
+    }
+
+    @Option(help: "The account.") var account: UInt64
+    @Option(help: "New orders per second: 1 to 1000000000, or none.") var ordersPerSecond: Value?
+    @Option(help: "Orders that rest in the book: 1 to 1000000000, or none.") var openOrders: Value?
+    @Option(help: "Connections and WebSockets: 1 to 1000000000, or none.") var sockets: Value?
+    @OptionGroup var member: MemberOptions
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    private var changes: [LimitChange] {
+      let given: [(LimitChange.Kind, Value?)] = [
+        (.ordersPerSecond, ordersPerSecond), (.openOrders, openOrders), (.sockets, sockets),
+      ]
+      return given.compactMap { kind, value in value.map { LimitChange(kind, $0.number) } }
+    }
+
+    func validate() throws {
+      if changes.isEmpty { throw ValidationError("Give --orders-per-second, --open-orders or --sockets.") }
+    }
+
+    func run() async throws {
+      let outcome = try await ClusterKeys(member).change(.limit(AccountID(account), changes))
+      let done = "account \(account) has " + (outcome.limits.text.map { "the limits \($0)" } ?? "no limits")
+      try outcome.report(done, asJSON: json, outcome.limits.json(after: JSONLine(["account": account])), [])
     }
   }
 }
 
 extension AccountKey {
-  /// A key alone is enough for a listen key, so nobody must be able to guess it.
-  fileprivate static let randomByteCount = 12
-
-  /// Nil if the key was not made by `account add`.
-  fileprivate var label: String? {
-    let end = key.suffix(2 * Self.randomByteCount + 1)
-    return end.first == "-" && end.dropFirst().allSatisfy(\.isHexDigit) ? String(key.dropLast(end.count)) : nil
-  }
-
   fileprivate var json: JSONLine {
-    JSONLine([
-      "key": key, "account": account.value, "scopes": scopes.words, "orders_per_second": limits.ordersPerSecond,
-      "open_orders": limits.openOrders, "sockets": limits.sockets,
-    ])
+    limits.json(after: JSONLine(["key": key, "account": account.value, "scopes": scopes.words]))
+  }
+}
+
+extension AccountLimits {
+  fileprivate var text: String? { words.isEmpty ? nil : words.joined(separator: " ") }
+
+  fileprivate func json(after start: JSONLine) -> JSONLine {
+    var line = start
+    line.add("orders_per_second", ordersPerSecond)
+    line.add("open_orders", openOrders)
+    line.add("sockets", sockets)
+    return line
   }
 }

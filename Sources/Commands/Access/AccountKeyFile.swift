@@ -11,7 +11,7 @@ import Server
 enum AccountKeyFile {
   private static let form =
     "Each line has a key, its secret, an account, `read`, `trade` or `admin`, and limits such as orders=100."
-  static let limitMax = 1_000_000_000
+  private static let limitMax = LimitChange.valueMax
 
   /// - Throws: `CommandError` if the file cannot be read, if other users can read it, or if a line is wrong.
   static func load(_ path: String) throws -> [AccountKey] { try parse(read(path), path: path) }

@@ -12,6 +12,8 @@ package struct ClientKey: Sendable {
   /// Nil for the key of a node, and for the cluster secret.
   let account: AccountID?
   private(set) var isAdmin = true
+  /// Whether a node must prove that it belongs to the cluster. A node's key asks for no proof.
+  private(set) var checksNodes = true
 
   /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the `HostNode`.
   /// - Returns: nil if none of them names a file.
@@ -34,6 +36,7 @@ package struct ClientKey: Sendable {
     let text = try AccountKeyFile.read(path)
     guard text.split(whereSeparator: \.isWhitespace).count > 1 else {
       (credential, account) = (Credential(node: try KeyFile.load(path)), nil)
+      checksNodes = false
       return
     }
     let keys = try AccountKeyFile.parse(text, path: path)

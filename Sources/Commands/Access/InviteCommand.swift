@@ -2,7 +2,7 @@ import ArgumentParser
 import RialtoClient
 import Server
 
-/// Which member an administrator asks.
+/// Which member an administrator asks; by default a local one.
 struct MemberOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Data directory of a member that runs on this host.", valueName: "directory"))
   var data: String?
@@ -14,12 +14,13 @@ struct MemberOptions: ParsableArguments {
   @OptionGroup var secret: ClusterSecretOption
 
   func validate() throws {
-    guard (data == nil) != (to == nil) else { throw ValidationError("Name a member, with either --data or --to.") }
+    guard data == nil || to == nil else { throw ValidationError("Name a member with either --data or --to.") }
   }
 
   func connect() async throws -> RialtoClient {
     guard let data else {
-      return try await NodeConnector.connect(toAny: to?.addresses ?? [], account: NodeConnector.ownAccount)
+      let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
+      return try await NodeConnector.connect(toAny: addresses, account: NodeConnector.ownAccount)
     }
     let files = NodeDirectory(path: data)
     guard let address = files.running.flatMap({ Address($0.address) }) else {

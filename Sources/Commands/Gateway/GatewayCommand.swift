@@ -12,7 +12,8 @@ struct GatewayCommand: AsyncParsableCommand {
     discussion: """
       A gateway is a client of its nodes. It uses one at a time, and switches to another when orders stop becoming \
       final there. It stays with the cluster of the first node that answers. If the nodes require a key, \
-      RIALTO_KEY_FILE must name a file with an admin key. To run a gateway inside a node instead, use `rialto node \
+      RIALTO_KEY_FILE must name a file with an admin key, or give --cluster-secret. The gateway then follows the \
+      account keys of a secure cluster, and needs no --keys. To run a gateway inside a node instead, use `rialto node \
       --http`.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once pending requests are answered. Under `nohup` it \
@@ -47,6 +48,11 @@ struct GatewayCommand: AsyncParsableCommand {
         "this gateway needs a key with the scope admin for its nodes",
         advice: "Create one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
+    // A false node must not be able to give this gateway keys.
+    configuration.awaitsKeys = key?.checksNodes == true
+    if key?.checksNodes == false {
+      Output.note("with a node's key, this gateway does not follow the cluster's account keys; give it an admin key")
+    }
     ConnectionLimits.raiseFilesMax()
     let memory = MemoryWatch(logger: configuration.logger)
     configuration.memoryUse = { memory.use }
@@ -54,7 +60,8 @@ struct GatewayCommand: AsyncParsableCommand {
     let open = try await RunningGateway(configuration)
     let watches = [
       options.watchCertificate(for: open.gateway, logger: configuration.logger),
-      access.watchKeys(logger: configuration.logger) { await open.gateway.setKeys($0) },
+      access.watchKeys(logger: configuration.logger) { await open.keyring.setFile($0) },
+      open.followKeys(),
     ]
     let (stops, stop) = AsyncStream.makeStream(of: Never.self)
     let signals = StopSignals { _ in stop.finish() }

@@ -11,8 +11,8 @@ struct AccessOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
-      Account keys from `rialto account add`; reloaded when the file changes. (default: demo keys over HTTP, \
-      if only this host can connect)
+      Account keys from `rialto account add --keys`, in addition to those of a secure cluster; reloaded when the \
+      file changes. (default if not secure: demo keys over HTTP, if only this host can connect)
       """, valueName: "file"))
   var keys: String?
 
@@ -118,14 +118,27 @@ struct RunningGateway {
   let gateway: Gateway
   /// As it was asked for, with the port that it has.
   let listening: Address
+  let keyring: GatewayKeys
   private let keys: [AccountKey]?
+  private let followsKeys: Bool
   private let scheme: String
 
   /// - Throws: `GatewayError` if it cannot listen.
   init(_ configuration: GatewayConfiguration) async throws {
     (gateway, listening) = try await Gateway.start(configuration)
-    keys = configuration.keys
+    keyring = GatewayKeys(for: gateway, configuration)
+    (keys, followsKeys) = (configuration.keys, configuration.awaitsKeys)
     scheme = configuration.tls == nil ? "http" : "https"
+  }
+
+  /// Follows the cluster's keys, if the gateway awaits them.
+  /// - Parameter server: the node in this process; nil for the node that the gateway uses.
+  func followKeys(of server: NodeServer? = nil) -> Task<Void, Never>? {
+    guard followsKeys else { return nil }
+    guard let server else { return keyring.follow { [gateway] in try await gateway.connectToNode() } }
+    return keyring.follow {
+      try await NodeConnector.connect(to: server.address, account: AccountID(0), credential: server.credential)
+    }
   }
 
   /// Where a client on this host reaches it.
@@ -142,7 +155,7 @@ struct RunningGateway {
     if keys == nil {
       Output.note("demo keys are accepted: key demo-7 with secret demo-7 trades for account 7; --keys turns them off")
       Output.note("demo-0 is the admin: it may deposit, withdraw and change instruments")
-    } else if keys?.isEmpty == true {
+    } else if keys?.isEmpty == true, !followsKeys {
       Output.note("no key is accepted, so clients see only market data; add one with `rialto account add` and --keys")
     } else if scheme == "http", HostReach(host: listening.host) != .sameHost {
       Output.note("without --tls-cert, anybody on the network can read orders and balances, and replay requests")

@@ -135,8 +135,9 @@ struct NodeCommand: AsyncParsableCommand {
       open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: configuration.logger) },
       access.watchKeys(logger: configuration.logger) { keys in
         server.setKeys(keys)
-        await open?.gateway.setKeys(keys)
+        await open?.keyring.setFile(keys)
       },
+      open?.followKeys(of: server),
     ]
     let logger = configuration.logger
     let stop = { @Sendable in
@@ -189,7 +190,7 @@ struct NodeCommand: AsyncParsableCommand {
   {
     guard var offer else { return nil }
     (offer.nodes, offer.isInNode) = ([server.address], true)
-    offer.credential = server.credential
+    (offer.credential, offer.awaitsKeys) = (server.credential, server.sharesKeys)
     do {
       return try await RunningGateway(offer)
     } catch {

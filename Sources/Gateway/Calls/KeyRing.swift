@@ -12,6 +12,7 @@ struct KeyRing {
   }
 
   var takesDemoKeys: Bool { keys == nil }
+  var isEmpty: Bool { keys?.isEmpty == true }
 
   subscript(_ name: String) -> AccountKey? {
     if let keys { return keys[name] }

@@ -73,7 +73,7 @@ extension Gateway {
   func readiness() async throws(APIError) -> JSON {
     let obstacle = await chooser.obstacle()
     guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
-    if let reason = obstacle ?? certificateFault() ?? shortageForOrders { throw .notReady(reason) }
+    if let reason = obstacle ?? certificateFault() ?? keysObstacle ?? shortageForOrders { throw .notReady(reason) }
     if market.isMoving, market.client == nil { try? await synchronizeMarket() }
     guard let client = market.client else { throw .notReady(market.refusal) }
     // Without balances, funds cannot be checked, and every order is refused.

@@ -138,7 +138,7 @@ extension Gateway {
       try checkProxy(isForOtherHost: request.isForOtherHost)
       // A browser's `EventSource` sends no headers.
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
-      let key = try keys.key(name, for: permission.scopes)
+      let key = try self.key(name, for: permission.scopes)
       if permission != .key {
         let signature = query.signature ?? body.signature
         try keys.check(signature, of: query.signed + body.signed, by: key)

@@ -8,6 +8,7 @@ struct GatewayTrust {
   fileprivate var loggedCertificateFault: String?
   /// Looked up only.
   var limits: [AccountID: AccountLimits]
+  fileprivate var awaitsKeys: Bool
   var refusals = RefusalTally(reasons: APIError.reasons.values.sorted())
   /// Sockets and streams that have used a key.
   private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
@@ -15,7 +16,7 @@ struct GatewayTrust {
   fileprivate var signatures = SpentSignatures()
 
   init(_ configuration: GatewayConfiguration) {
-    tls = configuration.tls
+    (tls, awaitsKeys) = (configuration.tls, configuration.awaitsKeys)
     limits = AccountLimits.of(configuration.keys ?? [])
   }
 
@@ -54,6 +55,22 @@ extension Gateway {
     trust.limits = AccountLimits.of(new)
     listenKeys.keep(where: keys.isValid)
     for close in trust.closers(outside: keys) { close() }
+  }
+
+  package func noteKeysArrived() { trust.awaitsKeys = false }
+
+  /// Why this gateway cannot tell yet which keys are valid; nil if it can.
+  var keysObstacle: String? { trust.awaitsKeys ? "This gateway has not got the cluster's account keys yet." : nil }
+
+  /// - Throws: as `KeyRing.key`; but 503 while no keys have arrived, so that a client retries and keeps its key.
+  func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
+    if let keysObstacle, keys.isEmpty, name?.isEmpty == false { throw .notReady(keysObstacle) }
+    return try keys.key(name, for: scopes)
+  }
+
+  /// A connection to the node that this gateway uses. It ends when the gateway moves to another.
+  package func connectToNode() async throws -> RialtoClient {
+    try await chooser.connect(account: AccountID(0)).client
   }
 
   /// For connections from now on.

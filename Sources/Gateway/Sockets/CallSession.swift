@@ -146,7 +146,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     let (name, signature) = (signed.parameters["apiKey"], signed.parameters["signature"])
     try gateway.checkProxy(isForOtherHost: isForOtherHost)
     if let logon, !gateway.keys.isValid(logon.key) { throw .permission }
-    let key = try gateway.keys.key(name ?? logon?.key.key, for: scopes)
+    let key = try gateway.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {
       try gateway.keys.check(signature, of: [signed.payload[...]], by: key)
     }

@@ -7,20 +7,22 @@ public enum SecretFile {
   /// The file appears with its whole content or not at all.
   /// - Returns: false if there is such a file already. It stays as it is: of two processes, the first one counts.
   package static func create(_ path: String, _ text: String) throws(StartError) -> Bool {
-    try write(path, text, replaces: false)
+    try write(path, Array(text.utf8), replaces: false)
   }
 
   /// Like `create`, but replaces an existing file.
-  static func replace(_ path: String, _ text: String) throws(StartError) { _ = try write(path, text, replaces: true) }
+  static func replace(_ path: String, _ text: String) throws(StartError) { try replace(path, bytes: Array(text.utf8)) }
 
-  private static func write(_ path: String, _ text: String, replaces: Bool) throws(StartError) -> Bool {
+  static func replace(_ path: String, bytes: [UInt8]) throws(StartError) { _ = try write(path, bytes, replaces: true) }
+
+  private static func write(_ path: String, _ bytes: [UInt8], replaces: Bool) throws(StartError) -> Bool {
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
     guard makeDirectory(directory) else { throw cannotWrite(path) }
     let temporary = "\(path).\(String(UInt64.random(in: 0 ... .max), radix: 16)).partial"
     let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw cannotWrite(path) }
     defer { unlink(temporary) }
-    let isWritten = write(text, to: descriptor) && fsync(descriptor) == 0
+    let isWritten = write(bytes, to: descriptor) && fsync(descriptor) == 0
     let reason = errno
     close(descriptor)
     errno = reason
@@ -49,8 +51,8 @@ public enum SecretFile {
     return makeDirectory(String(path[..<end])) && (mkdir(path, 0o777) == 0 || errno == EEXIST)
   }
 
-  private static func write(_ text: String, to descriptor: Int32) -> Bool {
-    var rest = Array(text.utf8)[...]
+  private static func write(_ bytes: [UInt8], to descriptor: Int32) -> Bool {
+    var rest = bytes[...]
     while !rest.isEmpty {
       let count = rest.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
       if count > 0 { rest = rest.dropFirst(count) } else if errno != EINTR { return false }

@@ -32,6 +32,7 @@ extension NodeServer {
     case .export(let question): answer(question, call)
     case .comparison(let question): answer(question, call)
     case .present(let question): answer(question, call)
+    case .keys(let request): try answer(request, call)
     case .members(let request): call.answer(.inspection(try perform(request)))
     case .history(let question): answer(question, call)
     case .money(let question): answer(question, call, isFinal: isFinal)

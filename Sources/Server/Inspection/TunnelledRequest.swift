@@ -13,6 +13,7 @@ enum TunnelledRequest {
   case export(ExportQuestion)
   case present(PresentQuestion)
   case members(MemberRequest)
+  case keys(KeyRequest)
   case history(HistoryQuestion)
   case money(MoneyQuestion)
 
@@ -26,6 +27,7 @@ enum TunnelledRequest {
     case .briefStatus: self = .briefStatus
     case .paidOut: self = .paidOut
     case .present: self = .present(try PresentQuestion(bytes: bytes))
+    case .keys: self = .keys(try KeyRequest(bytes: bytes))
     case .members: self = .members(try MemberRequest(bytes: bytes))
     case .money: self = .money(try MoneyQuestion(bytes: bytes))
     case .history: self = .history(try HistoryQuestion(bytes: bytes))

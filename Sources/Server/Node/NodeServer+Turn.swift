@@ -86,6 +86,7 @@ extension NodeServer {
     guard phase.isServing else { return }
     // Before the turn, which may take long: the loop has just read all sockets.
     closeSilentConnections()
+    shareKeys()
     guard phase.outage == nil else {
       tendTables()
       return turn()

@@ -52,6 +52,7 @@ public final class NodeServer: @unchecked Sendable {
   let links: PeerLinks
   let dials: DialHistory
   let access: AccessControl
+  let keyExchange: SharedKeyExchange?
   let leaving = PendingLeave()
   /// The content of the node's `AddressFile`; nil if it keeps none.
   var savedAddresses: AddressFile?
@@ -84,6 +85,7 @@ public final class NodeServer: @unchecked Sendable {
     links = PeerLinks(outbox: outbox)
     dials = DialHistory(logger: logger)
     access = AccessControl(configuration, expelled: expelled, sessions: sessions)
+    keyExchange = SharedKeyExchange(configuration, access: access)
     backgroundReader = BackgroundReader(directory: configuration.dataDirectory)
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
@@ -171,6 +173,7 @@ public final class NodeServer: @unchecked Sendable {
       server.savedAddresses = AddressFile.load(from: configuration.dataDirectory) ?? AddressFile(port: 0)
       server.rememberAddresses()
     }
+    server.shareKeys()
     server.scheduleTick(milliseconds: 0)
     return server
   }
@@ -364,6 +367,7 @@ public final class NodeServer: @unchecked Sendable {
   private func closeFiles() -> Bool {
     guard phase.endStop() else { return false }
     backgroundReader.close()
+    keyExchange?.file.close()
     disk.close()
     return true
   }

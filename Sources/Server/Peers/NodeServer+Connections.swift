@@ -136,6 +136,7 @@ extension NodeServer: ConnectionOwner {
     let ends = addresses.ends(of: link)
     dials.meet(key, at: Address(ends.there))
     if let dialed = link.dialedAddress { dials.succeeded(dialed) }
+    keyExchange?.offer(over: link, to: key)
     input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
     logger.info("link up", metadata: ["node": "\(name(of: peer))", "from": "\(link.remoteAddress)"])
     // Peers would have to wait until this node dials them, and two such nodes would never meet.
@@ -144,6 +145,7 @@ extension NodeServer: ConnectionOwner {
       dials.warn("peers cannot dial this node", advice, about: "this node")
     }
     access.sendExpelled(over: link)
+    link.flush()
     endTransitionIfDone()
   }
 
@@ -154,6 +156,7 @@ extension NodeServer: ConnectionOwner {
     switch connection.established?.peer {
     case .client: receiveRequest(frame, on: connection)
     case .member:
+      if SharedKeyExchange.isOwn(frame) { return receiveKeys(frame, from: connection) }
       guard let peer = links.peer(of: connection), !links.isCut(from: connection.established?.publicKey) else { return }
       do throws(CodecError) {
         if frame.type == AccessControl.expelledFrameType {

@@ -100,7 +100,7 @@ extension NodeServer {
 
   // MARK: Access
 
-  /// Replaces the keys of accounts, and drops the clients whose key is gone or has changed.
+  /// Replaces the keys of the key file, and drops the clients whose key is gone or has changed.
   public func setKeys(_ keys: [AccountKey]) {
     loop.execute { [self] in
       access.setKeys(keys)

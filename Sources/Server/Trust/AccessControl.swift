@@ -20,6 +20,8 @@ final class AccessControl {
   private(set) var policy: AccessPolicy
   /// For accounts that have limits. Looked up only.
   private var allowances: [AccountID: AccountAllowance]
+  /// The limits of the key file. Looked up only.
+  private var fileLimits: [AccountID: AccountLimits]
   /// How many departures were sent to each peer without TLS, by its boot number. Looked up only.
   private var departuresSent: [UInt64: Int] = [:]
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
@@ -28,20 +30,59 @@ final class AccessControl {
     (self.sessions, logger, secureFile) = (sessions, configuration.logger, SecureFile(in: configuration.dataDirectory))
     let isInTransition = configuration.isSecure && secureFile.isInTransition
     policy = AccessPolicy(configuration, expelled: expelled, isInTransition: isInTransition)
-    allowances = AccountLimits.of(configuration.keys ?? []).mapValues(AccountAllowance.init)
+    fileLimits = AccountLimits.of(configuration.keys ?? [])
+    allowances = fileLimits.mapValues(AccountAllowance.init)
   }
 
-  /// Replaces the keys of accounts. An account whose limits are unchanged keeps its counts.
+  /// Replaces the keys of the key file.
   func setKeys(_ keys: [AccountKey]) {
     policy.setKeys(keys)
-    let before = exchange(&allowances, with: AccountLimits.of(keys).mapValues(AccountAllowance.init))
-    for account in Set(keys.map(\.account)) {
-      guard let old = before[account] else { continue }
-      let limits = allowances[account]?.limits ?? AccountLimits()
-      if allowances[account]?.limits == old.limits { allowances[account] = old }
-      guard limits.completed(by: old.limits) != limits else { continue }
+    let before = exchange(&fileLimits, with: AccountLimits.of(keys))
+    let keyed = Set(keys.map(\.account))
+    for account in keyed.union(before.keys) {
+      let old = allowances[account]?.limits
+      let limits = renewLimits(of: account)
+      guard keyed.contains(account), limits.completed(by: old) != limits else { continue }
       logger.warning("account \(account) has lost a limit: none of its keys names it any more")
     }
+  }
+
+  /// An account whose limits are unchanged keeps its counts.
+  @discardableResult
+  private func renewLimits(of account: AccountID) -> AccountLimits {
+    let limits = policy.shared.limits(of: account, andOfFile: fileLimits[account])
+    if allowances[account]?.limits != limits {
+      allowances[account] = limits == AccountLimits() ? nil : AccountAllowance(limits)
+    }
+    return limits
+  }
+
+  /// Takes the cluster's keys as they are on disk. They admit nobody before `noteKeysAreCurrent`.
+  func beginSharing(_ keys: SharedKeys) {
+    (policy.shared, policy.sharesKeys, policy.awaitsKeys) = (keys, true, true)
+    for case .limit(let account, _, _) in keys.all { renewLimits(of: account) }
+  }
+
+  func noteKeysAreCurrent() { policy.awaitsKeys = false }
+
+  /// Takes changes of the cluster's keys.
+  /// - Returns: whether a key has changed.
+  func merge(_ records: [KeyRecord]) -> Bool {
+    var (added, removed, limits) = (0, 0, 0)
+    for record in policy.shared.merge(records) {
+      switch record {
+      case .key: added += 1
+      case .removal: removed += 1
+      case .limit(let account, _, _):
+        limits += 1
+        renewLimits(of: account)
+      }
+    }
+    guard added + removed + limits > 0 else { return false }
+    logger.notice(
+      "the cluster's account keys have changed",
+      metadata: ["added": "\(added)", "removed": "\(removed)", "limits": "\(limits)"])
+    return added + removed > 0
   }
 
   func endTransition(on disk: NodeDisk) {

@@ -35,6 +35,11 @@ struct AccessPolicy {
   let evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
+  /// The keys of the cluster; empty unless `sharesKeys`.
+  var shared = SharedKeys()
+  var sharesKeys = false
+  /// Since its start, this node has not learnt which shared keys were added or removed while it was down.
+  var awaitsKeys = false
   var clusterSecret: ClusterSecret?
   /// Nodes, tickets of invitations and marks of departures; in the order in which they became known here.
   private(set) var expelled: [PublicKey]
@@ -55,6 +60,8 @@ struct AccessPolicy {
   mutating func setKeys(_ keys: [AccountKey]) {
     self.keys = Dictionary(keys.map { ($0.key, $0) }) { first, _ in first }
   }
+
+  private func key(_ name: String) -> AccountKey? { shared.key(name, orOfFile: keys) }
 
   /// - Returns: whether one of them is new.
   mutating func expel(_ nodes: [PublicKey]) -> Bool {
@@ -104,7 +111,7 @@ struct AccessPolicy {
     case .openNode(let node):
       guard !expelled.contains(node) else { throw .expelled }
       guard isInTransition else { throw .plainNode }
-    case .account(let key): guard keys?[key.key]?.grantsSame(as: key) == true else { throw .wrongKey }
+    case .account(let key): guard self.key(key.key)?.grantsSame(as: key) == true else { throw .wrongKey }
     case .clusterSecret(let secret): guard clusterSecret?.accepts(secret) == true else { throw .wrongSecret }
     case .invitee(let node, let grant):
       guard !expelled.contains(node) else { throw .expelled }
@@ -145,12 +152,14 @@ struct AccessPolicy {
       guard let secret = clusterSecret.secret(behind: code, binding: binding) else { throw .wrongSecret }
       return (.clusterSecret(secret), ClientEvidence.code(of: .member, secret, binding).bytes)
     case .account(let name, let code):
-      guard let keys else { throw .noKeys }
+      guard keys != nil || sharesKeys else { throw .noKeys }
+      if awaitsKeys, keys == nil { throw .staleKeys }
       // An unknown name takes as long as a wrong secret.
-      let secret = keys[name]?.secret ?? []
-      guard code.equalsInConstantTime(ClientEvidence.code(of: .client, secret, binding)), let key = keys[name] else {
+      let secret = key(name)?.secret ?? []
+      guard code.equalsInConstantTime(ClientEvidence.code(of: .client, secret, binding)), let key = key(name) else {
         throw .wrongKey
       }
+      if awaitsKeys, shared[.key(name)] != nil { throw .staleKeys }
       return (.account(key), ClientEvidence.code(of: .member, secret, binding).bytes)
     case .node(let node, let signature):
       guard own.isValid(signature, of: ClientEvidence.message(of: .client, binding), by: node) else { throw .wrongKey }

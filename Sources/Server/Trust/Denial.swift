@@ -7,6 +7,7 @@ struct Denial: Error, Hashable {
     case plain, tls, proof, scope, expelled, sockets
     case noKey = "no_key"
     case wrongKey = "wrong_key"
+    case staleKeys = "stale_keys"
     case noInvitation = "no_invitation"
     case falseInvitation = "false_invitation"
     case expiredInvitation = "expired_invitation"
@@ -47,6 +48,9 @@ extension Denial {
   static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
   static let wrongSecret = Denial(.wrongKey, .badProof, "this node has another cluster secret")
   static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
+  static let staleKeys = Denial(
+    .staleKeys, .notReady,
+    "this node has not reached a majority since its start, so its account keys may be out of date")
   static let noKeys = Denial(
     .wrongKey, .badProof, "this node has no key file: start it with --keys, or connect without a key")
 }

@@ -87,6 +87,8 @@ public struct FuzzTarget: Sendable {
     FuzzTarget("genesis", input: "a member list in JSON", bytesMax: 2048, check: TextChecks.genesis),
     FuzzTarget(
       "access", input: "which u8 (evidence, pass, introduction, request, line), its bytes", check: AccessChecks.any),
+    FuzzTarget(
+      "keys", input: "which u8 (message between members, request, outcome), its bytes", check: KeyChecks.message),
   ]
 }
 

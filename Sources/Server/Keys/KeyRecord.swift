@@ -1,0 +1,150 @@
+import OrderBook
+import Primitives
+import RialtoClient
+
+/// One fact about the account keys that members share.
+///
+/// ```
+/// 1 · key · secret · account · scopes u8 · comment · version
+/// 2 · key
+/// 3 · account · limit u8 · value, or 0 for none · version
+/// ```
+package enum KeyRecord: Hashable, Sendable, ByteMessage {
+  /// The key has no limits: they belong to its account.
+  case key(AccountKey, comment: String, version: UInt64)
+  case removal(key: String)
+  case limit(AccountID, LimitChange, version: UInt64)
+
+  package static let commentBytesMax = 200
+  static let secretBytesMax = 64
+
+  /// Two records with the same subject compete.
+  enum Subject: Hashable {
+    case key(String)
+    case limit(AccountID, LimitChange.Kind)
+  }
+
+  var subject: Subject {
+    switch self {
+    case .key(let key, _, _): .key(key.key)
+    case .removal(let name): .key(name)
+    case .limit(let account, let change, _): .limit(account, change.kind)
+    }
+  }
+
+  /// Milliseconds since 1970, or later if the record replaces one from the future.
+  var version: UInt64 {
+    switch self {
+    case .key(_, _, let version), .limit(_, _, let version): version
+    case .removal: .max
+    }
+  }
+
+  /// A total order of the records of one subject. A removal beats everything; else the later version wins.
+  func beats(_ other: KeyRecord) -> Bool {
+    if version != other.version { return version > other.version }
+    return self != other && other.bytes.lexicographicallyPrecedes(bytes)
+  }
+
+  package func write(to writer: inout ByteWriter) {
+    switch self {
+    case .key(let key, let comment, let version):
+      writer.writeKind(1, key.key, key.secret, key.account.value, key.scopes.rawValue, comment, version)
+    case .removal(let name): writer.writeKind(2, name)
+    case .limit(let account, let change, let version): writer.writeKind(3, account.value, change, version)
+    }
+  }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("kind of record") {
+    case 1:
+      let key = AccountKey(
+        key: try reader.readWord("key", max: AccountKey.nameBytesMax),
+        secret: Array(try reader.readWord("secret", max: Self.secretBytesMax).utf8),
+        account: AccountID(try reader.readVarint("account")), scopes: try reader.readScopes())
+      self = try .key(key, comment: reader.readText("comment", max: Self.commentBytesMax), version: reader.readField())
+    case 2: self = .removal(key: try reader.readWord("key", max: AccountKey.nameBytesMax))
+    case 3: self = try .limit(AccountID(reader.readVarint("account")), reader.readField(), version: reader.readField())
+    default: throw .invalid(field: "kind of record")
+    }
+  }
+}
+
+/// A new value for one of an account's limits.
+package struct LimitChange: Hashable, Sendable, ByteCodable {
+  package enum Kind: UInt8, CaseIterable, Sendable, ByteCodable {
+    case ordersPerSecond = 1
+    case openOrders = 2
+    case sockets = 3
+
+    var path: WritableKeyPath<AccountLimits, Int?> {
+      switch self {
+      case .ordersPerSecond: \.ordersPerSecond
+      case .openOrders: \.openOrders
+      case .sockets: \.sockets
+      }
+    }
+  }
+
+  package static let valueMax = 1_000_000_000
+
+  let kind: Kind
+  /// Nil lifts the limit.
+  let value: Int?
+
+  package init(_ kind: Kind, _ value: Int?) { (self.kind, self.value) = (kind, value) }
+
+  /// The changes that set those of `limits` that are not nil.
+  package static func setting(_ limits: AccountLimits) -> [LimitChange] {
+    Kind.allCases.compactMap { kind in limits[keyPath: kind.path].map { LimitChange(kind, $0) } }
+  }
+
+  package func write(to writer: inout ByteWriter) { writer.writeFields(kind, value ?? 0) }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    kind = try reader.readField()
+    let number = Int(try reader.readVarint("limit", max: UInt64(Self.valueMax)))
+    value = number == 0 ? nil : number
+  }
+}
+
+extension AccountKey {
+  /// A key alone is enough for a listen key, so nobody must be able to guess it.
+  private static let randomByteCount = 12
+  static let labelBytesMax = 64
+
+  package static func isLabel(_ text: String) -> Bool {
+    (1...labelBytesMax).contains(text.utf8.count)
+      && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+  }
+
+  /// A new key: its label with random digits, and a secret of 256 bits.
+  package init(label: String, account: AccountID, scopes: Scopes) {
+    func digits(_ bytes: Int) -> String { (0..<bytes).map { _ in UInt8.random(in: .min ... .max) }.hex }
+    self.init(
+      key: label + "-" + digits(Self.randomByteCount), secret: Array(digits(32).utf8), account: account, scopes: scopes)
+  }
+
+  /// Nil if the key was not made from a label.
+  package var label: String? {
+    let end = key.suffix(2 * Self.randomByteCount + 1)
+    return end.first == "-" && end.dropFirst().allSatisfy(\.isHexDigit) ? String(key.dropLast(end.count)) : nil
+  }
+}
+
+extension ByteReader {
+  /// Visible ASCII characters, as a key file and an HTTP header can hold them.
+  mutating func readWord(_ field: StaticName, max limit: Int) throws(CodecError) -> String {
+    let bytes = try readPrefixed(field, max: limit)
+    guard !bytes.isEmpty, bytes.allSatisfy({ $0 > 32 && $0 < 127 }) else { throw .invalid(field: field) }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
+  mutating func readScopes() throws(CodecError) -> AccountKey.Scopes {
+    let scopes = AccountKey.Scopes(rawValue: try readByte("scopes"))
+    guard scopes == .admin || !scopes.isEmpty && scopes.isSubset(of: [.read, .trade]) else {
+      throw .invalid(field: "scopes")
+    }
+    return scopes
+  }
+}

@@ -1,0 +1,131 @@
+import Gossip
+import Logging
+import Membership
+import NIOCore
+import OrderBook
+import Primitives
+import Replica
+import RialtoClient
+import Transport
+import Wire
+
+/// The account keys that secure members share: requests to change or follow them, and their exchange over links.
+extension NodeServer {
+  /// Whether this node has the cluster's keys. Any thread may ask.
+  package var sharesKeys: Bool { keyExchange != nil }
+
+  /// Called at every tick, and after each message or request about keys.
+  func shareKeys() {
+    guard let keyExchange else { return }
+    if access.policy.awaitsKeys, hasComparedKeys(keyExchange) { access.noteKeysAreCurrent() }
+    let now = NIODeadline.now()
+    keyExchange.tend(replica.viewValue, now: now)
+    guard !keyExchange.calls.isEmpty else { return }
+    keyExchange.calls.answer(access.policy.shared, now: now) { progress(through: $0, keyExchange) }
+  }
+
+  func receiveKeys(_ frame: Frame, from link: Connection) {
+    do {
+      if try keyExchange?.receive(frame, from: link) == true { reviewConnections() }
+    } catch {
+      return link.abort(reason: "unreadable frame: \(error)")
+    }
+    shareKeys()
+    scheduleTurn()
+  }
+
+  /// A majority includes a member of every majority that has stored a change. A peer that shares no keys stores none.
+  private func hasComparedKeys(_ exchange: SharedKeyExchange) -> Bool {
+    let compared = links.all.filter { peer, link in
+      exchange.isShared(over: link) ? exchange.isCompared(over: link) : replica.rules(of: peer) != nil
+    }
+    return roster.isMajority(compared.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey])
+  }
+
+  private func progress(through serial: UInt64, _ exchange: SharedKeyExchange) -> [KeyOutcome.Member] {
+    let (view, linked) = (replica.viewValue, links.all)
+    return view.members.compactMap { view.register[$0.origin] }.map { node in
+      let progress: KeyOutcome.Progress
+      if node.publicKey == configuration.key.publicKey {
+        progress = exchange.file.stored >= serial ? .stored : exchange.file.hasFailed ? .cannotStore : .unconfirmed
+      } else if let (peer, link) = linked.first(where: { $0.link.established?.publicKey == node.publicKey }) {
+        if exchange.isShared(over: link) {
+          progress = exchange.isStored(serial, over: link) ? .stored : .unconfirmed
+        } else {
+          progress = replica.rules(of: peer) == nil ? .notConnected : .notSharing
+        }
+      } else {
+        progress = .notConnected
+      }
+      return KeyOutcome.Member(name: node.name, progress: progress)
+    }
+  }
+
+  // MARK: Requests
+
+  func answer(_ request: KeyRequest, _ call: ClientCall) throws(RequestRefusal) {
+    guard let exchange = keyExchange else {
+      let state = configuration.isSecure ? "an observer" : "not secure"
+      throw RequestRefusal(.unsupported, "\(name) is \(state), and \(KeyRequest.unsupportedEnding)")
+    }
+    guard !access.policy.awaitsKeys else { throw RequestRefusal(.notReady, Denial.staleKeys.refusal.text) }
+    let records: [KeyRecord]
+    var added: KeyRecord?
+    let account: AccountID?
+    switch request {
+    case .changes(let serial, let waits):
+      if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
+      return call.answer(.inspection(access.policy.shared.page(after: serial).bytes))
+    case .add(let label, let owner, let scopes, let comment, let limits):
+      let key = KeyRecord.key(
+        AccountKey(label: label, account: owner, scopes: scopes), comment: comment, version: timeOfDay)
+      // A key must not work anywhere before its limits do.
+      records = access.policy.shared.records(changing: limits, of: owner, now: timeOfDay) + [key]
+      (added, account) = (key, owner)
+      try checkAddition(records, exchange)
+    case .limit(let owner, let limits):
+      (records, account) = (access.policy.shared.records(changing: limits, of: owner, now: timeOfDay), owner)
+      try checkAddition(records, exchange)
+    // A removal needs no majority to begin: it is better in force at some members than at none.
+    case .remove(let key):
+      guard access.policy.shared[.key(key)] != nil else {
+        throw RequestRefusal(.notFound, "the cluster has no such key")
+      }
+      guard call.session.key?.key != key else {
+        throw RequestRefusal(.malformed, "a key cannot remove itself: connect with another admin key")
+      }
+      (records, account) = ([.removal(key: key)], nil)
+    }
+    try exchange.calls.checkRoomForChange()
+    if access.merge(records) { reviewConnections() }
+    let limits = account.map { LimitChange.setting(access.policy.shared.limits(of: $0)) } ?? []
+    exchange.calls.add(KeyCalls.Change(call: call, serial: access.policy.shared.serial, added: added, limits: limits))
+    shareKeys()
+  }
+
+  private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
+    let new = records.count { access.policy.shared[$0.subject] == nil }
+    guard new == 0 || access.policy.shared.count + new <= SharedKeys.recordsMax else {
+      throw RequestRefusal(
+        .tooMany, "a cluster keeps \(SharedKeys.recordsMax.grouped) keys, removed keys and limits at most; use --keys")
+    }
+    let members = progress(through: .max, exchange)
+    let absent = members.filter { $0.progress != .unconfirmed }
+    guard members.count - absent.count <= members.count / 2 else { return }
+    let causes = absent.map { "\($0.name) \($0.progress.text)" }.joined(separator: ", ")
+    throw RequestRefusal(.notReady, "nothing was changed, because no majority could store it: \(causes)")
+  }
+}
+
+extension KeyOutcome.Progress {
+  /// Follows the member's name.
+  package var text: String {
+    switch self {
+    case .stored: "has it on disk"
+    case .notConnected: "is not connected"
+    case .notSharing: "runs an earlier version or without --secure"
+    case .unconfirmed: "has not confirmed that it is on its disk"
+    case .cannotStore: "cannot write the file `\(SharedKeyFile.name)` in its directory"
+    }
+  }
+}

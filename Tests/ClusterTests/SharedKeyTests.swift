@@ -1,0 +1,174 @@
+import Foundation
+import FoundationNetworking
+import Primitives
+import RialtoClient
+import Testing
+import Wire
+
+@testable import Server
+
+/// Account keys that are changed at one member, and reach the other members and the gateways.
+@Suite(.endsIfItHangs) struct SharedKeyTests {
+  private static let add = KeyRequest.add(label: "bot", AccountID(1), [.read, .trade], comment: "", [])
+
+  /// Asks again while the members are still finding each other.
+  private func change(_ request: KeyRequest, at name: String, _ cluster: TestCluster) async throws -> KeyOutcome {
+    let client = try await cluster.administrator(name)
+    return try await eventually("\(name) takes a change of keys") {
+      do {
+        return try KeyOutcome(bytes: try await client.inspect(request.bytes))
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+        return nil
+      }
+    }
+  }
+
+  private func refusal(of request: KeyRequest, by client: RialtoClient) async -> RequestRefusalCode? {
+    do { _ = try await client.inspect(request.bytes) } catch {
+      if case .requestRefused(let refusal) = error { return refusal.code }
+    }
+    return nil
+  }
+
+  /// Nil if the key is admitted.
+  private func refusal(of key: AccountKey, at name: String, _ cluster: TestCluster) async throws -> Refusal? {
+    do {
+      await (try cluster.connect(name, with: Credential(key))).close()
+      return nil
+    } catch ClientError.refused(let refusal) {
+      return refusal
+    }
+  }
+
+  @Test func aKeyIsAddedAndRemovedOnceAndAMemberThatWasDownLearnsIt() async throws {
+    try await withSecureCluster(3) { cluster in
+      let key = try #require(try await change(Self.add, at: "n1", cluster).key)
+      for name in cluster.names {
+        try await eventually("\(name) admits the key") { try await refusal(of: key, at: name, cluster) == nil }
+      }
+      let client = try await cluster.connect("n1", with: Credential(key))
+      #expect(await refusal(of: .changes(after: 0, waits: false), by: client) == .wrongAccount)
+      #expect(await refusal(of: Self.add, by: client) == .wrongAccount)
+      let path = cluster.directory("n3") + "/" + SharedKeyFile.name
+      try await eventually("n3 has stored the key") { FileManager.default.fileExists(atPath: path) }
+      #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
+
+      try await cluster.stop("n3")
+      try await cluster.waitForWriters(["n1", "n2"])
+      let removal = try await change(.remove(key: key.key), at: "n2", cluster)
+      #expect(removal.isStoredByMajority)
+      #expect(removal.members.filter { $0.progress != .stored } == [.init(name: "n3", progress: .notConnected)])
+      await #expect(throws: ClientError.self) { try await client.ping() }
+
+      for name in ["n1", "n2"] { try await cluster.stop(name) }
+      try await cluster.startSecure("n3", peers: [])
+      #expect(try await refusal(of: key, at: "n3", cluster) == Denial.staleKeys.refusal)
+      try await cluster.startSecure("n1", peers: ["n3"])
+      try await eventually("n3 knows of the removal") {
+        let refusal = try #require(try await refusal(of: key, at: "n3", cluster))
+        return refusal == Denial.wrongKey.refusal
+      }
+      #expect(!cluster.log.contains(key.key) && !cluster.log.contains(String(decoding: key.secret, as: UTF8.self)))
+    }
+  }
+
+  @Test func withoutAMajorityKeysAreRemovedButNotAdded() async throws {
+    try await withSecureCluster(2) { cluster in
+      let key = try #require(try await change(Self.add, at: "n1", cluster).key)
+      try await cluster.stop("n2")
+      let admin = try await cluster.administrator()
+      try await eventually("n2 is gone") { try await !admin.status().peers.contains(where: \.connected) }
+      #expect(await refusal(of: Self.add, by: admin) == .notReady)
+      #expect(try await !change(.remove(key: key.key), at: "n1", cluster).isStoredByMajority)
+      #expect(try await refusal(of: key, at: "n1", cluster) == Denial.wrongKey.refusal)
+    }
+  }
+
+  @Test func aNewMemberGetsKeysAndLimitsAndAnObserverDoesNot() async throws {
+    try await withSecureCluster(1) { cluster in
+      _ = try await change(.limit(AccountID(1), [LimitChange(.sockets, 1)]), at: "n1", cluster)
+      let added = try await change(Self.add, at: "n1", cluster)
+      let key = try #require(added.key)
+      #expect(added.limits == AccountLimits(sockets: 1))
+      let invitation = try await cluster.invite("watcher")
+      try await cluster.start(
+        "watcher", peers: ["n1"], follows: true, isDemo: false,
+        configure: {
+          $0.isSecure = true
+          $0.invitation = invitation.accepted(by: $0.key.publicKey)
+        })
+      try await cluster.startSecure("n2", invitation: cluster.invite("n2"))
+      let client = try await eventually("n2 admits the key") { try? await cluster.connect("n2", with: Credential(key)) }
+      #expect(try await refusal(of: key, at: "n2", cluster)?.code == .busy)
+      _ = try await change(.limit(AccountID(1), [LimitChange(.sockets, nil)]), at: "n1", cluster)
+      try await eventually("the limit is lifted") { try await refusal(of: key, at: "n2", cluster) == nil }
+      try await client.ping()
+      #expect(try await refusal(of: key, at: "watcher", cluster) == Denial.noKeys.refusal)
+    }
+  }
+
+  @Test func aFileThatIsNotTheNodesStaysUntilItIsMovedAway() async throws {
+    try await withCluster(3) { cluster in
+      let file = URL(fileURLWithPath: cluster.directory("n1") + "/" + SharedKeyFile.name)
+      try Data("mine\n".utf8).write(to: file)
+      for name in cluster.names { try await cluster.startSecure(name) }
+      try await cluster.waitForMembers(cluster.names)
+      let outcome = try await change(Self.add, at: "n1", cluster)
+      #expect(outcome.members.filter { $0.progress != .stored } == [.init(name: "n1", progress: .cannotStore)])
+      #expect(try Data(contentsOf: file) == Data("mine\n".utf8) && cluster.log.contains("move it away"))
+      try FileManager.default.removeItem(at: file)
+      let records = try await eventually("the file is written") {
+        (try? Data(contentsOf: file)).flatMap { SharedKeyFile.decode(Array($0)) }
+      }
+      #expect(records == [outcome.record])
+    }
+  }
+
+  @Test func aClusterThatIsNotSecureRefusesWithAdvice() async throws {
+    try await withCluster(1) { cluster in
+      let address = try await cluster.start("n1").address
+      let outcome = try await rialto("account", "add", "bot", "--account", "7", "--to", address.description)
+      #expect(outcome.code == 2 && outcome.errors.contains("n1 is not secure") && outcome.errors.contains("--keys"))
+    }
+  }
+
+  @Test func gatewaysFollowTheCommands() async throws {
+    /// The status of a request for a listen key.
+    func status(of key: String, at process: RialtoProcess) async throws -> Int? {
+      guard let place = try? process.output.jsonLines().first?["http"] as? String else { return nil }
+      var request = URLRequest(url: try #require(URL(string: "http://\(place)/api/v3/userDataStream")))
+      request.httpMethod = "POST"
+      request.setValue(key, forHTTPHeaderField: "X-MBX-APIKEY")
+      return (try await URLSession.shared.data(for: request).1 as? HTTPURLResponse)?.statusCode
+    }
+    try await withCluster(1) { cluster in
+      let node = try cluster.launch("n1", more: ["--secure", "--http", "127.0.0.1:0"])
+      let address = try await node.address().description
+      func account(_ words: String...) async throws -> [String: Any] {
+        let outcome = try await rialto(["account"] + words + ["--data", cluster.directory("n1"), "--json"])
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        return try outcome.json()
+      }
+      let file = cluster.path + "/ops.key"
+      let ops = try await account("add", "ops", "--account", "0", "--scopes", "admin", "--out", file)
+      #expect(ops["secret"] == nil && ops["stored_by"] as? [String] == ["n1"])
+      let gateway = try RialtoProcess(
+        ["gateway", "--secure", "--http", "127.0.0.1:0", "--to", address, "--json"],
+        shell: "RIALTO_KEY_FILE='\(file)' exec \"$0\" \"$@\"")
+      let key = try #require(try await account("add", "bot", "--account", "7", "--sockets", "3")["key"] as? String)
+      for process in [node, gateway] {
+        try await eventually("the gateway takes the key") { try await status(of: key, at: process) == 200 }
+      }
+      let listed = try #require(try await account("list")["keys"] as? [[String: Any]])
+      #expect(listed.map { $0["sockets"] as? Int } == [nil, 3] && listed.allSatisfy { $0["secret"] == nil })
+      _ = try await account("remove", "bot")
+      for process in [node, gateway] {
+        try await eventually("the gateway refuses the key") { try await status(of: key, at: process) == 401 }
+      }
+      for process in [gateway, node] {
+        process.signal(SIGTERM)
+        #expect(try await process.exitCode() == 0)
+      }
+    }
+  }
+}

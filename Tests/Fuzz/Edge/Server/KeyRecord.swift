@@ -1,0 +1,1 @@
+../../../../Sources/Server/Keys/KeyRecord.swift
