@@ -73,6 +73,33 @@ import Testing
     }
   }
 
+  @Test func scalingDownRemovesNodesThatRunAndNodesThatDoNot() async throws {
+    try await withCluster(5) { cluster in
+      try await cluster.startAll()
+      try await expectWriters(cluster, cluster.names)
+      let to = try cluster.address("n1").description
+      let first = try await cluster.connect("n1")
+      #expect(try await rialto("leave", "--from", "n", "--to", to).code == 2, "it has no number")
+      #expect(try await rialto("leave", "--from", "n1", "--to", to).code == 2, "nobody would stay")
+      #expect(try await rialto("leave", "--from", "m1", "--to", to).code == 0, "nobody has that name")
+
+      for name in ["n2", "n4"] { try await cluster.stop(name) }
+      try await eventually("the links are gone") { try await first.peers().count(where: \.connected) == 2 }
+      let refused = try await rialto("leave", "--from", "n3", "--to", to)
+      #expect(refused.code == 2 && refused.errors.contains("no majority without n2"), "\(refused)")
+      #expect(try await first.status().members.count == 5)
+
+      try await cluster.start("n2", peers: ["n1"])
+      try await expectWriters(cluster, ["n1", "n2", "n3", "n5"])
+      for _ in 0..<2 {
+        let done = try await rialto("leave", "--from", "n3", "--to", to)
+        #expect(done.code == 0, "\(done)")
+        try await eventually("two remain") { try await first.status().members.sorted() == ["n1", "n2"] }
+      }
+      try await expectMissing([], at: "n1", cluster)
+    }
+  }
+
   /// A departure that waited for a majority would remove the member at some later time.
   @Test func onlyAMajorityRemovesAMemberThatIsDown() async throws {
     try await withCluster(3) { cluster in

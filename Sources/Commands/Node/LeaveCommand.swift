@@ -14,9 +14,13 @@ struct LeaveCommand: AsyncParsableCommand {
       lists it as missing. If it will never return, give its name and the address of any member. A majority of the \
       members must be running.
 
+      Before you scale a StatefulSet down, --from removes the nodes that will go, running or not. Give --to members \
+      that stay, with commas between them. If there are no such nodes, it does nothing and succeeds.
+
       Examples:
         rialto leave --to 127.0.0.1:7003
         rialto leave n3 --to 127.0.0.1:7001
+        rialto leave --from rialto-3 --to rialto-0.rialto-peers:7001
 
       Exit codes: 0 it has left; 1 the cluster did not release it, so it stays a member; 2 error.
       """)
@@ -27,17 +31,27 @@ struct LeaveCommand: AsyncParsableCommand {
       "Address of the leaving node or, with a name, of any member. (default: this host's node)", valueName: "host:port")
   )
   var to: AddressList?
+  @Option(help: ArgumentHelp("Remove this node and all of its name with a higher number.", valueName: "name"))
+  var from: ScaleDown?
   @OptionGroup var secret: ClusterSecretOption
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
-  func validate() throws { try name.map(MemberOptions.check) }
+  func validate() throws {
+    try name.map(MemberOptions.check)
+    guard name == nil || from == nil else { throw ValidationError("give a name or --from, not both") }
+  }
 
   func run() async throws {
     let client = try await connect()
+    if let from { return try await from.run(at: client, report: report) }
     let asked = try await client.status().name
     let name = name ?? asked
     let refusal =
       name == asked ? try await LeaveRequest.leave(client) : try await LeaveRequest.leave(for: name, at: client)
+    try report(name, refusal)
+  }
+
+  private func report(_ name: String, _ refusal: RequestRefusal?) throws {
     if json {
       var line = JSONLine(["node": name, "left": refusal == nil])
       if let refusal { line.add("reason", refusal.text) }
@@ -52,7 +66,7 @@ struct LeaveCommand: AsyncParsableCommand {
 
   private func connect() async throws -> RialtoClient {
     let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
-    guard name != nil || addresses.count == 1 else {
+    guard name != nil || from != nil || addresses.count == 1 else {
       throw CommandError("it is not clear which node should leave", advice: "Give --to the address of that node only.")
     }
     return try await NodeConnector.connect(toAny: addresses, account: AccountID(1))
