@@ -1,0 +1,70 @@
+# A secure cluster of three nodes on one machine. Load the image, and make a secret that only its user can read:
+#
+#   docker load --input rialto-*.oci.tar
+#   openssl rand -hex 32 | sudo install --owner 65532 --mode 400 /dev/stdin cluster-secret
+#   docker compose up --wait
+#   docker compose exec n1 rialto status --cluster
+#
+# Clients on this machine reach the nodes at the ports 7001 to 7003. For HTTPS at port 8443, install cert.pem and
+# cert.key like the secret, and run `docker compose --profile https up --wait`.
+name: rialto
+
+x-container: &container
+  image: ${RIALTO_IMAGE:-localhost/rialto:0.2.0}
+  restart: unless-stopped
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges]
+  secrets: [cluster-secret]
+
+x-node: &node
+  <<: *container
+  command: [node]
+  environment:
+    RIALTO_DATA: /var/lib/rialto/node
+    RIALTO_PEER: n1,n2,n3
+    RIALTO_EXPECT: "3"
+    RIALTO_CLUSTER_SECRET: /run/secrets/cluster-secret
+  healthcheck:
+    test: [CMD, rialto, status, --to, "127.0.0.1:7001"]
+    interval: 5s
+    start_period: 30s
+
+services:
+  n1:
+    <<: *node
+    hostname: n1
+    ports: ["127.0.0.1:7001:7001"]
+    volumes: ["n1:/var/lib/rialto"]
+  n2:
+    <<: *node
+    hostname: n2
+    ports: ["127.0.0.1:7002:7001"]
+    volumes: ["n2:/var/lib/rialto"]
+  n3:
+    <<: *node
+    hostname: n3
+    ports: ["127.0.0.1:7003:7001"]
+    volumes: ["n3:/var/lib/rialto"]
+  gateway:
+    <<: *container
+    profiles: [https]
+    command: [gateway, --secure, --http, "0.0.0.0:8443"]
+    environment:
+      RIALTO_TO: n1:7001,n2:7001,n3:7001
+      RIALTO_CLUSTER_SECRET: /run/secrets/cluster-secret
+      RIALTO_TLS_CERT: /run/secrets/cert.pem
+      RIALTO_TLS_KEY: /run/secrets/cert.key
+    secrets: [cluster-secret, cert.pem, cert.key]
+    ports: ["127.0.0.1:8443:8443"]
+
+volumes:
+  n1:
+  n2:
+  n3:
+
+secrets:
+  cluster-secret: {file: cluster-secret}
+  cert.pem: {file: cert.pem}
+  cert.key: {file: cert.key}

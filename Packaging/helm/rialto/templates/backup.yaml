@@ -1,0 +1,42 @@
+{{- if .Values.backup.claim }}
+{{- range $slot, $schedule := .Values.backup.schedules }}
+{{- if $schedule }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ include "rialto.name" $ }}-backup-{{ $slot }}
+  labels: {{- include "rialto.labels" (list $ "backup") | nindent 4 }}
+spec:
+  schedule: {{ quote $schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      template:
+        metadata:
+          labels: {{- include "rialto.selector" (list $ "backup") | nindent 12 }}
+        spec:
+          {{- include "rialto.pod" (list $ $.Values.jobs) | nindent 10 }}
+          restartPolicy: Never
+          initContainers:
+            - name: backup
+              {{- include "rialto.container" (list $ $.Values.jobs) | nindent 14 }}
+              args: [backup, /backups/{{ $slot }}.backup, --force, "--to={{ include "rialto.addresses" $ }}"]
+              env: [{{ include "rialto.secretVariable" $ }}]
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                {{- include "rialto.mounts" $ | nindent 16 }}
+          containers:
+            - name: verify
+              {{- include "rialto.container" (list $ $.Values.jobs) | nindent 14 }}
+              args: [verify, /backups/{{ $slot }}.backup]
+              # The check unpacks the backup, which may not fit on the machine's own disk.
+              env: [{name: TMPDIR, value: /backups}]
+              volumeMounts: [{name: backups, mountPath: /backups}]
+          volumes:
+            - {name: backups, persistentVolumeClaim: {claimName: {{ quote $.Values.backup.claim }}}}
+            {{- include "rialto.volumes" $ | nindent 12 }}
+{{- end }}
+{{- end }}
+{{- end }}

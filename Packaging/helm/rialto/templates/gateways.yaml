@@ -1,0 +1,122 @@
+{{- if .Values.gateway.enabled -}}
+{{- $name := printf "%s-gateway" (include "rialto.name" .) -}}
+{{- $gateway := list . "gateway" -}}
+{{- $values := .Values.gateway -}}
+{{- if gt (int $values.minReplicas) (int $values.maxReplicas) }}
+{{- fail "gateway.minReplicas is above gateway.maxReplicas" }}
+{{- end }}
+{{- $scales := lt (int $values.minReplicas) (int $values.maxReplicas) -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "rialto.labels" $gateway | nindent 4 }}
+spec:
+  {{- if not $scales }}
+  replicas: {{ int $values.minReplicas }}
+  {{- end }}
+  strategy:
+    rollingUpdate: {maxUnavailable: 0}
+  selector:
+    matchLabels: {{- include "rialto.selector" $gateway | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "rialto.selector" $gateway | nindent 8 }}
+      {{- with $values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "rialto.pod" (list . $values) | nindent 6 }}
+      terminationGracePeriodSeconds: {{ add $values.drainSeconds 25 }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "rialto.selector" $gateway | nindent 14 }}
+      containers:
+        - name: gateway
+          {{- include "rialto.container" (list . $values) | nindent 10 }}
+          args:
+            - gateway
+            - --secure
+            - --http=0.0.0.0:8443
+            - --tls-cert=/etc/rialto/tls/tls.crt
+            - --tls-key=/etc/rialto/tls/tls.key
+            - --metrics=0.0.0.0:9090
+            {{- range $values.args }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - {name: RIALTO_TO, valueFrom: {configMapKeyRef: {name: {{ include "rialto.name" . }}, key: addresses}}}
+            - {{ include "rialto.secretVariable" . }}
+          ports:
+            - {name: https, containerPort: 8443}
+            - {name: metrics, containerPort: 9090}
+          {{- include "rialto.probes" . | nindent 10 }}
+          lifecycle:
+            preStop: {sleep: {seconds: {{ int $values.drainSeconds }}}}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/rialto/tls, readOnly: true}
+            {{- include "rialto.mounts" . | nindent 12 }}
+      volumes:
+        - name: tls
+          secret: {secretName: {{ $values.tlsSecret | default (printf "%s-tls" $name) | quote }}, defaultMode: 288}
+        {{- include "rialto.volumes" . | nindent 8 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "rialto.labels" $gateway | nindent 4 }}
+  annotations: {{ toJson $values.service.annotations }}
+spec:
+  type: {{ $values.service.type }}
+  sessionAffinity: {{ $values.service.sessionAffinity }}
+  selector: {{- include "rialto.selector" $gateway | nindent 4 }}
+  ports: [{name: https, port: {{ int $values.service.port }}, targetPort: https, appProtocol: https}]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "rialto.labels" $gateway | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- include "rialto.selector" $gateway | nindent 6 }}
+{{- if $scales }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $name }}
+  labels: {{- include "rialto.labels" $gateway | nindent 4 }}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: {{ $name }}}
+  minReplicas: {{ int $values.minReplicas }}
+  maxReplicas: {{ int $values.maxReplicas }}
+  metrics:
+    - type: Resource
+      resource: {name: cpu, target: {type: Utilization, averageUtilization: {{ int $values.targetCPUPercent }}}}
+{{- end }}
+{{- if not $values.tlsSecret }}
+{{- $data := (lookup "v1" "Secret" .Release.Namespace (printf "%s-tls" $name)).data }}
+{{- if not $data }}
+{{- $inNamespace := printf "%s.%s" $name .Release.Namespace }}
+{{- $service := printf "%s.svc" $inNamespace }}
+{{- $hosts := list $name $inNamespace $service (printf "%s.cluster.local" $service) "localhost" }}
+{{- $certificate := genSelfSignedCert $name nil (concat $hosts $values.hostnames) 3650 }}
+{{- $data = dict "tls.crt" (b64enc $certificate.Cert) "tls.key" (b64enc $certificate.Key) }}
+{{- end }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}-tls
+  labels: {{- include "rialto.labels" $gateway | nindent 4 }}
+type: kubernetes.io/tls
+data: {{ toJson $data }}
+{{- end }}
+{{- end }}
