@@ -57,6 +57,8 @@ struct NodeCommand: AsyncParsableCommand {
       "An invitation from `rialto invite`, a file with one, or - for stdin. Needed only once.", valueName: "line"))
   var join: String?
   @Flag(help: "Join as a new member if this node has left the cluster with `rialto leave`.") var rejoin = false
+  @Flag(help: "After leaving, wait for a signal instead of exiting: for supervisors that restart after every exit.")
+  var linger = false
   @OptionGroup var access: AccessOptions
   @Option(help: "Address that peers should dial, if it is not an address of this host.") var advertise: String?
   @Option(
@@ -140,7 +142,9 @@ struct NodeCommand: AsyncParsableCommand {
       open?.followKeys(of: server),
     ]
     let logger = configuration.logger
+    let (signalled, signal) = AsyncStream.makeStream(of: Never.self)
     let stop = { @Sendable in
+      signal.finish()
       manager?.stopping()
       Self.exitSoon(logger) { server.isDiskStalled }
       _ = Task {
@@ -167,9 +171,17 @@ struct NodeCommand: AsyncParsableCommand {
     if trading.flow != nil { trader = Task { await trade(server) } }
     let failure = try await server.waitUntilStopped()
     trader?.cancel()
+    let lastSignals = linger && LeftFile(in: data).exists ? StopSignals { _ in signal.finish() } : nil
     signals.cancel()
     files.removeRunning()
     AddressFile.flush()
+    if let lastSignals {
+      await probes.starting("this node has left its cluster")
+      await open?.gateway.stop()
+      Output.note("this node has left its cluster, and waits to be stopped")
+      for await _ in signalled {}
+      lastSignals.cancel()
+    }
     if let failure {
       manager?.failed(failure)
       throw server.needsOperator ? CommandError(failure) as any Error : PassingFailure(description: failure)
