@@ -97,7 +97,7 @@ public final class Store {
   deinit { close() }
 
   /// Runs once, before the first connection; later it would have no effect.
-  private static let settings: Void = {
+  static let settings: Void = {
     _ = rialto_sqlite_no_memory_statistics()
     // A file that may not grow is a failed write, not the end of the process.
     signal(SIGXFSZ, SIG_IGN)

@@ -95,7 +95,7 @@ extension Store {
     if try !isMarkedForMoney() { try database.execute("PRAGMA user_version = \(format)") }
   }
 
-  private func isMarkedForMoney() throws(StoreError) -> Bool {
+  package func isMarkedForMoney() throws(StoreError) -> Bool {
     try database.integer("PRAGMA user_version") == Int64(Self.moneyFormat)
   }
 }
