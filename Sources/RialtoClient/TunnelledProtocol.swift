@@ -10,6 +10,8 @@ package enum TunnelledProtocol: UInt8 {
   case paidOut = 245
   /// `ExportQuestion`.
   case export = 247
+  /// `BackupRequest`.
+  case backup = 248
   /// `KeyRequest`.
   case keys = 249
   /// `MoneyQuestion`.

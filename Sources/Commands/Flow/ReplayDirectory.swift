@@ -5,6 +5,7 @@ import OrderBook
 import Primitives
 import Replica
 import RialtoClient
+import Server
 import Workloads
 
 /// `rialto replay DIR`: a node's history again, up to some point.
@@ -43,7 +44,7 @@ struct ReplayDirectory {
     guard let place = HistoryPosition(until) else {
       throw CommandError("--until \(until) is no place in a history", advice: HistoryPosition.advice)
     }
-    try outputs.check(inputs: genesis.map { [$0] } ?? DataDirectory.memberLists(near: directory))
+    try outputs.check(inputs: genesis.map { [$0] } ?? GenesisFile.paths(near: directory))
     let file = try DataDirectory.open(directory, genesis: genesis)
     let files = try outputs.opened()
     let key = try place.key(in: file)

@@ -14,12 +14,7 @@ enum DataDirectory {
   /// The member list: the one that was given, else beside the node's file, else above it.
   static func genesis(_ given: String?, near directory: String) throws -> Genesis? {
     if let given { return try GenesisFile.load(given) }
-    return try memberLists(near: directory).first.map { try GenesisFile.load($0) }
-  }
-
-  /// Paths of the member lists that are in a node's directory and above it.
-  static func memberLists(near directory: String) -> [String] {
-    [directory + "/genesis.json", directory + "/../genesis.json"].filter(FileManager.default.fileExists(atPath:))
+    return try GenesisFile.paths(near: directory).first.map { try GenesisFile.load($0) }
   }
 
   /// - Parameter warns: says so if the newest commits may be missing.

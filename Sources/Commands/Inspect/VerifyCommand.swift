@@ -12,11 +12,14 @@ import Workloads
 struct VerifyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "verify",
-    abstract: "Check a node's file: log, signatures, checkpoints, snapshots and derived tables.",
+    abstract: "Check a backup or a node's file: log, signatures, checkpoints, snapshots and derived tables.",
     discussion: """
       DIR is a node's data directory. The check changes nothing in it, so the node may be running. It verifies every \
       batch and its hash chain, replays the log, compares the result with the file, and checks that the ledger adds \
       up. It rebuilds the derived tables in a temporary directory, which needs as much space as they do.
+
+      A file from `rialto backup`, or - for stdin, is unpacked into a temporary directory first, and then checked in \
+      the same way. TMPDIR says where.
 
       --repair needs a stopped node. It fetches damaged or missing batches from running nodes, and accepts them only \
       if the hash chain and the author's signature match. Replaced rows are kept in the table void_log. It then \
@@ -25,13 +28,13 @@ struct VerifyCommand: AsyncParsableCommand {
 
       Examples:
         rialto verify n1
-        rialto verify n1 --json
+        rialto verify monday.rialto --json
         rialto verify n1 --repair --from 127.0.0.1:7002,127.0.0.1:7003
 
       Exit codes: 0 sound (with --repair: sound now); 1 damaged; 2 undetermined.
       """)
 
-  @Argument(help: "Data directory of a node.", completion: .directory) var directory: String
+  @Argument(help: "Data directory of a node, or a backup.", completion: .file()) var directory: String
   @Option(help: "Member list of the cluster. (default: genesis.json in DIR or above it)") var genesis: String?
   @Flag(help: "Repair the file where possible; the node must be stopped.") var repair = false
   @Option(
@@ -52,6 +55,7 @@ struct VerifyCommand: AsyncParsableCommand {
     var options = Verification.Options()
     options.damagesMax = list
     options.threads = ControlGroup.own.processors(of: ProcessInfo.processInfo.activeProcessorCount)
+    if isBackup { return try verifyBackup(options) }
     var done: [String] = []
     var (file, report) = try look(options)
     if repair, !report.isSound {
@@ -79,6 +83,38 @@ struct VerifyCommand: AsyncParsableCommand {
     Output.result(asJSON: json, line(report, file, duration, done), lines(report, file, duration))
     if !report.isSound { throw ExitCode.notGood }
   }
+
+  // MARK: Backups
+
+  /// A node's SQLite file is none: its user meant the directory.
+  private var isBackup: Bool {
+    directory == "-"
+      || access(directory, F_OK) == 0 && !DataDirectory.isDirectory(directory) && !directory.hasSuffix(Store.fileName)
+  }
+
+  private func verifyBackup(_ options: Verification.Options) throws {
+    guard !repair else { throw CommandError("a backup cannot be repaired", advice: "Take another one.") }
+    let start = ContinuousClock.now
+    let scratch = ScratchPlace.path("rialto-backup")
+    defer { try? FileManager.default.removeItem(atPath: scratch) }
+    let summary: BackupSummary
+    do {
+      summary = try Backup.unpackShowingProgress(directory, into: scratch)
+    } catch let error as BackupError where error.isDamage {
+      let damage = JSONLine(["kind": "backup", "text": error.description])
+      let line = JSONLine(["verdict": "damaged", "damage_count": 1, "damages": [damage]])
+      Output.result(asJSON: json, line, ["DAMAGED backup: \(error)", "damaged: 1 found"])
+      throw ExitCode.notGood
+    }
+    let file = try DataDirectory.open(scratch, genesis: genesis, warns: false)
+    let report = try verify(file, options)
+    var line = line(report, file, .now - start, [])
+    line.add("backup", summary.json)
+    Output.result(asJSON: json, line, summary.lines + [""] + lines(report, file, .now - start))
+    if !report.isSound { throw ExitCode.notGood }
+  }
+
+  // MARK: Directories
 
   /// The file's owner according to the key and member list beside it. The file's own record may be lost.
   private func owner(_ genesis: Genesis?) -> StoreIdentity? {
@@ -203,6 +239,7 @@ struct VerifyCommand: AsyncParsableCommand {
     if report.count(.ledger) > 0 {
       return "no repair changes what the log leads to: keep this file, stop withdrawals, and report the fault"
     }
+    if isBackup { return "the node's own file had this damage: verify that node, and take a backup of another one" }
     if report.entriesLost > 0 {
       return "to repair it, start its node: the log has lost \(report.entriesLost.counted("entry")) at its end, and "
         + "other nodes will resend them"

@@ -1,6 +1,7 @@
 import Flow
 import Glibc
 import Primitives
+import Server
 
 package enum Files {
   private static let chunkBytes = 1 << 20
@@ -113,7 +114,11 @@ package final class AtomicFile {
   private var descriptor: Int32
 
   /// Fails here rather than after the work, if the file cannot be written.
-  package init(_ path: String) throws {
+  package convenience init(_ path: String) throws { try self.init(path, isSecret: false) }
+
+  /// - Parameter isSecret: only its owner may read it.
+  init(_ path: String, isSecret: Bool) throws {
+    let mode: mode_t = isSecret ? 0o600 : 0o666
     var status = stat()
     let exists = stat(path, &status) == 0
     // `/dev/stdout` may lead to a regular file, which somebody else holds open: never put another in its place.
@@ -136,10 +141,10 @@ package final class AtomicFile {
       let directory = target.lastIndex(of: "/").map { String(target[...$0]) } ?? "."
       // By that place it gets its name.
       let canBeNamed = access("/proc/self/fd", F_OK) == 0
-      descriptor = canBeNamed ? open(directory, O_WRONLY | Self.unnamed | O_CLOEXEC, 0o666) : -1
+      descriptor = canBeNamed ? open(directory, O_WRONLY | Self.unnamed | O_CLOEXEC, mode) : -1
       isNamed = descriptor < 0
-      if isNamed { descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666) }
-      if exists, descriptor >= 0 { fchmod(descriptor, status.st_mode & 0o777) }
+      if isNamed { descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode) }
+      if exists, !isSecret, descriptor >= 0 { fchmod(descriptor, status.st_mode & 0o777) }
     }
     guard descriptor >= 0 else {
       throw Files.failure("cannot write \(path)", advice: "give a path in an existing, writable folder")
@@ -161,13 +166,29 @@ package final class AtomicFile {
     guard Files.write(bytes, to: descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
   }
 
+  /// Writes the bytes so far to the disk.
+  func sync() throws {
+    guard temporary == nil || fdatasync(descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
+  }
+
+  /// After `commit`: makes the file's name survive a power cut.
+  func syncDirectory() {
+    if temporary != nil { SecretFile.syncDirectory(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".") }
+  }
+
   /// Puts the file in its place; nothing may be written after it.
-  package func commit() throws {
+  /// - Parameter replacing: false fails if a file has the name by now.
+  package func commit(replacing: Bool = true) throws {
     guard let temporary else { return }
     guard fsync(descriptor) == 0, isNamed || name(temporary), close(descriptor) == 0 else {
       throw Files.failure("cannot write \(path)")
     }
     descriptor = -1
+    if !replacing {
+      // Some file systems have no hard links.
+      if link(temporary, path) == 0 { return }
+      guard errno != EEXIST else { throw Files.failure("cannot write \(path)") }
+    }
     guard rename(temporary, path) == 0 else { throw Files.failure("cannot write \(path)") }
   }
 

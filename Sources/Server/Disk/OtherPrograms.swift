@@ -17,6 +17,8 @@ struct OtherPrograms {
   /// Since when a reader keeps much in the write-ahead log.
   private var readingSince: NIODeadline?
   private var hasLongReader = false
+  /// The bytes that the node's own backup has held. The figure stays until later commits replace it.
+  private var excused: (until: NIODeadline, bytes: UInt64)?
 
   init(_ disk: NodeDisk, _ configuration: NodeConfiguration) { (self.disk, self.configuration) = (disk, configuration) }
 
@@ -30,6 +32,10 @@ struct OtherPrograms {
       + "\(configuration.dataDirectory)/\(Store.fileName)` names the program)"
   }
 
+  mutating func excuseReader(at now: NIODeadline) {
+    excused = (now + .milliseconds(Self.readerMilliseconds), disk.tables.walHeldBytes)
+  }
+
   mutating func watch(at now: NIODeadline) {
     let logger = configuration.logger
     if let lock = disk.report.lock {
@@ -40,7 +46,9 @@ struct OtherPrograms {
     } else if exchange(&holdsLock, with: false) {
       logger.notice("the file is writable again")
     }
-    guard disk.tables.walHeldBytes >= configuration.walHeldBytesMax else {
+    let held = disk.tables.walHeldBytes
+    if let until = excused?.until, now < until { excused = (until, held) }
+    guard held >= configuration.walHeldBytesMax, held != excused?.bytes else {
       if hasLongReader { logger.notice("the write-ahead log has stopped growing") }
       return (readingSince, hasLongReader) = (nil, false)
     }

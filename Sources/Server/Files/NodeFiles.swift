@@ -98,6 +98,15 @@ public enum GenesisFile {
     guard let data = try TextFile.read(path) else {
       throw StartError("the member list \(path) cannot be read; give one with --genesis")
     }
+    return try decode(data, name: path)
+  }
+
+  /// Paths of the member lists that are in a node's directory and above it.
+  package static func paths(near directory: String) -> [String] {
+    [directory + "/genesis.json", directory + "/../genesis.json"].filter(FileManager.default.fileExists(atPath:))
+  }
+
+  static func decode(_ data: Data, name path: String) throws(StartError) -> Genesis {
     let file: File
     do {
       file = try JSONDecoder().decode(File.self, from: data)

@@ -60,7 +60,7 @@ public enum SecretFile {
     return true
   }
 
-  private static func syncDirectory(_ path: String) {
+  package static func syncDirectory(_ path: String) {
     let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { return }
     fsync(descriptor)

@@ -27,6 +27,7 @@ extension NodeServer {
     case .paidOut:
       call.session.booksPaidOut = true
       call.answer(.inspection([]))
+    case .backup(let request): answer(request, call)
     case .fault(let fault): call.answer(try inject(fault))
     case .slowSyncs(let fault): call.answer(try inject(fault))
     case .export(let question): answer(question, call)

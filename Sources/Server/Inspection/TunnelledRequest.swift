@@ -7,6 +7,7 @@ enum TunnelledRequest {
   case leave
   case briefStatus
   case paidOut
+  case backup(BackupRequest)
   case fault(LogFault)
   case slowSyncs(SyncFault)
   case comparison(Question)
@@ -23,6 +24,7 @@ enum TunnelledRequest {
     case .fault where bytes.starts(with: SyncFault.prefix): self = .slowSyncs(try SyncFault(bytes: bytes))
     case .fault: self = .fault(try LogFault(bytes: bytes))
     case .export: self = .export(try ExportQuestion(bytes: bytes))
+    case .backup: self = .backup(try BackupRequest(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
     case .briefStatus: self = .briefStatus
     case .paidOut: self = .paidOut

@@ -66,6 +66,8 @@ public final class NodeServer: @unchecked Sendable {
   let followers: FinalSubscriptions
   let reads = WaitingReads()
   let peerQueries: PeerQueries
+  /// The newest backup that a client has asked for.
+  var backup: BackupSender?
 
   private init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, disk: NodeDisk,
@@ -366,6 +368,7 @@ public final class NodeServer: @unchecked Sendable {
   /// - Returns: false if they were already closed.
   private func closeFiles() -> Bool {
     guard phase.endStop() else { return false }
+    backup?.end(.shuttingDown, "this node is stopping")
     backgroundReader.close()
     keyExchange?.file.close()
     disk.close()

@@ -93,8 +93,9 @@ extension NodeServer {
     guard phase.isServing else { return }
     if tables.serveWaiters(at: now) { scheduleTurn() }
     if tables.takeCheck(at: now) { tableReader.restoreChangedRows() }
-    disk.releaseSave(storedEntries: runtime.storedFinal.entries)
-    tables.wakeIfDue(replica, stored: runtime.storedFinal.key, isReadOnly: phase.outage != nil, at: now) {
+    let stored = tendBackup(at: now)
+    disk.releaseSave(storedEntries: stored.entries)
+    tables.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now) {
       [weak self, loop] in
       loop.execute { [weak self] in self?.tendTablesBetweenTicks() }
     }

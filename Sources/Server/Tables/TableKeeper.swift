@@ -105,6 +105,9 @@ final class TableKeeper {
     others.watch(at: now)
   }
 
+  /// The node's own backup keeps the write-ahead log growing: that is no reason for a warning.
+  func excuseReader(at now: NIODeadline) { others.excuseReader(at: now) }
+
   /// Whether it is time to check for rows that other programs have changed.
   func takeCheck(at now: NIODeadline) -> Bool {
     guard now >= nextCheck else { return false }

@@ -52,7 +52,7 @@ extension ClientQuery {
       case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)): account == acting ? .read : .admin
       // A repeated payment ends with a look at the first one.
       case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
-      case .export, .keys, .money(.audit), .paidOut: .admin
+      case .backup, .export, .keys, .money(.audit), .paidOut: .admin
       case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
       case .present(.piece), .leave, .fault, .slowSyncs, .comparison, .members, nil: .admin
       }

@@ -1,0 +1,93 @@
+import Foundation
+import Membership
+import Primitives
+import Storage
+
+/// How far the unpacking of a backup has come.
+package enum BackupProgress: Equatable, Sendable {
+  /// The total is nil unless the source is a regular file.
+  case reading(bytes: UInt64, total: UInt64?)
+  case indexing(done: Int, total: Int)
+}
+
+package enum Backup {
+  static let accountsFileName = "accounts"
+
+  /// Rebuilds the files of the node that a backup came from, except its key.
+  ///
+  /// Afterwards `directory` has `node.sqlite` under that node's identity and without a journal, `genesis.json`, and
+  /// `secure` and `accounts` where they apply. After an error the caller must discard the directory.
+  /// - Parameters:
+  ///   - source: a backup, `-` for stdin, or the directory of a stopped node. Of a directory it takes all stored
+  ///     batches, also those in the journal.
+  ///   - directory: is made if it does not exist.
+  ///   - genesis: the member list, for a source directory that has none.
+  /// - Throws: `BackupError` if the source is damaged or cut short; `StoreError`.
+  /// - Complexity: O(bytes), and a sort of each index; constant memory.
+  package static func unpack(
+    _ source: String, into directory: String, genesis: Genesis? = nil, progress: (BackupProgress) -> Void = { _ in }
+  ) throws -> BackupSummary {
+    guard mkdir(directory, 0o700) == 0 || SecretFile.makeDirectory(directory) else {
+      throw failure("cannot create \(directory)")
+    }
+    return try Store.withTemporaryFiles(in: directory) {
+      var status = stat()
+      if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
+        let node = try BackupSource(stopped: source, genesis: genesis)
+        return try unpack(name: source, total: nil, into: directory, progress, node.next)
+      }
+      let name = source == "-" ? "stdin" : source
+      let descriptor = source == "-" ? dup(STDIN_FILENO) : open(source, O_RDONLY | O_CLOEXEC)
+      guard descriptor >= 0 else { throw failure("cannot read \(name)") }
+      defer { close(descriptor) }
+      let isFile = fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+      return try unpack(name: name, total: isFile ? UInt64(status.st_size) : nil, into: directory, progress) {
+        try readSlice(descriptor, name: name)
+      }
+    }
+  }
+
+  private static func unpack(
+    name: String, total: UInt64?, into directory: String, _ progress: (BackupProgress) -> Void,
+    _ next: () throws -> [UInt8]?
+  ) throws -> BackupSummary {
+    var decoder = BackupDecoder(name: name)
+    var loader: TableLoader?
+    do {
+      while let bytes = try next() {
+        try decoder.feed(bytes) { piece in
+          switch piece {
+          case .begin(let cluster, let node, let hasMoney):
+            let identity = StoreIdentity(cluster: cluster, node: node)
+            loader = try TableLoader(directory: directory, identity: identity, hasMoney: hasMoney)
+          case .accounts(let bytes): try SecretFile.replace(directory + "/" + accountsFileName, bytes: bytes)
+          case .table(let name, let columns): try loader?.add(.table(TableShape(name: name, columns: columns)))
+          case .rows(let bytes): try loader?.add(.rows(bytes))
+          case .end: break
+          }
+        }
+        progress(.reading(bytes: decoder.byteCount, total: total))
+      }
+    } catch let error as CodecError {
+      throw decoder.unreadable(error)
+    }
+    let summary = try decoder.finish()
+    try loader?.finish(isSecure: summary.isSecure) { progress(.indexing(done: $0, total: $1)) }
+    if summary.isSecure { try SecureFile(in: directory).create() }
+    try SecretFile.replace(directory + "/genesis.json", bytes: GenesisFile.encode(summary.genesis))
+    return summary
+  }
+
+  /// - Returns: nil at the end of the file.
+  private static func readSlice(_ descriptor: Int32, name: String) throws -> [UInt8]? {
+    var bytes = [UInt8](repeating: 0, count: BackupSource.sliceBytes)
+    let count = read(descriptor, &bytes, BackupSource.sliceBytes)
+    guard count >= 0 || errno == EINTR else { throw failure("cannot read \(name)") }
+    bytes.removeLast(bytes.count - max(count, 0))
+    return count == 0 ? nil : bytes
+  }
+
+  private static func failure(_ action: String) -> BackupError {
+    BackupError("\(action): \(String(cString: strerror(errno)))")
+  }
+}

@@ -1,0 +1,124 @@
+import EventLog
+import Foundation
+import Inspect
+import Membership
+import Primitives
+import Storage
+
+/// Makes the bytes of a backup from a node's directory, which it sees as it was at one moment.
+/// - Important: used from one thread at a time.
+package final class BackupSource {
+  package static let sliceBytes = 128 << 10
+
+  private enum Stage {
+    case new
+    case dumping(TableDump)
+    case counting(CommandTally)
+    case done
+  }
+
+  private let store: Store
+  private let view: ViewValue
+  private let accounts: Data?
+  /// Complete after the last slice.
+  package private(set) var summary: BackupSummary
+  private var encoder = BackupEncoder()
+  private var stage = Stage.new
+
+  /// For a stopped node.
+  /// - Parameter genesis: nil takes the member list in the directory, or above it.
+  package convenience init(stopped directory: String, genesis: Genesis?) throws {
+    guard !Store.isInUse(directory: directory) else {
+      throw BackupError("a node is using \(directory); stop it, or take a backup of it with `rialto backup`")
+    }
+    guard let genesis = try genesis ?? GenesisFile.paths(near: directory).first.map(GenesisFile.load) else {
+      _ = try Store.identity(of: directory)
+      throw BackupError("\(directory) has no member list; copy the cluster's genesis.json into it")
+    }
+    let isSecure = SecureFile(in: directory).isRemembered || Store.isMarkedSecure(directory: directory)
+    try self.init(directory: directory, genesis: genesis, isSecure: isSecure)
+  }
+
+  init(directory: String, genesis: Genesis, isSecure: Bool) throws {
+    let file = try NodeFile(directory, genesis: genesis, holdingStill: false)
+    store = file.store
+    if let fault = store.journalFault, fault.needsSalvage { throw fault }
+    try store.freeze()
+    view = try (Decision.stored(store.record) ?? Decision(genesis: genesis)).value
+    // Only a secure node has these secrets, and only there is every connection encrypted.
+    let path = directory + "/" + Backup.accountsFileName
+    accounts = isSecure && access(path, F_OK) == 0 ? try Data(contentsOf: URL(fileURLWithPath: path)) : nil
+    summary = BackupSummary(
+      genesis: genesis, isSecure: isSecure, nodeName: file.nodeName ?? "",
+      takenMilliseconds: NodeConfiguration.systemMilliseconds(), finalStamp: try file.finalStamp(),
+      fills: store.counts().fills, notes: store.journalFault.map { ["\($0)"] } ?? [])
+    if let newest = try store.checkpoints().last?.checkpoint {
+      (summary.checkpointNumber, summary.checkpointHash) = (newest.number, newest.hash)
+      summary.fills = max(summary.fills, newest.fills)
+    }
+  }
+
+  deinit { store.close() }
+
+  private var logEnd: Stamp { summary.isCut ? summary.finalStamp : Stamp(.max) }
+
+  /// Ends the log at the newest checkpoint, if nothing else in the file is ahead of it. Call it before `next`.
+  /// - Parameter stamp: the checkpoint must cover it.
+  /// - Returns: false if the backup will hold all stored batches instead.
+  func cut(covering stamp: Stamp) throws -> Bool {
+    let number = summary.checkpointNumber
+    let end = number > 0 ? Checkpoint.lastStamp(number) : .zero
+    guard max(stamp, store.auditPosition.stamp) <= end, store.snapshots.allSatisfy({ $0.number <= number })
+    else { return false }
+    // A view rests on entries that every member must hold.
+    for (place, head) in view.base.enumerated() where head.sequence > 0 {
+      if try store.lastBatch(of: OriginIndex(UInt32(place)), through: end).last < head.sequence { return false }
+    }
+    (summary.isCut, summary.finalStamp) = (true, end)
+    return true
+  }
+
+  /// The next bytes, `sliceBytes` at most. Each call does a bounded amount of work, so a slice may be empty.
+  /// - Returns: nil after the last slice.
+  package func next() throws -> [UInt8]? {
+    while encoder.count < Self.sliceBytes, try step() {}
+    return isAtEnd ? nil : encoder.take(atMost: Self.sliceBytes)
+  }
+
+  var isAtEnd: Bool { if case .done = stage { encoder.count == 0 } else { false } }
+
+  /// - Returns: whether another step may follow in the same slice.
+  private func step() throws -> Bool {
+    switch stage {
+    case .new:
+      let identity = store.identity
+      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, hasMoney: store.isMarkedForMoney()))
+      if let accounts { try encoder.add(.accounts([UInt8](accounts))) }
+      stage = .dumping(try TableDump(store, logThrough: summary.isCut ? logEnd : nil))
+    case .dumping(let dump):
+      switch try dump.next() {
+      case .table(let table)?: try encoder.add(.table(table.name, columns: table.columns))
+      case .rows(let bytes)?: try encoder.add(.rows(bytes))
+      case nil: stage = .counting(try CommandTally(store, logThrough: logEnd))
+      }
+    case .counting(var tally):
+      let deadline = ContinuousClock.now + .milliseconds(2)
+      while try tally.step() {
+        guard .now >= deadline else { continue }
+        stage = .counting(tally)
+        return false
+      }
+      try end(tally)
+    case .done: return false
+    }
+    return true
+  }
+
+  private func end(_ tally: CommandTally) throws {
+    (summary.orders, summary.transfers) = (tally.orders, tally.transfers)
+    for origin in store.origins() { summary.entries += try store.lastBatch(of: origin, through: logEnd).last }
+    summary.historyBegins = try store.historyBeginning()?.stamp
+    try encoder.add(.end(summary))
+    stage = .done
+  }
+}

@@ -1,0 +1,48 @@
+import Glibc
+import NIOCore
+import Primitives
+import Replica
+import RialtoClient
+import Runtime
+
+/// Sends backups, one at a time.
+extension NodeServer {
+  /// A shorter write-ahead log never ends a backup.
+  private static let walBytesIgnored: UInt64 = 128 << 20
+
+  func answer(_ request: BackupRequest, _ call: ClientCall) {
+    if request.slice == 0 {
+      if let refusal = backupRefusal { return call.refuse(refusal) }
+      backup = BackupSender(
+        call.session, covering: replica.finalKey.stamp, stored: runtime.storedFinal, configuration, loop: loop
+      ) { [weak self] in if self?.phase.isServing == true { self?.scheduleTurn() } }
+    }
+    guard let backup, backup.session === call.session else {
+      return call.refuse(.notFound, "this node has ended the backup; begin again")
+    }
+    backup.receive(request, call)
+  }
+
+  private var backupRefusal: RequestRefusal? {
+    if let backup, backup.session.isClosed { backup.end(.notFound, "the client has gone") }
+    if backup?.isUnderWay == true { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
+    if phase.isStopping { return RequestRefusal(.shuttingDown, "this node is stopping") }
+    return replica.healthState.serves ? health.isFetchingLog(replica) ? .fetchingLog : nil : .rebuilding
+  }
+
+  /// - Returns: how far the tables and the saved present may advance.
+  func tendBackup(at now: NIODeadline) -> FinalPosition {
+    guard let backup, backup.isUnderWay else { return runtime.storedFinal }
+    tables.excuseReader(at: now)
+    backup.yieldsToOrders = !tables.isNodeIdle
+    if backup.tend(disk, checkpoint: replica.checkpoints.newest?.number ?? 0, at: now) { tables.hurry() }
+    // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
+    var space = statvfs()
+    if disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,
+      disk.tables.walBytes > UInt64(space.f_bavail) * UInt64(space.f_frsize)
+    {
+      backup.end(.storage, "this node's disk has too little room for the orders that arrive during a backup")
+    }
+    return backup.limit(runtime.storedFinal)
+  }
+}
