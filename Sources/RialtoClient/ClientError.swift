@@ -28,6 +28,29 @@ public enum ClientError: Error, Equatable, Sendable {
 
 extension ClientError {
   static let mismatchedAnswer = protocolViolation("the answer does not match the question")
+
+  /// Whether the connection has ended, and a new one may do better.
+  var isLoss: Bool {
+    switch self {
+    case .connectionLost, .goodbye: true
+    case .connectFailed, .connectTimedOut, .refused, .closed, .timedOut, .requestRefused, .void, .protocolViolation,
+      .tooManyWaiting, .cancelled:
+      false
+    }
+  }
+
+  /// The cause without advice, for callers that retry by themselves.
+  package var cause: String {
+    switch self {
+    case .connectFailed(let address, let reason): "cannot connect to \(address): \(reason)"
+    case .connectTimedOut(let address, let milliseconds): "no connection to \(address) within \(milliseconds) ms"
+    case .connectionLost(let reason): "the connection was lost: \(reason)"
+    case .goodbye(let text): text
+    case .timedOut(let milliseconds): "no answer within \(milliseconds) ms"
+    case .requestRefused(let refusal): refusal.text
+    case .refused, .closed, .void, .protocolViolation, .tooManyWaiting, .cancelled: "\(self)"
+    }
+  }
 }
 
 extension ByteMessage {

@@ -82,6 +82,10 @@ public enum ClientLimits {
   public static let recoveriesInARowMax = 8
   /// Submissions, queries and commands that wait for room in flight.
   public static let commandsWaitingMax = 1_048_576
+  /// Addresses of one host name that a client tries.
+  public static let addressesPerNameMax = 32
+  /// Trades or transfers that a stream fetches from history after a reconnect; beyond it the stream fails.
+  public static let missedRowsMax = 262_144
 }
 
 /// A message from a client to a node.

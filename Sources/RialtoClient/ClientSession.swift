@@ -114,11 +114,11 @@ extension ClientSession {
       case .submit(let commands, let after, let sink):
         waiting.append(
           .batch(SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)))
-      case .execute(let command, let timeout, let reply):
+      case .execute(let command, let after, let timeout, let reply):
         let sink = executions.add(reply, timeoutMilliseconds: timeout, nowMilliseconds: now)
         adjustUpdates()
         waiting.append(
-          .batch(SubmitBatch(commands: [command], after: .zero, deadlineMilliseconds: deadline, sink: sink)))
+          .batch(SubmitBatch(commands: [command], after: after, deadlineMilliseconds: deadline, sink: sink)))
       case .query(let query, let reply):
         // One that waits at the node has that long more.
         var patience: UInt64 = 0

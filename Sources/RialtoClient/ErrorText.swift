@@ -1,9 +1,6 @@
+import Foundation
 import NIOCore
 import NIOPosix
-
-#if canImport(Glibc)
-  import Glibc
-#endif
 
 /// Describes errors of the system and of libraries for people: the cause, without the names of types.
 package enum ErrorText {

@@ -24,17 +24,14 @@ final class MarketMailbox: Sendable {
     var end: ClientError?
   }
   private let state = Mutex(State())
-  /// Takes the events at once instead of a reader, and then why no more will come.
-  private let tell: (@Sendable (Result<MarketEvent, ClientError>) -> Void)?
+  /// Takes the events at once instead of a reader, and then why no more will come. It answers as `put` does.
+  private let tell: (@Sendable (Result<MarketEvent, ClientError>) -> Bool)?
 
-  init(tell: (@Sendable (Result<MarketEvent, ClientError>) -> Void)? = nil) { self.tell = tell }
+  init(tell: (@Sendable (Result<MarketEvent, ClientError>) -> Bool)? = nil) { self.tell = tell }
 
   /// - Returns: false if the reader is too far behind; then nothing more is to be put in until it has asked again.
   func put(_ event: MarketEvent) -> Bool {
-    if let tell {
-      tell(.success(event))
-      return true
-    }
+    if let tell { return tell(.success(event)) }
     return state.withLock { state in
       if state.end != nil { return true }
       if let waiting = state.waiting.take() {
@@ -50,7 +47,7 @@ final class MarketMailbox: Sendable {
   }
 
   func finish(_ error: ClientError) {
-    tell?(.failure(error))
+    _ = tell?(.failure(error))
     state.withLock { state in
       if state.end == nil { state.end = error }
       state.waiting.take()?.resolve(.failure(error))

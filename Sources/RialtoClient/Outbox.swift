@@ -4,7 +4,7 @@ import Synchronization
 /// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [Command], after: Stamp, sink: SubmitBatch.Sink)
-  case execute(Command, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
+  case execute(Command, after: Stamp = .zero, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
   case query(ClientQuery, Reply<ClientAnswer>)
   case subscribe(id: UInt64, symbol: Symbol?, content: SubscribeRequest.Content, mailbox: MarketMailbox, Reply<Void>)
   /// The reader of this subscription was too slow, and is back.
@@ -78,6 +78,9 @@ final class Outbox: Sendable {
   func release(_ count: Int) {
     if count > 0 { state.withLock { $0.waiting -= count } }
   }
+
+  /// Why nothing more is taken; nil while calls are.
+  var endReason: ClientError? { state.withLock { $0.end } }
 
   /// On the event loop: nothing more is taken.
   func end(_ error: ClientError) { state.withLock { $0.end = error } }

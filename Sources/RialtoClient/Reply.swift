@@ -10,13 +10,22 @@ final class Reply<Value: Sendable>: Sendable {
     var reader: CheckedContinuation<Result<Value, ClientError>, Never>?
   }
   private let state = Mutex(State())
+  private let callback: (@Sendable (Result<Value, ClientError>) -> Void)?
+
+  /// - Parameter callback: takes the answer in place of a task, on the thread that resolves it.
+  init(callback: (@Sendable (Result<Value, ClientError>) -> Void)? = nil) { self.callback = callback }
+
+  var isResolved: Bool { state.withLock { $0.result != nil } }
+  var hasSucceeded: Bool { state.withLock { if case .success? = $0.result { true } else { false } } }
 
   func resolve(_ result: Result<Value, ClientError>) {
-    let reader = state.withLock { state in
-      if state.result == nil { state.result = result }
-      return state.reader.take()
+    let (isFirst, reader) = state.withLock { state in
+      let isFirst = state.result == nil
+      if isFirst { state.result = result }
+      return (isFirst, state.reader.take())
     }
     reader?.resume(returning: result)
+    if isFirst { callback?(result) }
   }
 
   /// - Precondition: called once.

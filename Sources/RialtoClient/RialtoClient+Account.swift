@@ -12,14 +12,19 @@ extension RialtoClient {
   /// Only final results are reported, so nothing is ever rolled back. The stream is for one reader; it ends, by
   /// throwing, with the connection, or if the reader is more than `ClientLimits.marketEventsBufferedMax` updates
   /// behind. Releasing it unsubscribes.
+  ///
+  /// After a reconnect it yields `open` again, never older than what it has told. Replace the known open orders with
+  /// these: events in between are not told, and `finalTrades` has the trades among them.
   public func accountUpdates() async throws(ClientError) -> AsyncThrowingStream<AccountUpdate, any Error> {
-    try await stream(.accountOrders)
+    try await resuming(AccountResumer()) { () throws(ClientError) in try await self.stream(.accountOrders) }
   }
 
   /// Follows all trades of the cluster as they become final, with their numbers and without their fees. As
   /// `accountUpdates` otherwise.
+  ///
+  /// After a reconnect it yields the trades that it has missed, and none twice. It throws if it cannot get them all.
   public func tape() async throws(ClientError) -> AsyncThrowingStream<TapeUpdate, any Error> {
-    try await stream(.tape)
+    try await resuming(TapeResumer()) { () throws(ClientError) in try await self.stream(.tape) }
   }
 
   func stream<Update: ByteMessage & Sendable>(

@@ -129,13 +129,18 @@ extension RialtoClient {
 
   /// Follows this account's final balances and transfers. As `accountUpdates` otherwise.
   ///
-  /// An update comes after the `AccountUpdate`s of the entries that it covers.
+  /// An update comes after the `AccountUpdate`s of the entries that it covers. After a reconnect, one update has the
+  /// balances that have changed meanwhile, and the transfers that were missed.
   public func fundsUpdates() async throws(ClientError) -> AsyncThrowingStream<FundsUpdate, any Error> {
-    try await stream(.funds)
+    try await resuming(FundsResumer()) { () throws(ClientError) in try await self.stream(.funds) }
   }
 
   /// Yields the whole catalog at once, and again after each final change. A slow reader gets only the newest one.
   public func catalogUpdates() async throws(ClientError) -> AsyncThrowingStream<Catalog, any Error> {
+    try await resuming(CatalogResumer()) { () throws(ClientError) in try await self.catalogStream() }
+  }
+
+  private func catalogStream() async throws(ClientError) -> AsyncThrowingStream<Catalog, any Error> {
     let (stream, reader) = AsyncThrowingStream.makeStream(of: Catalog.self, bufferingPolicy: .bufferingNewest(1))
     let id = try await followCatalog { _ = reader.yield(with: $0.mapError { $0 as any Error }) }
     // The stream keeps the client.

@@ -1,5 +1,4 @@
 import NIOCore
-import NIOPosix
 import Synchronization
 
 /// A connection to one node, for any number of tasks at once.
@@ -19,180 +18,95 @@ import Synchronization
 /// Requests are pipelined: nobody waits for anybody else's answer, and what is asked within one turn of the event loop
 /// goes out together. At most `Limits.clientRequestsInFlightMax` requests are unanswered at a time; further ones wait
 /// their turn. A call that is not answered in time, or whose connection ends, fails with a `ClientError` that says what
-/// is known of it. The connection closes when the client and its market streams are released; a client does not
-/// reconnect.
+/// is known of it. The connection closes when the client and its market streams are released. A client reconnects only
+/// if `connect(toAny:)` was given a `ReconnectPolicy`.
 public final class RialtoClient: Sendable {
-  /// The node's name, origin and clock, from the handshake.
-  public let welcome: Welcome
-  /// The node's key, which it has proved to hold.
-  public let nodeKey: PublicKey
+  /// Where calls go.
+  enum Route: Sendable {
+    case direct(NodeLink)
+    case reconnecting(CallRouter)
+  }
+
   public let clusterID: Hash256
   public let account: AccountID
   /// Whether the node's version knows balances, funded instruments, instrument changes, quote orders and cancel-after.
   /// If not, this library refuses them as `unsupported`.
   public let keepsMoney: Bool
-  /// Updates of this connection's own entries, in order, for one reader.
-  ///
-  /// At most `ClientLimits.updatesBufferedMax` wait for the reader; then the oldest are dropped and `updatesDropped`
-  /// counts them. Empty if `connect` was given `onUpdates`. Ends with the connection.
-  public let updates: AsyncStream<OrderUpdate>
 
-  private let link: Link
-  private let dropped: Counter
+  let route: Route
+  private let outbox: Outbox
+  private let ownUpdates: OwnUpdates
   private let subscriptionIDs = Atomic<UInt64>(1)
 
-  private init(
-    _ link: Link, _ established: Handshake.Established, account: AccountID, updates: AsyncStream<OrderUpdate>,
-    dropped: Counter
-  ) throws(ClientError) {
-    guard let welcome = established.welcome, let key = established.publicKey else {
-      throw .protocolViolation("no welcome")
-    }
-    self.welcome = welcome
-    nodeKey = key
-    clusterID = established.clusterID
+  init(_ route: Route, account: AccountID, updates: OwnUpdates) {
+    self.route = route
     self.account = account
-    keepsMoney = established.knowsMoney
-    self.updates = updates
-    self.link = link
-    self.dropped = dropped
+    ownUpdates = updates
+    let link: NodeLink
+    switch route {
+    case .direct(let direct): (link, outbox) = (direct, direct.outbox)
+    case .reconnecting(let router): (link, outbox) = (router.latestLink, router.outbox)
+    }
+    (clusterID, keepsMoney) = (link.clusterID, link.keepsMoney)
   }
 
   deinit {
-    let handler = link.handler
-    if isConnected { link.channel.eventLoop.execute { handler.value.end(.closed) } }
+    guard !isClosed else { return }
+    let route = route
+    link.channel.eventLoop.execute { route.end() }
   }
 
+  /// The connection in use, or the last one.
+  var link: NodeLink {
+    switch route {
+    case .direct(let link): link
+    case .reconnecting(let router): router.latestLink
+    }
+  }
+
+  /// The node's address. It changes when the client moves to another node, as do `welcome` and `nodeKey`.
+  public var address: Address { link.address }
+
+  /// The node's name, origin and clock, from the handshake.
+  public var welcome: Welcome { link.welcome }
+
+  /// The node's key, which it has proved to hold.
+  public var nodeKey: PublicKey { link.nodeKey }
+
+  /// Updates of this connection's own entries, in order, for one reader.
+  ///
+  /// At most `ClientLimits.updatesBufferedMax` wait for the reader; then the oldest are dropped and `updatesDropped`
+  /// counts them. Empty if `connect` was given `onUpdates`. Ends with the connection. If the client reconnects, read
+  /// this property again for the next connection's updates; those of earlier entries do not come any more.
+  public var updates: AsyncStream<OrderUpdate> { ownUpdates.stream }
+
   /// Updates lost because nobody read them in time.
-  public var updatesDropped: UInt64 { dropped.value.load(ordering: .relaxed) }
+  public var updatesDropped: UInt64 { ownUpdates.dropped }
 
   /// Whether the connection stands, as far as is known.
   public var isConnected: Bool { link.channel.isActive }
+
+  /// Whether every further call fails: the client was closed, or has lost its connection and does not reconnect.
+  public var isClosed: Bool { outbox.endReason != nil }
+
+  /// Closes the connection. Calls that wait for an answer fail with `ClientError.closed`.
+  public func close() async {
+    try? await link.channel.eventLoop.submit { [route] in route.end() }.get()
+    try? await link.channel.closeFuture.get()
+  }
 
   /// The name of a client that moves to another node by itself. A node that is not ready refuses its orders at once,
   /// whereas it holds those of other clients for a moment.
   package static let reroutingName = "rerouting gateway"
 }
 
-/// A count that outlives its client.
-private final class Counter: Sendable {
-  let value = Atomic<UInt64>(0)
-}
-
-/// A channel, and how to reach its handler.
-private struct Link: Sendable {
-  let channel: any Channel
-  let handler: NIOLoopBound<ClientHandler>
-  let outbox: Outbox
-  let established: EventLoopFuture<Handshake.Established>
-}
-
-// MARK: - Connecting
-
-extension RialtoClient {
-  /// Connects, and agrees with the node on protocol, cluster and account.
-  /// - Parameters:
-  ///   - account: in whose name everything is submitted.
-  ///   - name: for the node's logs, at most `Limits.nameBytesMax` bytes.
-  ///   - clusterID: the only cluster to take; nil takes any.
-  ///   - group: event loops; nil uses the process's own.
-  ///   - timeoutMilliseconds: for the TCP connection, and again for the handshake. Looking up a host name is the
-  ///     system's affair and may take longer.
-  ///   - requestTimeoutMilliseconds: after which a call that was not answered fails.
-  ///   - credential: for nodes that ask for one. Without it, the connection speaks TLS unless it stays on this host
-  ///     or the node is too old for it, and nothing proves who the node is.
-  ///   - onUpdates: takes the updates instead of `updates`, on the event loop, frame by frame; must not block.
-  /// - Throws: `connectFailed`, `connectTimedOut`, `refused`, `connectionLost`, `protocolViolation`.
-  public static func connect(
-    to address: Address, account: AccountID, name: String = "client", clusterID: Hash256? = nil,
-    group: (any EventLoopGroup)? = nil, timeoutMilliseconds: Int64 = 5_000, requestTimeoutMilliseconds: Int64 = 10_000,
-    credential: Credential? = nil, onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
-  ) async throws(ClientError) -> RialtoClient {
-    precondition(timeoutMilliseconds > 0 && requestTimeoutMilliseconds > 0)
-    let timeouts = ClientTimeouts(
-      connectMilliseconds: timeoutMilliseconds, requestMilliseconds: requestTimeoutMilliseconds)
-    let makeHandshake = { @Sendable in
-      var made = try handshake(clusterID, account, name)
-      made.gate = credential
-      return made
+extension RialtoClient.Route {
+  /// On the event loop.
+  fileprivate func end() {
+    switch self {
+    case .direct(let link): link.end(.closed)
+    case .reconnecting(let router): router.end(.closed)
     }
-    let isHere = address.host == "localhost" || IPAddress(address.host)?.isLoopback == true
-    if credential != nil || !isHere {
-      do throws(ClientError) {
-        return try await connect(to: address, account, group, timeouts, overTLS: true, makeHandshake, onUpdates)
-      } catch {
-        guard credential == nil, error == ClientHandler.withoutTLS else { throw error }
-      }
-    }
-    return try await connect(to: address, account, group, timeouts, overTLS: false, makeHandshake, onUpdates)
-  }
-
-  private static func connect(
-    to address: Address, _ account: AccountID, _ group: (any EventLoopGroup)?, _ timeouts: ClientTimeouts,
-    overTLS: Bool, _ makeHandshake: @escaping @Sendable () throws -> Handshake,
-    _ onUpdates: (@Sendable ([OrderUpdate]) -> Void)?
-  ) async throws(ClientError) -> RialtoClient {
-    let (updates, reader) = AsyncStream.makeStream(
-      of: OrderUpdate.self, bufferingPolicy: .bufferingNewest(ClientLimits.updatesBufferedMax))
-    let dropped = Counter()
-    let take =
-      onUpdates
-      ?? { updates in
-        for update in updates {
-          if case .dropped = reader.yield(update) { dropped.value.add(1, ordering: .relaxed) }
-        }
-      }
-    let bootstrap = ClientBootstrap(group: group ?? MultiThreadedEventLoopGroup.singleton)
-      .connectTimeout(.milliseconds(timeouts.connectMilliseconds))
-      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256 * 1024))
-      .channelOption(.writeBufferWaterMark, value: .init(low: 256 * 1024, high: 1024 * 1024))
-    let link: Link
-    do {
-      link = try await bootstrap.connect(host: address.host, port: Int(address.port)) { channel in
-        channel.eventLoop.makeCompletedFuture {
-          if overTLS { try channel.pipeline.syncOperations.addHandler(TLSHandler(try .dialling())) }
-          let handshake = try makeHandshake()
-          let established = channel.eventLoop.makePromise(of: Handshake.Established.self)
-          let handler = ClientHandler(
-            handshake: handshake, address: address, timeouts: timeouts,
-            established: established, onUpdates: take, onEnd: { reader.finish() })
-          let bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
-          let outbox = Outbox(eventLoop: channel.eventLoop) { bound.value.drain() }
-          handler.outbox = outbox
-          handler.awaitsTLS = overTLS
-          try channel.pipeline.syncOperations.addHandler(handler)
-          return Link(channel: channel, handler: bound, outbox: outbox, established: established.futureResult)
-        }
-      }
-    } catch ChannelError.connectTimeout {
-      throw .connectTimedOut(address, milliseconds: timeouts.connectMilliseconds)
-    } catch {
-      throw .connectFailed(address, reason: ErrorText.words(error))
-    }
-    do {
-      let established = try await link.established.get()
-      return try RialtoClient(link, established, account: account, updates: updates, dropped: dropped)
-    } catch let error as ClientError {
-      throw error
-    } catch {
-      throw .connectionLost(reason: ErrorText.words(error))
-    }
-  }
-
-  private static func handshake(_ clusterID: Hash256?, _ account: AccountID, _ name: String) throws -> Handshake {
-    let seed = (0..<32).map { _ in UInt8.random(in: 0...255) }
-    // The key signs nothing here; the library needs one to check the node's signature with.
-    guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
-    return .client(
-      clusterID: clusterID, account: account.value, name: name, nonce: Hello.newNonce(), signatures: signatures)
-  }
-
-  /// Closes the connection. Calls that wait for an answer fail with `ClientError.closed`.
-  public func close() async {
-    let handler = link.handler
-    try? await link.channel.eventLoop.submit { handler.value.end(.closed) }.get()
-    try? await link.channel.closeFuture.get()
   }
 }
 
@@ -202,7 +116,7 @@ extension RialtoClient {
   /// Hands a call to the event loop and waits for its answer.
   private func call<Value>(_ make: (Reply<Value>) -> ClientCall) async throws(ClientError) -> Value {
     let reply = Reply<Value>()
-    if let refusal = link.outbox.put(make(reply)) { throw refusal }
+    if let refusal = outbox.put(make(reply)) { throw refusal }
     return try await reply.value()
   }
 
@@ -233,7 +147,7 @@ extension RialtoClient {
       return
     }
     let call = ClientCall.submit(commands: commands, after: after, sink: .callback(onOutcome))
-    guard let refusal = link.outbox.put(call) else { return }
+    guard let refusal = outbox.put(call) else { return }
     let outcome: Outcome =
       refusal == .tooManyWaiting ? .refused(RequestRefusal(.busy, "\(refusal)")) : .unknown(refusal)
     for position in commands.indices { onOutcome(position, outcome) }
@@ -257,7 +171,7 @@ extension RialtoClient {
   private func isKnownToNode(_ commands: [Command]) -> Bool { keepsMoney || commands.allSatisfy(\.isOfFirstRules) }
 
   /// Turns the updates of this connection's own entries on (as they are at first) or off.
-  public func setUpdates(_ isOn: Bool) { _ = link.outbox.put(.ownUpdates(isOn)) }
+  public func setUpdates(_ isOn: Bool) { _ = outbox.put(.ownUpdates(isOn)) }
 
   /// Turns the updates of this connection's own entries off, but for those that the book rejects for good.
   ///
@@ -450,8 +364,8 @@ extension RialtoClient {
   ///
   /// Yields a snapshot of each instrument, then its changes without a gap. If something is missed, because the node
   /// left it out or this reader was more than `ClientLimits.marketEventsBufferedMax` events behind, the library
-  /// subscribes again and yields fresh snapshots. Ends, by throwing, with the connection. Releasing the stream
-  /// unsubscribes.
+  /// subscribes again and yields fresh snapshots. So does a client that has reconnected; otherwise the stream ends,
+  /// by throwing, with the connection. Releasing the stream unsubscribes.
   /// - Parameter symbol: nil follows every instrument.
   /// - Precondition: levels or trades.
   /// - Returns: a stream for one reader, once the node has agreed.
@@ -464,7 +378,7 @@ extension RialtoClient {
     if levels { content.insert(.levels) }
     if trades { content.insert(.trades) }
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
-    let handle = SubscriptionHandle(id: id, outbox: link.outbox, client: self)
+    let handle = SubscriptionHandle(id: id, outbox: outbox, client: self)
     try await call {
       .subscribe(id: id, symbol: symbol, content: content, mailbox: handle.mailbox, $0)
     }
@@ -492,15 +406,17 @@ extension RialtoClient {
     of symbol: Symbol? = nil, _ tell: @escaping @Sendable (Result<MarketEvent, ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
-    try await call {
-      .subscribe(id: id, symbol: symbol, content: .levels, mailbox: MarketMailbox(tell: tell), $0)
+    let mailbox = MarketMailbox { event in
+      tell(event)
+      return true
     }
+    try await call { .subscribe(id: id, symbol: symbol, content: .levels, mailbox: mailbox, $0) }
     return id
   }
 
   /// Ends what `follow` or `followLevels` began.
   package func unfollow(_ id: UInt64) {
-    _ = link.outbox.put(.unfollow(id: id))
-    _ = link.outbox.put(.unsubscribe(id: id))
+    _ = outbox.put(.unfollow(id: id))
+    _ = outbox.put(.unsubscribe(id: id))
   }
 }

@@ -65,7 +65,7 @@ public final class ScriptedNode: Sendable {
   ///   - keepsMoney: if not, clients take it for a node of 0.1.0.
   public static func start(
     admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false, keepsMoney: Bool = false,
-    script: @escaping Script = { _, _ in }
+    clusterID: Hash256 = clusterID, script: @escaping Script = { _, _ in }
   ) async throws -> ScriptedNode {
     let record = Record()
     let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -74,8 +74,8 @@ public final class ScriptedNode: Sendable {
         channel.eventLoop.makeCompletedFuture {
           if isSilent { return }
           let handler = ScriptedNodeHandler(
-            connection: Connection(channel: channel), record: record, keepsMoney: keepsMoney, admission: admission,
-            script: script)
+            connection: Connection(channel: channel), record: record, keepsMoney: keepsMoney, clusterID: clusterID,
+            admission: admission, script: script)
           try channel.pipeline.syncOperations.addHandler(handler)
         }
       }
@@ -97,14 +97,14 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
   private var splitter = FrameSplitter()
 
   init(
-    connection: ScriptedNode.Connection, record: ScriptedNode.Record, keepsMoney: Bool,
+    connection: ScriptedNode.Connection, record: ScriptedNode.Record, keepsMoney: Bool, clusterID: Hash256,
     admission: @escaping @Sendable (Hello) -> Refusal?, script: @escaping ScriptedNode.Script
   ) {
     self.connection = connection
     self.record = record
     self.script = script
     handshake = .responder(
-      clusterID: ScriptedNode.clusterID, boot: 1, listenAddress: nil, welcome: ScriptedNode.welcome,
+      clusterID: clusterID, boot: 1, listenAddress: nil, welcome: ScriptedNode.welcome,
       nonce: keepsMoney ? Hello.newNonce() : Array(repeating: 0x55, count: 32), signatures: ScriptedNode.key,
       admits: { _ in true }, admission: admission)
   }

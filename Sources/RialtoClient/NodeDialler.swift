@@ -1,0 +1,111 @@
+import NIOCore
+import NIOPosix
+
+/// One connection after its handshake.
+struct NodeLink: Sendable {
+  let address: Address
+  let welcome: Welcome
+  let nodeKey: PublicKey
+  let clusterID: Hash256
+  let keepsMoney: Bool
+  let channel: any Channel
+  let outbox: Outbox
+  fileprivate let handler: NIOLoopBound<ClientHandler>
+
+  /// On the event loop: ends the connection, and fails the calls that wait for it.
+  func end(_ error: ClientError) { handler.value.end(error) }
+}
+
+/// Opens the connections of one account.
+struct NodeDialler: Sendable {
+  /// A connection before its handshake.
+  private struct Opened: Sendable {
+    let channel: any Channel
+    let handler: NIOLoopBound<ClientHandler>
+    let outbox: Outbox
+    let established: EventLoopFuture<Handshake.Established>
+  }
+
+  let account: AccountID
+  let name: String
+  /// Nil takes any cluster.
+  var clusterID: Hash256?
+  let group: any EventLoopGroup
+  let timeouts: ClientTimeouts
+  let credential: Credential?
+
+  /// - Returns: a client that ends with its connection.
+  func connect(
+    to address: Address, onUpdates: (@Sendable ([OrderUpdate]) -> Void)?
+  ) async throws(ClientError) -> RialtoClient {
+    precondition(timeouts.connectMilliseconds > 0 && timeouts.requestMilliseconds > 0)
+    let isHere = address.host == "localhost" || IPAddress(address.host)?.isLoopback == true
+    if credential != nil || !isHere {
+      do throws(ClientError) {
+        return try await connect(to: address, overTLS: true, OwnUpdates(callback: onUpdates))
+      } catch {
+        guard credential == nil, error == ClientHandler.withoutTLS else { throw error }
+      }
+    }
+    return try await connect(to: address, overTLS: false, OwnUpdates(callback: onUpdates))
+  }
+
+  private func connect(
+    to address: Address, overTLS: Bool, _ updates: OwnUpdates
+  ) async throws(ClientError) -> RialtoClient {
+    let opened = try await open(address, overTLS: overTLS, updates)
+    let established: Handshake.Established
+    do {
+      established = try await opened.established.get()
+    } catch {
+      throw error as? ClientError ?? .connectionLost(reason: ErrorText.words(error))
+    }
+    guard let welcome = established.welcome, let key = established.publicKey else {
+      throw .protocolViolation("no welcome")
+    }
+    let link = NodeLink(
+      address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID,
+      keepsMoney: established.knowsMoney, channel: opened.channel, outbox: opened.outbox, handler: opened.handler)
+    return RialtoClient(.direct(link), account: account, updates: updates)
+  }
+
+  private func open(_ address: Address, overTLS: Bool, _ updates: OwnUpdates) async throws(ClientError) -> Opened {
+    let bootstrap = ClientBootstrap(group: group)
+      .connectTimeout(.milliseconds(timeouts.connectMilliseconds))
+      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256 * 1024))
+      .channelOption(.writeBufferWaterMark, value: .init(low: 256 * 1024, high: 1024 * 1024))
+    do {
+      return try await bootstrap.connect(host: address.host, port: Int(address.port)) { channel in
+        channel.eventLoop.makeCompletedFuture {
+          if overTLS { try channel.pipeline.syncOperations.addHandler(TLSHandler(try .dialling())) }
+          let handshake = try handshake()
+          let established = channel.eventLoop.makePromise(of: Handshake.Established.self)
+          let handler = ClientHandler(
+            handshake: handshake, address: address, timeouts: timeouts, established: established,
+            onUpdates: { updates.take($0) }, onEnd: { updates.finish() })
+          let bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
+          let outbox = Outbox(eventLoop: channel.eventLoop) { bound.value.drain() }
+          handler.outbox = outbox
+          handler.awaitsTLS = overTLS
+          try channel.pipeline.syncOperations.addHandler(handler)
+          return Opened(channel: channel, handler: bound, outbox: outbox, established: established.futureResult)
+        }
+      }
+    } catch ChannelError.connectTimeout {
+      throw .connectTimedOut(address, milliseconds: timeouts.connectMilliseconds)
+    } catch {
+      throw .connectFailed(address, reason: ErrorText.words(error))
+    }
+  }
+
+  private func handshake() throws -> Handshake {
+    let seed = (0..<32).map { _ in UInt8.random(in: 0...255) }
+    // The key signs nothing here; the library needs one to check the node's signature with.
+    guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
+    var handshake = Handshake.client(
+      clusterID: clusterID, account: account.value, name: name, nonce: Hello.newNonce(), signatures: signatures)
+    handshake.gate = credential
+    return handshake
+  }
+}

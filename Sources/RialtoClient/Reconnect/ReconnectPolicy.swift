@@ -1,0 +1,91 @@
+/// Makes a client move to another node of its cluster when its own stops, falls silent, is cut off or is not ready.
+///
+/// The client looks its names up again for each attempt. It takes no node of another cluster, and none of a version
+/// that keeps no money if its first node did. It stays with a node until that fails.
+///
+/// | under way | after the move |
+/// |---|---|
+/// | a read | asked again |
+/// | a command that was refused or not sent yet | sent to the new node, in order |
+/// | an unanswered order with a client order id | sent again; it takes effect once |
+/// | an unanswered transfer | sent again; it takes effect once, and `isRepeat` may be true |
+/// | any other unanswered command | fails with `connectionLost` or `goodbye`: its outcome is unknown |
+/// | `subscribe`, `accountUpdates`, `catalogUpdates` | continue with a new snapshot |
+/// | `tape`, `fundsUpdates` | continue without a gap or a repeat, or throw |
+/// | `updates` | ends; the property then has a new stream |
+///
+/// If the first copy of an order did arrive, the second is rejected as `repeated`. `order` and `Cancel` accept the
+/// dot of either. No call is sent after its request timeout; a command that no node has taken by then is refused.
+/// Calls that mean one particular node, such as `leaveCluster`, are refused as `unsupported`.
+public struct ReconnectPolicy: Sendable {
+  public enum Event: Equatable, Sendable {
+    /// The connection has ended, or the client has left it. No further updates of its entries come.
+    case disconnected(Address, ClientError)
+    case reconnected(Address)
+    /// No node was reached in time. The client is closed, and all calls and streams fail with this error.
+    case gaveUp(ClientError)
+  }
+
+  /// After this long without a connection the client gives up; nil tries for ever.
+  public var giveUpAfterMilliseconds: Int64?
+  /// The client pings its node every second, and looks for another one if the answer takes longer than this.
+  public var silenceMilliseconds: Int64
+  /// Called on the event loop, in order with `onUpdates`; must not block.
+  public var onEvent: (@Sendable (Event) -> Void)?
+
+  public init(
+    giveUpAfterMilliseconds: Int64? = 60_000, silenceMilliseconds: Int64 = 2_000,
+    onEvent: (@Sendable (Event) -> Void)? = nil
+  ) {
+    precondition(silenceMilliseconds > 0)
+    self.giveUpAfterMilliseconds = giveUpAfterMilliseconds
+    self.silenceMilliseconds = silenceMilliseconds
+    self.onEvent = onEvent
+  }
+
+  private static let pauseMillisecondsMin = 20
+  private static let pauseMillisecondsMax = 2_000
+
+  /// How long to wait before the next attempt: twice as long each time, up to two seconds. Up to half of it is random,
+  /// so that many clients do not come back at once.
+  package static func pause(afterAttempts attempts: Int) -> Duration {
+    let whole = min(pauseMillisecondsMin << min(attempts, 10), pauseMillisecondsMax)
+    return .milliseconds(Int.random(in: whole / 2...whole))
+  }
+}
+
+extension Command {
+  /// Whether the book applies it once, however often it is sent.
+  var isIdempotent: Bool {
+    switch self {
+    case .order(let order): !order.clientOrderID.isNone
+    case .transfer(let transfer): !transfer.id.isNone
+    case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick: false
+    }
+  }
+}
+
+extension ClientQuery {
+  /// Whether it is known to change nothing.
+  var isRead: Bool {
+    switch self {
+    case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings: true
+    case .fault: false
+    case .inspect(let bytes):
+      [.comparison, .money, .briefStatus, .present, .history].contains(TunnelledProtocol(of: bytes))
+    }
+  }
+}
+
+extension RequestRefusal {
+  /// Whether the reason is this node's condition, so that another node may take the request.
+  var blamesNode: Bool {
+    switch code {
+    case .notReady, .tailFull, .shuttingDown, .storage, .rebuilding: true
+    // `busy` also answers an account that exceeds its limits.
+    case .busy, .stampAhead, .timedOut, .malformed, .unknownSymbol, .notFound, .tooMany, .unsupported, .wrongAccount,
+      .notADemo:
+      false
+    }
+  }
+}

@@ -1,0 +1,137 @@
+import NIOCore
+
+/// One `submit` call of a reconnecting client. It belongs to the router's event loop.
+final class RoutedSubmission: RoutedCall, @unchecked Sendable {
+  let ticket: UInt64
+  let deadline: NIODeadline
+  var isCommand: Bool { true }
+
+  private let commands: [Command]
+  private let after: Stamp
+  private let sink: SubmitBatch.Sink
+  private let router: CallRouter
+  /// The positions to send next.
+  private var waiting: [Int]
+  /// By position, the outcome so far. Once it is `unknown`, only an acceptance replaces it.
+  private var outcomes: [Outcome?]
+  private var unfinished: Int
+
+  init(_ commands: [Command], after: Stamp, _ sink: SubmitBatch.Sink, _ router: CallRouter) {
+    (self.commands, self.after, self.sink, self.router) = (commands, after, sink, router)
+    (ticket, deadline) = (router.takeTickets(commands.count), router.deadline)
+    waiting = Array(commands.indices)
+    outcomes = Array(repeating: nil, count: commands.count)
+    unfinished = commands.count
+  }
+
+  func send(on link: NodeLink) {
+    if case .reply(let reply) = sink, reply.isResolved { return giveUp(.cancelled) }
+    // A command must not take effect after a later one: that one may be its cancel.
+    let all = exchange(&waiting, with: []).sorted()
+    let positions = Array(all.drop { ticket + UInt64($0) < router.accepted.ticket })
+    for position in all.dropLast(positions.count) { finish(position, nil) }
+    guard !positions.isEmpty else { return }
+    router.commandsInFlight += positions.count
+    let call = ClientCall.submit(
+      commands: positions.count == commands.count ? commands : positions.map { commands[$0] },
+      after: max(after, router.stampFloor), sink: .callback { self.take($1, at: positions[$0]) })
+    guard let error = link.outbox.put(call) else { return }
+    for position in positions { take(.refused(RequestRefusal(.busy, "\(error)")), at: position) }
+  }
+
+  private func take(_ outcome: Outcome, at position: Int) {
+    router.commandsInFlight -= 1
+    let error: ClientError
+    switch outcome {
+    case .accepted(let acceptance):
+      router.accepted.ticket = max(router.accepted.ticket, ticket + UInt64(position))
+      router.accepted.stamp = max(router.accepted.stamp, acceptance.stamp)
+      outcomes[position] = outcome
+      return finish(position, nil)
+    case .refused(let refusal):
+      error = .requestRefused(refusal)
+      if outcomes[position]?.doubt == nil { outcomes[position] = outcome }
+    case .unknown(let cause):
+      error = cause
+      outcomes[position] = outcome
+      guard commands[position].isIdempotent else { return finish(position, nil) }
+    }
+    guard router.mayRetry(after: error) else { return finish(position, nil) }
+    waiting.append(position)
+    if waiting.count == 1 { router.requeue(self, after: error) }
+  }
+
+  func giveUp(_ end: ClientError?) {
+    for position in exchange(&waiting, with: []).sorted() { finish(position, end) }
+  }
+
+  private func finish(_ position: Int, _ end: ClientError?) {
+    let outcome = outcomes[position] ?? .refused(router.unsentRefusal(end))
+    outcomes[position] = outcome
+    unfinished -= 1
+    if unfinished == 0 { router.outbox.release(commands.count) }
+    switch sink {
+    case .callback(let tell): tell(position, outcome)
+    case .reply(let reply):
+      guard unfinished == 0 else { return }
+      let all = outcomes.compactMap(\.self)
+      reply.resolve(all.lazy.compactMap(\.doubt).first.map(Result.failure) ?? .success(all))
+    }
+  }
+}
+
+extension Outcome {
+  fileprivate var doubt: ClientError? { if case .unknown(let error) = self { error } else { nil } }
+}
+
+/// One `execute` call of a reconnecting client. It belongs to the router's event loop.
+final class RoutedExecution: RoutedCall, @unchecked Sendable {
+  let ticket: UInt64
+  let deadline: NIODeadline
+  var isCommand: Bool { true }
+
+  private let command: Command
+  private let timeoutMilliseconds: UInt64
+  private let reply: Reply<FinalOutcome>
+  private let router: CallRouter
+  private var lastError: ClientError?
+  /// Set once an attempt may have taken effect. A later refusal must not claim that the command had none.
+  private var doubt: ClientError?
+
+  init(_ command: Command, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>, _ router: CallRouter) {
+    (self.command, self.timeoutMilliseconds, self.reply, self.router) = (command, timeoutMilliseconds, reply, router)
+    (ticket, deadline) = (router.takeTickets(1), router.deadline)
+  }
+
+  func send(on link: NodeLink) {
+    guard !reply.isResolved else { return giveUp(.cancelled) }
+    // A move need not wait for a command that can be sent again.
+    if !command.isIdempotent { router.commandsInFlight += 1 }
+    let attempt = Reply<FinalOutcome> { self.take($0) }
+    let call = ClientCall.execute(command, after: router.stampFloor, timeoutMilliseconds: timeoutMilliseconds, attempt)
+    if let error = link.outbox.put(call) { attempt.resolve(.failure(error)) }
+  }
+
+  private func take(_ result: Result<FinalOutcome, ClientError>) {
+    if !command.isIdempotent { router.commandsInFlight -= 1 }
+    switch result {
+    case .success(let outcome):
+      router.accepted.stamp = max(router.accepted.stamp, outcome.acceptance.stamp)
+      finish(result)
+    case .failure(let error):
+      lastError = error
+      if error.isLoss { doubt = error }
+      guard router.mayRetry(after: error), doubt == nil || command.isIdempotent else { return giveUp(nil) }
+      router.requeue(self, after: error)
+    }
+  }
+
+  func giveUp(_ end: ClientError?) {
+    finish(.failure(doubt ?? lastError ?? .requestRefused(router.unsentRefusal(end))))
+  }
+
+  private func finish(_ result: Result<FinalOutcome, ClientError>) {
+    router.outbox.release(1)
+    reply.resolve(result)
+  }
+}

@@ -1,0 +1,211 @@
+/// Joins the feed of a new connection to what a stream of final data has told so far.
+protocol StreamResumer: Sendable {
+  associatedtype Update: Sendable
+
+  /// Whether more parts of the same update follow.
+  static func isPart(_ update: Update) -> Bool
+  /// Remembers an update that the reader gets.
+  mutating func note(_ update: Update)
+  /// - Parameter first: all parts of the new feed's first update.
+  /// - Returns: what the reader gets in their place; nil if the new node is behind the old one.
+  func bridge(to first: [Update], at client: RialtoClient) async throws(ClientError) -> [Update]?
+}
+
+extension RialtoClient {
+  /// Opens a feed, and opens it again on each new connection of a reconnecting client.
+  func resuming<Resumer: StreamResumer>(
+    _ resumer: Resumer, _ open: @escaping ResumedStream<Resumer>.Open
+  ) async throws(ClientError) -> AsyncThrowingStream<Resumer.Update, any Error> {
+    let feed = try await open()
+    guard case .reconnecting = route else { return feed }
+    let stream = ResumedStream(feed, resumer, client: self, open: open)
+    return AsyncThrowingStream { try await stream.next() }
+  }
+}
+
+/// Reads one feed after another. It passes on only whole updates, so a lost connection cuts none in half.
+actor ResumedStream<Resumer: StreamResumer> {
+  typealias Update = Resumer.Update
+  typealias Feed = AsyncThrowingStream<Update, any Error>
+  typealias Open = @Sendable () async throws(ClientError) -> Feed
+
+  /// How often a node that is behind or busy is asked, with the pauses of `ReconnectPolicy`: for about 15 s.
+  private static var attemptsMax: Int { 16 }
+
+  private let client: RialtoClient
+  private let open: Open
+  private var resumer: Resumer
+  /// Nil after the end.
+  private var feed: Feed?
+  private var ready: ArraySlice<Update> = []
+
+  init(_ feed: Feed, _ resumer: Resumer, client: RialtoClient, open: @escaping Open) {
+    (self.feed, self.resumer, self.client, self.open) = (feed, resumer, client, open)
+  }
+
+  /// - Returns: nil once the reading task is cancelled.
+  func next() async throws -> Update? {
+    while ready.isEmpty {
+      guard let current = feed.take() else { return nil }
+      do {
+        guard let parts = try await Self.wholeUpdate(of: current) else { return nil }
+        (feed, ready) = (current, parts[...])
+      } catch let error as ClientError where error.isLoss {
+        try await resume()
+      }
+      for update in ready { resumer.note(update) }
+    }
+    return ready.popFirst()
+  }
+
+  private static func wholeUpdate(of feed: Feed) async throws -> [Update]? {
+    var parts: [Update] = []
+    for try await part in feed {
+      parts.append(part)
+      if !Resumer.isPart(part) { return parts }
+    }
+    return nil
+  }
+
+  /// Opens a new feed. It waits for a connection as long as the client does.
+  private func resume() async throws {
+    var attempts = 0
+    while !Task.isCancelled {
+      var obstacle = RequestRefusal(.busy, "the node is behind the one that the client has left")
+      do {
+        let next = try await open()
+        guard let first = try await Self.wholeUpdate(of: next) else { return }
+        if let updates = try await resumer.bridge(to: first, at: client) {
+          (feed, ready) = (next, updates[...])
+          return
+        }
+      } catch ClientError.cancelled {
+        return
+      } catch ClientError.requestRefused(let refusal) {
+        obstacle = refusal
+        if refusal.code != .busy, !refusal.blamesNode { attempts = Self.attemptsMax }
+      } catch ClientError.timedOut {
+        continue
+      } catch let error as ClientError where error.isLoss && !client.isClosed {
+        continue
+      }
+      guard attempts < Self.attemptsMax else {
+        let text = "the stream cannot resume without a gap; subscribe again: \(obstacle.text)"
+        throw ClientError.requestRefused(RequestRefusal(obstacle.code, text))
+      }
+      try? await Task.sleep(for: ReconnectPolicy.pause(afterAttempts: attempts))
+      attempts += 1
+    }
+  }
+}
+
+/// Every update is the whole catalog.
+struct CatalogResumer: StreamResumer {
+  static func isPart(_ update: Catalog) -> Bool { false }
+  func note(_ update: Catalog) {}
+  func bridge(to first: [Catalog], at client: RialtoClient) -> [Catalog]? { first }
+}
+
+/// A second `open` tells the reader of the gap.
+struct AccountResumer: StreamResumer {
+  private var told = Stamp.zero
+
+  static func isPart(_ update: AccountUpdate) -> Bool {
+    switch update {
+    case .open(_, let isTruncated, _, _): isTruncated
+    case .entries(let entries): entries.last?.isTruncated ?? false
+    }
+  }
+
+  mutating func note(_ update: AccountUpdate) {
+    switch update {
+    case .open(_, _, _, let through): told = max(told, through)
+    case .entries(let entries): told = max(told, entries.last?.stamp ?? .zero)
+    }
+  }
+
+  func bridge(to first: [AccountUpdate], at client: RialtoClient) -> [AccountUpdate]? {
+    if case .open(_, _, _, let through)? = first.first, through < told { nil } else { first }
+  }
+}
+
+/// Fetches the trades that were missed from the history of each instrument.
+struct TapeResumer: StreamResumer {
+  /// The number of the last trade that the reader knows; nil before the first update.
+  private var told: UInt64?
+
+  static func isPart(_ update: TapeUpdate) -> Bool { false }
+  mutating func note(_ update: TapeUpdate) { told = update.through }
+
+  func bridge(to first: [TapeUpdate], at client: RialtoClient) async throws(ClientError) -> [TapeUpdate]? {
+    guard let told, let through = first.first?.through else { return first }
+    guard through > told else { return through == told ? [] : nil }
+    guard through - told <= ClientLimits.missedRowsMax else { throw .missedTooMany("trades") }
+    var missed: [StoredFill] = []
+    for listing in try await client.listings() where missed.count < through - told {
+      var window = HistoryWindow(first: told + 1, count: HistoryWindow.countMax)
+      while window.first <= through {
+        let page = try await client.tradeHistory(of: listing.dot, window)
+        missed += page.filter { (window.first...through).contains($0.number) }
+        guard page.count == window.count, let last = page.last?.number, (window.first..<through).contains(last) else {
+          break
+        }
+        window.first = last + 1
+      }
+    }
+    missed.sort { $0.number < $1.number }
+    guard missed.map(\.number).elementsEqual(told + 1...through) else {
+      throw .requestRefused(RequestRefusal(.notFound, "the node lacks some of the trades \(told + 1) to \(through)"))
+    }
+    return stride(from: 0, to: missed.count, by: TapeUpdate.tradesMax).map { start in
+      let trades = Array(missed[start...].prefix(TapeUpdate.tradesMax))
+      return TapeUpdate(through: told + UInt64(start + trades.count), trades: trades)
+    }
+  }
+}
+
+/// Turns the new feed's balances into changes, and adds the transfers that were missed.
+struct FundsResumer: StreamResumer {
+  /// Nil before the first update.
+  private var told: Stamp?
+  private var lastTransfer = Stamp.zero
+  private var balances: [Asset: Balance] = [:]
+
+  static func isPart(_ update: FundsUpdate) -> Bool { update.isTruncated }
+
+  mutating func note(_ update: FundsUpdate) {
+    lastTransfer = update.transfers.last?.stamp ?? lastTransfer
+    told = max(update.stamp, lastTransfer)
+    for balance in update.balances { balances[balance.asset] = balance }
+  }
+
+  func bridge(to first: [FundsUpdate], at client: RialtoClient) async throws(ClientError) -> [FundsUpdate]? {
+    guard let told, let stamp = first.first?.stamp else { return first }
+    var now = balances.mapValues { Balance(account: $0.account, asset: $0.asset, free: .zero, locked: .zero) }
+    for balance in first.flatMap(\.balances) { now[balance.asset] = balance }
+    let changed = now.values.filter { balances[$0.asset] != $0 }.sorted { $0.asset < $1.asset }
+    // The nodes of an idle cluster may rest at different stamps, with the same entries.
+    guard stamp >= told else { return changed.isEmpty && stamp >= lastTransfer ? [] : nil }
+    var missed: [TransferRecord] = []
+    var before: UInt64?
+    repeat {
+      let page = try await client.transfers(before: before, count: TransferPage.countMax)
+      missed += page.records.filter { told < $0.stamp && $0.stamp <= stamp }
+      guard missed.count <= ClientLimits.missedRowsMax else { throw .missedTooMany("transfers") }
+      before = (page.records.last?.stamp ?? told) > told ? page.next : nil
+    } while before != nil
+    missed.reverse()
+    let (count, rows) = (max(changed.count, missed.count), FundsUpdate.rowsMax)
+    return stride(from: 0, to: count, by: rows).map { start in
+      FundsUpdate(
+        stamp: stamp, balances: Array(changed.dropFirst(start).prefix(rows)),
+        transfers: Array(missed.dropFirst(start).prefix(rows)), isTruncated: start + rows < count)
+    }
+  }
+}
+
+extension ClientError {
+  fileprivate static func missedTooMany(_ rows: String) -> ClientError {
+    .requestRefused(RequestRefusal(.tooMany, "more than \(ClientLimits.missedRowsMax.grouped) \(rows) were missed"))
+  }
+}
