@@ -48,7 +48,7 @@ struct ExplainCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try await nodes.connectToAny()
-    let source = NodeSource(client: client, address: try nodes.addresses()[0])
+    let source = NodeSource(client: client, address: client.address)
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")
     }

@@ -1,6 +1,5 @@
 import ArgumentParser
 import RialtoClient
-import Synchronization
 import Workloads
 
 /// `host:port`, or several with commas between them.
@@ -37,7 +36,7 @@ package struct NodeOptions: ParsableArguments {
   /// Those of `--to`, or else the running nodes of the local cluster.
   package func addresses() throws -> [Address] { try to?.addresses ?? ClusterDirectory.localAddresses() }
 
-  /// Connects to the first node that answers.
+  /// Connects to the first node that is ready, or else to one that answers.
   package func connectToAny() async throws -> RialtoClient {
     try await NodeConnector.connect(toAny: addresses(), account: AccountID(account))
   }
@@ -50,8 +49,7 @@ package struct NodeOptions: ParsableArguments {
 package enum NodeConnector {
   typealias Reached = (address: Address, client: RialtoClient)
 
-  /// Once a node is chosen, the rest of its list has this long to show which cluster it belongs to.
-  private static let othersMilliseconds = 300
+  private static let oneClusterAdvice = "give --to the nodes of one cluster only"
 
   static var ownAccount: AccountID { (try? ClientKey.given()?.account) ?? AccountID(1) }
 
@@ -69,38 +67,19 @@ package enum NodeConnector {
       to: address, account: account, name: "rialto", clusterID: cluster, credential: credential)
   }
 
-  /// Connects to the first node of a list that answers.
-  /// - Throws: if none does, or if nodes of two clusters do.
+  /// Connects to the first ready node of a list, or else to one that answers. It tries every address of a name.
+  /// - Throws: if none answers, or if nodes of two clusters do.
   static func connect(toAny addresses: [Address], account: AccountID) async throws -> RialtoClient {
-    let tries = addresses.map { address in
-      Task { () -> Reached in (address, try await connect(to: address, account: account)) }
+    guard !addresses.isEmpty else {
+      throw CommandError("no address was given", advice: "name a node with --to host:port")
     }
-    var last: any Error = CommandError("no address was given", advice: "name a node with --to host:port")
-    for (place, attempt) in tries.enumerated() {
-      switch await attempt.result {
-      case .failure(let error): last = error
-      case .success(let first):
-        try expectOneCluster([first] + (await reachedSoon(Array(tries[(place + 1)...]))))
-        return first.client
+    do {
+      return try await NodeSearch.choose(among: addresses) { address throws(ClientError) in
+        try await connect(to: address, account: account)
       }
+    } catch .refused(let refusal) where refusal.code == .cluster {
+      throw CommandError(refusal.text, advice: oneClusterAdvice)
     }
-    throw last
-  }
-
-  private static func reachedSoon(_ tries: [Task<Reached, any Error>]) async -> [Reached] {
-    final class Ends: Sendable { let all = Mutex<[Reached?]>([]) }
-    let ends = Ends()
-    for attempt in tries {
-      Task {
-        let reached = try? await attempt.value
-        ends.all.withLock { $0.append(reached) }
-      }
-    }
-    let deadline = ContinuousClock.now + .milliseconds(othersMilliseconds)
-    while ends.all.withLock({ $0.count < tries.count }), .now < deadline, !Task.isCancelled {
-      try? await Task.sleep(for: .milliseconds(1))
-    }
-    return ends.all.withLock { $0.compactMap { $0 } }
   }
 
   /// - Throws: `CommandError` if the nodes belong to two clusters.
@@ -108,8 +87,7 @@ package enum NodeConnector {
     guard let first = nodes.first, let other = nodes.first(where: { $0.client.clusterID != first.client.clusterID })
     else { return }
     let names = [first, other].map { "\($0.client.welcome.nodeName) (\($0.address))" }
-    throw CommandError(
-      "\(names[0]) and \(names[1]) belong to different clusters", advice: "give --to the nodes of one cluster only")
+    throw CommandError("\(names[0]) and \(names[1]) belong to different clusters", advice: oneClusterAdvice)
   }
 
   /// Whether a flow has not too many accounts: each needs a connection to each node.
