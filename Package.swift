@@ -31,6 +31,8 @@ let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package
 
 let package = Package(
   name: "Rialto",
+  // The library needs `Synchronization` and 128-bit integers. Only Linux is tested.
+  platforms: [.macOS(.v15)],
   products: [
     .executable(name: "rialto", targets: ["rialto"]),
     // Simulations, benchmarks, injected faults: `rialto` hands it the commands that need it.

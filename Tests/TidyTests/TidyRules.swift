@@ -9,6 +9,8 @@ struct TidyRules {
   ]
   /// What a shell may use of the system, besides its arrows.
   static let systemModules = ["Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization"]
+  /// The modules of the product `RialtoClient`, which programs on other systems import.
+  static let libraryTargets = ["RialtoClient", "Client", "OrderBook", "Primitives", "Wire"]
   static let fileLinesMax = 600
   static let lineColumnsMax = 120
   static let manualWordsMax = 22_000
@@ -22,7 +24,8 @@ struct TidyRules {
 
   // MARK: Arrows and purity
 
-  /// Pure targets import what their arrows say; shells what they can reach, and the system.
+  /// Pure targets import what their arrows say; shells what they can reach, and the system. The library imports no
+  /// Glibc.
   func imports() -> [String] {
     let pattern =
       #/
@@ -37,7 +40,8 @@ struct TidyRules {
         continue
       }
       let isPure = Self.pureTargets.contains(target.name)
-      let allowed = isPure ? target.dependencies : tree.manifest.reach(of: target.name) + Self.systemModules
+      let system = Self.systemModules.filter { $0 != "Glibc" || !Self.libraryTargets.contains(target.name) }
+      let allowed = isPure ? target.dependencies : tree.manifest.reach(of: target.name) + system
       for index in file.lines(with: ["import"]) {
         guard let match = file.code[index].firstMatch(of: pattern) else { continue }
         if !allowed.contains(String(match.1)) { found.append(file.place(index)) }

@@ -40,6 +40,7 @@ struct TidyMutationTests {
         name: "Replica", dependencies: ["Primitives", deque],
         swiftSettings: strict),
       .target(name: "Node", dependencies: ["Replica"]),
+      .target(name: "Wire", dependencies: ["Primitives"]),
       .executableTarget(name: "Pipeline", dependencies: ["Replica"], path: "Benchmarks/Pipeline"),
       .testTarget(name: "ReplicaTests", dependencies: ["Replica"]),
     ]
@@ -57,7 +58,7 @@ struct TidyMutationTests {
   @Test("the manifest is read: names, kinds, paths, arrows, products")
   func manifest() {
     let manifest = Manifest(Self.manifest)
-    #expect(manifest.targets.map(\.name) == ["Primitives", "Replica", "Node", "Pipeline", "ReplicaTests"])
+    #expect(manifest.targets.map(\.name) == ["Primitives", "Replica", "Node", "Wire", "Pipeline", "ReplicaTests"])
     #expect(manifest["Replica"]?.dependencies == ["Primitives", "DequeModule"])
     #expect(manifest["Pipeline"]?.folder == "Benchmarks/Pipeline")
     #expect(manifest["ReplicaTests"]?.folder == "Tests/ReplicaTests")
@@ -75,6 +76,8 @@ struct TidyMutationTests {
       ("Sources/Replica/A.swift", "import DequeModule\nimport Primitives", true),
       ("Sources/Replica/A.swift", "// import Foundation", true), ("Sources/Node/A.swift", "import Foundation", true),
       ("Sources/Node/A.swift", "import Primitives", true), ("Sources/Node/A.swift", "import NIOCore", false),
+      ("Sources/Node/A.swift", "import Glibc", true), ("Sources/Wire/A.swift", "import Foundation", true),
+      ("Sources/Wire/A.swift", "#if canImport(Glibc)\n  import Glibc\n#endif", false),
     ])
   func imports(path: String, text: String, isFine: Bool) {
     #expect(Self.rules(path, text).imports().isEmpty == isFine, "\(text)")
