@@ -10,5 +10,7 @@ let package = Package(
     .executableTarget(name: "trade", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
     // The program in the README.
     .executableTarget(name: "buy", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
+    // Trades while its node is killed.
+    .executableTarget(name: "survive", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
   ]
 )
