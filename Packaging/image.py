@@ -77,7 +77,7 @@ def configuration(layer: bytes, version: str, architecture: str) -> bytes:
             "config": {
                 "User": f"{USER}:{USER}",
                 "Entrypoint": ["/usr/bin/rialto"],
-                "Env": ["PATH=/usr/bin"],
+                "Env": ["PATH=/usr/bin", "TMPDIR=/tmp"],
                 "WorkingDir": f"/{HOME}",
                 "ExposedPorts": {"7001/tcp": {}},
                 "Labels": {f"org.opencontainers.image.{key}": value for key, value in labels.items()},

@@ -78,17 +78,14 @@ def operate(release: Release, flow: Flow, cluster: str) -> None:
     assert release.pods() == pods, "scaling has restarted a pod"
 
 
-def expect_fills(release: Release, count: int) -> str:
-    """Returns the export of the fills, which all nodes must agree on."""
-
+def expect_fills(release: Release, count: int) -> None:
     def whole(pod: int) -> str:
         rows = release.rialto("export", "fills", pod=pod, check=False)
         return rows if len(rows.splitlines()) >= count else ""
 
     exports = {wait_for(f"node {pod} exports all fills", lambda pod=pod: whole(pod)) for pod in range(3)}
     assert len(exports) == 1, "the nodes export different fills"
-    assert len((rows := exports.pop()).splitlines()) == count, "the nodes have fills that no account has"
-    return rows
+    assert len(exports.pop().splitlines()) == count, "the nodes have fills that no account has"
 
 
 def back_up_and_restore(release: Release, flow: Flow, cluster: str, fills: int) -> None:
