@@ -9,7 +9,7 @@
 /// it.
 public struct Credential: Sendable {
   fileprivate enum Kind {
-    case account(key: String, secret: [UInt8])
+    case account(key: String, secret: @Sendable () -> [UInt8])
     case node(Ed25519, expected: PublicKey?)
   }
 
@@ -18,9 +18,14 @@ public struct Credential: Sendable {
   /// - Parameters:
   ///   - key: its name in the nodes' file of keys.
   ///   - secret: as it stands there.
-  public init(key: String, secret: String) { kind = .account(key: key, secret: Array(secret.utf8)) }
+  public init(key: String, secret: String) { kind = .account(key: key, secret: { Array(secret.utf8) }) }
 
-  package init(_ key: AccountKey) { kind = .account(key: key.key, secret: key.secret) }
+  package init(_ key: AccountKey) { kind = .account(key: key.key, secret: { key.secret }) }
+
+  /// - Parameter currentSecret: called in every handshake, since the secret may be rotated.
+  package init(key: String, currentSecret: @escaping @Sendable () -> [UInt8]) {
+    kind = .account(key: key, secret: currentSecret)
+  }
 
   /// A node's own key, which may do everything at the nodes of its cluster.
   /// - Parameter expected: the key of the node that is dialled; nil believes any.
@@ -41,7 +46,7 @@ extension Credential: HandshakeGate {
   package func evidence(for peer: Hello, binding: Hash256) -> [UInt8] {
     switch kind {
     case .account(let key, let secret):
-      ClientEvidence.account(key: key, code: ClientEvidence.code(of: .client, secret, binding)).bytes
+      ClientEvidence.account(key: key, code: ClientEvidence.code(of: .client, secret(), binding)).bytes
     case .node(let key, _):
       ClientEvidence.node(key.publicKey, key.sign(ClientEvidence.message(of: .client, binding))).bytes
     }
@@ -59,7 +64,7 @@ extension Credential: HandshakeGate {
     guard case .account(_, let secret) = kind else { return }
     guard let binding, reply.count == Hash256.byteCount,
       reply.withUnsafeBytes({ Hash256(bytes: $0) }).equalsInConstantTime(
-        ClientEvidence.code(of: .member, secret, binding))
+        ClientEvidence.code(of: .member, secret(), binding))
     else { throw Refusal(.badProof, "this node does not know the secret of the key: is it one of the cluster?") }
   }
 }

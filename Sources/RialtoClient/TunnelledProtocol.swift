@@ -14,6 +14,8 @@ package enum TunnelledProtocol: UInt8 {
   case backup = 248
   /// `KeyRequest`.
   case keys = 249
+  /// The byte alone asks a node that has no cluster yet for its `Candidate`.
+  case founding = 250
   /// `MoneyQuestion`.
   case money = 251
   /// The byte alone asks for a status without the hash of the trades.

@@ -22,7 +22,7 @@ package struct ClientKey: Sendable {
     if option == nil || option == ambient, let path = path(in: variable) {
       do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
     }
-    if let path = option ?? ambient { return ClientKey(try ClusterSecret(file: path)) }
+    if let path = option ?? ambient { return try ClientKey(secretPath: path) }
     return try HostNode.keyPath.map(ClientKey.init(path:))
   }
 
@@ -30,7 +30,9 @@ package struct ClientKey: Sendable {
     getenv(variable).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  private init(_ secret: ClusterSecret) { (credential, account) = (secret.credential, nil) }
+  private init(secretPath path: String) throws {
+    (credential, account) = (try ClusterSecret(file: path).credential(following: path), nil)
+  }
 
   private init(path: String) throws {
     let text = try AccountKeyFile.read(path)

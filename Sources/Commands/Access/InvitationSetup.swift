@@ -4,6 +4,23 @@ import Server
 
 /// Reads and stores the invitation of `rialto node --join` before the node starts.
 enum InvitationSetup {
+  /// Whether `--join` names a file that is missing or empty.
+  static func isAbsent(_ text: String) -> Bool {
+    guard text != "-", !text.contains(Invitation.prefix) else { return false }
+    var status = stat()
+    return stat(text, &status) != 0 ? errno == ENOENT : status.st_mode & S_IFMT == S_IFREG && status.st_size == 0
+  }
+
+  /// - Parameter text: a line, a file with one, or `-`.
+  /// - Returns: nil if the node needs none. So one command line serves all its starts.
+  static func read(_ text: String, for files: NodeDirectory) throws -> Invitation? {
+    if isAbsent(text), FileManager.default.fileExists(atPath: files.genesisPath) { return nil }
+    let invitation = try read(text)
+    // A node with a cluster secret may have got a newer one by itself.
+    let kept = try? AcceptedInvitation.load(from: files.path)
+    return kept?.introduction.supersedes(invitation.introduction) == true ? nil : invitation
+  }
+
   /// - Parameter text: a line, a file with one, or `-`.
   static func read(_ text: String) throws -> Invitation {
     let isLine = text != "-" && !FileManager.default.fileExists(atPath: text)

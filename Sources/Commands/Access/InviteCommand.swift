@@ -26,7 +26,7 @@ struct MemberOptions: ParsableArguments {
     guard let address = files.running.flatMap({ Address($0.address) }) else {
       throw CommandError("no node is running in \(data)", advice: "Start it, or name another member.")
     }
-    let key = try KeyFile.load(files.keyPath)
+    let key = try KeyFile.load(files.runningKeyPath)
     return try await RialtoClient.connect(
       to: address, account: AccountID(0), name: "rialto", credential: Credential(node: key, expected: key.publicKey))
   }
@@ -86,7 +86,7 @@ struct ExpelCommand: AsyncParsableCommand {
       The members disconnect the node and continue without it. Its key is never admitted again, and its invitations \
       become void. Final entries stay. A member that is down learns of the ban when it returns.
 
-      The node had a copy of the account keys, so replace those too.
+      The node had a copy of the account keys, and of the cluster secret if there is one. Replace those too.
 
       Example:
         rialto expel n4 --data n1
@@ -103,14 +103,19 @@ struct ExpelCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try await member.connect()
-    try await client.administer(.expel(name: name))
+    let hasSecret = try await client.administer(.expel(name: name)) == [1]
+    if hasSecret {
+      Output.note(
+        "warning: the machine of \(name) still has the cluster secret, with which it can join again and act as an "
+          + "admin. Replace the secret on all other machines now")
+    }
     guard let members = try await client.members(without: name, seconds: Self.secondsMax) else {
       throw ExitCode.notGood(
         "\(name) is expelled, but after \(Self.secondsMax) s the members have not agreed on a view without it",
         advice: "Check that a majority is connected: rialto status --cluster")
     }
     Output.result(
-      asJSON: json, JSONLine(["expelled": name, "members": members]),
+      asJSON: json, JSONLine(["expelled": name, "members": members, "has_cluster_secret": hasSecret]),
       ["\(name) is expelled; the members are \(members.joined(separator: ", "))"])
   }
 }

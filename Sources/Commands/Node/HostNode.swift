@@ -12,7 +12,7 @@ enum HostNode {
 
   /// The file of its key, once `choose` has found it. A user who can read that key needs no other.
   static var keyPath: String? {
-    chosen.withLock { $0?.keyPath }.flatMap { FileManager.default.isReadableFile(atPath: $0) ? $0 : nil }
+    chosen.withLock { $0?.runningKeyPath }.flatMap { FileManager.default.isReadableFile(atPath: $0) ? $0 : nil }
   }
 
   /// - Returns: its address; nil if this host has no such directory.

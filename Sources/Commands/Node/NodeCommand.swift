@@ -11,10 +11,14 @@ struct NodeCommand: AsyncParsableCommand {
     commandName: "node",
     abstract: "Run one node: listen, join its cluster and accept orders.",
     discussion: """
-      A node needs its cluster's member list (`rialto genesis`), its own key (created at the first start) and, unless \
-      it is alone, the address of one other member; it discovers the rest. A node that is not in the list joins as a \
-      new member, named by --name. With an invitation from `rialto invite`, a new node needs only --join. A secure \
-      cluster admits new nodes by invitation only.
+      With --cluster-secret, the same command serves every machine at every start. An empty node joins the cluster \
+      that its peers run. If there is none, it founds one as --expect says, or waits and logs why. To make a secret: \
+      (umask 077; head -c 32 /dev/urandom | base64 > secret)
+
+      Without a secret, a node needs its cluster's member list (`rialto genesis`) and, unless it is alone, the \
+      address of one other member; it discovers the rest. A node that is not in the list joins as a new member, \
+      named by --name. With an invitation from `rialto invite`, a new node needs only --join. A secure cluster admits \
+      new nodes by secret or invitation only.
 
       On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node hands over and exits: its accepted orders become final, and the \
       others continue without waiting for it. That takes a second at most; a second signal ends it at once. It stays \
@@ -26,6 +30,8 @@ struct NodeCommand: AsyncParsableCommand {
       --advertise.
 
       Examples:
+        rialto node --data data --peer a --peer b --peer c --expect 3 \\
+          --cluster-secret secret
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001
         rialto node --data n2 --genesis genesis.json --peer 127.0.0.1:7001
         rialto node --data n3 --genesis genesis.json --peer 127.0.0.1:7001 \\
@@ -40,8 +46,8 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(help: "The node's secret key; created if missing. (default: key in the data directory)") var key: String?
   @Option(
     help: """
-      Name to join under, if this node is not in the member list. (default: the directory's name, plus part of \
-      the key if that name is taken)
+      Name to join under, unless the member list or an invitation names this node. (default: with a cluster secret \
+      the host's name; else the directory's, plus part of the key if that name is taken)
       """)
   var name: String?
   @Flag(help: "Run as an observer: replicate everything and serve reads, but never become a member.") var observe =
@@ -49,7 +55,8 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(
     help: """
       Where to listen; a host name means all its addresses, port 0 any free port. (default: 127.0.0.1, or \
-      0.0.0.0 if invited from another host; the port of the last start, else any)
+      0.0.0.0 if invited from another host; the port of the last start, else any. With a cluster secret: \
+      0.0.0.0:7001)
       """)
   var listen: String?
   @Option(
@@ -59,11 +66,12 @@ struct NodeCommand: AsyncParsableCommand {
   @Flag(help: "Join as a new member if this node has left the cluster with `rialto leave`.") var rejoin = false
   @Flag(help: "After leaving, wait for a signal instead of exiting: for supervisors that restart after every exit.")
   var linger = false
+  @OptionGroup var founding: FoundingOptions
   @OptionGroup var access: AccessOptions
   @Option(help: "Address that peers should dial, if it is not an address of this host.") var advertise: String?
   @Option(
     name: .customLong("peer"),
-    help: "Address of another member; one is enough, more may be given. All addresses of a host name are tried.")
+    help: "Address of another node; may be repeated. The port defaults to 7001. All addresses of a name are tried.")
   var peers: [String] = []
   @Option(
     help: ArgumentHelp(
@@ -117,6 +125,7 @@ struct NodeCommand: AsyncParsableCommand {
     try RestoreTarget(path: data).expectNoRestore()
     try NodeStart.expectNotLeft(data, rejoins: rejoin)
     let probes = try await Probes(probing, http: http.map { (try .listening($0, option: "--http"), try gateway.tls()) })
+    let earlyStop = try await findCluster { await probes.waiting($0) }
     var configuration = try makeConfiguration()
     let memory = MemoryWatch(logger: configuration.logger)
     configuration.memoryUse = { memory.use }
@@ -134,6 +143,7 @@ struct NodeCommand: AsyncParsableCommand {
     await probes.makeWay()
     let open = try await Self.openGateway(offer, to: server)
     let watches = [
+      founding.watchSecret(for: server, logger: configuration.logger),
       open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: configuration.logger) },
       access.watchKeys(logger: configuration.logger) { keys in
         server.setKeys(keys)
@@ -159,11 +169,12 @@ struct NodeCommand: AsyncParsableCommand {
     if let open { await probes.serve(open.gateway) } else { await probes.serve(server, logger: logger, memory: memory) }
     let signals = StopSignals { _ in stop() }
     if stopWithStdin { StdinWatch.onEnd(stop) }
+    earlyStop?.end()
     let files = NodeDirectory(path: data)
     try files.writeRunning(
       RunningNode(
         name: server.name, address: server.address.description, pid: getpid(), http: open?.address.description,
-        outsideAddress: server.outsideAddress?.description))
+        outsideAddress: server.outsideAddress?.description, key: keyPathElsewhere))
     announce(server, open, probes)
     starting?.cancel()
     manager?.ready("\(server.name) listens on \(server.listening)")
@@ -213,10 +224,13 @@ struct NodeCommand: AsyncParsableCommand {
   }
 
   private func makeConfiguration() throws -> NodeConfiguration {
-    let invitation = try join.map(InvitationSetup.read)
-    let listen = try listen.map { try Address.listening($0, option: "--listen") }
+    let invitation = try join.flatMap { try InvitationSetup.read($0, for: NodeDirectory(path: data)) }
+    let clusterSecret = try founding.clusterSecret.map(ClusterSecret.init(file:))
+    let listen =
+      try listen.map { try Address.listening($0, option: "--listen") }
+      ?? clusterSecret.map { _ in FoundingOptions.listen }
     let keys = try access.keys.map(AccountKeyFile.load)
-    let peers = try peers.map { try Address.dialable($0, option: "--peer") }
+    let peers = try peers.map(Address.peer)
     var logger = try Logger.standardError(logLevel)
     do {
       try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
@@ -228,7 +242,7 @@ struct NodeCommand: AsyncParsableCommand {
     let members = try invitation?.introduction.genesis ?? GenesisFile.load(genesis ?? files.genesisPath)
     let secret = try KeyFile.loadOrCreate(key ?? files.keyPath)
     if let invited = invitation?.introduction.grant.name, let name, name != invited {
-      throw CommandError("the invitation is for \(invited), not for \(name)", advice: "Leave --name out.")
+      Output.note("the invitation names this node \(invited), so --name \(name) has no effect")
     }
     if let invitation { try InvitationSetup.keep(invitation, key: secret.publicKey, in: files) }
     let accepted = try AcceptedInvitation.load(from: data)
@@ -251,7 +265,9 @@ struct NodeCommand: AsyncParsableCommand {
     configuration.wantsMembership = !observe
     configuration.isDemo = demo
     let secureFile = SecureFile(in: data)
-    configuration.isSecure = access.secure || invitation?.introduction.isSecure == true || secureFile.isRemembered
+    configuration.clusterSecret = clusterSecret
+    configuration.isSecure =
+      access.secure || clusterSecret != nil || invitation?.introduction.isSecure == true || secureFile.isRemembered
     // Also if this start fails: the next one may come without --join.
     if configuration.isSecure { try secureFile.create() }
     configuration.keys = keys

@@ -1,4 +1,5 @@
 import Foundation
+import Server
 import Storage
 
 /// The record that a running node keeps in its data directory.
@@ -12,6 +13,8 @@ package struct RunningNode: Codable, Hashable {
   var missedPartition: PartitionPlan?
   /// Where other hosts reach it; nil if it does not know.
   var outsideAddress: String?
+  /// The path of its key, if `--key` has named one.
+  var key: String?
   /// The namespaces in which `pid` and `address` have their meaning; nil in the records of earlier versions.
   var pidNamespace = ProcessTable.namespace("pid")
   var networkNamespace = ProcessTable.namespace("net")
@@ -37,6 +40,17 @@ package struct NodeDirectory {
     let data = try JSONEncoder().encode(running)
     try data.write(to: URL(fileURLWithPath: runningPath), options: .atomic)
   }
+
+  /// Keeps other nodes out of the directory, as an open store does. Makes the directory if there is none.
+  func lock() throws -> FileLock {
+    guard SecretFile.makeDirectory(path) else {
+      throw Files.failure("cannot create the data directory \(path)", advice: "Choose another --data.")
+    }
+    return try FileLock(lockPath, secondsMax: 1)
+  }
+
+  /// The key of the node that runs here, or else the directory's.
+  var runningKeyPath: String { running?.key ?? keyPath }
 
   package func removeRunning() { try? FileManager.default.removeItem(atPath: runningPath) }
 

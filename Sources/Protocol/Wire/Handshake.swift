@@ -89,6 +89,8 @@ public struct Handshake: Sendable {
   package var gate: (any HandshakeGate)?
   /// The clusters from which this side's was restored.
   package var earlierClusters: [Hash256] = []
+  /// Replaces the refusal of a peer that names another cluster.
+  package var otherClusterRefusal: Refusal?
   private let own: Hello
   private let signatures: any Signatures
   private let admits: @Sendable (PublicKey) -> Bool
@@ -223,6 +225,7 @@ extension Handshake {
   private func check(_ peer: Hello) throws(Refusal) {
     let takesAny = peer.sender.role == .client && peer.clusterID == .zero || acceptsAnyCluster
     guard takesAny || peer.clusterID == own.clusterID else {
+      if let otherClusterRefusal { throw otherClusterRefusal }
       let (mine, other) = (own.clusterID.prefix(8), peer.clusterID.prefix(8))
       guard !earlierClusters.contains(peer.clusterID) else {
         let advice = peer.sender.role == .member ? "start the old node with an empty directory" : "connect again"

@@ -21,7 +21,11 @@ public enum KeyFile {
   public static func loadOrCreate(_ path: String) throws(StartError) -> Ed25519 {
     if !FileManager.default.fileExists(atPath: path) {
       let seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
-      if try create(path, seed: seed), let key = Ed25519(seed: seed) { return key }
+      do {
+        if try create(path, seed: seed), let key = Ed25519(seed: seed) { return key }
+      } catch {
+        throw StartError("the key file \(path) does not exist, and a new one cannot be made: \(error)")
+      }
     }
     SecretFile.warnIfExposed(path)
     return try load(path)

@@ -37,5 +37,9 @@ public enum TokenFile {
     return token
   }
 
+  static func replace(_ directory: String, with token: StoreToken) throws(StartError) {
+    try SecretFile.replace(path(directory), token.digits + "\n")
+  }
+
   static func remove(_ directory: String) { try? FileManager.default.removeItem(atPath: path(directory)) }
 }

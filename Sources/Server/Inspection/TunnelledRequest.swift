@@ -26,6 +26,7 @@ enum TunnelledRequest {
     case .export: self = .export(try ExportQuestion(bytes: bytes))
     case .backup: self = .backup(try BackupRequest(bytes: bytes))
     case .comparison: self = .comparison(try Question(bytes: bytes))
+    case .founding: throw .invalid(field: "question for an empty node")
     case .briefStatus: self = .briefStatus
     case .paidOut: self = .paidOut
     case .present: self = .present(try PresentQuestion(bytes: bytes))

@@ -218,6 +218,7 @@ extension NodeServer: ConnectionOwner {
 
   private func handshakeFailed(_ connection: Connection, reason: String) {
     access.countFailure(of: connection)
+    renewInvitation(after: connection)
     if let refusal = connection.refusal, !phase.isStopping {
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
     }
@@ -234,6 +235,7 @@ extension NodeServer: ConnectionOwner {
 
   /// Stops this node if all peers refuse it for good: another process has its key, or it has no right to join.
   private func stopIfShutOut(by refusal: Refusal, wasDialled: Bool) {
+    if configuration.clusterSecret != nil, Denial.isCuredByInvitation(refusal) { return }
     // A refused member keeps trying, because the peer may not have heard of it yet.
     let isUninvited = refusal.code == .notAMember && wasDialled && health.isNew && replica.member == nil
     let isExpelled = refusal == Denial.expelled.refusal && wasDialled

@@ -28,7 +28,12 @@ extension NodeServer {
     }
     let keys: [PublicKey]
     switch request {
-    case .invite(let name, let milliseconds, let ticket): return try invite(name, milliseconds, ticket).bytes
+    case .invite(let name, let milliseconds, let ticket):
+      guard try freeName(name) else { throw RequestRefusal(.malformed, "a member has that name: choose another one") }
+      return try invite(name, milliseconds, ticket).bytes
+    case .join(let name, let milliseconds, let ticket, let node):
+      try makeRoom(for: node, named: name)
+      return try invite(name, milliseconds, ticket).bytes
     case .leave(let name): keys = try roster.departureMarks(named: name, connected: connectedKeys)
     case .expel(let name):
       guard configuration.isSecure else {
@@ -38,19 +43,35 @@ extension NodeServer {
       keys = try roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)
     }
     do { try expel(keys) } catch { throw RequestRefusal(.storage, "\(error)") }
+    if case .expel = request, configuration.clusterSecret != nil { return [1] }
     return []
+  }
+
+  /// A new node replaces a member that is down.
+  /// - Returns: false if a member has the name, and is running or cannot be removed now.
+  private func freeName(_ name: String) throws(RequestRefusal) -> Bool {
+    guard let namesake = roster.members.first(where: { $0.node.name == name }) else { return true }
+    guard !replica.viewValue.isWriter(namesake.origin),
+      let marks = try? roster.departureMarks(named: name, connected: connectedKeys)
+    else { return false }
+    do { try expel(marks) } catch { throw RequestRefusal(.storage, "\(error)") }
+    return true
+  }
+
+  /// Without a majority the node is invited all the same: it waits as a joiner, and replaces its namesake later.
+  private func makeRoom(for node: PublicKey, named name: String) throws(RequestRefusal) {
+    guard !access.policy.expelled.contains(node) else { throw RequestRefusal(.malformed, Denial.expelled.refusal.text) }
+    let namesakes = roster.members.map(\.node).filter { $0.name == name }.map(\.publicKey)
+    guard !namesakes.contains(node) else { return }
+    guard !namesakes.contains(where: connectedKeys.contains) else {
+      throw RequestRefusal(.malformed, "a running member has the name \(name); give this node another --name")
+    }
+    _ = try freeName(name)
   }
 
   private func invite(
     _ name: String, _ milliseconds: UInt64, _ ticket: PublicKey
   ) throws(RequestRefusal) -> Introduction {
-    if let namesake = roster.members.first(where: { $0.node.name == name }) {
-      // The new node replaces a member that is down.
-      guard !replica.viewValue.isWriter(namesake.origin),
-        let marks = try? roster.departureMarks(named: name, connected: connectedKeys)
-      else { throw RequestRefusal(.malformed, "a member has that name: choose another one") }
-      do { try expel(marks) } catch { throw RequestRefusal(.storage, "\(error)") }
-    }
     let members = roster.members
     endTransitionIfDone()
     // The new node would refuse the members that are still open.

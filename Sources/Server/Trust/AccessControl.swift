@@ -24,6 +24,8 @@ final class AccessControl {
   private var fileLimits: [AccountID: AccountLimits]
   /// How many departures were sent to each peer without TLS, by its boot number. Looked up only.
   private var departuresSent: [UInt64: Int] = [:]
+  /// This node is asking for a new invitation, or has just asked.
+  var isRenewingInvitation = false
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
   init(_ configuration: NodeConfiguration, expelled: [PublicKey], sessions: ClientSessions) {
@@ -84,6 +86,10 @@ final class AccessControl {
       metadata: ["added": "\(added)", "removed": "\(removed)", "limits": "\(limits)"])
     return added + removed > 0
   }
+
+  func setClusterSecret(_ secret: ClusterSecret) { policy.clusterSecret = secret }
+
+  func accept(_ invitation: AcceptedInvitation) -> Bool { policy.accept(invitation) }
 
   func endTransition(on disk: NodeDisk) {
     policy.endTransition()
@@ -208,8 +214,14 @@ final class AccessControl {
     // A joiner may not know the sender yet. Marks bar nobody, and without `--secure` anybody could join and send them.
     // Those for origins far beyond the known ones would only fill the list.
     let marksMax = view.origins.count + ViewLimits.firstAdmissionsMax
+    var invitedName: String?
+    if case .invitee(_, let grant)? = link.authenticator?.principal { invitedName = grant.name }
     return nodes.filter { key in
-      link.isSecure && isKnown || !policy.isSecure && Departure.origin(of: key).map { $0.int < marksMax } == true
+      // An invited node may report that the member with its name is gone.
+      if let origin = Departure.origin(of: key), let invitedName, view.register[origin]?.name == invitedName {
+        return !view.isWriter(origin)
+      }
+      return link.isSecure && isKnown || !policy.isSecure && Departure.origin(of: key).map { $0.int < marksMax } == true
     }
   }
 }

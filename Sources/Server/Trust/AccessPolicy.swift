@@ -30,9 +30,9 @@ struct AccessPolicy {
   let isSecure: Bool
   /// The cluster is becoming secure node by node, so members that are not secure yet may connect.
   private(set) var isInTransition: Bool
-  private let introduction: Introduction?
+  private var introduction: Introduction?
   /// Sent to peers: that this node is not secure, or else its join proof if it was invited.
-  let evidence: [UInt8]
+  private(set) var evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
   /// The keys of the cluster; empty unless `sharesKeys`.
@@ -53,6 +53,13 @@ struct AccessPolicy {
     self.expelled = expelled
     clusterSecret = configuration.clusterSecret
     if let keys = configuration.keys { setKeys(keys) }
+  }
+
+  /// Replaces this node's invitation, unless the new one is of an earlier view.
+  mutating func accept(_ invitation: AcceptedInvitation) -> Bool {
+    guard isSecure, invitation.introduction.grant.view >= introduction?.grant.view ?? 0 else { return false }
+    (introduction, evidence) = (invitation.introduction, invitation.proof.bytes)
+    return true
   }
 
   mutating func endTransition() { isInTransition = false }

@@ -51,6 +51,11 @@ package struct ClusterSecret: Equatable, Sendable {
   /// Secure nodes that have the secret accept it with the scope admin, and prove that they have it too.
   package var credential: Credential { Credential(key: Self.keyName, secret: lines[0]) }
 
+  /// Like `credential`, but reads the file again for every connection. So a gateway outlasts a rotation.
+  package func credential(following path: String) -> Credential {
+    Credential(key: Self.keyName) { Array(((try? ClusterSecret(file: path)) ?? self).lines[0].utf8) }
+  }
+
   /// - Returns: the secret with which a client has made its code; nil if it is none of these.
   func secret(behind code: Hash256, binding: Hash256) -> [UInt8]? {
     lines.map { Array($0.utf8) }.first { code.equalsInConstantTime(ClientEvidence.code(of: .client, $0, binding)) }

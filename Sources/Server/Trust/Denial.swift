@@ -43,6 +43,11 @@ extension Denial {
   static let expelled = Denial(
     .expelled, .notAMember, "the node with this key was expelled; only an empty directory and an invitation let it in")
 
+  /// Whether a node that gets or gives this refusal may fare better with a new invitation.
+  static func isCuredByInvitation(_ refusal: Refusal) -> Bool {
+    [noInvitation, falseInvitation, expiredInvitation, usedInvitation].contains { $0.refusal == refusal }
+  }
+
   static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
   static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
   static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")

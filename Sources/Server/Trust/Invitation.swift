@@ -27,6 +27,11 @@ package struct Introduction: Hashable, Sendable {
   var members: [Member]
 
   package var addresses: [Address] { members.compactMap { Address($0.address) } }
+
+  /// Whether it is for the same name in the same cluster, and from a later view.
+  package func supersedes(_ other: Introduction) -> Bool {
+    genesis == other.genesis && grant.name == other.grant.name && grant.view > other.grant.view
+  }
 }
 
 extension Introduction: ByteRecord, ByteMessage {
@@ -70,11 +75,15 @@ package struct Invitation: Sendable {
 
   /// Makes a ticket, and asks a member for a grant. The ticket's secret does not leave this process.
   package init(name: String, milliseconds: UInt64, from client: RialtoClient) async throws {
+    try await self.init(from: client) { .invite(name: name, milliseconds: milliseconds, ticket: $0) }
+  }
+
+  /// - Parameter request: gets the ticket's public key.
+  init(from client: RialtoClient, _ request: (PublicKey) -> MemberRequest) async throws {
     seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
     guard let ticket = Ed25519(seed: seed) else { throw StartError("no key can be made") }
     self.ticket = ticket
-    let answer = try await client.administer(.invite(name: name, milliseconds: milliseconds, ticket: ticket.publicKey))
-    introduction = try Introduction(bytes: answer)
+    introduction = try Introduction(bytes: try await client.administer(request(ticket.publicKey)))
   }
 
   package var line: String {
@@ -135,10 +144,12 @@ package struct AcceptedInvitation: Hashable, Sendable {
 package enum MemberRequest: Hashable, Sendable {
   /// 1: `milliseconds · the ticket's public key`. The answer is an `Introduction`.
   case invite(name: String, milliseconds: UInt64, ticket: PublicKey)
-  /// 2. The answer is empty.
+  /// 2. The answer is the byte 1 if the member has a cluster secret, and else empty.
   case expel(name: String)
   /// 3: a node that is down has left for good. The answer is empty.
   case leave(name: String)
+  /// 4: like 1, and then `the node's public key`. A node asks for its own invitation.
+  case join(name: String, milliseconds: UInt64, ticket: PublicKey, node: PublicKey)
 
   static let mark = TunnelledProtocol.members.rawValue
   /// Ten years.
@@ -151,6 +162,7 @@ package enum MemberRequest: Hashable, Sendable {
     case .invite(let name, let milliseconds, let ticket): writer.writeKind(1, name, milliseconds, ticket)
     case .expel(let name): writer.writeKind(2, name)
     case .leave(let name): writer.writeKind(3, name)
+    case .join(let name, let milliseconds, let ticket, let node): writer.writeKind(4, name, milliseconds, ticket, node)
     }
     return writer.bytes
   }
@@ -166,6 +178,10 @@ package enum MemberRequest: Hashable, Sendable {
           ticket: try reader.readPublicKey())
       case 2: return .expel(name: name)
       case 3: return .leave(name: name)
+      case 4 where !name.isEmpty:
+        return .join(
+          name: name, milliseconds: try reader.readVarint("time", max: Self.millisecondsMax),
+          ticket: try reader.readPublicKey(), node: try reader.readPublicKey())
       default: throw .invalid(field: "kind")
       }
     }

@@ -8,6 +8,9 @@ enum AccessChecks {
   @Sendable static func any(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let which = input.first else { return false }
     let bytes = Array(input.dropFirst())
+    if which == TunnelledProtocol.founding.rawValue {
+      return try survives(bytes, { try? Candidate(bytes: $0) }, \.bytes)
+    }
     switch which % 5 {
     case 0: return try survives(bytes, { try? ClientEvidence(bytes: $0) }, \.bytes)
     case 1: return try survives(bytes, { try? JoinProof(bytes: $0) }, \.bytes)

@@ -86,7 +86,8 @@ public struct FuzzTarget: Sendable {
     FuzzTarget("text", input: "which reader u8, limit u8, text", bytesMax: 512, check: TextChecks.text),
     FuzzTarget("genesis", input: "a member list in JSON", bytesMax: 2048, check: TextChecks.genesis),
     FuzzTarget(
-      "access", input: "which u8 (evidence, pass, introduction, request, line), its bytes", check: AccessChecks.any),
+      "access", input: "which u8 (evidence, pass, introduction, request, line; 250 candidate), its bytes",
+      check: AccessChecks.any),
     FuzzTarget(
       "keys", input: "which u8 (message between members, request, outcome), its bytes", check: KeyChecks.message),
   ]

@@ -1,0 +1,104 @@
+import NIOCore
+import NIOPosix
+import Primitives
+import RialtoClient
+import Synchronization
+import Transport
+import Wire
+
+/// Holds the port of a node that has no cluster yet.
+///
+/// Its handshake names the cluster id zero. It tells its `Candidate` to other empty nodes that prove the secret, and
+/// refuses everybody else with the reason for which it waits.
+final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendable {
+  /// Under this client name a node asks its peers. Other clients would take this node for a member.
+  static let clientName = "node looking for its cluster"
+  static let question = [TunnelledProtocol.founding.rawValue]
+  private static let connectionsMax = 256
+  private static let connectionSecondsMax: Int64 = 10
+
+  struct State: Sendable {
+    var secret: ClusterSecret
+    /// A signed `Candidate`, as it is on disk.
+    var answer: [UInt8]
+    var reason: String
+  }
+
+  let state: Mutex<State>
+  private let key: Ed25519
+  private let name: String
+  private let boot = UInt64.random(in: 1 ... .max)
+  /// On the event loop only.
+  private var connectionCount = 0
+
+  init(name: String, key: Ed25519, _ state: State) {
+    self.name = name
+    self.key = key
+    self.state = Mutex(state)
+  }
+
+  /// - Parameter group: has one thread. Its shutdown closes all sockets.
+  func listen(on address: Address, group: MultiThreadedEventLoopGroup) async throws(StartError) -> Listeners {
+    do {
+      return try await Listeners.open(on: address, group: group, onFailure: { _ in }, { try self.accept($0) })
+    } catch {
+      throw StartError("cannot listen on \(address): \(Sockets.reason(error)). Try another --listen")
+    }
+  }
+
+  private func accept(_ channel: any Channel) throws {
+    guard connectionCount < Self.connectionsMax else { return channel.close(promise: nil) }
+    let connection = Connection(dialedAddress: nil, owner: self) { [self] _ in
+      var handshake = Handshake.responder(
+        clusterID: .zero, boot: boot, listenAddress: nil, welcome: Welcome(nodeName: name, origin: nil, stamp: .zero),
+        nonce: Hello.newNonce(), signatures: key, admits: { _ in true })
+      handshake.otherClusterRefusal = notReady
+      return handshake
+    }
+    connection.gate = self
+    connection.awaitsTLS = true
+    try channel.pipeline.syncOperations.addHandler(TLSHandler(try TLSContext.listening()))
+    try channel.pipeline.syncOperations.addHandler(connection)
+    connectionCount += 1
+    let timeout = channel.eventLoop.scheduleTask(in: .seconds(Self.connectionSecondsMax)) {
+      channel.close(promise: nil)
+    }
+    channel.closeFuture.whenComplete { [self] _ in
+      timeout.cancel()
+      connectionCount -= 1
+    }
+  }
+
+  private var notReady: Refusal { Refusal(.notReady, "\(name) has no cluster yet: " + state.withLock { $0.reason }) }
+
+  // MARK: Handshakes
+
+  func evidence(for peer: Hello, binding: Hash256) -> [UInt8] { [] }
+
+  func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
+    guard case .client(_, Self.clientName) = peer.sender, let binding,
+      case .account(ClusterSecret.keyName, let code)? = try? ClientEvidence(bytes: evidence)
+    else { throw notReady }
+    guard let secret = state.withLock({ $0.secret }).secret(behind: code, binding: binding) else {
+      throw Denial.wrongSecret.refusal
+    }
+    return ClientEvidence.code(of: .member, secret, binding).bytes
+  }
+
+  func confirm(_ reply: [UInt8], of peer: Hello, binding: Hash256?) throws(Refusal) {}
+
+  // MARK: Connections
+
+  func connection(_ connection: Connection, received frame: Frame) {
+    guard case .query(let number, .inspect(Self.question))? = try? ClientRequest.decode(frame) else { return }
+    var writer = ByteWriter()
+    NodeMessage.answer(request: number, .inspection(state.withLock { $0.answer })).write(to: &writer)
+    connection.write(ByteBuffer(bytes: writer.bytes))
+    connection.close(reason: "answered")
+  }
+
+  func connection(_ connection: Connection, failed error: FrameError) { connection.abort(reason: "\(error)") }
+  func connectionClosed(_ connection: Connection, reason: String) {}
+  func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {}
+  func connection(_ connection: Connection, isWritable: Bool) {}
+}

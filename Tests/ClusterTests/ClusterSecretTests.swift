@@ -1,0 +1,114 @@
+import Foundation
+import RialtoClient
+import Testing
+import Wire
+
+@testable import Server
+
+/// Processes that have nothing but a secret and each other's addresses.
+@Suite(.endsIfItHangs) struct ClusterSecretTests {
+  private static let first = String(repeating: "a", count: 32)
+  private static let second = String(repeating: "b", count: 32)
+
+  private let place: TemporaryDirectory
+  private let addresses: [Address]
+
+  init() throws {
+    (place, addresses) = (try TemporaryDirectory(), try ReservedPort.free(4))
+    try write(Self.first, to: "secret")
+  }
+
+  private func path(_ name: String) -> String { place.path + "/" + name }
+  private func write(_ text: String, to name: String) throws { try SecretFile.replace(path(name), text + "\n") }
+
+  private func start(
+    _ index: Int, peers: Range<Int> = 0..<3, expect: Int? = 3, secret: String = "secret", more: [String] = []
+  ) throws -> RialtoProcess {
+    var arguments = ["--data", path("n\(index)"), "--name", "n\(index)", "--listen", "\(addresses[index])"]
+    arguments += ["--cluster-secret", path(secret)] + addresses[peers].flatMap { ["--peer", "\($0)"] }
+    return try RialtoProcess(node: arguments + (expect.map { ["--expect", "\($0)"] } ?? []) + more)
+  }
+
+  private func status(_ index: Int, secret: String = first) async -> NodeStatus? {
+    let credential = try? ClusterSecret(text: secret, source: "the test").credential
+    return try? await RialtoClient.connect(to: addresses[index], account: AccountID(1), credential: credential).status()
+  }
+
+  private func waitUntilWriting(_ indices: [Int], at index: Int) async throws {
+    let names = indices.map { "n\($0)" }
+    try await eventually("n\(index) writes with \(names)") {
+      guard let status = await status(index) else { return false }
+      return status.ready && status.members.sorted() == names && status.writers?.sorted() == names
+    }
+  }
+
+  private func wipe(_ index: Int, _ process: RialtoProcess) async throws {
+    process.signal(SIGKILL)
+    _ = try await process.outcome()
+    try FileManager.default.removeItem(atPath: path("n\(index)"))
+  }
+
+  @Test func nodesFoundAClusterAndReplaceALostOne() async throws {
+    var nodes = try (0..<2).map { try start($0) }
+    try await eventually("n0 says why it waits") { nodes[0].errors.contains("no answer from \(addresses[2])") }
+    let asked = try await rialto("status", "--to", "\(addresses[0])")
+    #expect(asked.code == 2 && asked.errors.contains("n0 has no cluster yet"), "\(asked)")
+    nodes[0].signal(SIGTERM)
+    #expect(try await nodes[0].exitCode() == 0)
+    nodes[0] = try start(0)
+    nodes.append(try start(2))
+    for index in 0..<3 { try await waitUntilWriting([0, 1, 2], at: index) }
+    #expect(try await rialto("status", "--to", "\(addresses[0])").code == 2, "the cluster is secure")
+
+    // With one node down, the replacement of another one has no majority.
+    nodes[1].signal(SIGKILL)
+    _ = try await nodes[1].outcome()
+    try await wipe(2, nodes[2])
+    nodes[2] = try start(2)
+    try await eventually("n2 waits for the majority") { await status(2)?.ready == false }
+    nodes[1] = try start(1)
+    try await waitUntilWriting([0, 1, 2], at: 2)
+    withExtendedLifetime(nodes) {}
+  }
+
+  @Test func aWrongSecretIsNamedAndCanBeCorrected() async throws {
+    try write(Self.second, to: "other")
+    let nodes = [try start(0, peers: 0..<2, expect: 2), try start(1, peers: 0..<2, expect: 2, secret: "other")]
+    for node in nodes {
+      try await eventually("the cause is named") { node.errors.contains("cluster secret: it has another one") }
+    }
+    #expect(!FileManager.default.fileExists(atPath: path("n0/genesis.json")))
+    try write(Self.first, to: "other")
+    try await waitUntilWriting([0, 1], at: 1)
+
+    try write(Self.second + "\n" + Self.first, to: "secret")
+    try await eventually("the new secret is accepted") { await status(0, secret: Self.second) != nil }
+    #expect(await status(0) != nil)
+    try write(Self.second, to: "secret")
+    try await eventually("the old secret is refused") { await status(0) == nil }
+    #expect(!nodes.contains { $0.errors.contains(Self.first) || $0.errors.contains(Self.second) })
+  }
+
+  @Test func aNodeReturnsAfterAllMembersThatItKnewHaveGone() async throws {
+    var nodes = try (0..<2).map { try start($0, peers: 0..<2, expect: 2) }
+    try await waitUntilWriting([0, 1], at: 1)
+    let secret = ["--cluster-secret", path("secret")]
+    #expect(try await rialto(["leave", "--to", "\(addresses[1])"] + secret).code == 0)
+    nodes.append(try start(2, peers: 0..<1))
+    try await waitUntilWriting([0, 2], at: 2)
+    nodes.append(try start(3, peers: 2..<3, expect: nil))
+    try await waitUntilWriting([0, 2, 3], at: 3)
+    #expect(try await rialto(["leave", "--to", "\(addresses[0])"] + secret).code == 0)
+    nodes.append(try start(1, peers: 2..<3, more: ["--rejoin", "--join", path("missing")]))
+    try await waitUntilWriting([1, 2, 3], at: 1)
+
+    let expelled = try await rialto(["expel", "n1", "--to", "\(addresses[2])"] + secret)
+    #expect(expelled.code == 0 && expelled.errors.contains("still has the cluster secret"), "\(expelled)")
+    withExtendedLifetime(nodes) {}
+  }
+
+  @Test(arguments: ["", "short", first + "\nshort", "-----BEGIN ENCRYPTED PRIVATE KEY-----\n" + first])
+  func aWeakSecretIsRefused(text: String) {
+    #expect(throws: StartError.self) { try ClusterSecret(text: text, source: "the test") }
+  }
+}

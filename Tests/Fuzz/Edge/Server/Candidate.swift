@@ -1,0 +1,1 @@
+../../../../Sources/Server/Founding/Candidate.swift
