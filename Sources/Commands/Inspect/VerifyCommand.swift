@@ -107,7 +107,7 @@ struct VerifyCommand: AsyncParsableCommand {
       throw ExitCode.notGood
     }
     let file = try DataDirectory.open(scratch, genesis: genesis, warns: false)
-    let report = try verify(file, options)
+    let report = try Verification.runShowingProgress(file, options)
     var line = line(report, file, .now - start, [])
     line.add("backup", summary.json)
     Output.result(asJSON: json, line, summary.lines + [""] + lines(report, file, .now - start))
@@ -126,21 +126,10 @@ struct VerifyCommand: AsyncParsableCommand {
   private func look(_ options: Verification.Options) throws -> (NodeFile?, VerificationReport) {
     do {
       let file = try DataDirectory.open(directory, genesis: genesis, warns: false)
-      return (file, try verify(file, options))
+      return (file, try Verification.runShowingProgress(file, options))
     } catch let error as Inconclusive {
       guard let damaged = error.damagedPages else { throw error }
       return (nil, VerificationReport(damaged))
-    }
-  }
-
-  private func verify(_ file: NodeFile, _ options: Verification.Options) throws(Inconclusive) -> VerificationReport {
-    var shown = ContinuousClock.now
-    defer { Output.progress("") }
-    return try Verification.run(file, options) { progress in
-      guard Output.isTerminal, ContinuousClock.now - shown > .milliseconds(100) else { return }
-      shown = .now
-      let share = progress.total > 0 ? " \(min(100, progress.done * 100 / progress.total)) %" : ""
-      Output.progress("\(progress.phase.rawValue):\(share) (\(progress.done.grouped))")
     }
   }
 
@@ -276,5 +265,16 @@ struct VerifyCommand: AsyncParsableCommand {
       "text": damage.text,
     ])
     return line
+  }
+}
+
+extension Verification {
+  static func runShowingProgress(_ file: NodeFile, _ options: Options) throws(Inconclusive) -> VerificationReport {
+    var line = ProgressLine()
+    defer { line.clear() }
+    return try run(file, options) { progress in
+      let share = progress.total > 0 ? " \(min(100, progress.done * 100 / progress.total)) %" : ""
+      line.show("\(progress.phase.rawValue):\(share) (\(progress.done.grouped))")
+    }
   }
 }

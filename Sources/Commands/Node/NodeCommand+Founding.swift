@@ -104,7 +104,7 @@ extension NodeCommand {
   }
 
   /// Up to the first dot. A long one loses its beginning, because numbered hosts differ at the end.
-  private static func hostName() -> String {
+  static func hostName() -> String {
     var bytes = [CChar](repeating: 0, count: 256)
     gethostname(&bytes, bytes.count - 1)
     let short = bytes.map { UInt8(truncatingIfNeeded: $0) }.prefix { $0 != 0 && $0 != UInt8(ascii: ".") }

@@ -1,0 +1,123 @@
+import ArgumentParser
+import Foundation
+import Inspect
+import Membership
+import RialtoClient
+import Server
+
+struct RestoreCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "restore", abstract: "Found a new cluster from a backup, or from a surviving node's directory.",
+    discussion: """
+      Use it when a majority of the disks is gone. The new cluster has the same book, balances, history and account \
+      keys, and one member: start it with `rialto node --data NEW`. Other nodes join it with empty directories.
+
+      It has a new id, so nodes of the old cluster are refused, and their keys have no rights. Stop them first: a \
+      majority of them would trade on. Withdrawals wait for `rialto funds reconcile`. Whatever came after the copy is \
+      lost, cancels too: so an order that was cancelled later is open again.
+
+      The source stays unchanged. It is verified first, and no node starts in NEW until the restore has finished.
+
+      Examples:
+        rialto restore monday.backup --data /var/lib/rialto
+        rialto restore n1 --data n1-new --name n1
+
+      Exit codes: 0 restored; 1 the source is damaged; 2 error.
+      """)
+
+  @Argument(help: ArgumentHelp("A backup, - for stdin, or a stopped node's directory.", valueName: "file|dir"))
+  var source: String
+  @Option(help: "A new or empty directory for the new cluster's first node.") var data: String
+  @Option(help: "Name of that node. (default: the short host name)") var name: String?
+  @Option(help: "Member list of the old cluster, for a directory. (default: genesis.json in it, or above it)")
+  var genesis: String?
+  @Option(
+    help: ArgumentHelp(
+      """
+      The first part of the new order ids. It must be above every origin that was used since the copy, also by an \
+      earlier restore from it. (default: at least 1,000 above those in the copy)
+      """, valueName: "origin"))
+  var firstOrigin: Int?
+  @Flag(help: "Do nothing if --data has a node already.") var ifEmpty = false
+  @Flag(help: "Restore a copy whose history is damaged, if its newest snapshot and the log after it are sound.")
+  var unverified = false
+  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  func validate() throws {
+    guard (1...Limits.nameBytesMax).contains(name?.utf8.count ?? 1) else {
+      throw ValidationError("--name must have 1 to \(Limits.nameBytesMax) bytes")
+    }
+  }
+
+  func run() throws {
+    let target = RestoreTarget(path: data)
+    if ifEmpty, target.hasNode {
+      return Output.result(asJSON: json, JSONLine(["restored": false]), ["\(data) has a node; nothing is restored"])
+    }
+    guard source == "-" || access(source, R_OK) == 0 else { throw Files.failure("\(source) cannot be read") }
+    let start = ContinuousClock.now
+    let lock = try target.begin()
+    defer { lock.release() }
+    do {
+      let (summary, founding) = try restore(into: target.work)
+      try target.finish()
+      Output.result(asJSON: json, line(summary, founding, .now - start), lines(summary, founding))
+    } catch {
+      target.abandon()
+      guard let error = error as? BackupError, error.isDamage else { throw error }
+      throw ExitCode.notGood(error.description)
+    }
+  }
+
+  private func restore(into work: String) throws -> (BackupSummary, Refounding) {
+    let earlier = DataDirectory.isDirectory(source) ? try DataDirectory.genesis(genesis, near: source) : nil
+    let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier)
+    let key = try KeyFile.loadOrCreate(work + "/key")
+    let file = try NodeFile(work, genesis: summary.genesis)
+    defer { file.store.close() }
+    if !unverified { try verify(file) }
+    let founding = try Refounding(
+      file, of: summary.genesis, key: key.publicKey, name: name ?? NodeCommand.hostName(), firstOrigin: firstOrigin,
+      now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
+    file.store.close()
+    try founding.rewrite(work, founder: key, token: .random())
+    try AtomicFile.write(GenesisFile.encode(founding.genesis), to: work + "/genesis.json")
+    return (summary, founding)
+  }
+
+  private func verify(_ file: NodeFile) throws {
+    var options = Verification.Options()
+    options.threads = ProcessInfo.processInfo.activeProcessorCount
+    let report = try Verification.runShowingProgress(file, options)
+    guard let damage = report.damages.first else { return }
+    throw ExitCode.notGood(
+      "\(source) is damaged, and nothing is restored: \(damage.text)",
+      advice: "Restore from another copy, or see `rialto verify \(source.quotedForShell)` and --unverified.")
+  }
+
+  // MARK: Output
+
+  private func lines(_ summary: BackupSummary, _ founding: Refounding) -> [String] {
+    let restore = founding.restore
+    let later = "\(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp))"
+    return summary.lines
+      + [
+        founding.laterEntries == 0
+          ? nil
+          : "also kept: \(later), which the copy did not know to be final; other nodes' may be missing among them",
+        "restored as cluster \(founding.genesis.clusterID.prefix(12)), with the one member \(restore.name); new "
+          + "order ids begin at \(restore.origin)-1",
+        "next: start it with `rialto node --data \(data.quotedForShell)`, let empty nodes join, and run `rialto funds "
+          + "reconcile`",
+      ].compactMap(\.self)
+  }
+
+  private func line(_ summary: BackupSummary, _ founding: Refounding, _ duration: Duration) -> JSONLine {
+    var line = JSONLine([
+      "restored": true, "cluster": founding.genesis.clusterID.description, "name": founding.restore.name,
+      "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries, "source": summary.json,
+    ])
+    line.add("seconds", duration)
+    return line
+  }
+}

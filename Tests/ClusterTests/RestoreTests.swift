@@ -1,0 +1,170 @@
+import Foundation
+import Testing
+
+/// `rialto restore`, and the cluster that it founds, as an operator meets them.
+@Suite(.endsIfItHangs) struct RestoreTests {
+  private let folder: TemporaryDirectory
+
+  init() throws { folder = try TemporaryDirectory() }
+
+  private func path(_ name: String) -> String { folder.path + "/" + name }
+
+  @discardableResult private func run(_ words: String, to address: String? = nil) async throws -> CommandOutcome {
+    let arguments = words.split(separator: " ").map { $0.hasPrefix("@") ? path(String($0.dropFirst())) : String($0) }
+    return try await rialto(arguments + (address.map { ["--to", $0] } ?? []))
+  }
+
+  @discardableResult private func succeed(_ words: String, to address: String? = nil) async throws -> CommandOutcome {
+    let outcome = try await run(words, to: address)
+    try #require(outcome.code == 0, "\(words): \(outcome)")
+    return outcome
+  }
+
+  private func start(_ name: String, _ more: [String] = []) async throws -> (process: RialtoProcess, address: String) {
+    let process = try RialtoProcess(node: ["--data", path(name), "--json", "--drop-after", "1m"] + more)
+    return (process, try await process.address().description)
+  }
+
+  private func status(_ address: String) async throws -> [String: Any] {
+    let nodes = try await run("status --json", to: address).json()["nodes"] as? [[String: Any]]
+    return nodes?.first ?? [:]
+  }
+
+  private func waitUntilReady(_ address: String) async throws {
+    try await eventually("\(address) takes orders") { try await status(address)["ready"] as? Bool == true }
+  }
+
+  /// Three nodes with money, a fill and an open order.
+  private func startCluster() async throws -> [(process: RialtoProcess, address: String)] {
+    var members = ""
+    for name in ["n1", "n2", "n3"] {
+      members += " --member \(name)=" + (try await succeed("key @\(name)").output.trimmingCharacters(in: .newlines))
+    }
+    try await succeed("genesis --out @genesis.json" + members)
+    var nodes = [try await start("n1", ["--genesis", path("genesis.json")])]
+    for name in ["n2", "n3"] {
+      nodes.append(try await start(name, ["--genesis", path("genesis.json"), "--peer", nodes[0].address]))
+    }
+    for node in nodes { try await waitUntilReady(node.address) }
+    for words in [
+      "instrument define BTC-USD --funded", "funds deposit 1000 USD --account 7 --id d1",
+      "funds deposit 5 BTC --account 8 --id d2", "order place sell 2 --price 100 --account 8 --wait-final 10s",
+      "order place buy 1 --price 100 --account 7 --wait-final 10s",
+    ] { try await succeed(words, to: nodes[0].address) }
+    return nodes
+  }
+
+  private func state(_ address: String) async throws -> [String] {
+    var state = [try #require(await status(address)["book_hash"] as? String)]
+    for words in ["funds show --account 7", "funds show --account 8", "trades"] {
+      state.append(try await succeed(words, to: address).output)
+    }
+    return state
+  }
+
+  @Test func aSurvivorFoundsANewClusterThatOldNodesCannotEnter() async throws {
+    let old = try await startCluster()
+    let before = try await state(old[0].address)
+    for node in old.dropFirst() { node.process.signal(SIGKILL) }
+    var empty: [RialtoProcess] = []
+    for name in ["n2", "n3"] {
+      let more = ["--genesis", path("genesis.json"), "--key", path(name + "/key"), "--peer", old[0].address]
+      empty.append(try await start(name + "-empty", more).process)
+    }
+    try await eventually("the status names the restore") {
+      try await run("status", to: old[0].address).output.contains("A MAJORITY OF THE DISKS IS GONE (n2, n3)")
+    }
+    for process in empty + [old[0].process] {
+      process.signal(SIGKILL)
+      _ = try await process.outcome()
+    }
+
+    let restored = try await succeed("restore @n1 --data @new --name n1 --json").json()
+    #expect(restored["first_origin"] as? Int == 2_000)
+    let new = try await start("new")
+    try await waitUntilReady(new.address)
+    #expect(try await state(new.address) == before)
+
+    let joiner = try await start(
+      "joiner", ["--genesis", path("new/genesis.json"), "--peer", new.address, "--name", "n2"])
+    try await waitUntilReady(joiner.address)
+    #expect(try await state(joiner.address) == before)
+    let placed = try await succeed("order place buy 1 --price 100 --account 7 --wait-final 10s", to: joiner.address)
+    #expect(placed.output.contains("2001-"), "\(placed)")
+    try await succeed("status --cluster", to: new.address)
+
+    let returned = try await start("n3", ["--genesis", path("genesis.json"), "--peer", new.address])
+    try await eventually("the old node is told why") { returned.process.errors.contains("was replaced by a restore") }
+    let disguised = try await run("node --data @n2 --genesis @new/genesis.json --peer \(new.address)")
+    #expect(disguised.code == 2 && disguised.errors.contains("different clusters"), "\(disguised)")
+    #expect(try await status(new.address)["members"] as? [String] == ["n1", "n2"])
+    for name in ["new", "joiner"] { try await succeed("verify @\(name)") }
+  }
+
+  @Test func withdrawalsAfterABackupWaitUntilTheyAreReconciled() async throws {
+    let old = try await startCluster()
+    try await succeed("funds withdraw 1 USD --account 7 --id w1", to: old[0].address)
+    try await succeed("backup @backup", to: old[1].address)
+    let before = try await state(old[0].address)
+    try await succeed("funds withdraw 800 USD --account 7 --id w2", to: old[0].address)
+    for node in old { node.process.signal(SIGKILL) }
+
+    try await succeed("restore @backup --data @new --name n1")
+    let new = try await start("new")
+    try await waitUntilReady(new.address)
+    #expect(try await state(new.address) == before)
+    let held = try await run("funds withdraw 800 USD --account 7 --id w3", to: new.address)
+    #expect(held.code == 1 && held.errors.contains("rialto funds reconcile"), "\(held)")
+    try await succeed("funds withdraw 1 USD --account 7 --id w1", to: new.address)
+    try await succeed("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
+    #expect(try await run("funds withdraw 9 USD --account 7 --id w4", to: new.address).code == 1)
+    try await succeed("funds reconcile", to: new.address)
+    let twice = try await run("funds withdraw 800 USD --account 7 --id w3 --json", to: new.address)
+    #expect(try twice.json()["reason"] as? String == "insufficientFunds", "\(twice)")
+    try await succeed("funds withdraw 9 USD --account 7 --id w4", to: new.address)
+  }
+
+  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal"])
+  func aReleasedDirectoryIsRestoredWhole(release: String) async throws {
+    let recorded = try await unpack(release)
+    let source = try #require(await succeed("restore @n1 --data @new --json").json()["source"] as? [String: Any])
+    let new = try await start("new")
+    try await waitUntilReady(new.address)
+    try await eventually("every fill is final") {
+      try await status(new.address)["fills"] as? Int ?? 0 >= recorded["fills"] as? Int ?? .max
+    }
+    #expect(
+      try await succeed("verify @new --json").json()["entries"] as? Int ?? 0 >= recorded["entries"] as? Int ?? .max)
+    #expect(source["fills"] as? Int ?? 0 > 0)
+  }
+
+  @Test func anInterruptedRestoreLeavesNoClusterAndOverwritesNone() async throws {
+    _ = try await unpack("0d73651")
+    try await succeed("backup @backup --data @n1")
+    // Its input stalls in the middle, so the kill meets it at work.
+    let (input, bytes) = (Pipe(), try Data(contentsOf: URL(fileURLWithPath: path("backup"))))
+    let stalled = try RialtoProcess(["restore", "-", "--data", path("new")], input: input)
+    try input.fileHandleForWriting.write(contentsOf: bytes.prefix(min(bytes.count / 2, 60_000)))
+    try await eventually("it has begun") { FileManager.default.fileExists(atPath: path("new/restoring")) }
+    stalled.signal(SIGKILL)
+    _ = try await stalled.outcome()
+    let refused = try await run("node --data @new --genesis @n1/genesis.json")
+    #expect(refused.code == 2 && refused.errors.contains("has not finished"), "\(refused)")
+
+    #expect(try await succeed("restore @backup --data @new --if-empty --json").json()["restored"] as? Bool == true)
+    let key = try Data(contentsOf: URL(fileURLWithPath: path("new/key")))
+    #expect(try await succeed("restore @backup --data @new --if-empty --json").json()["restored"] as? Bool == false)
+    #expect(try await run("restore @backup --data @new").code == 2)
+    #expect(try await run("restore @n1 --data @n1").code == 2)
+    #expect(try Data(contentsOf: URL(fileURLWithPath: path("new/key"))) == key)
+  }
+
+  /// Puts a released version's directory at `n1`.
+  /// - Returns: what its `verify` has said.
+  private func unpack(_ release: String) async throws -> [String: Any] {
+    let recorded = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../Released/" + release
+    let unpacked = try await shell("tar -xzf \"$1/n1.tar.gz\" -C \"$2\"", [recorded, folder.path])
+    try #require(unpacked.code == 0, "\(unpacked)")
+    return try String(contentsOfFile: recorded + "/verify.json", encoding: .utf8).jsonLines()[0]
+  }
+}
