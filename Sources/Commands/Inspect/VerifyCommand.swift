@@ -42,6 +42,7 @@ struct VerifyCommand: AsyncParsableCommand {
       "With --repair: running nodes, separated by commas. (default: those of the background cluster that "
         + "DIR is in)", valueName: "host:port"))
   var from: AddressList?
+  @OptionGroup var secret: ClusterSecretOption
   @Option(help: "Maximum number of problems to list per kind; all are counted.") var list = 20
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
