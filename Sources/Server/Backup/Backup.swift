@@ -11,8 +11,6 @@ package enum BackupProgress: Equatable, Sendable {
 }
 
 package enum Backup {
-  static let accountsFileName = "accounts"
-
   /// Rebuilds the files of the node that a backup came from, except its key.
   ///
   /// Afterwards `directory` has `node.sqlite` under that node's identity and without a journal, `genesis.json`, and
@@ -60,7 +58,7 @@ package enum Backup {
           case .begin(let cluster, let node, let hasMoney):
             let identity = StoreIdentity(cluster: cluster, node: node)
             loader = try TableLoader(directory: directory, identity: identity, hasMoney: hasMoney)
-          case .accounts(let bytes): try SecretFile.replace(directory + "/" + accountsFileName, bytes: bytes)
+          case .accounts(let bytes): try SecretFile.replace(directory + "/" + SharedKeyFile.name, bytes: bytes)
           case .table(let name, let columns): try loader?.add(.table(TableShape(name: name, columns: columns)))
           case .rows(let bytes): try loader?.add(.rows(bytes))
           case .end: break

@@ -46,7 +46,7 @@ package final class BackupSource {
     try store.freeze()
     view = try (Decision.stored(store.record) ?? Decision(genesis: genesis)).value
     // Only a secure node has these secrets, and only there is every connection encrypted.
-    let path = directory + "/" + Backup.accountsFileName
+    let path = directory + "/" + SharedKeyFile.name
     accounts = isSecure && access(path, F_OK) == 0 ? try Data(contentsOf: URL(fileURLWithPath: path)) : nil
     summary = BackupSummary(
       genesis: genesis, isSecure: isSecure, nodeName: file.nodeName ?? "",

@@ -84,6 +84,8 @@ public struct FuzzTarget: Sendable {
     FuzzTarget("flow", input: "a flow file", bytesMax: 2048, allocationBytesPerByte: 128, check: TextChecks.flow),
     FuzzTarget("decimal", input: "increment 9 bytes, count 16 bytes, text", bytesMax: 256, check: TextChecks.decimal),
     FuzzTarget("text", input: "which reader u8, limit u8, text", bytesMax: 512, check: TextChecks.text),
+    FuzzTarget(
+      "backup", input: "which part u8 (0 request, 1 a piece, else a file), its bytes", check: BackupChecks.part),
     FuzzTarget("genesis", input: "a member list in JSON", bytesMax: 2048, check: TextChecks.genesis),
     FuzzTarget(
       "access", input: "which u8 (evidence, pass, introduction, request, line; 250 candidate), its bytes",

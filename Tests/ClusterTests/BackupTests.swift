@@ -1,0 +1,109 @@
+import Foundation
+import Inspect
+import OrderBook
+import Primitives
+import RialtoClient
+import Storage
+import Synchronization
+import Testing
+
+@testable import Server
+
+/// Backups of running nodes.
+@Suite(.endsIfItHangs) struct BackupTests {
+  private final class StopFlag: Sendable { let isSet = Atomic(false) }
+
+  /// Fetches a backup, unpacks it and expects it to be sound.
+  private func fetch(from client: RialtoClient, into directory: String) async throws -> (BackupSummary, NodeFile) {
+    var bytes: [UInt8] = []
+    let summary = try await client.backup { bytes += $0 }
+    try Data(bytes).write(to: URL(fileURLWithPath: directory + ".backup"))
+    #expect(try Backup.unpack(directory + ".backup", into: directory) == summary)
+    let file = try NodeFile(directory, genesis: summary.genesis)
+    let report = try Verification.run(file)
+    #expect(report.isSound, "\(report.damages)")
+    return (summary, file)
+  }
+
+  @Test func aBackupUnderLoadHasAllThatWasFinalAndEndsAtACheckpoint() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      let instrument = try await cluster.defineInstrument()
+      let (client, trader) = (try await cluster.connect("n1"), try await cluster.connect("n2"))
+      let stop = StopFlag()
+      let load = Task {
+        var flow = TestFlow(instrument, seed: 1)
+        while !stop.isSet.load(ordering: .relaxed) {
+          try await flow.run(20, to: trader)
+          try await Task.sleep(for: .milliseconds(10))
+        }
+      }
+      defer { load.cancel() }
+      let order = try await client.accepted(.limit(instrument, .buy, 1, 1))
+      _ = try await client.waitUntilFinal(order, timeoutMilliseconds: ClientLimits.waitMillisecondsMax)
+      // On a busy machine the checkpoint may come too late.
+      var round = 0
+      let (summary, file) = try await eventually("a backup ends at a checkpoint") { () -> (BackupSummary, NodeFile)? in
+        round += 1
+        let copy = try await fetch(from: client, into: cluster.directory("copy\(round)"))
+        return copy.0.isCut ? copy : nil
+      }
+      #expect(summary.finalStamp >= order.stamp && summary.nodeName == "n1")
+      #expect(try file.store.auditPosition.stamp <= summary.finalStamp && file.finalStamp() == summary.finalStamp)
+      _ = try file.readLog(from: file.bases) { batch in
+        #expect(batch.lastStamp <= summary.finalStamp)
+        return true
+      }
+      stop.isSet.store(true, ordering: .relaxed)
+      try await load.value
+      let after = try await [client, trader].expectAgreement()
+      #expect(after.entries >= summary.entries)
+    }
+  }
+
+  @Test func aNodeSendsOneBackupAtATimeAndForgetsThatOfAClientThatHasGone() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      var flow = TestFlow(try await cluster.defineInstrument(), seed: 2)
+      let (first, second) = (try await cluster.connect("n1"), try await cluster.connect("n1"))
+      try await flow.run(3_000, to: first)
+      _ = try await [first].quiet()
+      #expect(try await first.inspect(BackupRequest(slice: 0).bytes).count == BackupSource.sliceBytes)
+      #expect(try await refusalCode { _ = try await first.inspect(BackupRequest(slice: 9).bytes) } == .malformed)
+      #expect(try await refusalCode { _ = try await second.inspect(BackupRequest(slice: 1).bytes) } == .notFound)
+      #expect(try await refusalCode { _ = try await second.backup { _ in } } == .busy)
+      await first.close()
+      try await eventually("the node gives the backup up") { cluster.log.contains("backup abandoned") }
+      #expect(try await fetch(from: second, into: cluster.directory("copy")).0.orders == 3_000)
+    }
+  }
+
+  @Test func aNodeWithoutAMajoritySendsAllThatItHasAndSaysSo() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      try await cluster.stop("n2")
+      let file = cluster.directory("backup")
+      let outcome = try await rialto("backup", file, "--json", "--to", "\(cluster.address("n1"))")
+      #expect(outcome.code == 1 && outcome.errors.contains("reaches no majority"), "\(outcome)")
+      #expect(try outcome.json()["current"] as? Bool == false)
+      #expect(try Backup.unpack(file, into: cluster.directory("copy")).entries > 0)
+    }
+  }
+
+  @Test func onlyAnAdminGetsTheBackupOfASecureNodeWithItsAccountKeys() async throws {
+    let key = AccountKey.test("trader", account: 1, [.read, .trade])
+    try await withSecureCluster(1, keys: [key]) { cluster in
+      let accounts = Data(SharedKeyFile.encode([]))
+      try accounts.write(to: URL(fileURLWithPath: cluster.directory("n1") + "/accounts"))
+      let trader = try await cluster.connect("n1", with: Credential(key))
+      await #expect(throws: ClientError.self) { try await trader.backup { _ in } }
+      let copy = cluster.directory("copy")
+      #expect(try await fetch(from: cluster.administrator(), into: copy).0.isSecure)
+      #expect(FileManager.default.contents(atPath: copy + "/accounts") == accounts)
+      #expect(FileManager.default.contents(atPath: copy + "/secure") == Data())
+      #expect(!SecretFile.isExposed(copy + "/accounts"))
+    }
+  }
+}

@@ -1,0 +1,1 @@
+../../../../Sources/Server/Backup/BackupFormat.swift

@@ -1,0 +1,1 @@
+../../../../Sources/Server/Backup/BackupSummary.swift
