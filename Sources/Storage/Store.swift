@@ -29,7 +29,7 @@ public final class Store {
   public static let formatVersion = 8
   /// Replaces `formatVersion` while the journal may hold commits that the file lacks.
   static let journalFormat = 9
-  /// Replaces both for good once the file holds an entry of money.
+  /// Replaces both for good once the file holds an entry of money, or old rows were dropped from its tables.
   static let moneyFormat = 10
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
@@ -141,6 +141,7 @@ public final class Store {
     do throws(StoreError) {
       try store.load()
       try store.write { try store.indexFills(through: store.audit.counts.fills) }
+      try store.settleHistoryStart()
       try store.settleJournal(in: directory)
     } catch {
       store.close()

@@ -30,7 +30,8 @@ enum StoreSchema {
     let keepsPresent = try hasTable("present_pieces", database)
     let keepsMoney = try hasMoneyTables(database)
     let exports = try hasExportIndexes(database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports { return }
+    let marksHistory = try hasTable(historyTable, database)
+    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory { return }
     try database.transaction {
       if isNew {
         try makeTables(database, identity: identity)
@@ -43,6 +44,7 @@ enum StoreSchema {
         try database.execute(moneySQL)
       }
       try database.execute(exportSQL)
+      try database.execute(historySQL)
       if notesChanges && !countsPrevented { try database.execute(RowChanges.dropSQL) }
       try database.execute(RowChanges.sql)
     }

@@ -42,9 +42,13 @@ public struct StoreInspector {
         }
       return .places(places.map { $0.map { LogPosition($0, of: origin) } })
     case .batch(let origin, let sequence): return try batch(origin, sequence)
-    case .fillHashes(let after, let numbers): return .fillHashes(try store.fillHashes(after: after, at: numbers))
+    case .fillHashes(let after, let numbers):
+      let hashes = try store.fillHashes(after: after, at: numbers)
+      // Afterwards, because a running node may drop fills meanwhile.
+      let dropped = try store.historyBeginning()?.fills ?? 0
+      return after < dropped ? .unavailable("its fills begin after number \(dropped)") : .fillHashes(hashes)
     case .fills(let first, let count):
-      return .fills(try store.fills(from: first, count: count))
+      return .fills(try store.fills(from: max(first, (try store.historyBeginning()?.fills ?? 0) + 1), count: count))
     case .instruments:
       return .instruments(
         try store.instruments().compactMap { dot, entry in

@@ -179,6 +179,7 @@ extension Store {
         UPDATE main.audit_state SET (stamp, origin, entries, orders, fills) =
           (SELECT stamp, origin, entries, orders, fills FROM derived.audit_state)
         """)
+      if logBases.isEmpty { try forgetHistoryStart() }
       try forgetFillIndex()
       try dropPresent()
     }

@@ -168,7 +168,7 @@ extension ClientOrderID: SQLiteValue {
 }
 
 /// Not by way of a `String`: clients may send bytes that are no text.
-private func bindText(_ utf8: [UInt8], to statement: OpaquePointer, at place: CInt) -> CInt {
+func bindText(_ utf8: [UInt8], to statement: OpaquePointer, at place: CInt) -> CInt {
   utf8.withUnsafeBytes { raw in
     // An empty array may have no address, which would mean NULL.
     let base = raw.baseAddress?.assumingMemoryBound(to: CChar.self)

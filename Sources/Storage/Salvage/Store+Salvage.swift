@@ -204,6 +204,9 @@ extension Store {
     for table in Self.derivedTables where !absent.contains(table) {
       if try !copy(table) { unreadable.append(table) }
     }
+    let history = StoreSchema.historyTable
+    let hasStart = (try? database.integer("SELECT count(*) FROM pragma_table_info('\(history)', 'damaged')")) != 0
+    if hasStart, try !copy(history) { unreadable.append(history) }
     guard !unreadable.isEmpty else {
       // Rows that another program has changed are put back from here.
       try copyIfThere(RowChanges.table)

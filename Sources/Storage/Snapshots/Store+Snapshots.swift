@@ -54,6 +54,7 @@ extension Store {
       for record in records { try put(record.key, record.value) }
       try deleteAuditRows()
       try insert(seed)
+      try save(seed.historyStart)
       try replace(with: checkpoints)
     }
     try beginAgain(with: [snapshot.info], seed.state, checkpoints)
@@ -101,6 +102,13 @@ extension Store {
   public func compact(
     retaining entries: UInt64, of unneeded: [UInt64]? = nil, batchesMax: Int
   ) throws(StoreError) -> Int {
+    try compact(retaining: entries, of: unneeded, through: Stamp(.max), batchesMax: batchesMax)
+  }
+
+  /// - Parameter stamp: batches with later entries stay.
+  func compact(
+    retaining entries: UInt64, of unneeded: [UInt64]?, through stamp: Stamp, batchesMax: Int
+  ) throws(StoreError) -> Int {
     guard snapshots.count >= Limits.snapshotGenerations, let oldest = snapshots.first,
       audit.counts.entries >= oldest.entries
     else { return 0 }
@@ -112,7 +120,7 @@ extension Store {
       let most = unneeded.map { place < $0.count ? $0[place] : 0 } ?? .max
       let limit = min(base.head.sequence, held - min(held, entries), most)
       guard limit > logBases[origin]?.head.sequence ?? 0,
-        let cut = try lastBatches(of: origin, through: limit, batchesMax: left)
+        let cut = try lastBatches(of: origin, through: limit, stamp, batchesMax: left)
       else { continue }
       cuts.append((origin, cut.base, cut.batches))
       left -= cut.batches
@@ -196,16 +204,16 @@ extension Store {
     (row.int(0), row.hash(2).map { LogBase(head: Head(sequence: row.bits(1), hash: $0), stamp: row.stamp(3)) })
   }
 
-  /// The last of an origin's first batches that end at or before `sequence`, and how many these are.
+  /// The last of an origin's first batches that end at or before `sequence` and `stamp`, and how many these are.
   private func lastBatches(
-    of origin: OriginIndex, through sequence: UInt64, batchesMax: Int
+    of origin: OriginIndex, through sequence: UInt64, _ stamp: Stamp, batchesMax: Int
   ) throws(StoreError) -> (base: LogBase, batches: Int)? {
     let rows = try database.rows(
       """
       SELECT origin, last_sequence, hash, last_stamp FROM log
       WHERE origin = ? AND first_sequence <= ? ORDER BY first_sequence LIMIT ?
       """, [origin, Int64(clamping: sequence), batchesMax], Self.base)
-    let bases = rows.map(\.base).prefix { $0.map { $0.head.sequence <= sequence } ?? false }
+    let bases = rows.map(\.base).prefix { $0.map { $0.head.sequence <= sequence && $0.stamp <= stamp } ?? false }
     return bases.last?.map { ($0, bases.count) }
   }
 
@@ -274,6 +282,7 @@ extension Store {
 
   /// Drops the batches of an origin that a snapshot covers.
   private func beginLog(of origin: OriginIndex, after base: LogBase, through last: UInt64? = nil) throws(StoreError) {
+    try keepHistoryStart()
     try database.run(
       "DELETE FROM log WHERE origin = ? AND first_sequence <= ?",
       [origin, Int64(clamping: last ?? base.head.sequence)])

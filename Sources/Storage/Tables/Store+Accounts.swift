@@ -13,19 +13,6 @@ extension Store {
     return try body()
   }
 
-  /// Where tables begin that a snapshot has seeded: they lack the fills through `fills`, and the orders that had ended
-  /// by `stamp`. Nil if they have the whole history.
-  /// - Complexity: O(orders), unless the log begins at its start.
-  package func historyBeginning() throws(StoreError) -> (fills: UInt64, stamp: Stamp)? {
-    guard !logBases.isEmpty,
-      try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
-    else { return nil }
-    // Seeded instruments have the snapshot's stamp.
-    let stamp = Stamp(UInt64(clamping: try database.integer("SELECT min(stamp) FROM instruments") ?? 0))
-    let first = try database.integer("SELECT min(number) FROM fills").map { UInt64(clamping: $0) }
-    return (max(first ?? audit.counts.fills + 1, try firstFill(notBefore: Stamp(stamp.value + 1)), 1) - 1, stamp)
-  }
-
   // MARK: Orders
 
   /// An account's orders in one instrument, by stamp, then dot. A repetition of an order is left out.
@@ -154,15 +141,20 @@ extension Store {
       try forgetFillIndex()
       indexed = 0
     }
+    try indexFills(after: Int64(clamping: indexed), through: .max)
+    try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [last])
+  }
+
+  /// - Precondition: in a transaction.
+  func indexFills(after number: Int64, through last: Int64) throws(StoreError) {
     for side in ["maker", "taker"] {
       try database.run(
         """
         INSERT OR IGNORE INTO account_fills (account, instrument, number)
         SELECT o.account, f.instrument, f.number FROM fills f CROSS JOIN orders o ON o.dot = f.\(side)
-        WHERE f.number > ?
-        """, [indexed])
+        WHERE f.number > ? AND f.number <= ?
+        """, [number, last])
     }
-    try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [last])
   }
 
   /// The tables of orders and fills are being replaced, so what was made from them goes too.

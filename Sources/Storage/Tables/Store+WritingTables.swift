@@ -50,6 +50,7 @@ extension Store {
   func deleteAuditRows() throws(StoreError) {
     for table in DerivedTable.all.map(\.name) + [RowChanges.table] { try database.run("DELETE FROM \(table)") }
     try forgetFillIndex()
+    try forgetHistoryStart()
     try dropPresent()
     try writeState(AuditState())
   }
@@ -95,6 +96,7 @@ extension Store {
         try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
       }
       try forgetFillIndex()
+      try forgetHistoryStart()
       try insert(seed)
     }
     restartAudit(at: seed.state)

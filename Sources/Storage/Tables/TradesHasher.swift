@@ -2,9 +2,10 @@ import Primitives
 
 /// The running hash of all trades.
 struct TradesHasher {
-  /// Holds the state after fill `number`. Made at the first use.
-  var state: SHA256?
-  var number: UInt64 = 0
+  /// Made at the first use.
+  var state: TradesHashState?
+  /// False if it lacks the trades before the start of the tables.
+  var isWhole = false
 }
 
 extension Store {
@@ -13,16 +14,32 @@ extension Store {
   /// Maker and taker are client order ids, or `origin-sequence` where an order has none; price in ticks, quantity in
   /// lots. Two nodes, or a node and an independent matcher, that agree on it agree on every trade.
   ///
+  /// Tables that lack the first fills continue a saved hash. Until they have one, the hash is of their own fills only.
   /// The computation is remembered: a second call reads only fills that are new.
   /// - Complexity: O(new fills × log orders).
   public func tradesHash() throws(StoreError) -> (hash: Hash256, fills: UInt64) {
-    let state = tape.state ?? startTape()
+    let start = try historyStart()
+    var state = tape.state ?? TradesHashState()
+    if let saved = start.hash {
+      if !tape.isWhole || state.number < saved.number { state = saved }
+      tape.isWhole = true
+    } else {
+      state.number = max(state.number, start.mark.fills)
+    }
+    // Also when a step fails: what went into the hash is counted.
+    defer { tape.state = state }
+    try hashTrades(into: &state, through: .max)
+    return (state.value, state.number)
+  }
+
+  /// Continues a hash with the fills that follow it.
+  func hashTrades(into state: inout TradesHashState, through last: UInt64) throws(StoreError) {
     let row = try database.statement(
       """
       SELECT f.number, f.maker, f.taker, f.price, f.quantity, m.client_order_id, t.client_order_id
       FROM fills f LEFT JOIN orders m ON m.dot = f.maker LEFT JOIN orders t ON t.dot = f.taker
-      WHERE f.number > ? ORDER BY f.number
-      """, [tape.number])
+      WHERE f.number > ? AND f.number <= ? ORDER BY f.number
+      """, [state.number, Int64(clamping: last)])
     defer { row.reset() }
     var line: [UInt8] = []
     while try row.step() {
@@ -34,21 +51,12 @@ extension Store {
       line.appendDecimal(row.int(4))
       line.append(UInt8(ascii: "\n"))
       state.update(line)
-      // Also when a later step fails: what went into the hash is counted.
-      tape.number = row.bits(0)
+      state.number = row.bits(0)
     }
-    return (state.valueSoFar(), tape.number)
   }
 
   /// Makes the next `tradesHash` read all fills again, after another connection has rewritten them.
   package func forgetTradesHash() { tape = TradesHasher() }
-
-  private func startTape() -> SHA256 {
-    let state = SHA256()
-    state.begin()
-    tape = TradesHasher(state: state, number: 0)
-    return state
-  }
 
   /// With the comma after it.
   private func appendName(_ row: SQLiteStatement, dot: CInt, clientOrderID: CInt, to line: inout [UInt8]) {

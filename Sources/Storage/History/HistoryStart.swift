@@ -1,0 +1,115 @@
+import Primitives
+
+/// The row of `history_start`: what the tables lack, after a snapshot has seeded them or old rows were dropped.
+///
+/// The tables have every fill and rejection after `mark`, and every order that was open after it. They may have older
+/// rows too, with gaps, while those are being dropped or fetched.
+/// - Source: `docs/internals/history.md`.
+package struct HistoryStart: Hashable, Sendable {
+  package var mark = HistoryMark.start
+  /// Some orders may be as a snapshot gave them, without a stamp.
+  var lacksStamps = false
+  /// The hash of all trades up to a fill at or after `mark`.
+  var savedHash: TradesHashState?
+  /// How far the fetch of older rows has come; nil if none is under way.
+  var fetch: HistoryFetch?
+
+  /// Where the hash of all trades continues; nil if only another member can tell.
+  var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
+  package var lacksTradesHash: Bool { hash == nil }
+
+  /// Whether another member may have rows that belong here.
+  /// - Parameter since: rows up to this stamp are not wanted.
+  package func lacksRows(since: Stamp) -> Bool { lacksStamps || fetch != nil || mark.stamp > since }
+}
+
+extension StoreSchema {
+  static let historyTable = "history_start"
+
+  static let historySQL = """
+    CREATE TABLE IF NOT EXISTS \(historyTable) (  -- without a row, and with a whole log, the tables are whole
+      id INTEGER PRIMARY KEY CHECK (id = 1),
+      stamp INTEGER NOT NULL DEFAULT 0,        -- the tables have everything after this stamp
+      fills INTEGER NOT NULL DEFAULT 0,        -- and so every fill after this number
+      lacks_stamps INTEGER NOT NULL DEFAULT 0, -- some orders may be as a snapshot gave them
+      trades_hash BLOB,                        -- state of the hash of all trades
+      fetch BLOB                               -- how far the fetch of older rows has come
+    );
+    -- An earlier version has emptied the tables.
+    CREATE TRIGGER IF NOT EXISTS history_restarted AFTER UPDATE ON audit_state WHEN NEW.entries = 0 BEGIN
+      DELETE FROM \(historyTable);
+    END;
+    """
+}
+
+extension Store {
+  /// Where the tables begin: they may lack the fills through `fills`, and the orders that had ended by `stamp`. Nil if
+  /// they have the whole history.
+  ///
+  /// It moves while a node runs, so read it in the same transaction as the rows.
+  /// - Complexity: O(1); O(orders) for a compacted file that only earlier versions have written.
+  package func historyBeginning() throws(StoreError) -> (fills: UInt64, stamp: Stamp)? {
+    let mark = try historyStart().mark
+    return mark == .start ? nil : (mark.fills, mark.stamp)
+  }
+
+  package func historyStart() throws(StoreError) -> HistoryStart {
+    if let stored = try storedStart() { return stored }
+    return try inferredStart()
+  }
+
+  private func storedStart() throws(StoreError) -> HistoryStart? {
+    if isReadOnly, try !StoreSchema.hasTable(StoreSchema.historyTable, database) { return nil }
+    return try database.first("SELECT fills, stamp, lacks_stamps, trades_hash, fetch FROM history_start") { row in
+      HistoryStart(
+        mark: HistoryMark(fills: row.bits(0), stamp: row.stamp(1)), lacksStamps: row.int(2) != 0,
+        savedHash: try? TradesHashState(bytes: row.bytes(3)), fetch: try? HistoryFetch(bytes: row.bytes(4)))
+    }
+  }
+
+  /// For tables without the row: an earlier version has written them, or a salvage has seeded them again.
+  private func inferredStart() throws(StoreError) -> HistoryStart {
+    guard !logBases.isEmpty,
+      try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
+    else { return HistoryStart() }
+    // Seeded instruments have the snapshot's stamp.
+    let stamp = Stamp(UInt64(clamping: try database.integer("SELECT min(stamp) FROM instruments") ?? 0))
+    return HistoryStart(mark: try mark(at: stamp), lacksStamps: true)
+  }
+
+  /// - Precondition: the tables have every fill after the stamp, up to their position.
+  func mark(at stamp: Stamp) throws(StoreError) -> HistoryMark {
+    // The search may end in a gap.
+    let bound = try firstFill(notBefore: Stamp(stamp.value &+ 1))
+    let first = try database.integer("SELECT min(number) FROM fills WHERE number >= ?", [bound])
+    return HistoryMark(fills: first.map { UInt64(clamping: $0 - 1) } ?? audit.counts.fills, stamp: stamp)
+  }
+
+  // MARK: Writing
+
+  /// Gives a compacted file its row, so that nobody has to infer it again.
+  func settleHistoryStart() throws(StoreError) {
+    guard !logBases.isEmpty, try storedStart() == nil else { return }
+    try write { try save(inferredStart()) }
+  }
+
+  /// - Precondition: in a transaction, as for the following.
+  func save(_ start: HistoryStart) throws(StoreError) {
+    try database.run(
+      "INSERT OR REPLACE INTO history_start VALUES (1, ?, ?, ?, ?, ?)",
+      [start.mark.stamp, start.mark.fills, start.lacksStamps ? 1 : 0, start.savedHash?.bytes, start.fetch?.bytes])
+  }
+
+  /// The log is about to lose entries. Tables without a row are whole until then.
+  func keepHistoryStart() throws(StoreError) { try database.run("INSERT OR IGNORE INTO history_start (id) VALUES (1)") }
+
+  func forgetHistoryStart() throws(StoreError) { try database.run("DELETE FROM history_start") }
+}
+
+extension AuditSeed {
+  /// Where tables begin that have nothing but this seed.
+  var historyStart: HistoryStart {
+    guard counts.orders > 0 else { return HistoryStart() }
+    return HistoryStart(mark: HistoryMark(fills: counts.fills, stamp: state.position.stamp), lacksStamps: !open.isEmpty)
+  }
+}

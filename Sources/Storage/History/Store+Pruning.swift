@@ -1,0 +1,140 @@
+import EventLog
+import Primitives
+
+/// Drops old history in small steps. SQLite reuses the pages, so the file stops growing; it does not shrink.
+extension Store {
+  /// Drops some of the batches and rows that are not newer than a stamp.
+  ///
+  /// The log goes first, as far as the snapshots allow. The tables never begin after the log, so every row that the
+  /// log can derive is there for `verify`.
+  /// - Parameters:
+  ///   - unneeded: for each origin, the last entry that no other member needs; empty if they may need all.
+  ///   - keepsVoid: void batches stay, because the node still has to resubmit some.
+  ///   - rowsMax: the most rows of one table that a step drops.
+  /// - Returns: whether another step may find more.
+  /// - Throws: `io` stops all writing.
+  package func prune(
+    through stamp: Stamp, unneeded: [UInt64], keepsVoid: Bool, rowsMax: Int
+  ) throws(StoreError) -> Bool {
+    let batchesMax = max(1, rowsMax / 4)
+    var hasMore = try compact(retaining: 0, of: unneeded, through: stamp, batchesMax: batchesMax) == batchesMax
+    let end = min(stamp, logBegins, audit.position.stamp)
+    guard end > .zero, try end >= historyStart().mark.stamp else { return hasMore }
+    try writeUnsynced {
+      if try putBackChangedRows() > 0 { tape = TradesHasher() }
+      guard let mark = try moveHistoryStart(to: end, fillsMax: 4 * rowsMax) else { return hasMore = true }
+      // A fill is found in the index of accounts through its orders, so the fills go first.
+      if try dropFills(through: mark.fills, rowsMax) || dropOrders(endedBy: end, rowsMax) { hasMore = true }
+      if try dropEntries(of: "rejections", where: "stamp <= ?1", end, rowsMax) { hasMore = true }
+      if try dropEntries(of: "cancel_afters", where: Self.isCancelAfterOver, end, rowsMax) { hasMore = true }
+      if !keepsVoid, try dropVoidBatches(through: end, batchesMax) { hasMore = true }
+    }
+    return hasMore
+  }
+
+  /// A cancel-after stays as long as it could have replaced one that is still there.
+  private static let isCancelAfterOver =
+    "stamp + \(Stamp(milliseconds: Limits.cancelAfterMillisecondsMax).value) <= ?1 AND deadline <= ?1"
+
+  /// Records that history begins after a stamp, once the saved hash of the trades has taken the fills before it.
+  /// - Returns: nil if it has not yet.
+  private func moveHistoryStart(to stamp: Stamp, fillsMax: Int) throws(StoreError) -> HistoryMark? {
+    var start = try historyStart()
+    if start.mark.stamp == stamp { return start.mark }
+    let mark = try mark(at: stamp)
+    if var hash = start.hash, hash.number < mark.fills {
+      // Tables that have the first fill do not use a saved hash, but an earlier step may have begun one.
+      if let saved = start.savedHash, saved.number > hash.number { hash = saved }
+      if hash.number < mark.fills {
+        let last = min(mark.fills, hash.number + UInt64(fillsMax))
+        try hashTrades(into: &hash, through: last)
+        hash.number = last
+      }
+      start.savedHash = hash
+      guard hash.number >= mark.fills else {
+        try save(start)
+        return nil
+      }
+    }
+    start.mark = mark
+    start.fetch?.reaches = mark
+    try save(start)
+    // Earlier versions would take the tables for whole.
+    try setFormat(Self.moneyFormat)
+    return mark
+  }
+
+  // MARK: Tables. Each function returns whether it has reached its limit.
+
+  private func dropFills(through number: UInt64, _ count: Int) throws(StoreError) -> Bool {
+    let oldest = "SELECT number FROM fills WHERE number <= ? ORDER BY number LIMIT ?"
+    let last = try database.integer("SELECT max(number) FROM (\(oldest))", [number, count])
+    return try last.map { (last) throws(StoreError) in try deleteFills(0...last) == count } ?? false
+  }
+
+  /// - Returns: how many there were.
+  @discardableResult
+  func deleteFills(_ numbers: ClosedRange<Int64>) throws(StoreError) -> Int {
+    let bounds = [numbers.lowerBound, numbers.upperBound]
+    for side in ["maker", "taker"] {
+      try database.run(
+        """
+        DELETE FROM account_fills WHERE (account, instrument, number) IN (
+          SELECT o.account, f.instrument, f.number FROM fills f CROSS JOIN orders o ON o.dot = f.\(side)
+          WHERE f.number BETWEEN ? AND ?)
+        """, bounds)
+    }
+    try database.run("DELETE FROM fill_fees WHERE number BETWEEN ? AND ?", bounds)
+    try database.run("DELETE FROM fills WHERE number BETWEEN ? AND ?", bounds)
+    return database.changes
+  }
+
+  private func dropOrders(endedBy stamp: Stamp, _ count: Int) throws(StoreError) -> Bool {
+    let oldest = """
+      SELECT dot FROM orders WHERE status > 2 AND changed_stamp <= ? ORDER BY changed_stamp, changed_by, dot LIMIT ?
+      """
+    for table in ["quote_orders", "orders"] {
+      try database.run("DELETE FROM \(table) WHERE dot IN (\(oldest))", [stamp, count])
+    }
+    return database.changes == count
+  }
+
+  /// Stamps ascend within an origin, so only the first rows of each are read.
+  /// - Parameter isOld: a condition on a row; `?1` is the stamp.
+  private func dropEntries(
+    of table: String, where isOld: String, _ stamp: Stamp, _ count: Int
+  ) throws(StoreError) -> Bool {
+    var (next, left) = (Int64(0), count)
+    while left > 0,
+      let first = try database.first(
+        "SELECT dot, stamp FROM \(table) WHERE dot >= ? ORDER BY dot LIMIT 1", [next], { ($0.int(0), $0.stamp(1)) })
+    {
+      let (origin, isTooLarge) = (first.0 / AuditDot.originFactor + 1).multipliedReportingOverflow(
+        by: AuditDot.originFactor)
+      if isTooLarge { break }
+      next = origin
+      guard first.1 <= stamp else { continue }
+      try database.run(
+        """
+        DELETE FROM \(table) WHERE dot IN (
+          SELECT dot FROM (SELECT * FROM \(table) WHERE dot >= ?2 AND dot < ?3 ORDER BY dot LIMIT ?4) WHERE \(isOld))
+        """, [stamp, first.0, next, left])
+      left -= database.changes
+    }
+    return left == 0
+  }
+
+  private func dropVoidBatches(through stamp: Stamp, _ count: Int) throws(StoreError) -> Bool {
+    try database.run(
+      "DELETE FROM void_log WHERE rowid IN (SELECT rowid FROM void_log WHERE last_stamp <= ? LIMIT ?)", [stamp, count])
+    let dropped = database.changes
+    guard dropped > 0 else { return false }
+    try database.run(
+      """
+      DELETE FROM void_orders WHERE dot % \(AuditDot.originFactor) < coalesce(
+        (SELECT min(first_sequence) FROM void_log WHERE origin = dot / \(AuditDot.originFactor)
+          AND reason = \(VoidReason.sealed.rawValue)), \(AuditDot.originFactor))
+      """)
+    return dropped == count
+  }
+}
