@@ -95,7 +95,7 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
-    ] + writerFields + moneyFields
+    ] + writerFields + moneyFields + historyFields
   }
 
   /// An earlier version tells none of these, and follows rules 1.
@@ -126,6 +126,19 @@ extension NodeStatus {
       Row(nil, limits?.assets, gauge: "rialto_assets_max", "Assets that fit into the ledger."),
       Row("cancel_afters", history.cancelAfters, gauge: "rialto_cancel_afters", "Accounts with a cancel-after."),
       Row(nil, limits?.cancelAfters, gauge: "rialto_cancel_afters_max", "Accounts that may have a cancel-after."),
+    ]
+  }
+
+  private var historyFields: [StatusField] {
+    let since = history.historySinceMilliseconds
+    return [
+      Row("history_since_ms", since), Row("keep_ms", history.keepMilliseconds),
+      Row(
+        nil, since.map { $0 / 1_000 }, gauge: "rialto_history_start_time_seconds",
+        "Unix time since which the node has every order and fill; 0 if it has all."),
+      Row(
+        "history_wanted", history.wantsHistory, gauge: "rialto_history_wanted",
+        "Whether the node asks other members for history that it lacks."),
     ]
   }
 

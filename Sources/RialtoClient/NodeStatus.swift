@@ -147,6 +147,13 @@ extension NodeStatus {
     public var logBase: [UInt64] = []
     /// The sum of these over all origins; nil if `logBase` covers all.
     public var compactedEntries: UInt64?
+    /// The node has every order and fill after this time, in milliseconds since 1970; 0 if it has all. Nil from an
+    /// earlier version.
+    public var historySinceMilliseconds: UInt64?
+    /// The age at which the node drops history; nil if it keeps all.
+    public var keepMilliseconds: UInt64?
+    /// Whether it lacks history that it wants, and asks the other members for it.
+    public var wantsHistory: Bool?
     /// How many transfer ids the ledger holds, and how many it can hold. Nil from a node that keeps no money, as are
     /// the next three.
     public var transfers: Int?

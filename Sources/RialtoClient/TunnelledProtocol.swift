@@ -8,6 +8,8 @@ package enum TunnelledProtocol: UInt8 {
   case comparison = 1
   /// The byte alone: see `RialtoClient.bookPaidOutWithdrawals`.
   case paidOut = 245
+  /// `OlderHistoryQuestion`.
+  case olderHistory = 246
   /// `ExportQuestion`.
   case export = 247
   /// `BackupRequest`.

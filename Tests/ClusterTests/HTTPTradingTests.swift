@@ -112,7 +112,7 @@ import Testing
     try await withCluster(1) { cluster in
       try await tradeUntilCompacted(cluster)
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
-      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
       try await eventually("n2 has the present") { cluster.log.contains("have come from another member") }
       #expect(cluster.log.contains("starting from snapshot"))
       try await cluster.withGateway(at: "n2") { http in

@@ -49,7 +49,8 @@ import Testing
       // What it has in memory it would still show.
       try await cluster.stop("n1")
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
-      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start(
+        "n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.fetchesHistory = false })
       let (asked, joined) = (try await cluster.connect("n1"), try await ready("n2", cluster))
       #expect(cluster.log.contains("starting from snapshot"))
       // After a restart the end of the log is tentative again for a moment.

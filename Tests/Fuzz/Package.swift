@@ -39,15 +39,17 @@ let package = Package(
     decoder("Wire", ["Primitives", "CTLS", nioCore], path: "Rialto/Protocol/Wire"),
     decoder(
       "RialtoClient", ["Primitives", "OrderBook", "Wire", nioCore, nioPosix], path: "Rialto/RialtoClient"),
-    // Of these three only the files that read what comes from outside.
+    // Of these four only the files that read what comes from outside.
     decoder("Commands", ["OrderBook", "Flow"], path: "Edge/Commands"),
-    decoder("Server", ["Primitives", "OrderBook", "EventLog", "Membership", "RialtoClient"], path: "Edge/Server"),
+    decoder("Storage", ["Primitives"], path: "Edge/Storage"),
+    decoder(
+      "Server", ["Storage", "Primitives", "OrderBook", "EventLog", "Membership", "RialtoClient"], path: "Edge/Server"),
     decoder("Inspect", ["Primitives", "OrderBook", "EventLog"], path: "Edge/Inspect"),
     .target(
       name: "FuzzChecks",
       dependencies: [
         "Primitives", "OrderBook", "Flow", "EventLog", "Membership", "Gossip", "Wire", "RialtoClient", "Commands",
-        "Server", "Inspect", "Journal", "Present", nioCore,
+        "Server", "Storage", "Inspect", "Journal", "Present", nioCore,
       ],
       path: "Checks", swiftSettings: [.treatAllWarnings(as: .error), .unsafeFlags(["-enable-testing"])]),
     .target(name: "CAllocations", path: "Allocations"),

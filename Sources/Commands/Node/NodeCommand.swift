@@ -86,6 +86,13 @@ struct NodeCommand: AsyncParsableCommand {
   @Option(help: "Time for one full check of the book in memory against its hashes.")
   var scrubInterval = TimeSpan(milliseconds: 10_000)
   @Option(help: "Entries per origin to keep from before the older of two snapshots. (default: all)") var retain: UInt64?
+  @Option(
+    help: ArgumentHelp(
+      """
+      Drop log entries, ended orders, fills and rejections that are older, such as 30d. Open orders, balances, \
+      instruments and transfers stay. At least twice --snapshot. (default: keep all)
+      """, valueName: "age"))
+  var keep: TimeSpan?
   @Option(help: "Join from a snapshot rather than fetch more entries than this.") var joinEntries: UInt64 = 10_000_000
   @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
   var logLevel = "warning"
@@ -114,6 +121,11 @@ struct NodeCommand: AsyncParsableCommand {
     }
     guard snapshotEvery.milliseconds % 1_000 == 0 else {
       throw ValidationError("--snapshot must be whole seconds, such as 60s")
+    }
+    if let keep, keep.milliseconds < 2 * snapshotEvery.milliseconds {
+      throw ValidationError(
+        "--keep must be at least twice --snapshot (\(snapshotEvery)): a node needs its log since the older of two "
+          + "snapshots")
     }
     guard http != nil || gateway.isEmpty else {
       throw ValidationError("the HTTP and WebSocket options require --http")
@@ -276,6 +288,7 @@ struct NodeCommand: AsyncParsableCommand {
     configuration.snapshotBehindEntries = joinEntries
     configuration.scrubMicroseconds = scrubInterval.milliseconds * 1_000
     configuration.retainedEntries = retain
+    configuration.keepMilliseconds = keep?.milliseconds
     if dieAt != nil, !demo {
       throw CommandError("--die-at requires --demo")
     }

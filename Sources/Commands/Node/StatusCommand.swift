@@ -146,7 +146,7 @@ private struct Survey {
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
     [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
-      + restoreAdvice
+      + restoreAdvice + found.compactMap(\.status.historyRemark)
   }
 
   private var faults: [String] {

@@ -38,9 +38,9 @@ extension PresentState {
     max(entriesSeeded, orders.owner(account).map { orders.owners[$0].forgottenEntry } ?? 0)
   }
 
-  /// Whether it is certain that the account placed no order up to a stamp.
-  package func isNew(_ account: AccountID, after stamp: Stamp) -> Bool {
-    beginning == nil && orders.owner(account).flatMap { orders.owners[$0].firstStamp }.map { $0 > stamp } ?? true
+  /// The account placed no order before this stamp.
+  package func earliestOrder(of account: AccountID) -> Stamp {
+    beginning == nil ? orders.owner(account).flatMap { orders.owners[$0].firstStamp } ?? Stamp(.max) : .zero
   }
 
   // MARK: Trades
@@ -50,9 +50,9 @@ extension PresentState {
     (orders.owner(account).map { holdings.of($0) } ?? []).sorted { $0.instrument < $1.instrument }
   }
 
-  /// Whether it is certain that nothing of an instrument was traded up to a stamp.
-  package func isNew(instrument: Dot, after stamp: Stamp) -> Bool {
-    beginning?.number ?? 0 == 0 && market(instrument).flatMap { markets[$0].firstStamp }.map { $0 > stamp } ?? true
+  /// The instrument had no trade before this stamp.
+  package func earliestTrade(of instrument: Dot) -> Stamp {
+    beginning?.number ?? 0 == 0 ? market(instrument).flatMap { markets[$0].firstStamp } ?? Stamp(.max) : .zero
   }
 
   /// Nil if the instrument has no trade, or its first one may be lacking.

@@ -158,6 +158,10 @@ package final class NodeDisk {
     return try store.tradesHash().hash
   }
 
+  /// Has the thread do work that can wait. Snapshots and the present go first.
+  /// - Returns: false if other work is waiting.
+  func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
+
   func takeReplayFailure() -> String? { replayFailure.take() }
 
   func wake(_ audit: TableThread.Audit, onProgress: (@Sendable () -> Void)?) {

@@ -48,6 +48,7 @@ extension NodeServer {
     status.journalBytes = disk.journal.writtenBytes
     status.journalLag = disk.journal.number - disk.tables.filed
     status.tablesLock = tables.others.lockText
+    addHistory(to: &status)
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
     status.snapshotEntries = inner.snapshotEntries

@@ -36,6 +36,7 @@ extension NodeServer {
     case .keys(let request): try answer(request, call)
     case .members(let request): call.answer(.inspection(try perform(request)))
     case .history(let question): answer(question, call)
+    case .olderHistory(let question): answer(question, call)
     case .money(let question): answer(question, call, isFinal: isFinal)
     }
   }

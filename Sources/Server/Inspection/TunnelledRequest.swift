@@ -16,6 +16,7 @@ enum TunnelledRequest {
   case members(MemberRequest)
   case keys(KeyRequest)
   case history(HistoryQuestion)
+  case olderHistory(OlderHistoryQuestion)
   case money(MoneyQuestion)
 
   init(bytes: [UInt8]) throws(CodecError) {
@@ -33,6 +34,7 @@ enum TunnelledRequest {
     case .keys: self = .keys(try KeyRequest(bytes: bytes))
     case .members: self = .members(try MemberRequest(bytes: bytes))
     case .money: self = .money(try MoneyQuestion(bytes: bytes))
+    case .olderHistory: self = .olderHistory(try OlderHistoryQuestion(bytes: bytes))
     case .history: self = .history(try HistoryQuestion(bytes: bytes))
     }
   }

@@ -50,6 +50,10 @@ public struct NodeConfiguration: Sendable {
   public var snapshotBehindEntries: UInt64 = 10_000_000
   /// Entries of each origin that are kept below the older of two snapshots; nil keeps all.
   public var retainedEntries: UInt64?
+  /// The age at which batches and rows are dropped; nil keeps all. At least twice `snapshotSeconds`.
+  public var keepMilliseconds: UInt64?
+  /// Whether the node fetches the history that it lacks. Tests turn it off to see a node that lacks some.
+  package var fetchesHistory = true
   /// Final entries that may wait in memory for the audit tables; more are derived from the log later.
   public var auditBacklogMax = ControlGroup.own.fit(200_000, unitBytes: 512, parts: 16)
   /// How near the process is to its memory limit; nil without one.

@@ -73,6 +73,8 @@ extension NodeServer: Host {
 
   package func willReadLog() {
     tables.reset()
+    pruner.reset()
+    fetcher.reset()
     if present.load(restoredEntries: replica.restoredEntries, tableReader, logger: logger) { return }
     present.reset(to: PresentState(finalBookOf: &replica), needsSaving: false)
   }

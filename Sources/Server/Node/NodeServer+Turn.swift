@@ -100,6 +100,7 @@ extension NodeServer {
     // Each step can fail, and end the active phase.
     if isRunning { runtime.keepSnapshots() }
     if isRunning { tendPresent() }
+    if isRunning { tendHistory() }
     tendTables()
     if isRunning, disk.isJournalFull {
       logger.error("the journal has reached its limit")

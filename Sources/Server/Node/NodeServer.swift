@@ -45,6 +45,8 @@ public final class NodeServer: @unchecked Sendable {
   let backgroundReader: BackgroundReader
   let tables: TableKeeper
   let present = NodePresent()
+  let pruner: HistoryPruner
+  let fetcher: HistoryFetcher
 
   let addresses: NodeAddresses
   let outbox = Outbox()
@@ -92,6 +94,8 @@ public final class NodeServer: @unchecked Sendable {
     tables = TableKeeper(disk, configuration)
     followers = FinalSubscriptions(present: present)
     peerQueries = PeerQueries(configuration, group: group)
+    pruner = HistoryPruner(disk, configuration)
+    fetcher = HistoryFetcher(disk, peerQueries, logger: logger)
     runtime.host = self
     disk.connect(
       present: { [present] in present.state }, isCutting: { [runtime] in runtime.isCutting },

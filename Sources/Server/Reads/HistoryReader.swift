@@ -8,11 +8,11 @@ import Storage
 enum HistoryGap: Error, Equatable {
   /// Memory has forgotten what the tables do not have yet. They need this many final entries and fills.
   case behind(entries: UInt64 = 0, fills: UInt64 = 0)
-  /// The answer reaches back before the snapshot with which the tables began.
-  case beforeSnapshot
+  /// The answer reaches back before the start of the tables.
+  case beforeBeginning
 }
 
-/// Where the tables of a node begin that joined from a snapshot.
+/// Where the tables of a node begin that joined from a snapshot, or has dropped old rows.
 typealias HistoryBeginning = (fills: UInt64, stamp: Stamp)
 
 /// The trades in memory that a window asks for.
@@ -86,7 +86,7 @@ struct HistoryReader {
     guard
       window.isFromEnd
         ? rows.count == window.count : window.begins(after: TradeMark(number: beginning.fills, stamp: beginning.stamp))
-    else { throw HistoryGap.beforeSnapshot }
+    else { throw HistoryGap.beforeBeginning }
     return rows
   }
 
@@ -96,6 +96,8 @@ struct HistoryReader {
     if window.first == 0, window.since > 0 {
       first = try store.firstFill(notBefore: Stamp(milliseconds: min(window.since, HistoryWindow.timeMax)))
     }
+    // Older rows may have gaps.
+    if let beginning { first = max(first, beginning.fills + 1) }
     var last = store.counts().fills
     if window.until < HistoryWindow.timeMax {
       last = try store.firstFill(notBefore: Stamp(milliseconds: window.until + 1)) - 1
@@ -136,17 +138,27 @@ struct HistoryReader {
     let page = window.isFromEnd ? keys.suffix(window.count) : keys.prefix(window.count)
     if let beginning, first <= beginning.stamp {
       guard window.isFromEnd, page.count == window.count, page.first?.rank ?? 0 > beginning.stamp.value else {
-        throw HistoryGap.beforeSnapshot
+        throw HistoryGap.beforeBeginning
       }
     }
     return page.compactMap { found[$0.dot] }
   }
 
-  /// A row with the sums of its fills.
+  /// A row with the sums of its fills. If some of them are gone, it has no stamp, like an order from a snapshot.
   func withSums(_ state: OrderState) throws -> FinalOrder {
     var order = FinalOrder(state)
-    if state.filledLots > 0 { for fill in try store.fills(of: state.dot) { order.count(fill) } }
+    guard state.filledLots > 0 else { return order }
+    let fills = try store.fills(of: state.dot)
+    for fill in fills { order.count(fill) }
+    if fills.reduce(0, { $0 &+ $1.quantityLots }) < state.filledLots { order.state.stamp = .zero }
     return order
+  }
+}
+
+extension Store {
+  /// Where the tables begin; nil if that is before `earliest`, so that they have all that is asked about.
+  func historyBeginning(asking earliest: Stamp) throws -> HistoryBeginning? {
+    try historyBeginning().flatMap { earliest > $0.stamp ? nil : $0 }
   }
 }
 

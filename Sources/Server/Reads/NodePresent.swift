@@ -51,7 +51,7 @@ final class NodePresent {
       let bytes = try tables.disk.store.savedPresent()
       if !bytes.isEmpty {
         let saved = try PresentState(bytes: bytes)
-        if try saved.beginning == nil || tables.beginning() != nil, saved.entries >= restoredEntries {
+        if try saved.beginning == nil || tables.store.historyBeginning() != nil, saved.entries >= restoredEntries {
           state = saved
           return true
         }
@@ -61,7 +61,8 @@ final class NodePresent {
     }
     do {
       logger.info("reading open orders, balances and candles from the tables")
-      reset(to: try PresentState(tables: tables.store, beginning: try tables.beginning()), needsSaving: true)
+      let store = tables.store
+      reset(to: try PresentState(tables: store, beginning: try store.historyBeginning()), needsSaving: true)
       return true
     } catch {
       logger.warning("cannot read the tables; fetching balances and candles from another member: \(error)")
@@ -132,9 +133,14 @@ extension PresentState {
     let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
       if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }
+    var open = try store.openOrders()
+    // An order without a stamp says that its sums lack the older fills.
+    for place in open.indices where open[place].filledLots > 0 && open[place].stamp <= beginning?.stamp ?? .zero {
+      open[place].stamp = .zero
+    }
     self.init(
       position: store.auditPosition, entries: store.counts().entries, fills: store.counts().fills,
-      instruments: instruments, open: try store.openOrders(),
+      instruments: instruments, open: open,
       beginning: beginning.map { TradeMark(number: $0.fills, stamp: $0.stamp) })
     for (account, since) in try store.accounts() { note(account, since: since) }
     try store.forEachFill(after: beginning?.fills ?? 0) { replay($0) }

@@ -174,11 +174,11 @@ extension NodeServer {
     do {
       switch try plan() {
       case .answer(let answer): read.call.answer(history: answer)
-      case .readTables(let beginning, let body): readTables(read, beginning, mayWait: true, body)
+      case .readTables(let earliest, let body): readTables(read, earliest, mayWait: true, body)
       case .askPeers(let fallback):
         forward(read) { _ in
           guard read.call.session.name == PeerQueries.clientName else { return read.call.answer(history: fallback) }
-          read.call.refuse(.notFound, "this node joined from a snapshot, too")
+          read.call.refuse(.notFound, "this node lacks that history, too")
         }
       }
     } catch let gap as HistoryGap {
@@ -189,13 +189,15 @@ extension NodeServer {
   }
 
   private func readTables(
-    _ read: HistoryRead, _ beginning: HistoryBeginning?, mayWait: Bool,
+    _ read: HistoryRead, _ earliest: Stamp, mayWait: Bool,
     _ body: @escaping @Sendable (HistoryReader) throws -> ClientAnswer
   ) {
     tableReader.restoreChangedRows()
     readInBackground(read.call) { store -> Result<ClientAnswer, HistoryGap> in
       do {
-        return .success(try store.withTables { try body(HistoryReader(store: store, beginning: beginning)) })
+        return try store.withTables {
+          .success(try body(HistoryReader(store: store, beginning: try store.historyBeginning(asking: earliest))))
+        }
       } catch let gap as HistoryGap {
         return .failure(gap)
       }
@@ -203,7 +205,7 @@ extension NodeServer {
       switch result {
       case .success(let answer): read.call.answer(history: answer)
       case .failure(let gap):
-        bridge(gap, read, retry: mayWait ? { [self] in readTables(read, beginning, mayWait: false, body) } : nil)
+        bridge(gap, read, retry: mayWait ? { [self] in readTables(read, earliest, mayWait: false, body) } : nil)
       }
     }
   }
@@ -223,12 +225,13 @@ extension NodeServer {
       } then: { isReached in
         if isReached { retry() } else { refuse() }
       }
-    case .beforeSnapshot:
-      let since = ((try? tableReader.beginning())?.stamp ?? .zero).utcText
+    case .beforeBeginning:
+      let since = ((try? disk.store.historyBeginning())?.stamp ?? .zero).utcText
+      let cause = configuration.keepMilliseconds == nil ? "joined from a snapshot or ran with" : "runs with"
       forward(read) { outcome in
         let (unaware, unreachable) = (outcome.unaware, outcome.unreachable)
         var text = read.missing.map { "\($0). This" } ?? "this"
-        text += " node joined from a snapshot, and its history begins at \(since)"
+        text += " node \(cause) --keep, and its history begins at \(since)"
         if !unaware.isEmpty { text += "; \(unaware.joined(separator: ", ")) cannot tell either" }
         if !unreachable.isEmpty { text += "; \(unreachable.joined(separator: ", ")) did not answer: ask there" }
         if read.missing == nil { text += ". Ask for later times, or at a node whose history begins earlier" }

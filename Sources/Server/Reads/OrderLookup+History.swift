@@ -57,7 +57,7 @@ extension OrderLookup {
     let state = found.order.state
     let (fills, gap) = try fills(of: found.order)
     var taken = fills.filter { $0.fill.taker == state.dot && $0.fill.stamp == state.stamp }
-    if let gap, gap != .beforeSnapshot {
+    if let gap, gap != .beforeBeginning {
       // Its first fills are the ones that count here, and tables that lack later ones may have them.
       let held = disk.store.auditPosition.stamp
       guard held > state.stamp else { throw gap }
@@ -68,7 +68,7 @@ extension OrderLookup {
     let here = HistoryAnswer.order(
       AccountOrder(found.order, symbol(of: state.order.instrument, replica)),
       taken.prefix(HistoryWindow.countMax).map { AccountTrade($0, isMaker: false) })
-    return state.stamp == .zero || gap == .beforeSnapshot ? .askPeers(fallback: here.answer) : .answer(here.answer)
+    return state.stamp == .zero || gap == .beforeBeginning ? .askPeers(fallback: here.answer) : .answer(here.answer)
   }
 
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
@@ -76,7 +76,7 @@ extension OrderLookup {
     let recent = RecentOrders(
       orders: present.state.orders(of: account, changedAfter: tables.store.counts().entries) { _ in true },
       entriesForgotten: present.state.entriesForgotten(of: account))
-    return .readTables(try beginning()) { reader in
+    return .readTables(earliest: earliest) { reader in
       let orders = try reader.orders(of: account, in: instrument, window, recent).map { order in
         var order = order
         order.state.expire(asOf: stamp)
@@ -97,7 +97,7 @@ extension OrderLookup {
       HistoryAnswer.accountTrades([AccountTrade](trades, of: account, window)).answer
     }
     if recent.isWhole { return .answer(answer(recent.rows)) }
-    return .readTables(try beginning()) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
+    return .readTables(earliest: earliest) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
   }
 
   private func trades(
@@ -108,7 +108,7 @@ extension OrderLookup {
     else { return [] }
     let (fills, gap) = try fills(of: found)
     if let gap { throw gap }
-    guard found.state.stamp != .zero || found.state.filledLots == 0 else { throw HistoryGap.beforeSnapshot }
+    guard found.state.stamp != .zero || found.state.filledLots == 0 else { throw HistoryGap.beforeBeginning }
     let meant = fills.filter { window.holds($0.fill) }
     return (window.isFromEnd ? meant.suffix(window.count) : meant.prefix(window.count)).map {
       AccountTrade($0, isMaker: $0.fill.maker == found.state.dot)
@@ -139,10 +139,8 @@ extension OrderLookup {
       instrument.isNone ? present.state.recentFills(count: window.count) : present.state.recentFills(of: instrument),
       window, row: \.fill)
     if recent.isWhole { return .answer(answer(recent.rows)) }
-    let beginning = try tables.beginning().flatMap {
-      !instrument.isNone && present.state.isNew(instrument: instrument, after: $0.stamp) ? nil : $0
-    }
-    return .readTables(beginning) { answer(try $0.trades(of: instrument, window, recent)) }
+    let earliest = instrument.isNone ? .zero : present.state.earliestTrade(of: instrument)
+    return .readTables(earliest: earliest) { answer(try $0.trades(of: instrument, window, recent)) }
   }
 }
 

@@ -19,10 +19,10 @@ struct FoundOrder {
 /// How to answer a read.
 enum ReadPlan {
   case answer(ClientAnswer)
-  /// The answer may lack events from before this node's snapshot. It is sent if no peer has a better one.
+  /// The answer may lack events from before this node's history. It is sent if no peer has a better one.
   case askPeers(fallback: ClientAnswer)
-  /// Read a list from the tables, on another thread.
-  case readTables(HistoryBeginning?, @Sendable (HistoryReader) throws -> ClientAnswer)
+  /// Read a list from the tables, on another thread. No row that is asked about is older than `earliest`.
+  case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> ClientAnswer)
 }
 
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
@@ -39,10 +39,8 @@ struct OrderLookup {
     present.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
   }
 
-  /// Nil if the tables have the whole history of the account.
-  func beginning() throws -> HistoryBeginning? {
-    try tables.beginning().flatMap { present.state.isNew(account, after: $0.stamp) ? nil : $0 }
-  }
+  /// The account has no older order.
+  var earliest: Stamp { present.state.earliestOrder(of: account) }
 
   func missingText(isFinal: Bool) -> String { "no such order of account \(account)\(isFinal ? " is final" : "")" }
 
@@ -63,7 +61,7 @@ struct OrderLookup {
     detail.fills = (final + found.tentativeFills).suffix(ClientLimits.fillsMax)
     detail.fillsOmitted = found.order.fillCount + UInt64(found.tentativeFills.count) - UInt64(detail.fills.count)
     // An order that was open in the snapshot lacks its earlier fills here, and perhaps its time.
-    return state.stamp == .zero || gap == .beforeSnapshot
+    return state.stamp == .zero || gap == .beforeBeginning
       ? .askPeers(fallback: .order(detail)) : .answer(.order(detail))
   }
 
@@ -122,7 +120,7 @@ struct OrderLookup {
     guard disk.store.counts().entries >= forgotten, disk.hasFiledCuts else {
       throw HistoryGap.behind(entries: forgotten)
     }
-    guard try beginning() == nil else { throw HistoryGap.beforeSnapshot }
+    guard try disk.store.historyBeginning(asking: earliest) == nil else { throw HistoryGap.beforeBeginning }
     return nil
   }
 
@@ -150,6 +148,8 @@ struct OrderLookup {
   private func finalOrder(_ dot: Dot) throws -> FinalOrder? {
     if let order = present.state.order(dot) { return order }
     guard let row = try tables.store.order(dot) else { return nil }
+    // Such a row is being dropped or fetched, and a newer order of its name may be missing.
+    if row.status.isTerminal, row.changedStamp <= (try disk.store.historyBeginning()?.stamp ?? .zero) { return nil }
     // Memory has every open order, so this one has ended since the row was written.
     guard row.status.isTerminal || disk.store.counts().entries >= present.state.entries else {
       throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.order.account))
@@ -184,7 +184,7 @@ struct OrderLookup {
     let all = try disk.store.ownedFills(of: dot) + newest.filter { $0.fill.number > held }
     if all.count >= order.fillCount { return (Array(all.prefix(Int(order.fillCount))), nil) }
     return held >= recent.forgotten.number
-      ? (all, .beforeSnapshot) : (Array(newest), .behind(fills: recent.forgotten.number))
+      ? (all, .beforeBeginning) : (Array(newest), .behind(fills: recent.forgotten.number))
   }
 
   // MARK: Names

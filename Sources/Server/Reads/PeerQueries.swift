@@ -6,7 +6,7 @@ import Primitives
 import RialtoClient
 import Wire
 
-/// Asks other members for the history before this node's snapshot.
+/// Asks other members for the history that this node lacks.
 final class PeerQueries {
   /// A node recognises a forwarded query by this client name, and does not forward it again.
   static let clientName = "node asking for a client"

@@ -36,8 +36,6 @@ final class TableKeeper {
   private var lastWaking = NIODeadline.now()
   private var nextReplay = NIODeadline.now()
   private var nextCheck = NIODeadline.now()
-  /// The outer optional is nil until the first read.
-  fileprivate var beginning: HistoryBeginning??
 
   init(_ disk: NodeDisk, _ configuration: NodeConfiguration) {
     (self.disk, logger, backlogMax) = (disk, configuration.logger, configuration.auditBacklogMax)
@@ -84,7 +82,7 @@ final class TableKeeper {
 
   /// Prepares for a new replica, whose final entries continue where the tables end.
   func reset() {
-    (backlog, beginning) = (AuditBacklog(), nil)
+    backlog = AuditBacklog()
     disk.forgetAudit()
   }
 
@@ -209,14 +207,6 @@ struct TableReader {
   var store: Store {
     restoreChangedRows()
     return disk.store
-  }
-
-  /// Nil if the tables have the whole history.
-  func beginning() throws -> HistoryBeginning? {
-    if let known = keeper.beginning { return known }
-    let beginning = try store.historyBeginning()
-    keeper.beginning = .some(beginning)
-    return beginning
   }
 
   /// Other programs may have changed rows, also while this node was stopped.

@@ -53,6 +53,7 @@ extension ClientQuery {
       // A repeated payment ends with a look at the first one.
       case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
       case .backup, .export, .keys, .money(.audit), .paidOut: .admin
+      case .olderHistory: .admin
       case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
       case .present(.piece), .leave, .fault, .slowSyncs, .comparison, .members, nil: .admin
       }

@@ -75,6 +75,7 @@ public struct FuzzTarget: Sendable {
     FuzzTarget(
       "money", input: "which u8 (question, answer, funds update, catalog update), its bytes",
       allocationBytesPerByte: 512, check: MoneyMessageChecks.message),
+    FuzzTarget("history", input: "which u8 (question, page, hash, progress), its bytes", check: HistoryChecks.message),
     FuzzTarget("export", input: "which u8 (question, answer, cursor), its bytes", check: ExportChecks.message),
     FuzzTarget("question", input: "a question about a node's history", bytesMax: 256, check: InspectionChecks.question),
     FuzzTarget(

@@ -1,0 +1,173 @@
+import Logging
+import NIOCore
+import OrderBook
+import Primitives
+import RialtoClient
+import Storage
+
+/// Fetches the history that this node's tables lack from the other members, one page at a time.
+///
+/// A round tries each member in turn, and stays with one as long as it helps. The store keeps the progress, so another
+/// member or a restart continues where the last page ended.
+/// - Source: `docs/internals/history.md`.
+final class HistoryFetcher {
+  private static let answerMilliseconds: Int64 = 10_000
+  private static let restMillisecondsMin: Int64 = 250
+  private static let restMillisecondsMax: Int64 = 60_000
+  /// While the node takes orders, a page is followed by a pause of this many times the time to store it.
+  private static let pauseFactor: Int64 = 4
+
+  private typealias Answer = (request: HistoryRequest, page: HistoryPage)
+
+  private struct Attempt {
+    let peer: PeerQueries.Peer
+    /// False: it asks for the hash of the trades before the tables.
+    let isOfRows: Bool
+  }
+
+  private enum State {
+    /// Can transition to: `toStore`, `asking`.
+    case resting
+    /// A step waits for the thread. Can transition to: `storing`.
+    case toStore(@Sendable (Store) throws(StoreError) -> HistoryFetchStep)
+    /// Can transition to: `toAsk`, `toStore`, `resting`.
+    case storing(TableJob<HistoryFetchStep>)
+    /// Can transition to: `asking`.
+    case toAsk(OlderHistoryQuestion)
+    /// Can transition to: `toStore`, `toAsk`, `resting`.
+    case asking
+  }
+
+  private let disk: NodeDisk
+  private let queries: PeerQueries
+  private let logger: Logger
+  private var state = State.resting
+  private var nextStep = NIODeadline.now()
+  /// The rest of this round. The first one is under way.
+  private var attempts: [Attempt] = []
+  private var restMilliseconds = HistoryFetcher.restMillisecondsMin
+  /// Counts the resets, so that a late answer is ignored.
+  private var generation = 0
+  /// Where the history began when the first page came; nil until then.
+  private var fetchingBefore: Stamp?
+  /// History up to this stamp is not wanted.
+  private var since = Stamp.zero
+
+  init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
+    (self.disk, self.queries, self.logger) = (disk, queries, logger)
+  }
+
+  /// The tables may have been replaced.
+  func reset() {
+    (state, attempts, nextStep, fetchingBefore) = (.resting, [], .now(), nil)
+    restMilliseconds = Self.restMillisecondsMin
+    generation += 1
+  }
+
+  /// Takes the next step if it is due.
+  func tend(since: Stamp, isNodeIdle: Bool, at now: NIODeadline, peers: () -> [PeerQueries.Peer]) {
+    self.since = since
+    if case .storing(let job) = state, let (step, took) = job.outcome {
+      nextStep = now + (isNodeIdle ? .zero : took * Self.pauseFactor)
+      follow(step)
+    }
+    guard now >= nextStep else { return }
+    if case .resting = state { beginAttempt(at: now, peers) }
+    switch state {
+    case .toStore(let body): if let job = TableJob(on: disk, body) { state = .storing(job) }
+    case .toAsk(let question): ask(question)
+    case .resting, .storing, .asking: break
+    }
+  }
+
+  // MARK: Rounds
+
+  private func beginAttempt(at now: NIODeadline, _ peers: () -> [PeerQueries.Peer]) {
+    guard let start = try? disk.store.historyStart(), start.lacksRows(since: since) || start.lacksTradesHash else {
+      attempts = []
+      return nextStep = now + .milliseconds(Self.restMillisecondsMax)
+    }
+    if attempts.isEmpty {
+      let peers = peers()
+      attempts = [true, false].flatMap { isOfRows in peers.map { Attempt(peer: $0, isOfRows: isOfRows) } }
+    }
+    guard let attempt = attempts.first else { return nextStep = now + .milliseconds(Self.restMillisecondsMin) }
+    if attempt.isOfRows, start.lacksRows(since: since) {
+      store(nil)
+    } else if !attempt.isOfRows, start.lacksTradesHash {
+      state = .toAsk(.tradesHash(after: nil, through: disk.tables.counts.fills))
+    } else {
+      endAttempt()
+    }
+  }
+
+  private func endAttempt() {
+    state = .resting
+    attempts.removeFirst()
+    guard attempts.isEmpty else { return }
+    nextStep = .now() + .milliseconds(restMilliseconds)
+    restMilliseconds = min(2 * restMilliseconds, Self.restMillisecondsMax)
+  }
+
+  // MARK: Steps
+
+  private func store(_ answer: Answer?) {
+    state = .toStore { [since] (store) throws(StoreError) in try store.fetchHistory(answer, since: since) }
+  }
+
+  private func follow(_ step: HistoryFetchStep) {
+    switch step {
+    case .ask(let request): state = .toAsk(.rows(request))
+    case .resume: store(nil)
+    case .tooEarly: endAttempt()
+    case .rejected(let reason):
+      let name = attempts[0].peer.name
+      logger.error("the older history of \(name) is not used: \(reason); check that node with `rialto verify`")
+      endAttempt()
+    case .done:
+      if let before = fetchingBefore.take(), let mark = try? disk.store.historyStart().mark, mark.stamp < before {
+        let extent = mark.stamp == .zero ? "is whole" : "begins at \(mark.stamp.utcText)"
+        logger.notice("older history has come from other members; this node's history \(extent)")
+      }
+      endAttempt()
+    }
+  }
+
+  private func ask(_ question: OlderHistoryQuestion) {
+    state = .asking
+    queries.ask([attempts[0].peer], as: AccountID(0), milliseconds: Self.answerMilliseconds) { client -> Reply? in
+      let bytes = try await client.inspect(question.bytes)
+      switch question {
+      case .rows(let request): return .page(request, try HistoryPage(bytes: bytes))
+      case .tradesHash(let before, _):
+        let hash = try TradesHashState(bytes: bytes)
+        return hash.number > before?.number ?? 0 ? .tradesHash(hash) : nil
+      }
+    } then: { [self, generation] outcome in
+      guard generation == self.generation else { return }
+      if let reply = outcome.value { take(reply) } else { endAttempt() }
+    }
+  }
+
+  private enum Reply: Sendable {
+    case page(HistoryRequest, HistoryPage)
+    case tradesHash(TradesHashState)
+  }
+
+  private func take(_ reply: Reply) {
+    switch reply {
+    case .page(let request, let page):
+      if fetchingBefore == nil {
+        fetchingBefore = request.through.stamp
+        logger.info("fetching history before \(request.through.stamp.utcText) from \(attempts[0].peer.name)")
+      }
+      store((request, page))
+    case .tradesHash(let hash):
+      let lacked = (try? disk.store.historyBeginning())?.fills ?? 0
+      guard hash.number >= lacked else {
+        return state = .toAsk(.tradesHash(after: hash, through: disk.tables.counts.fills))
+      }
+      state = .toStore { (store) throws(StoreError) in try store.adopt(hash) ? .done : .tooEarly }
+    }
+  }
+}

@@ -1,0 +1,39 @@
+import Primitives
+import RialtoClient
+import Storage
+
+/// A member's question about history that it lacks. A node that cannot help refuses with `notFound`.
+enum OlderHistoryQuestion: Equatable, Sendable {
+  /// The answer is a `HistoryPage`.
+  case rows(HistoryRequest)
+  /// The answer is a `TradesHashState` that is further than `after`, unless that has reached the fill `through`.
+  case tradesHash(after: TradesHashState?, through: UInt64)
+
+  var bytes: [UInt8] {
+    var writer = ByteWriter()
+    writer.write(TunnelledProtocol.olderHistory.rawValue)
+    switch self {
+    case .rows(let request):
+      writer.write(0)
+      writer.writePrefixed(request.bytes)
+    case .tradesHash(let after, let through):
+      writer.write(1)
+      writer.writePrefixed(after?.bytes ?? [])
+      writer.writeVarint(through)
+    }
+    return writer.bytes
+  }
+
+  init(bytes: [UInt8]) throws(CodecError) {
+    self = try bytes.decode { (reader) throws(CodecError) in
+      guard try reader.readByte("protocol") == TunnelledProtocol.olderHistory.rawValue else {
+        throw .invalid(field: "protocol")
+      }
+      let kind = try reader.readVarint("question", max: 1)
+      let body = try reader.readPrefixed("question", max: ClientLimits.inspectionBytesMax)
+      if kind == 0 { return .rows(try HistoryRequest(bytes: body)) }
+      return .tradesHash(
+        after: body.isEmpty ? nil : try TradesHashState(bytes: body), through: try reader.readVarint("last fill"))
+    }
+  }
+}

@@ -1,0 +1,1 @@
+../../../../Sources/Server/History/OlderHistoryQuestion.swift

@@ -1,0 +1,1 @@
+../../../../Sources/Storage/History/HistoryPage.swift
