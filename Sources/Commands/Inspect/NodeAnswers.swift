@@ -69,7 +69,14 @@ extension NodeOptions {
         let peers = status.peers.filter { $0.connected || status.writerNames.contains($0.name) }
         if isWhole { waiting += peers.compactMap { Address($0.address) } }
         // Two addresses may lead to one node.
-        if answers.nodes.contains(where: { $0.status.nodeID == status.nodeID }) { continue }
+        if let known = answers.nodes.firstIndex(where: { $0.status.nodeID == status.nodeID }) {
+          // A name with several addresses, such as a Kubernetes service, is not the address of one node.
+          let places = await NodeSearch.addresses(of: answers.nodes[known].address)
+          if places.count(where: { HostReach(host: $0.host) == .network }) > 1 {
+            answers.nodes[known].address = address
+          }
+          continue
+        }
         answers.rows.append(row)
         answers.nodes.append((address, status))
       } catch {

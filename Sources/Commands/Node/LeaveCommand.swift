@@ -66,10 +66,19 @@ struct LeaveCommand: AsyncParsableCommand {
 
   private func connect() async throws -> RialtoClient {
     let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
-    guard name != nil || from != nil || addresses.count == 1 else {
+    if name == nil, from == nil, try await leadToSeveralNodes(addresses) {
       throw CommandError("it is not clear which node should leave", advice: "Give --to the address of that node only.")
     }
     return try await NodeConnector.connect(toAny: addresses, account: AccountID(1))
+  }
+
+  /// A single name may stand for a whole cluster, as that of a Kubernetes service does.
+  private func leadToSeveralNodes(_ addresses: [Address]) async throws -> Bool {
+    guard addresses.count == 1 else { return true }
+    let places = await NodeSearch.addresses(of: addresses[0])
+    guard places.count > 1 else { return false }
+    let keys = try await places.mapAtOnce { try? await NodeConnector.connect(to: $0).nodeKey }
+    return Set(keys.compactMap(\.self)).count > 1
   }
 }
 
