@@ -66,3 +66,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="RialtoUpgradeUnfinished"}', value: 1}
           - {labels: '{alertname="RialtoDiskStalled"}', value: 1}
+
+  - name: memory is compared only with a limit that exists
+    interval: 1m
+    input_series:
+      - {series: 'rialto_memory_used_bytes{job="rialto", instance="a"}', values: 60x4 75x5}
+      - {series: 'rialto_memory_limit_bytes{job="rialto", instance="a"}', values: 100x10}
+      - {series: 'rialto_memory_used_bytes{job="rialto", instance="b"}', values: 75x10}
+      - {series: 'rialto_memory_limit_bytes{job="rialto", instance="b"}', values: 0x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="RialtoMemoryNearLimit", instance="a"}', value: 1}

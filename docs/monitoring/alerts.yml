@@ -212,6 +212,14 @@ groups:
           summary: "A reader makes the write-ahead log at {{ $labels.instance }} grow"
           action: End the query that is open on node.sqlite, before the disk is full. `fuser -v` names the program.
 
+      - alert: RialtoMemoryNearLimit
+        expr: rialto_memory_used_bytes / (rialto_memory_limit_bytes > 0) > 0.7
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit"
+          action: Raise the limit, or cancel resting orders. From 80% new orders are refused.
+
       - alert: RialtoLogLinesDropped
         expr: increase(rialto_log_dropped_lines_total[15m]) > 0
         labels: {severity: warning}

@@ -1,0 +1,79 @@
+import NIOCore
+import OrderBook
+import Primitives
+import Resources
+import RialtoClient
+import Synchronization
+import Testing
+
+@testable import Server
+
+/// The limits of CPU and memory that a cgroup sets.
+@Suite(.endsIfItHangs) struct ResourceLimitTests {
+  private static func use(_ percent: Int, own: Int = 50, after last: MemoryUse.Pressure = .low) -> MemoryUse {
+    MemoryUse(limitBytes: 100 << 20, usedBytes: percent << 20, residentBytes: own << 20, after: last)
+  }
+
+  @Test func limitsOfBothVersionsAreRead() {
+    let files = [
+      "/sys/fs/cgroup/a/cpu.max": "150000 100000\n", "/sys/fs/cgroup/a/b/cpu.max": "max 100000\n",
+      "/sys/fs/cgroup/a/b/memory.max": "max\n", "/sys/fs/cgroup/a/b/memory.high": "6400\n",
+      "/sys/fs/cgroup/cpu/cpu.cfs_quota_us": "-1\n", "/sys/fs/cgroup/cpu/cpu.cfs_period_us": "100000\n",
+      "/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us": "25000\n", "/sys/fs/cgroup/cpu/a/cpu.cfs_period_us": "100000\n",
+      "/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+    ]
+    let second = ControlGroup(membership: "0::/a/b\n") { files[$0] ?? "" }
+    #expect(second.milliprocessors == 1_500 && second.processors(of: 8) == 2 && second.processors(of: 1) == 1)
+    #expect(second.fit(1_000, unitBytes: 2, parts: 32) == 100 && second.fit(10, parts: 32) == 10)
+    let first = ControlGroup(membership: "4:memory:/a\n2:cpu,cpuacct:/a\n0::/\n") { files[$0] ?? "" }
+    #expect(first.milliprocessors == 250 && first.memoryLimitBytes == nil && first.fit(1_000, parts: 32) == 1_000)
+    for text in ["", "0", "0 0", "-5 -5", "x", "99999999999999999999 1", "\(Int.max) 1"] {
+      #expect(ControlGroup(membership: "0::/\n1:cpu:/\nnonsense") { _ in text }.processors(of: 4) > 0)
+    }
+  }
+
+  @Test func pressureDoesNotFlapAndIgnoresOtherProcesses() {
+    #expect([69, 70, 80, 90].map { Self.use($0).pressure } == [.low, .high, .short, .critical])
+    #expect([76, 74, 64].map { Self.use($0, after: .short).pressure } == [.short, .high, .low])
+    #expect(Self.use(99, own: 5).pressure == .low)
+  }
+
+  @Test func aQuotaLeavesTheTablesLessThanAnIdleMachineWould() throws {
+    var before = try #require(ProcessorTimes(Array("cpu 0 0 0 0 0 0 0 0".utf8)))
+    var after = try #require(ProcessorTimes(Array("cpu 40 0 0 760 0 0 0 0".utf8)))
+    #expect(after.spare(since: before) == .seconds(6))
+    (before.quota, after.quota) = ((0, 0), (500_000, 390_000))
+    #expect(after.spare(since: before) == .milliseconds(10))
+  }
+
+  @Test func aBookThatHasShrunkMayGrowAgain() {
+    var memory = MemoryGuard()
+    let steps = [(75, 900), (81, 1_000), (81, 950), (81, 800), (81, 990), (81, 1_000), (81, 0), (91, 0), (60, 0)]
+    let refuses = steps.map { percent, orders in
+      memory.update(Self.use(percent), restingOrders: orders)
+      return memory.refusal != nil
+    }
+    #expect(refuses == [false, true, true, false, false, true, false, true, false])
+  }
+
+  @Test func aNodeNearItsLimitRefusesOrdersAndTakesCancels() async throws {
+    final class Level: Sendable { let percent = Atomic(10) }
+    let level = Level()
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1", configure: { $0.memoryUse = { Self.use(level.percent.load(ordering: .relaxed)) } })
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      let order = Command.limit(instrument, .buy, 7, 1)
+      let resting = try await client.accepted(order)
+      level.percent.store(95, ordering: .relaxed)
+      try await eventually("it is not ready") { try await client.status().notReadyReason?.contains("memory") == true }
+      let codes = try await client.submit([order, .cancel(resting), order]).map { outcome -> RequestRefusalCode? in
+        if case .refused(let refusal) = outcome { refusal.code } else { nil }
+      }
+      #expect(codes == [.busy, nil, .busy] && cluster.log.contains("takes no new orders"))
+      level.percent.store(10, ordering: .relaxed)
+      try await eventually("it is ready") { try await client.status().notReadyReason == nil }
+      try await client.accepted(order)
+    }
+  }
+}
