@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import Storage
 
 /// Commands of all kinds around one price, as the book takes them; the same for the same seed.
 struct CommandFlow: ~Copyable {
@@ -12,6 +13,12 @@ struct CommandFlow: ~Copyable {
   private var placed: [(dot: Dot, order: Order)] = []
 
   var openOrders: [RestingOrder] { engine.openOrders }
+
+  var stamp: Stamp { Stamp(milliseconds: milliseconds) }
+  /// Where the logs end, as a snapshot would say now.
+  var bases: [LogBase] { sequences.map { LogBase(head: Head(sequence: $0, hash: .zero), stamp: stamp) } }
+
+  func auditSeed(_ counts: AuditCounts) -> AuditSeed { AuditSeed(bases: bases, counts: counts, book: engine) }
 
   init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
 

@@ -62,6 +62,7 @@ import Testing
 
   @Test(arguments: [
     (["node", "--data", "none", "--check-funds"], "require --http"),
+    (["node", "--data", "none", "--keep", "90s"], "--keep must be at least twice --snapshot (60s)"),
     (["gateway", "--http", "8080", "--to", "127.0.0.1:1"], "--http 8080 is not of the form host:port"),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--keys", "/none"], "cannot read /none"),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--http-origin", "example.org"], "https://host"),

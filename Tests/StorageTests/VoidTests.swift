@@ -7,6 +7,28 @@ import Testing
 
 /// What was cut off with the end of a sealed log: read back to be sent again, and asked for.
 @Suite struct VoidTests {
+  @Test func anOldTailIsDroppedUnlessItIsStillNeeded() throws {
+    let directory = try TemporaryDirectory()
+    var log = LogWriter(seed: 3)
+    let batches = (0..<3).map { _ in log.batch(1) }
+    let store = try directory.open()
+    try store.commit(batches: batches)
+    try store.commit(batches: [], ends: [(OriginIndex(1), 0)])
+    for (id, sequence) in [(1, 7), (2, 12)] as [(Int, UInt64)] {
+      try directory.tamper(
+        "INSERT INTO void_orders VALUES (1, ?, ?)", [id, Dot(origin: OriginIndex(1), sequence: sequence)])
+    }
+    // The log is compacted, and the tables reach, beyond all three.
+    store.logBases[OriginIndex(0)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: batches[2].lastStamp)
+    store.audit.position = batches[2].firstKey
+    for keepsVoid in [true, false] {
+      _ = try store.prune(through: batches[1].lastStamp, unneeded: [], keepsVoid: keepsVoid, rowsMax: 100)
+      #expect(try store.batchCounts().aside == (keepsVoid ? 3 : 1))
+      #expect(try (store.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(1)) != nil) == keepsVoid)
+      #expect(try store.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(2)) != nil)
+    }
+  }
+
   @Test func aTailIsReadBack() throws {
     let directory = try TemporaryDirectory()
     var log = LogWriter(seed: 3)

@@ -1,0 +1,273 @@
+import CSQLite
+import EventLog
+import Foundation
+import OrderBook
+import Primitives
+import RialtoClient
+import Testing
+
+@testable import Server
+@testable import Storage
+
+/// Tables that drop old rows, or fetch them from other tables, say what whole tables say.
+@Suite(.endsIfItHangs) struct HistoryTablesTests {
+  private final class Tables {
+    private let directory: TemporaryDirectory
+    private(set) var store: Store
+    private static let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))
+
+    init() throws {
+      directory = try TemporaryDirectory()
+      store = try Store.open(directory: directory.path, identity: Self.identity)
+    }
+
+    /// As a node that joins from a snapshot of the flow.
+    convenience init(joining flow: borrowing CommandFlow, _ whole: Tables) throws {
+      try self.init()
+      let counts = whole.store.counts()
+      let info = SnapshotInfo(number: 1, checkpointHash: .zero, entries: counts.entries, byteCount: 0, hash: .zero)
+      try store.install(
+        Snapshot(info: info, bases: flow.bases, pieces: []), ends: [], records: [], seed: flow.auditSeed(counts),
+        checkpoints: CheckpointList())
+    }
+
+    func restart() throws {
+      store.close()
+      store = try Store.open(directory: directory.path, identity: Self.identity)
+    }
+
+    /// One step, as if the log were compacted through the stamp.
+    func prune(through stamp: Stamp) throws -> Bool {
+      store.logBases[OriginIndex(9)] = LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp)
+      return try store.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 40)
+    }
+
+    /// The rows that history after a stamp consists of.
+    func rows(after stamp: Stamp = .zero) throws -> [[HistoryPage.Value]] {
+      let selects = [
+        "orders WHERE status < 3 OR changed_stamp > ?1 ORDER BY dot", "fills WHERE stamp > ?1 ORDER BY number",
+        "rejections WHERE stamp > ?1 ORDER BY dot",
+        "account_fills WHERE number IN (SELECT number FROM fills WHERE stamp > ?1) ORDER BY 1, 2, 3",
+      ]
+      return try selects.flatMap { select in
+        try store.database.rows("SELECT * FROM \(select)", [stamp]) { row in
+          (0..<sqlite3_column_count(row.handle)).map { HistoryPage.Value(row, $0) }
+        }
+      }
+    }
+
+    /// Fetches until the other tables cannot help any more.
+    /// - Parameter between: sees each page on its way, and may change it.
+    @discardableResult
+    func fetch(
+      from other: Tables, since: Stamp = .zero,
+      between: (HistoryRequest, inout HistoryPage) throws -> Void = { _, _ in }
+    ) throws -> HistoryFetchStep {
+      var step = HistoryFetchStep.resume
+      while true {
+        switch step {
+        case .resume: step = try store.fetchHistory(nil, since: since)
+        case .ask(let request):
+          #expect(try OlderHistoryQuestion(bytes: OlderHistoryQuestion.rows(request).bytes) == .rows(request))
+          guard let served = try other.store.historyPage(request) else { return step }
+          var page = try HistoryPage(bytes: served.bytes)
+          #expect(page == served)
+          // Short pages, so that each part takes several.
+          if page.rows.count > 150, let table = request.part.table {
+            page.rows.removeLast(page.rows.count - 150)
+            page.next = table.cursor(of: page.rows[149], in: request.part)
+          }
+          try between(request, &page)
+          step = try store.fetchHistory((request, page), since: since)
+        case .tooEarly, .rejected, .done: return step
+        }
+      }
+    }
+  }
+
+  @Test func theSavedHashIsSHA256() throws {
+    var generator = SeededGenerator(seed: 1)
+    var (state, all) = (TradesHashState(), [UInt8]())
+    for _ in 0..<400 {
+      #expect(state.value == SHA256().hash(all), "\(all.count) bytes")
+      let more = (0..<generator.below(generator.chance(1, of: 9) ? 200 : 4)).map { _ in UInt8(generator.below(256)) }
+      all += more
+      state.update(more)
+      state = try TradesHashState(bytes: state.bytes)
+    }
+  }
+
+  @Test(arguments: 1...3 as ClosedRange<UInt64>) func prunedTablesKeepAllThatIsNewer(seed: UInt64) throws {
+    let (whole, kept) = (try Tables(), try Tables())
+    var flow = CommandFlow(seed: seed)
+    var stamps: [Stamp] = []
+    for round in 0..<6 {
+      let run = flow.run(500)
+      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      stamps.append(flow.stamp)
+      guard round >= 2 else { continue }
+      let cutoff = stamps[round - 2]
+      while try kept.prune(through: cutoff) {
+        // After every step the tables have all that they claim.
+        let since = try kept.store.historyBeginning()?.stamp ?? .zero
+        if round == 3 { try #require(try kept.rows(after: since) == whole.rows(after: since)) }
+      }
+      try kept.restart()
+      let beginning = try #require(try kept.store.historyBeginning())
+      #expect(try beginning == (whole.store.mark(at: cutoff).fills, cutoff))
+      #expect(try kept.rows() == whole.rows(after: cutoff))
+      #expect(try kept.store.tradesHash() == whole.store.tradesHash())
+      let orphans = "SELECT count(*) FROM account_fills WHERE number NOT IN (SELECT number FROM fills)"
+      #expect(try kept.store.database.integer(orphans) == 0)
+    }
+    #expect(try kept.store.database.integer("PRAGMA user_version") == Int64(Store.moneyFormat))
+  }
+
+  @Test func anOrderWhoseFirstFillsAreGoneSaysSo() throws {
+    let (whole, kept) = (try Tables(), try Tables())
+    var flow = CommandFlow(seed: 2)
+    var lacking = 0
+    for _ in 0..<30 {
+      let run = flow.run(40)
+      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      while try kept.prune(through: Stamp(flow.stamp.value - 1)) {}
+      for row in try kept.store.openOrders() {
+        let order = try HistoryReader(store: kept.store, beginning: nil).withSums(row)
+        guard try order != HistoryReader(store: whole.store, beginning: nil).withSums(row) else { continue }
+        lacking += 1
+        #expect(order.state.stamp == .zero)
+      }
+    }
+    #expect(lacking > 0)
+  }
+
+  /// Both sides continue to trade, and either may be ahead.
+  @Test(arguments: 1...8 as ClosedRange<UInt64>) func fetchedTablesAreTheSame(seed: UInt64) throws {
+    let whole = try Tables()
+    var flow = CommandFlow(seed: seed)
+    try whole.store.writeAudit(flow.run(1_200))
+    let joined = try Tables(joining: flow, whole)
+    let began = flow.stamp
+    let (ahead, behind) = seed % 2 == 0 ? (whole, joined) : (joined, whole)
+    var run = flow.run(15)
+    try ahead.store.writeAudit(run)
+    var pages = 0
+    while try joined.store.historyBeginning() != nil {
+      let step = try joined.fetch(from: whole) { _, _ in
+        #expect(try joined.store.historyBeginning()?.stamp == began)
+        pages += 1
+        if pages == 4 { try joined.restart() }
+        guard pages > 1 else { return }
+        try behind.store.writeAudit(run)
+        run = flow.run(15)
+        try ahead.store.writeAudit(run)
+      }
+      try #require(step == .done || step == .tooEarly && pages < 50, "\(step)")
+      try behind.store.writeAudit(run)
+    }
+    #expect(pages > 10)
+    #expect(try joined.rows() == whole.rows())
+    #expect(try joined.store.tradesHash() == whole.store.tradesHash())
+    #expect(try !joined.store.historyStart().lacksRows(since: .zero))
+  }
+
+  @Test func aMemberThatDropsRowsMeanwhileGivesWhatItStillHas() throws {
+    let (whole, kept) = (try Tables(), try Tables())
+    var flow = CommandFlow(seed: 3)
+    var stamps: [Stamp] = []
+    for _ in 0..<4 {
+      let run = flow.run(400)
+      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      stamps.append(flow.stamp)
+    }
+    let joined = try Tables(joining: flow, whole)
+    let step = try joined.fetch(from: kept, since: stamps[0]) { request, _ in
+      if request.part == .orders { while try kept.prune(through: stamps[1]) {} }
+    }
+    #expect(try step == .done && joined.store.historyBeginning()?.stamp == stamps[1])
+    #expect(try joined.rows(after: stamps[1]) == whole.rows(after: stamps[1]))
+
+    #expect(try joined.store.tradesHash().hash != whole.store.tradesHash().hash)
+    let hash = try #require(try kept.store.tradesHash(continuing: nil, through: joined.store.counts().fills - 5))
+    #expect(try joined.store.adopt(hash))
+    #expect(try joined.store.tradesHash() == whole.store.tradesHash())
+
+    // That member has no more, but another one has.
+    #expect(try joined.fetch(from: kept) != .done)
+    #expect(try joined.fetch(from: whole) == .done && joined.rows() == whole.rows())
+  }
+
+  enum Lie: CaseIterable {
+    case dropsOrder, dropsFill, swapsFills, changesLots, changesStatus, namesOpenOrder, changesPrice, cutsRow
+  }
+
+  @Test(arguments: Lie.allCases) func wrongRowsAreNotUsed(lie: Lie) throws {
+    let whole = try Tables()
+    var flow = CommandFlow(seed: 4)
+    let run = flow.run(600)
+    try whole.store.writeAudit(run)
+    let joined = try Tables(joining: flow, whole)
+    try joined.store.commit(batches: [], checkpoints: checkpoints(of: run))
+    let open = try #require(flow.openOrders.first).dot
+    let step = try joined.fetch(from: whole) { request, page in
+      guard let table = request.part.table, request.after == HistoryCursor() else { return }
+      switch (lie, request.part) {
+      case (.dropsOrder, .orders):
+        let untraded = page.rows.firstIndex { $0[table.place(of: "filled")] == .integer(0) }
+        page.rows.remove(at: try #require(untraded))
+      case (.dropsFill, .fills): page.rows.remove(at: 3)
+      case (.swapsFills, .fills): page.rows.swapAt(2, 3)
+      case (.changesLots, .orders): page.rows[5][table.place(of: "filled")] = .integer(999)
+      case (.changesStatus, .orders): page.rows[5][table.place(of: "status")] = .integer(77)
+      case (.namesOpenOrder, .orders): page.rows[0][0] = .integer(open.stored)
+      case (.changesPrice, .fills): page.rows[page.rows.count - 1][table.place(of: "price")] = .integer(5)
+      case (.cutsRow, .rejections): page.rows[0].removeLast()
+      default: break
+      }
+    }
+    guard case .rejected = step else { return #expect(Bool(false), "\(step)") }
+    #expect(try joined.store.historyBeginning()?.stamp == flow.stamp)
+    #expect(try joined.fetch(from: whole) == .done && joined.rows() == whole.rows())
+  }
+
+  /// Those of all seconds but the last one.
+  private func checkpoints(of run: AppliedRun) -> CheckpointList {
+    var list = CheckpointList()
+    var interval = CheckpointInterval()
+    for (place, item) in run.items.enumerated() {
+      if let number = interval.number, number != Checkpoint.number(closing: item.entry.stamp) {
+        let (previous, fills) = (list.newest?.hash ?? .zero, list.newest?.fills ?? 0)
+        list.append(interval.close(previous: previous, bookHash: .zero, fillsBefore: fills, SHA256()))
+      }
+      interval.take(item.dot, item.entry)
+      for case .filled(let fill) in run.events(at: place) {
+        interval.take(
+          FillAttestation(
+            maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots))
+      }
+    }
+    return list
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func changedBytesAreRefusedOrReadTheSame(seed: UInt64) throws {
+    let whole = try Tables()
+    var flow = CommandFlow(seed: seed)
+    try whole.store.writeAudit(flow.run(60))
+    let through = try whole.store.mark(at: flow.stamp)
+    let request = HistoryRequest(part: .orders, after: HistoryCursor(), since: .zero, through: through, dots: [1, 9])
+    let (question, page) = (OlderHistoryQuestion.rows(request), try #require(try whole.store.historyPage(request)))
+    var generator = SeededGenerator(seed: seed)
+    func changed(_ bytes: [UInt8]) -> [UInt8] {
+      var bytes = bytes
+      bytes[Int(generator.below(UInt64(bytes.count)))] = UInt8(generator.below(256))
+      return generator.chance(1, of: 4) ? bytes.dropLast() : bytes
+    }
+    for _ in 0..<300 {
+      let (asked, answered) = (changed(question.bytes), changed(page.bytes))
+      if let read = try? HistoryPage(bytes: answered) { #expect(read.bytes == answered) }
+      guard let read = try? OlderHistoryQuestion(bytes: asked) else { continue }
+      #expect(read.bytes == asked)
+      if case .rows(let request) = read { _ = try whole.store.historyPage(request) }
+    }
+  }
+}
