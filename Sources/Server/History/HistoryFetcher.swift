@@ -52,6 +52,8 @@ final class HistoryFetcher {
   private var fetchingBefore: Stamp?
   /// History up to this stamp is not wanted.
   private var since = Stamp.zero
+  /// The fills before the tables, when the attempt began. An answer may come after the file was closed.
+  private var lackedFills: UInt64 = 0
 
   init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
     (self.disk, self.queries, self.logger) = (disk, queries, logger)
@@ -87,6 +89,7 @@ final class HistoryFetcher {
       attempts = []
       return nextStep = now + .milliseconds(Self.restMillisecondsMax)
     }
+    lackedFills = start.mark.fills
     if attempts.isEmpty {
       let peers = peers()
       attempts = [true, false].flatMap { isOfRows in peers.map { Attempt(peer: $0, isOfRows: isOfRows) } }
@@ -163,8 +166,7 @@ final class HistoryFetcher {
       }
       store((request, page))
     case .tradesHash(let hash):
-      let lacked = (try? disk.store.historyBeginning())?.fills ?? 0
-      guard hash.number >= lacked else {
+      guard hash.number >= lackedFills else {
         return state = .toAsk(.tradesHash(after: hash, through: disk.tables.counts.fills))
       }
       state = .toStore { (store) throws(StoreError) in try store.adopt(hash) ? .done : .tooEarly }
