@@ -94,7 +94,7 @@ def back_up_and_restore(release: Release, flow: Flow, cluster: str, fills: int) 
     release.kubectl("wait", "job/backup", "--for=condition=Complete", TIMEOUT)
     release.helm("uninstall")
     restored = Release("restored", release.namespace, release.chart, release.values)
-    restored.install("--set=restore.claim=backups,restore.path=daily.backup")
+    restored.install("--set=restore.claim=backups,restore.path=daily.rialto")
     assert restored.wait_for_members(3) != cluster, "the restored cluster has the old id"
     expect_fills(restored, fills)
     with contextlib.closing(Gateways(restored)) as gateways:

@@ -80,7 +80,7 @@ podMonitor:
 backup:
   # A PersistentVolumeClaim of yours, best on other storage than the nodes'. Without one there are no backups.
   claim: ""
-  # Each schedule is a CronJob that replaces NAME.backup there. Add schedules to keep more files; null removes one.
+  # Each schedule is a CronJob that replaces NAME.rialto there. Add schedules to keep more files; null removes one.
   schedules:
     daily: "0 3 * * *"
     weekly: "0 15 * * 0"
@@ -88,7 +88,7 @@ backup:
 # `helm install` founds the cluster from this backup, or from a surviving node's volume. Upgrades ignore these values.
 restore:
   claim: ""
-  # Such as daily.backup; on a node's volume, `node`.
+  # Such as daily.rialto; on a node's volume, `node`.
   path: ""
 
 # Of the pods that back up and scale down.

@@ -22,7 +22,7 @@ spec:
           initContainers:
             - name: backup
               {{- include "rialto.container" (list $ $.Values.jobs) | nindent 14 }}
-              args: [backup, /backups/{{ $slot }}.backup, --force, "--to={{ include "rialto.addresses" $ }}"]
+              args: [backup, /backups/{{ $slot }}.rialto, --force, "--to={{ include "rialto.addresses" $ }}"]
               env: [{{ include "rialto.secretVariable" $ }}]
               volumeMounts:
                 - {name: backups, mountPath: /backups}
@@ -30,7 +30,7 @@ spec:
           containers:
             - name: verify
               {{- include "rialto.container" (list $ $.Values.jobs) | nindent 14 }}
-              args: [verify, /backups/{{ $slot }}.backup]
+              args: [verify, /backups/{{ $slot }}.rialto]
               # The check unpacks the backup, which may not fit on the machine's own disk.
               env: [{name: TMPDIR, value: /backups}]
               volumeMounts: [{name: backups, mountPath: /backups}]
