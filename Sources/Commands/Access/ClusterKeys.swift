@@ -26,14 +26,14 @@ struct ClusterKeys {
   private func ask(_ request: KeyRequest) async throws -> [UInt8] {
     let (name, deadline) = (client.welcome.nodeName, ContinuousClock.now + .seconds(Self.readySeconds))
     while true {
-      do throws(ClientError) {
+      do {
         return try await client.inspect(request.bytes)
-      } catch .requestRefused(let refusal) where refusal.code == .notReady {
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
         guard ContinuousClock.now < deadline else {
           throw CommandError("\(name): \(refusal.text)", advice: "See the members with `rialto status --cluster`.")
         }
         try await Task.sleep(for: .milliseconds(100))
-      } catch .requestRefused(let refusal) where refusal.code == .unsupported {
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
         let isOwnText = refusal.text.hasSuffix(KeyRequest.unsupportedEnding)
         throw CommandError(
           isOwnText ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
