@@ -73,11 +73,12 @@ package enum NodeConnector {
     guard !addresses.isEmpty else {
       throw CommandError("no address was given", advice: "name a node with --to host:port")
     }
-    do {
+    do throws(ClientError) {
       return try await NodeSearch.choose(among: addresses) { address throws(ClientError) in
         try await connect(to: address, account: account)
       }
-    } catch .refused(let refusal) where refusal.code == .cluster {
+    } catch {
+      guard case .refused(let refusal) = error, refusal.code == .cluster else { throw error }
       throw CommandError(refusal.text, advice: oneClusterAdvice)
     }
   }

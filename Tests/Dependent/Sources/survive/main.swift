@@ -22,8 +22,9 @@ func place(_ side: Side, id: UInt64) async throws {
     do {
       try await client.waitUntilFinal(entry, timeoutMilliseconds: 5_000)
       return
-    } catch ClientError.void, ClientError.requestRefused {
-      // The node accepted the order, and died before the others had it.
+    } catch {
+      // The node may have accepted the order, and died before the others had it.
+      if client.isClosed { throw error }
     }
   }
 }
