@@ -7,7 +7,7 @@ import Storage
 
 /// Exports from a node's file, whether the node runs or not.
 struct DirectoryExport {
-  /// How long the tables of a running node may stand still before they have all its stored entries.
+  /// How long the tables of a running node may stand still before they have all its stored commands.
   private static let patienceSeconds = 5
   private static let pauseMicroseconds: UInt32 = 100_000
 
@@ -31,20 +31,19 @@ struct DirectoryExport {
       throw CommandError(
         "another program has changed the tables of \(directory)", advice: "Start its node, which restores them.")
     }
-    let stored = store.heads.values.reduce(0) { $0 + $1.sequence }
-    var progress = (entries: store.counts().entries, at: ContinuousClock.now)
+    let goal = try store.withTables { try store.newestCommandAfterTables() } ?? .zero
+    var progress = (position: store.auditPosition, at: ContinuousClock.now)
     while true {
       try exportTables()
-      let entries = store.counts().entries
-      if entries >= stored { return }
-      if entries > progress.entries { progress = (entries, .now) }
+      if store.auditPosition >= goal { return }
+      if store.auditPosition > progress.position { progress = (store.auditPosition, .now) }
       guard Store.isInUse(directory: directory), .now - progress.at < .seconds(Self.patienceSeconds) else { break }
       usleep(Self.pauseMicroseconds)
     }
     sink.endProgress()
+    let ends = [progress.position, goal].map { EntryText.time($0.stamp) }
     throw ExitCode.notGood(
-      "the newest rows may be missing: the tables of \(directory) lack \((stored - progress.entries).counted("entry")) "
-        + "of its log",
+      "the newest rows may be missing: the tables of \(directory) end at \(ends[0]), and its log at \(ends[1])",
       advice: "Get the rest from a running node, with --to and --after \(sink.question.after).")
   }
 

@@ -1,3 +1,4 @@
+import EventLog
 import OrderBook
 import Primitives
 
@@ -80,6 +81,25 @@ extension Store {
   package func transfers(after key: RowKey, count: Int) throws(StoreError) -> [TransferRecord] {
     try transfers(
       "WHERE dot IN (\(try dots(of: .transfers))) ORDER BY stamp, dot LIMIT ?1", [count] + Self.values(after: key))
+  }
+
+  /// The key of the newest stored command that the tables lack; nil if they lack none. It may not be final.
+  /// - Complexity: O(origins), and the batches after each origin's last command.
+  package func newestCommandAfterTables() throws(StoreError) -> OrderKey? {
+    var newest = auditPosition
+    for origin in heads.keys {
+      let row = try database.statement(
+        "SELECT last_stamp, bytes FROM log WHERE origin = ? ORDER BY first_sequence DESC", [origin])
+      defer { row.reset() }
+      while try row.step(), OrderKey(stamp: row.stamp(0), origin: origin) > newest {
+        let entries = try? row.bytes(1).withReader { (reader) throws(CodecError) in try reader.readBatch().1 }
+        // A batch that cannot be read may hold commands up to its end.
+        var stamp = entries == nil ? row.stamp(0) : .zero
+        if let entries { for entry in entries { if case .command = entry.payload { stamp = entry.stamp } } }
+        newest = max(newest, OrderKey(stamp: stamp, origin: origin))
+      }
+    }
+    return newest > auditPosition ? newest : nil
   }
 
   /// Selects the next `?1` rows of the key's own entry, and as many of later entries. One comparison of whole keys
