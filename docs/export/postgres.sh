@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Keeps a table in PostgreSQL up to date with a cluster. Each row arrives once, whatever crashes.
+#   postgres.sh fills|orders|transfers --to a:7001,b:7001,c:7001
+# Options go to `rialto export`. PGHOST, PGUSER and PGDATABASE name the database, as for psql.
+set -uo pipefail
+
+table=${1:-}
+case $table in
+  fills) columns='symbol text, price numeric, quantity numeric, value numeric, base_asset text, quote_asset text,
+    taker_side text, maker_order text, maker_account numeric, maker_fee numeric, maker_fee_asset text,
+    taker_order text, taker_account numeric, taker_fee numeric, taker_fee_asset text' ;;
+  orders) columns='id text, first_id text, client_id text, account numeric, symbol text, side text, type text, tif text,
+    price numeric, stop numeric, quantity numeric, display numeric, quote_amount numeric, expires timestamptz,
+    post_only boolean, stp text, placed timestamptz, triggered timestamptz, filled numeric, status text, reason text' ;;
+  transfers) columns='entry text, id text, type text, from_account numeric, to_account numeric, asset text,
+    amount numeric, status text, reason text' ;;
+  *) echo 'usage: postgres.sh fills|orders|transfers [options of rialto export]' >&2 && exit 2 ;;
+esac
+
+# Commits need not wait for the disk: rows that a crash loses are the last ones, and are exported again.
+sql() {
+  PGCLIENTENCODING=UTF8 psql --no-psqlrc --quiet --no-align --tuples-only --set ON_ERROR_STOP=1 \
+    --command 'SET synchronous_commit = off; SET standard_conforming_strings = on' \
+    --command 'SET client_min_messages = warning' "$@"
+}
+
+# One INSERT for each line. Quotes are doubled, and NUL, which PostgreSQL's text cannot hold, becomes U+FFFD.
+inserts() {
+  LC_ALL=C stdbuf -oL sed -E -e ':nul' -e 's/([^\\](\\\\)*\\u)0000/\1fffd/; t nul' -e "s/'/''/g" \
+    -e "s/^/INSERT INTO $table SELECT * FROM json_populate_record(NULL::$table, '/; s/\$/');/"
+}
+
+columns="number bigint PRIMARY KEY, cursor text, time timestamptz, $columns"
+while true; do
+  sql --command "CREATE TABLE IF NOT EXISTS $table ($columns)" &&
+    cursor=$(sql --command "SELECT cursor FROM $table ORDER BY number DESC LIMIT 1") &&
+    rialto export "$@" --format jsonl --follow --after "${cursor:-0}" | inserts | sql --file -
+  sleep 2
+done
