@@ -162,6 +162,37 @@ import Testing
     #expect(try growing.read(table, after: "2").lines == Array(all.dropFirst(2)))
   }
 
+  @Test(arguments: [ExportTable.fills, .orders]) func tablesWithoutOldRowsNumberTheOthersAlike(
+    table: ExportTable
+  ) throws {
+    let (runs, _) = Self.runs(seed: 6)
+    let (old, stamp) = (try Tables(runs.prefix(62)), runs[60].items[0].entry.stamp)
+    let (tables, lacking, fills) = (try Tables(runs), try old.read(table).lines.count, old.store.counts().fills)
+    let all = try tables.read(table).lines
+    // Some older rows are still there, as while they are being dropped.
+    try tables.store.database.execute(
+      """
+      DELETE FROM fills WHERE number <= \(fills) AND number % 2 = 0;
+      DELETE FROM orders WHERE status > 2 AND changed_stamp <= \(stamp.value) AND dot % 2 = 0;
+      INSERT OR REPLACE INTO history_start (id, fills, stamp) VALUES (1, \(fills), \(stamp.value))
+      """)
+    for after in [0, lacking - 1] {
+      #expect(try tables.read(table, after: "\(after)").last == .begins(after: .init(number: UInt64(lacking)), stamp))
+    }
+    #expect(try tables.read(table, after: "\(lacking)").lines == Array(all.dropFirst(lacking)))
+  }
+
+  @Test func anOrderFromASnapshotLeavesOnlyIfAskedFor() throws {
+    let (runs, ended) = Self.runs(seed: 7)
+    let tables = try Tables(runs)
+    try tables.store.database.run("UPDATE orders SET stamp = 0 WHERE dot = ?", [ended[9]])
+    var question = ExportQuestion(.orders, .csv, after: ExportCursor(number: 0))
+    let (before, last) = try tables.read(&question)
+    #expect(before.count == 9 && last == .incomplete(ended[9]))
+    question.allowsIncomplete = true
+    #expect(try tables.read(&question).lines.count == ended.count - 9)
+  }
+
   @Test func heldRowsKeepThePageIncomplete() throws {
     let (runs, _) = Self.runs(seed: 4)
     let tables = try Tables(runs)

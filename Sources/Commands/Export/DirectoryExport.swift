@@ -49,13 +49,18 @@ struct DirectoryExport {
 
   /// Exports all that the tables hold.
   private func exportTables() throws {
+    var reader = ExportReader(lineage, releasedThrough: Stamp(.max), final: (0, .zero))
     // A transaction for each page lets a running node truncate its write-ahead log while a slow reader blocks stdout.
-    if try store.hasExportIndexes() { return try exportPages { try store.withTables($0) } }
-    try store.withTables { try exportPages { try $0() } }
+    if try store.hasExportIndexes() { return try exportPages(reader) { try store.withTables($0) } }
+    try store.withTables {
+      reader.knownBeginning = try reader.beginning(of: store)
+      try exportPages(reader) { try $0() }
+    }
   }
 
-  private func exportPages(within transaction: (() throws -> ExportAnswer) throws -> ExportAnswer) throws {
-    let reader = ExportReader(lineage, releasedThrough: Stamp(.max), final: (0, .zero))
+  private func exportPages(
+    _ reader: ExportReader, within transaction: (() throws -> ExportAnswer) throws -> ExportAnswer
+  ) throws {
     while true {
       let answer = try transaction { try reader.answer(sink.question, from: store) }
       if let problem = sink.problem(answer, at: directory) { throw problem }

@@ -11,6 +11,9 @@ package struct ExportReader: Sendable {
   var rowsMax = 512
   var stepsMax: UInt64 = 500_000
 
+  /// Spares each page the search for `Store.historyBeginning`, which reads all orders of an earlier version's file.
+  package var knownBeginning: (fills: UInt64, stamp: Stamp)?
+
   private let lineage: ExportLineage
   /// Later rows are held back.
   private let releasedThrough: Stamp
@@ -46,7 +49,7 @@ package struct ExportReader: Sendable {
   private func fills(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
     let (after, total) = (question.after.number, store.counts().fills)
     try checkEnd(question.after, total: total, store)
-    let beginning = try store.historyBeginning() ?? (fills: 0, stamp: .zero)
+    let beginning = try self.beginning(of: store)
     guard after >= beginning.fills else {
       throw Detour(.begins(after: lineage.cursor(beginning.fills, at: beginning.stamp), beginning.stamp))
     }
@@ -64,7 +67,7 @@ package struct ExportReader: Sendable {
   }
 
   private func orders(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
-    let mark = try find(question, in: .endedOrders, floor: try store.historyBeginning()?.stamp ?? .zero, store)
+    let mark = try find(question, in: .endedOrders, floor: try beginning(of: store).stamp, store)
     let rows = try store.endedOrders(after: mark.key, count: rowsMax)
     var instruments = Instruments(store: store)
     return try page(of: rows, question, mark: mark, store, stamp: \.changedStamp) { text, row, cursor in
@@ -144,6 +147,11 @@ package struct ExportReader: Sendable {
 
   private func checkLineage(_ cursor: ExportCursor, at stamp: Stamp, isExact: Bool) throws {
     if let answer = lineage.divergence(of: cursor, at: stamp, isExact: isExact) { throw Detour(answer) }
+  }
+
+  package func beginning(of store: Store) throws(StoreError) -> (fills: UInt64, stamp: Stamp) {
+    if let knownBeginning { return knownBeginning }
+    return try store.historyBeginning() ?? (0, .zero)
   }
 
   private func isComplete(_ store: Store) -> Bool { store.counts().entries >= final.entries }
