@@ -26,19 +26,22 @@ struct ClusterKeys {
   private func ask(_ request: KeyRequest) async throws -> [UInt8] {
     let (name, deadline) = (client.welcome.nodeName, ContinuousClock.now + .seconds(Self.readySeconds))
     while true {
-      do {
-        return try await client.inspect(request.bytes)
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
-        guard ContinuousClock.now < deadline else {
-          throw CommandError("\(name): \(refusal.text)", advice: "See the members with `rialto status --cluster`.")
-        }
-        try await Task.sleep(for: .milliseconds(100))
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
+      let refusal: RequestRefusal
+      do { return try await client.inspect(request.bytes) } catch {
+        guard case .requestRefused(let given) = error else { throw error }
+        refusal = given
+      }
+      if refusal.code == .unsupported {
         let isOwnText = refusal.text.hasSuffix(KeyRequest.unsupportedEnding)
         throw CommandError(
           isOwnText ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
           advice: "Ask a member that runs with --secure or --cluster-secret, or keep the keys in a file: --keys FILE.")
       }
+      guard refusal.code == .notReady else { throw ClientError.requestRefused(refusal) }
+      guard ContinuousClock.now < deadline else {
+        throw CommandError("\(name): \(refusal.text)", advice: "See the members with `rialto status --cluster`.")
+      }
+      try await Task.sleep(for: .milliseconds(100))
     }
   }
 }
