@@ -94,7 +94,10 @@ import Testing
     try await succeed("status --cluster", to: new.address)
 
     let returned = try await start("n3", ["--genesis", path("genesis.json"), "--peer", new.address])
-    try await eventually("the old node is told why") { returned.process.errors.contains("was replaced by a restore") }
+    try await eventually("the old node says why it is refused") {
+      try await run("status", to: returned.address).output.contains("was replaced by a restore")
+    }
+    #expect(returned.process.errors.contains("was replaced by a restore"))
     let disguised = try await run("node --data @n2 --genesis @new/genesis.json --peer \(new.address)")
     #expect(disguised.code == 2 && disguised.errors.contains("different clusters"), "\(disguised)")
     #expect(try await status(new.address)["members"] as? [String] == ["n1", "n2"])

@@ -69,10 +69,7 @@ struct VerifyCommand: AsyncParsableCommand {
         (file, report) = try look(options)
         file?.store.close()
       }
-      if let file, !report.isSound {
-        let cluster = try DataDirectory.genesis(genesis, near: directory)?.clusterID ?? file.cluster
-        done += try await repairFile(report, of: cluster, options)
-      }
+      if let cluster = file?.clusterID, !report.isSound { done += try await repairFile(report, of: cluster, options) }
       (file, report) = try look(options)
       if !json {
         Output.result("")
@@ -201,7 +198,7 @@ struct VerifyCommand: AsyncParsableCommand {
   private func lines(_ report: VerificationReport, _ file: NodeFile?, _ duration: Duration) -> [String] {
     let counts = report.counts
     var table = TextTable([("node", .left), ((file?.nodeName ?? "unknown") + ", \(directory)", .left)])
-    table.add(["cluster", file?.cluster.prefix(16) ?? "unknown"])
+    table.add(["cluster", file?.clusterID.prefix(16) ?? "unknown"])
     let log = [counts.batches.counted("batch"), counts.entries.counted("entry"), counts.bytes.byteText]
     table.add(["log", log.joined(separator: ", ")])
     table.add(["signatures", counts.signatures.grouped])
@@ -244,7 +241,7 @@ struct VerifyCommand: AsyncParsableCommand {
   ) -> JSONLine {
     let counts = report.counts
     var line = JSONLine([
-      "verdict": report.isSound ? "sound" : "damaged", "node": file?.nodeName, "cluster": file?.cluster.description,
+      "verdict": report.isSound ? "sound" : "damaged", "node": file?.nodeName, "cluster": file?.clusterID.description,
       "batches": counts.batches, "entries": counts.entries, "bytes": counts.bytes, "signatures": counts.signatures,
       "replayed": counts.replayed, "fills": counts.fills, "checkpoints": counts.checkpoints,
       "attestations": counts.attestations, "snapshots": counts.snapshots, "rows": counts.rows,

@@ -58,7 +58,10 @@ public final class NodeFile {
     }
   }
 
+  /// The root of the log's chains and signatures.
   public var cluster: Hash256 { store.identity.cluster }
+  /// The id that the cluster's nodes show. It differs from `cluster` after a restore.
+  public var clusterID: Hash256 { genesis?.clusterID ?? cluster }
 
   /// Origins by place; what the file's logs name beyond them is not known.
   public var origins: PagedList<RegisteredOrigin> { decision?.value.origins ?? [] }

@@ -27,7 +27,7 @@ extension NodeServer {
     if let backup, backup.session.isClosed { backup.end(.notFound, "the client has gone") }
     if backup?.isUnderWay == true { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
     if phase.isStopping { return RequestRefusal(.shuttingDown, "this node is stopping") }
-    return replica.healthState.serves ? health.isFetchingLog(replica) ? .fetchingLog : nil : .rebuilding
+    return replica.healthState.serves ? fetchingRefusal : .rebuilding
   }
 
   /// - Returns: how far the tables and the saved present may advance.

@@ -106,7 +106,7 @@ extension NodeServer {
       return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
     }
     if content.isDisjoint(with: [.levels, .trades]) {
-      guard !health.isFetchingLog(replica) else { return call.refuse(.fetchingLog) }
+      if let fetchingRefusal { return call.refuse(fetchingRefusal) }
       collectFinal()
       return followers.add(call, content)
     }

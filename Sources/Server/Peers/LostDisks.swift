@@ -4,6 +4,7 @@ import Primitives
 import Replica
 import RialtoClient
 import Transport
+import Wire
 
 /// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.
 ///
@@ -18,6 +19,8 @@ final class LostDisks {
 
   private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
   private var lostSince: NIODeadline?
+  /// The words of a node of the cluster that a restore has made of this one, until a majority is heard again.
+  var replacement: String?
   /// The members whose disks are gone; empty unless the others are too few for a majority.
   private(set) var names: [String] = []
 
@@ -40,14 +43,15 @@ final class LostDisks {
     return isLost && !wasKnown
   }
 
-  /// Why no order can become final, and what helps; nil unless a majority is lost.
-  var obstacle: String? { names.isEmpty ? nil : NodeStatus.lostDisksText(names) }
+  /// Why no order can become final, and what helps; nil unless waiting does not.
+  var obstacle: String? { replacement ?? (names.isEmpty ? nil : NodeStatus.lostDisksText(names)) }
 }
 
 extension NodeServer {
   /// Called every second.
   func watchForLostDisks(at now: NIODeadline) {
     let view = replica.viewValue
+    if replica.hearsMajority { lostDisks.replacement = nil }
     // A joiner of a restored cluster knows only the old founders at first.
     guard view.number > 0 || configuration.genesis.restores.isEmpty else { return }
     if configuration.wantsMembership, replica.member == nil, !replica.hearsMajority {
@@ -63,6 +67,17 @@ extension NodeServer {
     if lostDisks.review(view, linked: connectedKeys, at: now), let text = lostDisks.obstacle {
       logger.critical("\(text)")
     }
+  }
+
+  func noteIfReplaced(_ refusal: Refusal) {
+    guard refusal.code == .cluster, refusal.text.contains(" was replaced by a restore"), !replica.hearsMajority
+    else { return }
+    lostDisks.replacement = refusal.text
+  }
+
+  /// The refusal of reads while a new node fetches the log; nil if it has it.
+  var fetchingRefusal: RequestRefusal? {
+    health.isFetchingLog(replica) ? lostDisks.obstacle.map { RequestRefusal(.notReady, $0) } ?? .fetchingLog : nil
   }
 
   func receiveLostDisk(_ body: ByteBuffer, from key: PublicKey) throws(CodecError) {

@@ -220,6 +220,7 @@ extension NodeServer: ConnectionOwner {
     access.countFailure(of: connection)
     renewInvitation(after: connection)
     if let refusal = connection.refusal, !phase.isStopping {
+      noteIfReplaced(refusal)
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
     }
     guard let dialed = connection.dialedAddress else { return }

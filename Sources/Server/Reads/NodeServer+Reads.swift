@@ -12,7 +12,7 @@ extension NodeServer {
   /// Answers at once, or when the awaited stamp is final.
   func receive(_ query: ClientQuery, _ call: ClientCall) {
     if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
-    if query.readsBook, !query.waits, health.isFetchingLog(replica) { return call.refuse(.fetchingLog) }
+    if query.readsBook, !query.waits, let fetchingRefusal { return call.refuse(fetchingRefusal) }
     let read = WaitingReads.Read(call: call, query: query)
     switch query.level {
     case .atLeast(let stamp, let wait)? where replica.viewStamp < stamp:
@@ -99,7 +99,7 @@ extension NodeServer {
 
   /// Why the node cannot answer from its present now; nil if it can.
   var presentRefusal: RequestRefusal? {
-    replica.healthState.serves ? health.isFetchingLog(replica) ? .fetchingLog : nil : .rebuilding
+    replica.healthState.serves ? fetchingRefusal : .rebuilding
   }
 
   func answer(_ question: PresentQuestion, _ call: ClientCall) {
