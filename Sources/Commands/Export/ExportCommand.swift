@@ -34,7 +34,7 @@ struct ExportCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Begin after the row with this cursor.", valueName: "cursor"))
   var after = ExportCursor(number: 0)
   @Flag(help: "Keep writing new rows, and wait for nodes that are down.") var follow = false
-  @Option(help: "JSON Lines, or CSV with a header.") var format = ExportFormat.jsonl
+  @Option(help: "JSON Lines, or CSV with a header. (default: jsonl)") var format: ExportFormat?
   @Flag(help: "Leave out the header of a CSV file, to append to one.") var noHeader = false
   @Flag(
     help: """
@@ -58,7 +58,7 @@ struct ExportCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let question = ExportQuestion(table, format, after: after, allowsIncomplete: allowIncomplete)
+    let question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
     let sink = ExportSink(question, writesHeader: format == .csv && !noHeader)
     defer { sink.endProgress() }
     if let data { return try DirectoryExport(data, sink).run() }
