@@ -88,7 +88,7 @@ struct BackupCommand: AsyncParsableCommand {
     guard case .requestRefused(let refusal) = error else {
       return CommandError("the backup from \(node) broke off: \(error.cause)", advice: "Retry, or name another node.")
     }
-    guard refusal.code == .unsupported else { return CommandError("\(node) sends no backup: \(refusal.text)") }
+    guard refusal.code == .unsupported else { return CommandError("the backup from \(node) failed: \(refusal.text)") }
     return CommandError(
       "\(node) runs a version that sends no backups",
       advice: "Upgrade it, or stop it and give its directory with --data.")
