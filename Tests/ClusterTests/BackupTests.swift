@@ -83,6 +83,9 @@ import Testing
     try await withCluster(2) { cluster in
       try await cluster.startAll()
       _ = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      _ = try await [client].quiet()
+      try await eventually("an idle cluster closes its last second") { try await client.backup { _ in }.isCut }
       try await cluster.stop("n2")
       let file = cluster.directory("backup")
       let outcome = try await rialto("backup", file, "--json", "--to", "\(cluster.address("n1"))")

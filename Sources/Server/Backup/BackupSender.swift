@@ -12,7 +12,7 @@ import Runtime
 /// second's checkpoint and the thread holds it still.
 final class BackupSender {
   /// Without a checkpoint by then, finality has stopped, and the backup takes all stored batches.
-  private static let checkpointMilliseconds: Int64 = 3_000
+  private static let checkpointMilliseconds: Int64 = 4_000
   /// The file must have the journal's commits by then.
   private static let filingMilliseconds: Int64 = 7_000
   private static let retryMilliseconds: Int64 = 100
@@ -68,14 +68,18 @@ final class BackupSender {
 
   var isUnderWay: Bool { if case .ended = stage { false } else { true } }
 
+  var awaitsCheckpoint: Bool {
+    switch stage {
+    case .waiting, .filing, .opening: true
+    case .sending, .ended: false
+    }
+  }
+
   /// How far the tables and the saved present may advance.
   func limit(_ stored: FinalPosition) -> FinalPosition {
-    switch stage {
-    case .sending, .ended: return stored
-    case .waiting, .filing, .opening:
-      if stored.key.stamp.second <= covered.second { tablesLimit = stored }
-      return tablesLimit
-    }
+    guard awaitsCheckpoint else { return stored }
+    if stored.key.stamp.second <= covered.second { tablesLimit = stored }
+    return tablesLimit
   }
 
   func receive(_ request: BackupRequest, _ call: ClientCall) {
@@ -141,8 +145,9 @@ final class BackupSender {
     guard case .sending = stage, !isBusy, calls[nextSlice] != nil else { return }
     isBusy = true
     onThread { reader in
-      let started = NIODeadline.now()
-      return (bytes: try reader.source?.next(), isLast: reader.source?.isAtEnd ?? true, time: .now() - started)
+      let started = Self.threadTime()
+      let bytes = try reader.source?.next()
+      return (bytes: bytes, isLast: reader.source?.isAtEnd ?? true, time: Self.threadTime() - started)
     } then: { [self] slice in
       calls.removeValue(forKey: nextSlice)?.answer(.inspection(slice.bytes ?? []))
       nextSlice += 1
@@ -155,6 +160,13 @@ final class BackupSender {
         send()
       }
     }
+  }
+
+  /// The calling thread's processor time. By the wall clock, a busy machine would multiply every delay.
+  private static func threadTime() -> TimeAmount {
+    var time = timespec()
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+    return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
   }
 
   // MARK: The end

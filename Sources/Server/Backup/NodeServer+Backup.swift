@@ -1,3 +1,4 @@
+import EventLog
 import Glibc
 import NIOCore
 import Primitives
@@ -28,6 +29,13 @@ extension NodeServer {
     if backup?.isUnderWay == true { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
     if phase.isStopping { return RequestRefusal(.shuttingDown, "this node is stopping") }
     return replica.healthState.serves ? fetchingRefusal : .rebuilding
+  }
+
+  /// The earliest stamp that a read or a backup waits for. An idle cluster closes its last second only if a node asks.
+  func stampAwaited(byReads stamp: Stamp?) -> Stamp? {
+    guard backup?.awaitsCheckpoint == true else { return stamp }
+    let boundary = Checkpoint.boundary(Checkpoint.number(closing: replica.finalKey.stamp))
+    return replica.viewStamp < boundary ? min(boundary, stamp ?? boundary) : stamp
   }
 
   /// - Returns: how far the tables and the saved present may advance.

@@ -93,7 +93,7 @@ extension NodeServer {
     }
     // The store records page damage seen by any reader.
     if let damage = disk.pageDamage, salvages(after: damage) { return }
-    health.tick(&replica, now: now(), awaitedByReads: reads.nextStamp)
+    health.tick(&replica, now: now(), awaitedByReads: stampAwaited(byReads: reads.nextStamp))
     checkMemory()
     runtime.input(.tick)
     turn()
