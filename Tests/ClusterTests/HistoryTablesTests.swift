@@ -171,6 +171,27 @@ import Testing
     #expect(try !joined.store.historyStart().lacksRows(since: .zero))
   }
 
+  @Test func theRequestsForManyOpenOrdersFitIntoQuestions() throws {
+    let (whole, joined) = (try Tables(), try Tables())
+    var run = AppliedRun()
+    for place in 1...3_000 as ClosedRange<UInt64> {
+      let dot = Dot(origin: OriginIndex(UInt32(place % 40)), sequence: place * place)
+      let order = Order(
+        instrument: CommandFlow.instrument, account: AccountID(1), side: .buy, priceTicks: 1, quantityLots: 1)
+      let entry = Entry(stamp: Stamp(milliseconds: place), payload: .command(.order(order)))
+      run.append(dot: dot, entry: entry, events: [.accepted(order: dot)])
+    }
+    for tables in [whole, joined] { try tables.store.writeAudit(run) }
+    try joined.store.write {
+      try joined.store.database.run("UPDATE orders SET stamp = 0")
+      try joined.store.save(HistoryStart(mark: HistoryMark(stamp: Stamp(milliseconds: 3_000)), lacksStamps: true))
+    }
+    let step = try joined.fetch(from: whole) { request, _ in
+      #expect(OlderHistoryQuestion.rows(request).bytes.count <= ClientLimits.questionBytesMax)
+    }
+    #expect(try step == .done && joined.rows() == whole.rows())
+  }
+
   @Test func aMemberThatDropsRowsMeanwhileGivesWhatItStillHas() throws {
     let (whole, kept) = (try Tables(), try Tables())
     var flow = CommandFlow(seed: 3)

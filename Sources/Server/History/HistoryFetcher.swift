@@ -148,6 +148,7 @@ final class HistoryFetcher {
       }
     } then: { [self, generation] outcome in
       guard generation == self.generation else { return }
+      for peer in outcome.unreachable { logger.info("\(peer) did not answer a question about older history") }
       if let reply = outcome.value { take(reply) } else { endAttempt() }
     }
   }

@@ -30,7 +30,7 @@ enum OlderHistoryQuestion: Equatable, Sendable {
         throw .invalid(field: "protocol")
       }
       let kind = try reader.readVarint("question", max: 1)
-      let body = try reader.readPrefixed("question", max: ClientLimits.inspectionBytesMax)
+      let body = try reader.readPrefixed("question", max: ClientLimits.questionBytesMax)
       if kind == 0 { return .rows(try HistoryRequest(bytes: body)) }
       return .tradesHash(
         after: body.isEmpty ? nil : try TradesHashState(bytes: body), through: try reader.readVarint("last fill"))

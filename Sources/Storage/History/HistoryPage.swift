@@ -40,7 +40,8 @@ struct HistoryFetch: Hashable, Sendable {
 
 /// Asks another member for a page of its rows.
 package struct HistoryRequest: Hashable, Sendable {
-  static let dotsMax = 2_000
+  /// The room for dots, so that a request fits into a client's question. Each takes its distance from the one before.
+  static let dotBytesMax = 900
 
   var part: HistoryPart
   var after: HistoryCursor
@@ -100,7 +101,7 @@ extension HistoryRequest {
     writer.writeVarint(since.value)
     writer.write(through)
     writer.writeVarint(UInt64(dots.count))
-    for dot in dots { writer.writeSigned(dot) }
+    for (before, dot) in zip([0] + dots, dots) { writer.writeSigned(dot &- before) }
     return writer.bytes
   }
 
@@ -109,8 +110,8 @@ extension HistoryRequest {
       var request = HistoryRequest(
         part: try reader.readPart(), after: try reader.readCursor(), since: try reader.readStamp(),
         through: try reader.readMark())
-      for _ in 0..<(try reader.readVarint("dots", max: UInt64(Self.dotsMax))) {
-        request.dots.append(try reader.readSigned("dot"))
+      for _ in 0..<(try reader.readVarint("dots", max: UInt64(Self.dotBytesMax))) {
+        request.dots.append((request.dots.last ?? 0) &+ (try reader.readSigned("dot")))
       }
       return request
     }

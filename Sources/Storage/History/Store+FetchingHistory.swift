@@ -79,9 +79,15 @@ extension Store {
       "SELECT dot, stamp FROM orders WHERE dot > ? ORDER BY dot LIMIT ?", [dot, Self.searchedOrdersMax])
     defer { select.reset() }
     var (dots, last): ([Int64], Int64?) = ([], nil)
-    while dots.count < HistoryRequest.dotsMax, try select.step() {
+    var bytes = 0
+    while try select.step() {
+      if select.int(1) == 0 {
+        // Without the byte for the type of a value.
+        bytes += HistoryPage.Value.integer(select.int(0) &- (dots.last ?? 0)).byteCount - 1
+        guard bytes <= HistoryRequest.dotBytesMax else { break }
+        dots.append(select.int(0))
+      }
       last = select.int(0)
-      if select.int(1) == 0 { dots.append(select.int(0)) }
     }
     return (dots, last)
   }
