@@ -68,7 +68,8 @@ import Wire
     try await eventually("n2 waits for the majority") { await status(2)?.ready == false }
     nodes[1] = try start(1)
     try await waitUntilWriting([0, 1, 2], at: 2)
-    withExtendedLifetime(nodes) {}
+    for node in nodes { node.signal(SIGTERM) }
+    for node in nodes { #expect(try await node.exitCode() == 0) }
   }
 
   @Test func aWrongSecretIsNamedAndCanBeCorrected() async throws {

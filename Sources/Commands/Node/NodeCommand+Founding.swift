@@ -114,14 +114,16 @@ extension NodeCommand {
 
 /// Ends the process with code 0 at a stop signal, while the node has no orders to hand over.
 final class EarlyStop: Sendable {
-  private final class Switch: Sendable { let isOn = Atomic(true) }
+  private final class Action: Sendable {
+    let current = Mutex<(@Sendable () -> Void)?>(nil)
+  }
 
-  private let active = Switch()
+  private let action = Action()
   private let signals: StopSignals
 
   fileprivate init(_ files: NodeDirectory, watchesStdin: Bool) {
-    let stop = { @Sendable [active, path = files.path] in
-      guard active.isOn.load(ordering: .relaxed) else { return }
+    let stop = { @Sendable [action, path = files.path] in
+      if let stop = action.current.withLock({ $0 }) { return stop() }
       NodeDirectory(path: path).removeRunning()
       _exit(0)
     }
@@ -129,10 +131,10 @@ final class EarlyStop: Sendable {
     if watchesStdin { StdinWatch.onEnd(stop) }
   }
 
-  /// Call it once the running node handles signals.
-  func end() {
-    active.isOn.store(false, ordering: .relaxed)
-    signals.cancel()
+  /// Lets the running node handle the signals. A second `StopSignals` beside this one would lose some of them.
+  func pass(to stop: @escaping @Sendable () -> Void) -> StopSignals {
+    action.current.withLock { $0 = stop }
+    return signals
   }
 }
 

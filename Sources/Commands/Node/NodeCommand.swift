@@ -179,9 +179,8 @@ struct NodeCommand: AsyncParsableCommand {
       }
     }
     if let open { await probes.serve(open.gateway) } else { await probes.serve(server, logger: logger, memory: memory) }
-    let signals = StopSignals { _ in stop() }
-    if stopWithStdin { StdinWatch.onEnd(stop) }
-    earlyStop?.end()
+    let signals = earlyStop?.pass(to: stop) ?? StopSignals { _ in stop() }
+    if stopWithStdin, earlyStop == nil { StdinWatch.onEnd(stop) }
     let files = NodeDirectory(path: data)
     try files.writeRunning(
       RunningNode(
