@@ -131,7 +131,7 @@ final class EarlyStop: Sendable {
     if watchesStdin { StdinWatch.onEnd(stop) }
   }
 
-  /// Lets the running node handle the signals. A second `StopSignals` beside this one would lose some of them.
+  /// Lets the running node handle the signals.
   func pass(to stop: @escaping @Sendable () -> Void) -> StopSignals {
     action.current.withLock { $0 = stop }
     return signals

@@ -13,7 +13,8 @@ package final class StopSignals: @unchecked Sendable {
     let numbers = isDetached ? [SIGTERM, SIGINT] : [SIGTERM, SIGINT, SIGHUP]
     for number in numbers {
       // Not SIG_IGN: a child would ignore it as well, and to set that again loses one that has just come.
-      signal(number) { _ in }
+      // A handler that is there stays: Dispatch installs its own once for all sources of a signal.
+      if Self.isIgnored(number) || Self.handler(of: number) == 0 { signal(number) { _ in } }
       let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
       source.setEventHandler {
         for number in numbers { signal(number, SIG_DFL) }
@@ -25,10 +26,13 @@ package final class StopSignals: @unchecked Sendable {
     signal(SIGPIPE, SIG_IGN)
   }
 
-  package static func isIgnored(_ number: Int32) -> Bool {
+  package static func isIgnored(_ number: Int32) -> Bool { handler(of: number) == unsafeBitCast(SIG_IGN, to: Int.self) }
+
+  /// The address of the signal's handler; 0 for the default action.
+  private static func handler(of number: Int32) -> Int {
     var action = sigaction()
     sigaction(number, nil, &action)
-    return unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    return unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self)
   }
 
   package func cancel() { for source in sources { source.cancel() } }
