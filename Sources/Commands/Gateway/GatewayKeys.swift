@@ -77,9 +77,9 @@ actor GatewayKeys {
 
   /// Deliveries keep their order, so that an older list never replaces a newer one.
   private func deliver() async {
-    let task = Task { [before = delivery, keys = shared.keys(andOfFile: file), gateway] in
+    let task = Task { [before = delivery, table = GatewayKeyTable(shared.keys(andOfFile: file)), gateway] in
       await before?.value
-      await gateway.setKeys(keys)
+      await gateway.setKeys(table: table)
     }
     delivery = task
     await task.value

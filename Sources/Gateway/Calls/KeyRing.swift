@@ -1,5 +1,16 @@
 import RialtoClient
 
+/// Keys and limits, ready for lookups. Many keys take long to index, so any thread may do that.
+package struct GatewayKeyTable: Sendable {
+  fileprivate let keys: [String: AccountKey]
+  let limits: [AccountID: AccountLimits]
+
+  package init(_ keys: [AccountKey]) {
+    self.keys = Dictionary(keys.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first })
+    limits = AccountLimits.of(keys)
+  }
+}
+
 /// Keys that may sign, and whether they have. Belongs to one thread.
 struct KeyRing {
   /// Nil while demo keys are taken.
@@ -7,9 +18,9 @@ struct KeyRing {
   private let hmac = HMAC()
 
   /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
-  init(_ keys: [AccountKey]?) {
-    self.keys = keys.map { Dictionary($0.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first }) }
-  }
+  init(_ keys: [AccountKey]?) { self.keys = keys.map { GatewayKeyTable($0).keys } }
+
+  init(table: GatewayKeyTable) { keys = table.keys }
 
   var takesDemoKeys: Bool { keys == nil }
   var isEmpty: Bool { keys?.isEmpty == true }

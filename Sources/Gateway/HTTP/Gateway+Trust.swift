@@ -50,9 +50,11 @@ struct GatewayTrust {
 
 extension Gateway {
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
-  public func setKeys(_ new: [AccountKey]) {
-    keys = KeyRing(new)
-    trust.limits = AccountLimits.of(new)
+  public func setKeys(_ new: [AccountKey]) { setKeys(table: GatewayKeyTable(new)) }
+
+  package func setKeys(table: GatewayKeyTable) {
+    keys = KeyRing(table: table)
+    trust.limits = table.limits
     listenKeys.keep(where: keys.isValid)
     for close in trust.closers(outside: keys) { close() }
   }
