@@ -70,25 +70,27 @@ final class AccountKeyFileTests {
     try AccountLimits.of(AccountKeyFile.load(path))[AccountID(7)]?.words ?? []
   }
 
-  private func add(_ label: String, _ options: String...) throws {
-    try AccountCommand.Add.parse([label, "--account", "7", "--keys", path] + options).run()
+  private func add(_ label: String, _ options: String...) async throws {
+    try await AccountCommand.Add.parse([label, "--account", "7", "--keys", path] + options).run()
   }
 
-  private func remove(_ label: String) throws { try AccountCommand.Remove.parse([label, "--keys", path]).run() }
+  private func remove(_ label: String) async throws {
+    try await AccountCommand.Remove.parse([label, "--keys", path]).run()
+  }
 
-  @Test func anAccountKeepsItsLimitsWhenItsKeysChange() throws {
+  @Test func anAccountKeepsItsLimitsWhenItsKeysChange() async throws {
     defer { unlink(path + ".lock") }
     try write("first x 7 trade open=2 sockets=4\nsecond y 7 read  # by hand\nother z 8 read\n")
-    try remove("first")
+    try await remove("first")
     #expect(try limits() == ["open=2", "sockets=4"])
     #expect(try Files.readText(path).hasPrefix("second y 7 read open=2 sockets=4  # by hand\nother z 8 read"))
-    try add("third", "--open-orders", "9")
+    try await add("third", "--open-orders", "9")
     #expect(try limits() == ["open=2", "sockets=4"])
-    try remove("second")
+    try await remove("second")
     #expect(try limits() == ["open=9", "sockets=4"])
     // A key that has leaked goes before its successor comes.
-    try remove("third")
-    try add("fourth")
+    try await remove("third")
+    try await add("fourth")
     #expect(try limits() == ["open=9", "sockets=4"])
     #expect(try !Files.readText(path).contains("next key"))
   }
