@@ -95,6 +95,12 @@ struct VerifyCommand: AsyncParsableCommand {
     let start = ContinuousClock.now
     let scratch = ScratchPlace.path("rialto-backup")
     defer { try? FileManager.default.removeItem(atPath: scratch) }
+    // The copy is as large as a node's file, and may hold keys.
+    let signals = StopSignals { number in
+      try? FileManager.default.removeItem(atPath: scratch)
+      kill(getpid(), number)
+    }
+    defer { signals.cancel() }
     let summary: BackupSummary
     do {
       summary = try Backup.unpackShowingProgress(directory, into: scratch)
