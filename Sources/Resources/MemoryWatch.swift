@@ -20,6 +20,7 @@ package struct MemoryUse: Equatable, Sendable {
   private static let ownPartsMax = 8
 
   package let limitBytes: Int
+  /// With what the process has reserved.
   package let usedBytes: Int
   package let pressure: Pressure
 
@@ -49,6 +50,7 @@ package final class MemoryWatch: Sendable {
   private static let trimSeconds = 5
 
   private let latest = Mutex<MemoryUse?>(nil)
+  private let reservedBytes = Atomic(0)
   private let onChange: @Sendable (_ from: MemoryUse.Pressure, _ to: MemoryUse) -> Void
 
   /// Watches for as long as the process runs.
@@ -61,6 +63,9 @@ package final class MemoryWatch: Sendable {
   /// The use of the fullest cgroup; nil without a limit.
   package var use: MemoryUse? { latest.withLock { $0 } }
 
+  /// Counts memory as used that the process may need at any moment. Replaces the last reservation.
+  package func reserve(_ bytes: Int) { reservedBytes.store(bytes, ordering: .relaxed) }
+
   package static var residentBytes: Int? {
     let fields = ControlGroup.text("/proc/self/statm").split(separator: " ")
     return fields.dropFirst().first.flatMap { Int($0) }.map { $0 * Int(getpagesize()) }
@@ -68,8 +73,9 @@ package final class MemoryWatch: Sendable {
 
   private func sample(trimmingFrom trimTime: DispatchTime) {
     let (last, resident) = (use?.pressure ?? .low, Self.residentBytes ?? 0)
+    let reserved = reservedBytes.load(ordering: .relaxed)
     let uses = ControlGroup.current().memories.map {
-      MemoryUse(limitBytes: $0.limitBytes, usedBytes: $0.usedBytes, residentBytes: resident, after: last)
+      MemoryUse(limitBytes: $0.limitBytes, usedBytes: $0.usedBytes + reserved, residentBytes: resident, after: last)
     }
     let fullest = uses.max {
       ($0.pressure.rawValue, $0.usedBytes - $0.limitBytes) < ($1.pressure.rawValue, $1.usedBytes - $1.limitBytes)
@@ -79,7 +85,7 @@ package final class MemoryWatch: Sendable {
     let trims = fullest?.pressure ?? .low != .low && .now() >= trimTime
     if trims { rialto_memory_trim() }
     let next = trims ? .now() + .seconds(Self.trimSeconds) : trimTime
-    let pause = fullest.map { resident > $0.limitBytes / 3 ? Self.nearMilliseconds : Self.farMilliseconds }
+    let pause = fullest.map { resident > $0.limitBytes / 4 ? Self.nearMilliseconds : Self.farMilliseconds }
     DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(pause ?? Self.unlimitedMilliseconds)) {
       self.sample(trimmingFrom: next)
     }

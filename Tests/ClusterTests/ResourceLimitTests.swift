@@ -57,14 +57,23 @@ import Testing
   }
 
   @Test func aNodeNearItsLimitRefusesOrdersAndTakesCancels() async throws {
-    final class Level: Sendable { let percent = Atomic(10) }
+    final class Level: Sendable {
+      let percent = Atomic(10)
+      let reserved = Atomic(0)
+    }
     let level = Level()
     try await withCluster(1) { cluster in
-      try await cluster.start("n1", configure: { $0.memoryUse = { Self.use(level.percent.load(ordering: .relaxed)) } })
+      try await cluster.start(
+        "n1",
+        configure: {
+          $0.memoryUse = { Self.use(level.percent.load(ordering: .relaxed)) }
+          $0.reserveMemory = { level.reserved.store($0, ordering: .relaxed) }
+        })
       let instrument = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
       let order = Command.limit(instrument, .buy, 7, 1)
       let resting = try await client.accepted(order)
+      try await eventually("memory is reserved for the order") { level.reserved.load(ordering: .relaxed) > 0 }
       level.percent.store(95, ordering: .relaxed)
       try await eventually("it is not ready") { try await client.status().notReadyReason?.contains("memory") == true }
       let codes = try await client.submit([order, .cancel(resting), order]).map { outcome -> RequestRefusalCode? in

@@ -97,9 +97,10 @@ extension MemoryWatch {
     self.init { before, use in
       if use.pressure == .low {
         logger.notice("memory is well below its limit again: \(use.text) are used")
-      } else if use.pressure.rawValue > before.rawValue {
+      } else if before == .low || before == .high && use.isShort {
         let percent = MemoryUse.Pressure.short.rawValue
-        logger.warning("memory is near its limit: \(use.text) are used, and new orders are refused from \(percent)%")
+        logger.warning(
+          "memory is near its limit: \(use.text) are used or reserved; from \(percent)% orders are refused")
       }
     }
   }

@@ -140,7 +140,7 @@ struct NodeCommand: AsyncParsableCommand {
     let earlyStop = try await findCluster { await probes.waiting($0) }
     var configuration = try makeConfiguration()
     let memory = MemoryWatch(logger: configuration.logger)
-    configuration.memoryUse = { memory.use }
+    (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
     var access = access
     access.secure = configuration.isSecure
     var offer = try http.map { try gateway.configuration(listen: $0, access, logger: configuration.logger) }

@@ -49,7 +49,7 @@ extension MetricsText {
 
   fileprivate mutating func addLimits(_ memory: MemoryUse?) {
     gauge("rialto_memory_limit_bytes", "Memory limit of this process's cgroup; 0 without one.", memory?.limitBytes ?? 0)
-    gauge("rialto_memory_used_bytes", "Memory that counts against that limit.", memory?.usedBytes ?? 0)
+    gauge("rialto_memory_used_bytes", "Memory in use, and reserved for ending all orders.", memory?.usedBytes ?? 0)
     gauge("rialto_memory_short", "Whether memory is so short that new orders may be refused.", memory?.isShort == true)
     family(
       "rialto_cpu_limit_cores", "gauge", "CPU quota of this process's cgroup; 0 without one.",

@@ -10,15 +10,16 @@ import RialtoClient
 struct MemoryGuard {
   /// While memory is short, a client that has this much to read is dropped.
   static let clientQueueBytesMax = 1 << 20
+  /// A node cannot refuse a cancel-all or an expiry. Ending a whole book at once takes this much for each order.
+  static let reservedBytesPerOrder = 640
 
   /// The resting orders when memory became short.
   private var ordersMax: Int?
   /// Nil while the node takes new orders.
   private(set) var refusal: RequestRefusal?
 
-  mutating func update(_ use: MemoryUse?, restingOrders: @autoclosure () -> Int) {
+  mutating func update(_ use: MemoryUse?, restingOrders resting: Int) {
     guard let use, use.isShort else { return (ordersMax, refusal) = (nil, nil) }
-    let resting = restingOrders()
     let limit = ordersMax ?? resting
     ordersMax = limit
     let isFull = use.pressure == .critical || resting >= (refusal == nil ? limit : limit - limit / 10)
@@ -34,7 +35,9 @@ extension NodeServer {
   func checkMemory() {
     let wasRefusing = memory.refusal != nil
     let use = configuration.memoryUse()
-    memory.update(use, restingOrders: replica.status.restingOrders)
+    let resting = use == nil ? 0 : replica.status.restingOrders
+    configuration.reserveMemory(resting * MemoryGuard.reservedBytesPerOrder)
+    memory.update(use, restingOrders: resting)
     if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
     if memory.refusal == nil, wasRefusing { logger.warning("this node takes new orders again") }
     guard use?.isShort == true else { return }

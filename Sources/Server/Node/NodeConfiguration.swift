@@ -58,6 +58,8 @@ public struct NodeConfiguration: Sendable {
   public var auditBacklogMax = ControlGroup.own.fit(200_000, unitBytes: 512, parts: 16)
   /// How near the process is to its memory limit; nil without one.
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }
+  /// Takes the bytes that the node may need at any moment, which `memoryUse` then counts as used.
+  package var reserveMemory: @Sendable (Int) -> Void = { _ in }
   /// Whether it keeps its `AddressFile` up to date.
   package var remembersAddresses = false
   /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.
