@@ -27,7 +27,8 @@ x-node: &node
     RIALTO_EXPECT: "3"
     RIALTO_CLUSTER_SECRET: /run/secrets/cluster-secret
   healthcheck:
-    test: [CMD, rialto, status, --to, "127.0.0.1:7001"]
+    # Not `status`, which also fails while another node is down.
+    test: [CMD, rialto, instrument, list]
     interval: 5s
     start_period: 30s
 

@@ -24,7 +24,8 @@ def say(text: str) -> None:
 @contextlib.contextmanager
 def step(name: str, flow: Flow, may_fail: bool = False) -> Iterator[None]:
     began = time.monotonic()
-    yield
+    with contextlib.nullcontext() if may_fail else flow.gateways.release.expecting_clean_exits():
+        yield
     failures, slowest = flow.take_failures()
     say(f"{name}: {time.monotonic() - began:.0f} s, {len(failures)} failed requests, slowest order {slowest:.2f} s")
     assert may_fail or not failures, "\n".join(failures)

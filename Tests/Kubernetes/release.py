@@ -1,6 +1,7 @@
 """A release of the chart, and its gateways as a load balancer would offer them."""
 
 import base64
+import contextlib
 import hmac
 import http.client
 import json
@@ -10,7 +11,7 @@ import subprocess
 import threading
 import time
 import urllib.parse
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 # Ends a test that hangs; it judges nothing.
@@ -69,6 +70,19 @@ class Release:
             for pod in json.loads(self.kubectl("get", "pods", "-l", selector, "-ojson"))["items"]
             if "deletionTimestamp" not in pod["metadata"]
         }
+
+    @contextlib.contextmanager
+    def expecting_clean_exits(self) -> Iterator[None]:
+        """Fails if a container fails meanwhile, or ignores SIGTERM until it is killed."""
+        codes = '-ojsonpath={.metadata.name} {.status.containerStatuses[*].state.terminated.exitCode}{"\\n"}'
+        command = ["kubectl", "--namespace", self.namespace, "get", "pods", "--watch", codes]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as watch:
+            try:
+                yield
+            finally:
+                watch.kill()
+            failed = {line for line in watch.communicate()[0].splitlines() if line.split()[1:] not in ([], ["0"])}
+        assert not failed, f"pods and their exit codes: {failed}"
 
     def wait_for_members(self, count: int) -> str:
         """Waits until just so many nodes are members, and all write and agree. Returns the id of their cluster."""
