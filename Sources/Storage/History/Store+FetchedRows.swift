@@ -58,15 +58,14 @@ extension Store {
     else { throw PageFault.wrong("the page does not answer the request") }
     switch request.part {
     case .seededOrders:
-      var completed = 0
-      for row in page.rows where try complete(seeded: row, table, page) { completed += 1 }
-      return completed == request.dots.count { $0 <= page.next?.key ?? 0 }
+      return try complete(seeded: page, table) == request.dots.count { $0 <= page.next?.key ?? 0 }
     case .fills: try insert(fills: page, request, table)
     case .fillFees:
       guard last.key <= request.through.fills else { throw PageFault.wrong("a fee is of a later fill") }
-      for row in page.rows { try database.run(table.insertSQL("OR REPLACE"), row) }
+      let insert = try database.statement(table.insertSQL("OR REPLACE"))
+      for row in page.rows { try insert.run(row: row) }
     case .orders, .quoteOrders, .rejections, .instrumentChanges, .cancelAfters:
-      for row in page.rows { try insert(entry: row, table, through: request.through.stamp) }
+      try insert(entries: page.rows, table, through: request.through.stamp)
     case .checks: break
     }
     return true
@@ -86,20 +85,23 @@ extension Store {
 
   // MARK: Rows
 
-  /// Replaces a row that an earlier fetch has left, but none of the node's own.
-  private func insert(entry row: [HistoryPage.Value], _ table: DerivedTable, through: Stamp) throws {
+  /// Replaces the rows that an earlier fetch has left, but none of the node's own.
+  private func insert(entries rows: [[HistoryPage.Value]], _ table: DerivedTable, through: Stamp) throws {
     let (isOrder, changed) = (table.name == "orders", table.changed ?? "stamp")
-    guard let dot = row[0].integer.flatMap(AuditDot.decode), let stamp = row[table.place(of: changed)].integer,
-      stamp <= through.stored,
-      dot.sequence <= max(heads[dot.origin]?.sequence ?? 0, logBases[dot.origin]?.head.sequence ?? 0)
-    else { throw PageFault.wrong("a row of \(table.name) is of an entry that had not come yet") }
-    try database.run(
-      "DELETE FROM \(table.name) WHERE dot = ? AND \(changed) <= ?\(isOrder ? " AND status > 2" : "")", [dot, through])
-    try database.run(table.insertSQL(), row)
-    guard isOrder else { return }
-    guard let state = try order(dot), state.status.isTerminal, state.openLots == 0,
-      state.order.quantityLots == state.filledLots &+ state.unfilledLots
-    else { throw PageFault.wrong("the lots of order \(dot) do not add up") }
+    let delete = try database.statement(
+      "DELETE FROM \(table.name) WHERE dot = ? AND \(changed) <= ?\(isOrder ? " AND status > 2" : "")")
+    let (insert, stampPlace) = (try database.statement(table.insertSQL()), table.place(of: changed))
+    for row in rows {
+      guard let dot = row[0].integer.flatMap(AuditDot.decode), let stamp = row[stampPlace].integer,
+        stamp <= through.stored, dot.sequence <= heads[dot.origin]?.sequence ?? 0
+      else { throw PageFault.wrong("a row of \(table.name) is of an entry that had not come yet") }
+      try delete.run(integers: [dot.stored, through.stored])
+      try insert.run(row: row)
+      guard isOrder else { continue }
+      guard let state = try order(dot), state.status.isTerminal, state.openLots == 0,
+        state.order.quantityLots == state.filledLots &+ state.unfilledLots
+      else { throw PageFault.wrong("the lots of order \(dot) do not add up") }
+    }
   }
 
   private func insert(fills page: HistoryPage, _ request: HistoryRequest, _ table: DerivedTable) throws {
@@ -111,7 +113,8 @@ extension Store {
     else { throw PageFault.wrong("a fill after number \(before) is missing") }
     guard last > before else { return }
     try deleteFills(before + 1...last)
-    for row in page.rows { try database.run(table.insertSQL(), row) }
+    let insert = try database.statement(table.insertSQL())
+    for row in page.rows { try insert.run(row: row) }
     let sound = try database.integer(
       """
       SELECT count(*) FROM fills f CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
@@ -123,40 +126,49 @@ extension Store {
     try indexFills(after: before, through: last)
   }
 
-  /// Gives an order from a snapshot what the snapshot did not know.
+  /// Gives orders from a snapshot what the snapshot did not know.
+  /// - Returns: how many of the page's orders were here, without a stamp.
+  private func complete(seeded page: HistoryPage, _ table: DerivedTable) throws -> Int {
+    let (update, prevented) = (try database.statement(Self.completingSQL(table)), table.place(of: "prevented"))
+    var completed = 0
+    for row in page.rows {
+      guard let dot = row[0].integer.flatMap(AuditDot.decode), let mine = try order(dot), mine.stamp == .zero else {
+        continue
+      }
+      // An amend that the member has not seen may have reset its count.
+      if row[prevented] != .integer(0), mine.changedStamp > page.position { throw PageFault.tooEarly }
+      try update.run(row: row + [.integer(audit.position.stamp.stored)])
+      guard database.changes == 1, try order(dot)?.stamp != .zero else {
+        throw PageFault.wrong("order \(dot) is not the one of the snapshot")
+      }
+      completed += 1
+    }
+    return completed
+  }
+
+  /// Takes the member's row, and then the stamp that these tables have reached.
   ///
   /// The member's row may be older or newer than this one. So the sums follow from what never changes: quantity +
   /// reduced is the placed quantity, and quantity + prevented is the one that was given last.
-  /// - Returns: false if no such order is here.
-  private func complete(seeded row: [HistoryPage.Value], _ table: DerivedTable, _ page: HistoryPage) throws -> Bool {
+  private static func completingSQL(_ table: DerivedTable) -> String {
     func theirs(_ column: String) -> String { "?\(table.place(of: column) + 1)" }
-    guard let dot = row[0].integer.flatMap(AuditDot.decode), let mine = try order(dot), mine.stamp == .zero else {
-      return false
-    }
-    // An amend that the member has not seen may have reset its count.
-    if row[table.place(of: "prevented")] != .integer(0), mine.changedStamp > page.position { throw PageFault.tooEarly }
     let fixed = [
       "stamp", "client_order_id", "type", "time_in_force", "self_trade", "post_only", "stop_price", "display", "expiry",
       "first_dot",
     ]
     let isUnchanged = "changed_by = dot AND \(theirs("changed_stamp")) <= changed_stamp"
-    try database.run(
-      """
+    return """
       UPDATE orders SET \(fixed.map { "\($0) = \(theirs($0))" }.joined(separator: ", ")),
         reduced = \(theirs("quantity")) + \(theirs("reduced")) - quantity,
         prevented = iif(
           \(theirs("prevented")) = 0, prevented, max(0, \(theirs("quantity")) + \(theirs("prevented")) - quantity)),
         triggered = iif(
-          triggered = 0 AND \(theirs("triggered")) <= ?\(row.count + 1), \(theirs("triggered")), triggered),
+          triggered = 0 AND \(theirs("triggered")) <= ?\(table.columns.count + 2), \(theirs("triggered")), triggered),
         changed_by = iif(\(isUnchanged), \(theirs("changed_by")), changed_by),
         changed_stamp = iif(\(isUnchanged), \(theirs("changed_stamp")), changed_stamp)
       WHERE dot = ?1
         AND (account, instrument, side) = (\(theirs("account")), \(theirs("instrument")), \(theirs("side")))
-      """, row + [.integer(audit.position.stamp.stored)])
-    guard database.changes == 1, try order(dot)?.stamp != .zero else {
-      throw PageFault.wrong("order \(dot) is not the one of the snapshot")
-    }
-    return true
+      """
   }
 
   // MARK: The whole
@@ -195,6 +207,15 @@ extension Store {
     guard first == .start, audit.counts.orders <= Self.countedOrdersMax else { return .sound }
     let orders = try database.integer("SELECT count(*) FROM orders") ?? 0
     return orders == audit.counts.orders ? .sound : .wrong("it leads to \(orders) orders, not \(audit.counts.orders)")
+  }
+}
+
+extension SQLiteStatement {
+  /// Spares the conversion of each value to `any SQLiteValue`.
+  fileprivate func run(row: [HistoryPage.Value]) throws(StoreError) {
+    for (place, value) in row.enumerated() { _ = value.bind(to: handle, at: CInt(place + 1)) }
+    _ = try step()
+    reset()
   }
 }
 
