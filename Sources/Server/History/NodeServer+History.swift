@@ -6,16 +6,18 @@ import Storage
 
 /// Keeps the node's history between its bounds, and serves it to members that lack it.
 extension NodeServer {
-  /// By the cluster's final time, too: a clock that jumps ahead must not drop history early.
-  private var historyCutoff: Stamp {
-    pruner.cutoff(atMilliseconds: min(configuration.wallClock(), replica.viewStamp.milliseconds))
-  }
+  /// The node wants the history after this stamp.
+  private var wantedSince: Stamp { pruner.cutoff(atMilliseconds: configuration.wallClock()) }
 
   func tendHistory() {
     guard replica.healthState.serves, !runtime.isKeepingSnapshot else { return }
-    let (time, cutoff, isIdle) = (NIODeadline.now(), historyCutoff, tables.isNodeIdle)
+    let (time, isIdle) = (NIODeadline.now(), tables.isNodeIdle)
     // First, because its steps are rarer: the thread takes one step at a time.
-    if configuration.fetchesHistory { fetcher.tend(since: cutoff, isNodeIdle: isIdle, at: time) { reachablePeers } }
+    if configuration.fetchesHistory {
+      fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { reachablePeers }
+    }
+    // A clock that jumps ahead of the cluster must not drop history early.
+    let cutoff = min(wantedSince, pruner.cutoff(atMilliseconds: replica.viewStamp.milliseconds))
     pruner.tend(through: cutoff, isNodeIdle: isIdle, at: time) { replica.unneededEntries(now()) }
   }
 
@@ -39,6 +41,6 @@ extension NodeServer {
     status.history.keepMilliseconds = configuration.keepMilliseconds
     guard let start = try? disk.store.historyStart() else { return }
     status.history.historySinceMilliseconds = start.mark.stamp.milliseconds
-    status.history.wantsHistory = start.lacksRows(since: historyCutoff)
+    status.history.wantsHistory = start.lacksRows(since: wantedSince)
   }
 }
