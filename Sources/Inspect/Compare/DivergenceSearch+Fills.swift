@@ -56,7 +56,7 @@ extension DivergenceSearch {
     return true
   }
 
-  /// How many of the oldest fills cannot be compared: the table of a node that started from a snapshot begins there.
+  /// How many of the oldest fills cannot be compared: a node has dropped them, or started from a snapshot.
   private mutating func fillsBeforeSnapshots() async throws -> UInt64 {
     var skipped: UInt64 = 0
     let sides = [(left, divergence.left, right, divergence.right), (right, divergence.right, left, divergence.left)]
@@ -72,7 +72,7 @@ extension DivergenceSearch {
       skipped = last
     }
     if skipped > 0 {
-      divergence.remarks.append("fills up to number \(skipped) are not compared: a table begins at a snapshot")
+      divergence.remarks.append("fills up to number \(skipped) are not compared: a node's history begins later")
     }
     return skipped
   }
