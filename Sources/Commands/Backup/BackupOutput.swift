@@ -3,6 +3,7 @@ import Membership
 import Primitives
 import RialtoClient
 import Server
+import Storage
 
 /// Shows the progress of long work on stderr: ten times a second in a terminal, else a line every ten seconds.
 struct ProgressLine {
@@ -28,12 +29,18 @@ extension Backup {
     }
     var line = ProgressLine()
     defer { line.clear() }
-    return try unpack(source, into: directory, genesis: genesis) { progress in
-      switch progress {
-      case .reading(let bytes, let total):
-        line.show("read \(bytes.byteText)" + (total.map { " of \($0.byteText)" } ?? ""))
-      case .indexing(let done, let total): line.show("building index \(done + 1) of \(total)")
+    do {
+      return try unpack(source, into: directory, genesis: genesis) { progress in
+        switch progress {
+        case .reading(let bytes, let total):
+          line.show("read \(bytes.byteText)" + (total.map { " of \($0.byteText)" } ?? ""))
+        case .indexing(let done, let total): line.show("building index \(done + 1) of \(total)")
+        }
       }
+    } catch {
+      guard case .full? = error as? StoreError else { throw error }
+      throw CommandError(
+        "there is no room in \(directory)", advice: "A backup unpacks to about four times its size: free that much.")
     }
   }
 }

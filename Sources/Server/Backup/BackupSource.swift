@@ -31,8 +31,11 @@ package final class BackupSource {
     guard !Store.isInUse(directory: directory) else {
       throw BackupError("a node is using \(directory); stop it, or take a backup of it with `rialto backup`")
     }
+    guard access(directory + "/" + Store.fileName, F_OK) == 0 || errno == EACCES else {
+      throw BackupError("\(directory) has no \(Store.fileName); give the data directory of a node")
+    }
     guard let genesis = try genesis ?? GenesisFile.paths(near: directory).first.map(GenesisFile.load) else {
-      _ = try Store.identity(of: directory)
+      guard access(directory, X_OK) == 0 else { throw StoreError.notReadable(path: directory) }
       throw BackupError("\(directory) has no member list; copy the cluster's genesis.json into it")
     }
     let isSecure = SecureFile(in: directory).isRemembered || Store.isMarkedSecure(directory: directory)
