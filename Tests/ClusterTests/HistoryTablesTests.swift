@@ -241,7 +241,7 @@ import Testing
       case (.changesLots, .orders): page.rows[5][table.place(of: "filled")] = .integer(999)
       case (.changesStatus, .orders): page.rows[5][table.place(of: "status")] = .integer(77)
       case (.namesOpenOrder, .orders): page.rows[0][0] = .integer(open.stored)
-      case (.changesPrice, .fills): page.rows[page.rows.count - 1][table.place(of: "price")] = .integer(5)
+      case (.changesPrice, .fills): page.rows[1][table.place(of: "price")] = .integer(5)
       case (.cutsRow, .rejections): page.rows[0].removeLast()
       default: break
       }

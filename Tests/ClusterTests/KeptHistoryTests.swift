@@ -73,6 +73,7 @@ import Testing
       #expect(cluster.log.contains("starting from snapshot"))
       first = try await cluster.connect("n1")
       let second = try await cluster.connect("n2")
+      try await eventually("n2 is a member") { try await second.status().ready }
       _ = try await [first, second].expectAgreement()
       let expected = try await first.order(.dot(old.dot), level: .final)
 
