@@ -55,7 +55,8 @@ extension RialtoClient {
       credential: credential)
     let updates = OwnUpdates(callback: onUpdates)
     let take: @Sendable ([OrderUpdate]) -> Void = { updates.take($0) }
-    let found = try await NodeSearch.choose(among: addresses) { [dialler] address throws(ClientError) in
+    let found = try await NodeSearch.choose(among: addresses, statusMilliseconds: timeoutMilliseconds) {
+      [dialler] address throws(ClientError) in
       try await dialler.connect(to: address, onUpdates: reconnect == nil ? onUpdates : take)
     }
     guard let reconnect else { return found }

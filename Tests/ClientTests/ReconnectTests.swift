@@ -16,6 +16,12 @@ struct ReconnectTests {
         clientOrderID: ClientOrderID(id), clientTimeMilliseconds: 1))
   }
 
+  private func connect(toAny addresses: [Address]) async throws -> RialtoClient {
+    try await RialtoClient.connect(
+      toAny: addresses, account: AccountID(7), timeoutMilliseconds: Patience.milliseconds,
+      requestTimeoutMilliseconds: Patience.milliseconds)
+  }
+
   /// Submits with a callback, which also tells unknown outcomes.
   private func outcomes(_ commands: [Command], _ client: RialtoClient) async throws -> [String] {
     final class Told: Sendable { let all = Mutex<[Int: [Outcome]]>([:]) }
@@ -39,10 +45,10 @@ struct ReconnectTests {
     let (unready, ready) = (try await StandInNode(obstacle: "catching up"), try await StandInNode())
     let others = [port.address, founding.address, unready.address]
     #expect(
-      try await RialtoClient.connect(toAny: others + [ready.address], account: AccountID(7)).address == ready.address)
-    #expect(try await RialtoClient.connect(toAny: others, account: AccountID(7)).address == unready.address)
+      try await connect(toAny: others + [ready.address]).address == ready.address)
+    #expect(try await connect(toAny: others).address == unready.address)
     await #expect(throws: ClientError.refused(Refusal(.notReady, "dead"))) {
-      try await RialtoClient.connect(toAny: [founding.address, port.address], account: AccountID(7))
+      try await connect(toAny: [founding.address, port.address])
     }
   }
 
@@ -51,7 +57,8 @@ struct ReconnectTests {
     let (unready, ready) = (try await StandInNode(obstacle: "catching up"), try await StandInNode())
     func choose(_ places: [Address]) async throws -> Address {
       let search = NodeSearch([name], statusMilliseconds: Patience.milliseconds, resolve: { _ in places }) {
-        address throws(ClientError) in try await RialtoClient.connect(to: address, account: AccountID(7))
+        address throws(ClientError) in
+        try await RialtoClient.connect(to: address, account: AccountID(7), timeoutMilliseconds: Patience.milliseconds)
       }
       return try await search.choice().address
     }
@@ -64,7 +71,8 @@ struct ReconnectTests {
   @Test func refusesAListOfTwoClusters() async throws {
     let (one, other) = (try await StandInNode(), try await StandInNode(clusterID: Self.foreign))
     let search = NodeSearch([one.address, other.address], statusMilliseconds: Patience.milliseconds) {
-      address throws(ClientError) in try await RialtoClient.connect(to: address, account: AccountID(7))
+      address throws(ClientError) in
+      try await RialtoClient.connect(to: address, account: AccountID(7), timeoutMilliseconds: Patience.milliseconds)
     }
     await search.wait { _ in false }
     let text = "scripted (\(one.address)) and scripted (\(other.address)) belong to different clusters"
@@ -74,7 +82,7 @@ struct ReconnectTests {
   @Test func withoutAPolicyItEndsWithItsConnection() async throws {
     let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await StandInNode())
     second.set { $0.isDead = true }
-    let client = try await RialtoClient.connect(toAny: [first.address, second.address], account: AccountID(7))
+    let client = try await connect(toAny: [first.address, second.address])
     second.set { $0.isDead = false }
     #expect(try await outcomes([named(1)], client) == ["unknown"])
     #expect(client.isClosed && second.commands.isEmpty)

@@ -84,8 +84,6 @@ package struct NodeSearch: Sendable {
     init(names: Int) { findings = Mutex(Findings(running: Array(repeating: 1, count: names))) }
   }
 
-  /// How long a node may take to tell its status to a new client.
-  private static let statusMilliseconds: Int64 = 2_000
   /// Once a node is ready, those before it in the list have this long to answer.
   private static let earlierMilliseconds: Int64 = 1_000
   /// Once a node is chosen, the others have this long to show which cluster they belong to.
@@ -94,10 +92,10 @@ package struct NodeSearch: Sendable {
   private let board: Board
 
   /// Starts the search. Connections that nobody takes close when the search is released and their attempts have ended.
-  /// - Parameter statusMilliseconds: nil asks no node for its condition if there is only one address.
+  /// - Parameter trustsOnlyNode: asks for no status if there is only one address.
   init(
-    _ addresses: [Address], statusMilliseconds: Int64?, resolve: @escaping Resolve = addresses(of:),
-    connect: @escaping Connect
+    _ addresses: [Address], statusMilliseconds: Int64, trustsOnlyNode: Bool = false,
+    resolve: @escaping Resolve = addresses(of:), connect: @escaping Connect
   ) {
     let board = Board(names: addresses.count)
     self.board = board
@@ -106,7 +104,7 @@ package struct NodeSearch: Sendable {
         let places = await resolve(given)
         board.findings.withLock { $0.running[position] = places.count }
         let isOnlyOne = addresses.count == 1 && places.count == 1
-        let timeout = statusMilliseconds ?? (isOnlyOne ? nil : Self.statusMilliseconds)
+        let timeout = trustsOnlyNode && isOnlyOne ? nil : statusMilliseconds
         for place in places {
           Task {
             let result = await Self.attempt(place, position, statusMilliseconds: timeout, connect)
@@ -153,9 +151,10 @@ package struct NodeSearch: Sendable {
   /// - Throws: if no node answers; `refused` with `cluster` if nodes of two clusters do.
   /// - Precondition: there is an address.
   package static func choose(
-    among addresses: [Address], connect: @escaping Connect
+    among addresses: [Address], statusMilliseconds: Int64 = 5_000, connect: @escaping Connect
   ) async throws(ClientError) -> RialtoClient {
-    try await NodeSearch(addresses, statusMilliseconds: nil, connect: connect).choice()
+    try await NodeSearch(addresses, statusMilliseconds: statusMilliseconds, trustsOnlyNode: true, connect: connect)
+      .choice()
   }
 
   func choice() async throws(ClientError) -> RialtoClient {
