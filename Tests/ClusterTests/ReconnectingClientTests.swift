@@ -35,13 +35,14 @@ import Testing
       let other = try await cluster.connect(client.welcome.nodeName, account: 2)
       let resting = try await client.settled(.limit(instrument, .sell, 7, 10)).dot
       for _ in 1...3 { try await other.settled(.limit(instrument, .buy, 7, 1, account: 2)) }
-      try await client.done(.transfer(Transfer(.payment(to: AccountID(2)), 20, of: 1, id: "c")))
+      // Each fill has paid 7, less a fee of 1.
+      try await client.done(.transfer(Transfer(.payment(to: AccountID(2)), 18, of: 1, id: "c")))
       try await client.done(.instrument(Instrument(symbol: Symbol("B")!)))
 
       #expect(try await tape.next()?.trades.map(\.number) == [1, 2, 3])
       let missed = try #require(try await funds.next())
       #expect(missed.transfers.map(\.transfer.id) == ["a", "b", "c"].map { TransferID($0) })
-      #expect(try await missed.balances == client.funds().balances)
+      #expect(missed.balances == [Balance(1, btc, free: 0, locked: 7), Balance(1, usd, free: 0)])
       guard case .open(let open, _, let trades, _)? = try await account.next() else { throw ClientError.closed }
       #expect(open.map(\.detail.dot) == [resting] && trades == 3)
       #expect(try await catalog.next()?.listings.count == 2)

@@ -204,7 +204,8 @@ struct TidyMutationTests {
       try FileManager.default.createDirectory(atPath: "\(root)/\(folder)", withIntermediateDirectories: true)
     }
     func found() -> [String] { Self.rules("Sources/Node/A.swift", "", root: root).targets() }
-    for folder in ["Sources/Core/Primitives", "Sources/Replica", "Sources/Node", "Benchmarks/Pipeline"] {
+    for folder in ["Sources/Core/Primitives", "Sources/Replica", "Sources/Node", "Sources/Wire", "Benchmarks/Pipeline"]
+    {
       try make(folder)
     }
     #expect(found().contains { $0.contains("ReplicaTests") })
