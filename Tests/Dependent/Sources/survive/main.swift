@@ -13,7 +13,7 @@ let clock = try await client.clock()
 let tape = try await client.tape()
 
 /// Places an order and waits until it is final. Its client order id makes it safe to send twice.
-func place(_ side: Side, id: UInt64) async throws {
+@MainActor func place(_ side: Side, id: UInt64) async throws {
   let order = Order(
     instrument: market, account: client.account, side: side, priceTicks: 100, quantityLots: 1,
     clientOrderID: ClientOrderID(id), clientTimeMilliseconds: clock.nowMilliseconds)
@@ -33,21 +33,21 @@ let killer = Process()
 killer.executableURL = URL(fileURLWithPath: CommandLine.arguments[2])
 killer.arguments = CommandLine.arguments[3...] + [firstNode]
 var (trades, tradesElsewhere): (UInt64, Int) = (0, 0)
+var numbers: [UInt64] = []
 while tradesElsewhere < 50 {
   if trades == 50 { try killer.run() }
   trades += 1
   try await place(.sell, id: 2 * trades)
   try await place(.buy, id: 2 * trades + 1)
+  for try await update in tape {
+    numbers += update.trades.map(\.number)
+    if update.through >= trades { break }
+  }
   if trades > 50, client.welcome.nodeName != firstNode { tradesElsewhere += 1 }
   precondition(trades < 100_000, "the node was not killed")
 }
 killer.waitUntilExit()
 
-var numbers: [UInt64] = []
-for try await update in tape {
-  numbers += update.trades.map(\.number)
-  if update.through >= trades { break }
-}
 precondition(numbers == Array(1...trades), "the tape has a gap or a repeat")
 let (status, open) = (try await client.status(), try await client.openOrders())
 precondition(status.fills == trades && open.isEmpty, "an order took effect twice")
