@@ -24,7 +24,7 @@ struct NodeAnswers<Row> {
       .max { $0.status.view < $1.status.view }
     return missing.map { node in
       if nodes.contains(where: { $0.status.name == node.name && $0.status.isObserver != true }) {
-        return "\(node.name) runs, but the others have dropped it; it rejoins once it reaches them"
+        return "\(node.name) runs, but is no member now; it joins once it reaches a majority"
       }
       let place = node.address.isEmpty ? "" : " (\(node.address))"
       guard let member, !(member.status.writers ?? member.status.members).contains(node.name) else {
