@@ -107,7 +107,8 @@ extension BenchCommand {
     private func measureHistory(of count: Int, in scratch: String) async throws -> BackupBenchReport.Size {
       Output.note("a history of \(count.counted("entry"))")
       let (node, file) = (scratch + "/node", scratch + "/backup")
-      let shape = BuiltHistory.Shape(entries: count, entriesPerSecond: max(250, entries / 1_000), seed: seed)
+      // Both outlast the ten minutes for which the book remembers client order ids, so only their history differs.
+      let shape = BuiltHistory.Shape(entries: count, entriesPerSecond: max(250, entries / 6_000), seed: seed)
       try await onThread {
         try AtomicFile.write(GenesisFile.encode(BuiltHistory(shape, in: node).genesis), to: node + "/genesis.json")
       }

@@ -8,6 +8,9 @@ import Primitives
 ///
 /// Verification derives the tables again here, and compares them with the node's.
 public final class ScratchTables {
+  /// Smaller than a node's, so that the memory of a check soon stops growing with the history.
+  private static let cacheKilobytes = 16_384
+
   let store: Store
   private let directory: String
   /// The number of fills before the first derived one.
@@ -17,6 +20,7 @@ public final class ScratchTables {
   init() throws(StoreError) {
     directory = ScratchPlace.path("rialto-derived")
     store = try Store.open(directory: directory, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
+    try store.database.execute("PRAGMA cache_size = -\(Self.cacheKilobytes)")
     try store.database.execute("CREATE TABLE derived_from (origin INTEGER PRIMARY KEY, sequence INTEGER NOT NULL)")
   }
 
