@@ -9,7 +9,7 @@ import Primitives
 /// Verification derives the tables again here, and compares them with the node's.
 public final class ScratchTables {
   /// Smaller than a node's, so that the memory of a check soon stops growing with the history.
-  private static let cacheKilobytes = 16_384
+  private static let cacheKilobytes = min(16_384, Store.cacheKilobytes)
 
   let store: Store
   private let directory: String
