@@ -145,7 +145,9 @@ private struct Survey {
 
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
-    [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
+    // The view is of no use then, and neither is advice to wait.
+    guard lostDisks == nil else { return faults + exposure }
+    return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
       + restoreAdvice + found.compactMap(\.status.historyRemark)
   }
 
