@@ -12,8 +12,10 @@ extension NodeServer {
   func tendHistory() {
     guard replica.healthState.serves, !runtime.isKeepingSnapshot else { return }
     let (time, isIdle) = (NIODeadline.now(), tables.isNodeIdle)
+    // A secure member would refuse the key of a node that is still joining.
+    let hasJoined = replica.member != nil || !configuration.wantsMembership
     // First, because its steps are rarer: the thread takes one step at a time.
-    if configuration.fetchesHistory {
+    if configuration.fetchesHistory, hasJoined {
       fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { reachablePeers }
     }
     // A clock that jumps ahead of the cluster must not drop history early.
