@@ -48,12 +48,14 @@ import Testing
 
   @Test func aBookThatHasShrunkMayGrowAgain() {
     var memory = MemoryGuard()
-    let steps = [(75, 900), (81, 1_000), (81, 950), (81, 800), (81, 990), (81, 1_000), (81, 0), (91, 0), (60, 0)]
+    let steps = [
+      (75, 900), (81, 1_000), (81, 950), (81, 800), (81, 990), (81, 1_000), (81, 0), (91, 0), (60, 0), (81, 0),
+    ]
     let refuses = steps.map { percent, orders in
       memory.update(Self.use(percent), restingOrders: orders)
       return memory.refusal != nil
     }
-    #expect(refuses == [false, true, true, false, false, true, false, true, false])
+    #expect(refuses == [false, true, true, false, false, true, false, true, false, false])
   }
 
   @Test func aNodeNearItsLimitRefusesOrdersAndTakesCancels() async throws {

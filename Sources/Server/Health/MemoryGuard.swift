@@ -13,16 +13,15 @@ struct MemoryGuard {
   /// A node cannot refuse a cancel-all or an expiry. Ending a whole book at once takes this much for each order.
   static let reservedBytesPerOrder = 640
 
-  /// The resting orders when memory became short.
-  private var ordersMax: Int?
+  /// The most orders that have rested at once.
+  private var peak = 0
   /// Nil while the node takes new orders.
   private(set) var refusal: RequestRefusal?
 
   mutating func update(_ use: MemoryUse?, restingOrders resting: Int) {
-    guard let use, use.isShort else { return (ordersMax, refusal) = (nil, nil) }
-    let limit = ordersMax ?? resting
-    ordersMax = limit
-    let isFull = use.pressure == .critical || resting >= (refusal == nil ? limit : limit - limit / 10)
+    peak = max(peak, resting)
+    guard let use, use.isShort else { return refusal = nil }
+    let isFull = use.pressure == .critical || resting >= (refusal == nil ? peak : peak - peak / 10)
     guard isFull != (refusal != nil) else { return }
     let text =
       "this node is near its memory limit of \(use.limitBytes >> 20) MiB and takes no new orders; cancel orders, or "
