@@ -162,6 +162,13 @@ import Testing
     #expect(try Data(contentsOf: URL(fileURLWithPath: path("new/key"))) == key)
   }
 
+  @Test func aRestoreWarnsThatRemovedKeysAreValidAgain() async throws {
+    _ = try await unpack("0d73651")
+    #expect(try await !succeed("restore @n1 --data @open").output.contains("valid again"))
+    for name in ["secure", "accounts"] { try Data().write(to: URL(fileURLWithPath: path("n1/" + name))) }
+    #expect(try await succeed("restore @n1 --data @secure").output.contains("valid again"))
+  }
+
   /// Puts a released version's directory at `n1`.
   /// - Returns: what its `verify` has said.
   private func unpack(_ release: String) async throws -> [String: Any] {

@@ -61,7 +61,10 @@ struct RestoreCommand: ParsableCommand {
     do {
       let (summary, founding) = try restore(into: target.work)
       try target.finish()
-      Output.result(asJSON: json, line(summary, founding, .now - start), lines(summary, founding))
+      let hasKeys = target.hasAccountKeys
+      Output.result(
+        asJSON: json, line(summary, founding, hasKeys: hasKeys, .now - start),
+        lines(summary, founding, hasKeys: hasKeys))
     } catch {
       target.abandon()
       guard let error = error as? BackupError, error.isDamage else { throw error }
@@ -97,7 +100,7 @@ struct RestoreCommand: ParsableCommand {
 
   // MARK: Output
 
-  private func lines(_ summary: BackupSummary, _ founding: Refounding) -> [String] {
+  private func lines(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool) -> [String] {
     let restore = founding.restore
     let later = "\(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp))"
     return summary.lines
@@ -107,15 +110,19 @@ struct RestoreCommand: ParsableCommand {
           : "also kept: \(later), which the copy did not know to be final; other nodes' may be missing among them",
         "restored as cluster \(founding.genesis.clusterID.prefix(12)), with the one member \(restore.name); new "
           + "order ids begin at \(restore.origin)-1",
+        hasKeys
+          ? "warning: account keys that were removed since the copy are valid again; check `rialto account list` "
+            + "before clients can connect" : nil,
         "next: start it with `rialto node --data \(data.quotedForShell)`, let empty nodes join, and run `rialto funds "
           + "reconcile`",
       ].compactMap(\.self)
   }
 
-  private func line(_ summary: BackupSummary, _ founding: Refounding, _ duration: Duration) -> JSONLine {
+  private func line(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool, _ duration: Duration) -> JSONLine {
     var line = JSONLine([
       "restored": true, "cluster": founding.genesis.clusterID.description, "name": founding.restore.name,
-      "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries, "source": summary.json,
+      "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries, "account_keys": hasKeys,
+      "source": summary.json,
     ])
     line.add("seconds", duration)
     return line
