@@ -169,6 +169,16 @@ import Testing
     #expect(try await succeed("restore @n1 --data @secure").output.contains("valid again"))
   }
 
+  @Test func aNodeThatWasCopiedOverAFailedRestoreStays() async throws {
+    _ = try await unpack("0d73651-journal")
+    try await succeed("backup @backup --data @n1")
+    try FileManager.default.createDirectory(atPath: path("n1/restoring"), withIntermediateDirectories: false)
+    let key = try Data(contentsOf: URL(fileURLWithPath: path("n1/key")))
+    let refused = try await run("restore @backup --data @n1")
+    #expect(refused.code == 2 && refused.errors.contains("belongs to a node"), "\(refused)")
+    #expect(try Data(contentsOf: URL(fileURLWithPath: path("n1/key"))) == key)
+  }
+
   /// Puts a released version's directory at `n1`.
   /// - Returns: what its `verify` has said.
   private func unpack(_ release: String) async throws -> [String: Any] {

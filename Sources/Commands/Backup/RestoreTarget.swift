@@ -39,7 +39,9 @@ struct RestoreTarget {
   }
 
   private func check() throws {
-    guard !isInterrupted, let name = Self.nodeNames.last(where: { exists(path + "/" + $0) }) else { return }
+    // Only a node makes the other files, so they show that one was copied here after an interrupted restore.
+    let signs = isInterrupted ? Self.nodeNames.filter { !Self.names.contains($0) } : Self.nodeNames
+    guard let name = signs.last(where: { exists(path + "/" + $0) }) else { return }
     throw CommandError(
       "\(path) belongs to a node: it has '\(name)'",
       advice: "Restore into a new or empty directory; a restore overwrites nothing.")
