@@ -141,6 +141,16 @@ import Testing
     #expect(source["fills"] as? Int ?? 0 > 0)
   }
 
+  @Test func aRestoreRefusesTheMemberListOfAnEarlierOrLaterCluster() async throws {
+    _ = try await unpack("0d73651")
+    try await succeed("restore @n1 --data @new")
+    for words in ["@new --genesis @n1/genesis.json", "@n1 --genesis @new/genesis.json"] {
+      let refused = try await run("restore --data @next " + words)
+      #expect(refused.code == 2 && refused.errors.contains("different restores"), "\(refused)")
+    }
+    try await succeed("restore @new --data @next")
+  }
+
   @Test func anInterruptedRestoreLeavesNoClusterAndOverwritesNone() async throws {
     _ = try await unpack("0d73651")
     try await succeed("backup @backup --data @n1")

@@ -32,7 +32,14 @@ package struct Refounding {
   package init(
     _ file: NodeFile, of earlier: Genesis, key: PublicKey, name: String, firstOrigin: Int?, now: Stamp
   ) throws {
-    last = (file.decision ?? Decision(genesis: earlier)).value
+    var records = ViewRecords(store: .none, genesis: Decision(genesis: earlier), publicKey: key)
+    if let decision = file.decision { records.view = decision }
+    guard earlier.owns(records), records.view.value.number > 0 || earlier.restores.isEmpty else {
+      throw Inconclusive(
+        "the copy and the member list name different restores; give the genesis.json with which that node ran, or "
+          + "restore from a node that was a member")
+    }
+    last = records.view.value
     identity = file.store.identity
     let (known, step) = (last.origins.count, Self.skippedOriginsMin)
     let origin = firstOrigin ?? (known + 2 * step - 1) / step * step
