@@ -106,16 +106,24 @@ import Testing
 
   @Test func withdrawalsAfterABackupWaitUntilTheyAreReconciled() async throws {
     let old = try await startCluster()
+    let observer = try await start("eye", ["--genesis", path("genesis.json"), "--peer", old[0].address, "--observe"])
     try await succeed("funds withdraw 1 USD --account 7 --id w1", to: old[0].address)
     try await succeed("backup @backup", to: old[1].address)
     let before = try await state(old[0].address)
     try await succeed("funds withdraw 800 USD --account 7 --id w2", to: old[0].address)
+    try await eventually("the observer has the later withdrawal") {
+      try await run("export transfers", to: observer.address).output.contains("w2")
+    }
+    observer.process.signal(SIGTERM)
+    _ = try await observer.process.outcome()
     for node in old { node.process.signal(SIGKILL) }
 
     try await succeed("restore @backup --data @new --name n1")
     let new = try await start("new")
     try await waitUntilReady(new.address)
     #expect(try await state(new.address) == before)
+    let stale = try await run("node --data @eye --observe --genesis @new/genesis.json --peer \(new.address)")
+    #expect(stale.code == 2 && stale.errors.contains("different clusters"), "\(stale)")
     let held = try await run("funds withdraw 800 USD --account 7 --id w3", to: new.address)
     #expect(held.code == 1 && held.errors.contains("rialto funds reconcile"), "\(held)")
     try await succeed("funds withdraw 1 USD --account 7 --id w1", to: new.address)

@@ -59,7 +59,9 @@ struct DiskLoader {
       // A founder drew its token before the member list was written. A new token makes this node a joiner.
       try configuration.genesis.restores.isEmpty ? TokenFile.load(directory) ?? .random() : .random()
     }
-    guard configuration.genesis.owns(records) else {
+    // An old observer in view 0 looks like a joiner, but has final entries that the restore has dropped.
+    let floor = records.view.value.number == 0 ? configuration.genesis.restores.first?.floor : nil
+    guard configuration.genesis.owns(records), disk.store.auditPosition.stamp <= floor ?? Stamp(.max) else {
       throw StartError(
         "\(directory) and the member list are of different clusters: one was restored from the other. To join the "
           + "cluster of the member list, start with an empty directory")
