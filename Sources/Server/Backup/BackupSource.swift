@@ -55,6 +55,9 @@ package final class BackupSource {
       genesis: genesis, isSecure: isSecure, nodeName: file.nodeName ?? "",
       takenMilliseconds: NodeConfiguration.systemMilliseconds(), finalStamp: try file.finalStamp(),
       fills: store.counts().fills, notes: store.journalFault.map { ["\($0)"] } ?? [])
+    if isSecure, accounts == nil, file.nodeName == nil {
+      summary.notes.append("an observer has no account keys; to keep those, back up a member")
+    }
     if let newest = try store.checkpoints().last?.checkpoint {
       (summary.checkpointNumber, summary.checkpointHash) = (newest.number, newest.hash)
       summary.fills = max(summary.fills, newest.fills)
