@@ -101,6 +101,8 @@ import Testing
     let disguised = try await run("node --data @n2 --genesis @new/genesis.json --peer \(new.address)")
     #expect(disguised.code == 2 && disguised.errors.contains("different clusters"), "\(disguised)")
     #expect(try await status(new.address)["members"] as? [String] == ["n1", "n2"])
+    let compared = try await run("diff @new @n2")
+    #expect(compared.code == 2 && compared.errors.contains("a restore has parted"), "\(compared)")
     for name in ["new", "joiner"] { try await succeed("verify @\(name)") }
   }
 
@@ -108,8 +110,10 @@ import Testing
     let old = try await startCluster()
     let observer = try await start("eye", ["--genesis", path("genesis.json"), "--peer", old[0].address, "--observe"])
     try await succeed("funds withdraw 1 USD --account 7 --id w1", to: old[0].address)
+    try await succeed("order place buy 9 --price 90 --account 7 --wait-final 10s", to: old[0].address)
     try await succeed("backup @backup", to: old[1].address)
     let before = try await state(old[0].address)
+    try await succeed("order cancel-all --account 7 --wait-final 10s", to: old[0].address)
     try await succeed("funds withdraw 800 USD --account 7 --id w2", to: old[0].address)
     try await eventually("the observer has the later withdrawal") {
       try await run("export transfers", to: observer.address).output.contains("w2")
@@ -130,6 +134,9 @@ import Testing
     let held = try await run("funds withdraw 800 USD --account 7 --id w3", to: new.address)
     #expect(held.code == 1 && held.errors.contains("rialto funds reconcile"), "\(held)")
     try await succeed("funds withdraw 1 USD --account 7 --id w1", to: new.address)
+    let locked = try await run("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
+    #expect(locked.code == 1 && locked.errors.contains("810 locked"), "the cancelled order is open again: \(locked)")
+    try await succeed("order cancel-all --account 7 --wait-final 10s", to: new.address)
     try await succeed("funds withdraw 800 USD --account 7 --id w2 --paid-out", to: new.address)
     #expect(try await run("funds withdraw 9 USD --account 7 --id w4", to: new.address).code == 1)
     try await succeed("funds reconcile", to: new.address)
@@ -175,9 +182,8 @@ import Testing
     let refused = try await run("node --data @new --genesis @n1/genesis.json")
     #expect(refused.code == 2 && refused.errors.contains("has not finished"), "\(refused)")
 
-    #expect(try await succeed("restore @backup --data @new --if-empty --json").json()["restored"] as? Bool == true)
+    try await succeed("restore @backup --data @new")
     let key = try Data(contentsOf: URL(fileURLWithPath: path("new/key")))
-    #expect(try await succeed("restore @backup --data @new --if-empty --json").json()["restored"] as? Bool == false)
     #expect(try await run("restore @backup --data @new").code == 2)
     #expect(try await run("restore @n1 --data @n1").code == 2)
     #expect(try Data(contentsOf: URL(fileURLWithPath: path("new/key"))) == key)

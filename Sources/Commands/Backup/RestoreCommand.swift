@@ -35,10 +35,9 @@ struct RestoreCommand: ParsableCommand {
     help: ArgumentHelp(
       """
       The first part of the new order ids. It must be above every origin that was used since the copy, also by an \
-      earlier restore from it. (default: at least 1,000 above those in the copy)
+      earlier restore. (default: at least 1,000 above those in the copy)
       """, valueName: "origin"))
   var firstOrigin: Int?
-  @Flag(help: "Do nothing if --data has a node already.") var ifEmpty = false
   @Flag(help: "Restore a copy whose history is damaged, if its newest snapshot and the log after it are sound.")
   var unverified = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -51,9 +50,6 @@ struct RestoreCommand: ParsableCommand {
 
   func run() throws {
     let target = RestoreTarget(path: data)
-    if ifEmpty, target.hasNode {
-      return Output.result(asJSON: json, JSONLine(["restored": false]), ["\(data) has a node; nothing is restored"])
-    }
     guard source == "-" || access(source, R_OK) == 0 else { throw Files.failure("\(source) cannot be read") }
     let start = ContinuousClock.now
     let lock = try target.begin()
@@ -113,6 +109,7 @@ struct RestoreCommand: ParsableCommand {
         hasKeys
           ? "warning: account keys that were removed since the copy are valid again; check `rialto account list` "
             + "before clients can connect" : nil,
+        "if the old cluster was restored before, from any copy, those ids may be taken: see --first-origin",
         "next: start it with `rialto node --data \(data.quotedForShell)`, let empty nodes join, and run `rialto funds "
           + "reconcile`",
       ].compactMap(\.self)
@@ -120,7 +117,7 @@ struct RestoreCommand: ParsableCommand {
 
   private func line(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool, _ duration: Duration) -> JSONLine {
     var line = JSONLine([
-      "restored": true, "cluster": founding.genesis.clusterID.description, "name": founding.restore.name,
+      "cluster": founding.genesis.clusterID.description, "name": founding.restore.name,
       "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries, "account_keys": hasKeys,
       "source": summary.json,
     ])

@@ -16,7 +16,6 @@ struct RestoreTarget {
 
   var work: String { path + "/" + Self.workName }
   var isInterrupted: Bool { exists(work) }
-  var hasNode: Bool { !isInterrupted && exists(path + "/" + Store.fileName) }
   var hasAccountKeys: Bool { exists(path + "/accounts") }
 
   /// Locks the directory, and removes what an interrupted restore has left in it.

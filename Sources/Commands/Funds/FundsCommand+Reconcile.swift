@@ -10,8 +10,8 @@ extension FundsCommand {
         book each of those with its old id and --paid-out; one that the cluster knows changes nothing. Then run this \
         command, once, at any member. It logs a rejected deposit of nothing, with the id reconciled-CLUSTER.
 
-        A booking that finds too little free money is rejected, and uses up its id. So before it, repeat the lost \
-        deposits, and cancel the orders that the restore has opened again.
+        A booking that finds too little free money is refused, and keeps its id. Repeat the lost deposits, and cancel \
+        the orders that the restore has opened again. Money from lost trades must be deposited first, too.
 
         Example:
           rialto funds withdraw 250 USD --account 7 --id w9 --paid-out

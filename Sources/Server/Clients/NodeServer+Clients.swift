@@ -57,7 +57,7 @@ extension NodeServer {
       access.count(.scope, from: session.connection)
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
-    if holdsBack(submit.commands, of: session) { return refuse(.unsupported, Reconciliation.refusalText) }
+    if let text = withdrawalRefusal(submit.commands, of: session) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
       replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
     }

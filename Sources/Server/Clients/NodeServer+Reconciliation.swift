@@ -13,14 +13,25 @@ extension NodeServer {
     return record.map { OrderKey(stamp: $0.stamp, origin: $0.entry.origin) > replica.finalKey } ?? true
   }
 
-  /// Whether one of the commands is a withdrawal that must wait. A repeated one moves nothing, so it need not.
-  func holdsBack(_ commands: [Command], of session: ClientSession) -> Bool {
-    guard !configuration.genesis.restores.isEmpty, !session.booksPaidOut else { return false }
-    return commands.contains { command in
-      guard case .transfer(let transfer) = command, transfer.kind == .withdrawal, awaitsReconciliation else {
-        return false
-      }
-      return !replica.healthState.serves || replica.withBook { $0.transfer(transfer.id, owner: nil) == nil }
+  /// Why a withdrawal among the commands is not logged; nil if none is held back.
+  func withdrawalRefusal(_ commands: [Command], of session: ClientSession) -> String? {
+    guard !configuration.genesis.restores.isEmpty else { return nil }
+    for case .transfer(let transfer) in commands where transfer.kind == .withdrawal {
+      guard replica.healthState.serves else { return RequestRefusal.rebuilding.text }
+      // A repeat moves nothing.
+      if replica.withBook({ $0.transfer(transfer.id, owner: nil) != nil }) { continue }
+      if session.booksPaidOut, let shortfall = shortfall(of: transfer) { return shortfall }
+      if !session.booksPaidOut, awaitsReconciliation { return Reconciliation.refusalText }
     }
+    return nil
+  }
+
+  /// A rejection would stand for ever, and the money that was paid out would stay in the account.
+  private func shortfall(of withdrawal: Transfer) -> String? {
+    let balances = withdrawal.from.map { account in replica.withBook { $0.balances(of: account) } } ?? []
+    let balance = balances.first { $0.asset == withdrawal.asset }
+    guard balance?.free ?? .zero < withdrawal.amount else { return nil }
+    return "only \(balance?.free ?? .zero) is free, and \(balance?.locked ?? .zero) locked; first repeat the account's "
+      + "lost deposits and cancel its reopened orders. The id stays unused"
   }
 }
