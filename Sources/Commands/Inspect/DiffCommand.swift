@@ -103,8 +103,18 @@ struct DiffCommand: AsyncParsableCommand {
 
   private func compare(_ left: any ReplicaSource, _ right: any ReplicaSource) async throws -> Divergence.Verdict {
     let report = try await Comparison(left, right, isDeep: deep).report()
+    let sharesLog = report.divergence.left.cluster == report.divergence.right.cluster
+    guard !sharesLog || clusterID(left) == clusterID(right) else {
+      throw CommandError(
+        "\(left.label) and \(right.label) are of two clusters, which a restore has parted; neither needs a repair",
+        advice: "To see what the restore has lost, compare the last rows of `rialto export` from both.")
+    }
     Output.result(asJSON: json, report.json, report.lines)
     return report.divergence.verdict
+  }
+
+  private func clusterID(_ source: any ReplicaSource) -> Hash256? {
+    (source as? NodeSource)?.client.clusterID ?? (source as? DirectorySource)?.clusterID
   }
 }
 

@@ -146,7 +146,7 @@ private struct Survey {
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
     // The view is of no use then, and neither is advice to wait.
-    guard lostDisks == nil else { return faults + exposure }
+    guard lostDisks == nil, replacement == nil else { return faults + exposure }
     return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
       + restoreAdvice + found.compactMap(\.status.historyRemark)
   }
@@ -209,9 +209,12 @@ private struct Survey {
   /// The members whose disks are gone; nil unless that leaves no majority.
   private var lostDisks: [String]? { found.compactMap(\.status.lostDisks).first { !$0.isEmpty } }
 
+  /// What a node of a restored cluster has told one of these; nil if none has.
+  private var replacement: String? { found.compactMap(\.status.obstacle).first { $0.contains(Refusal.restoreWords) } }
+
   private var restoreAdvice: [String] {
     let isHeld = found.contains { $0.status.awaitsReconciliation == true && $0.status.ready }
-    let mayBeLost = !stopped.isEmpty && lostDisks == nil && !missing.isEmpty
+    let mayBeLost = !stopped.isEmpty && !missing.isEmpty
     return (isHeld ? [Reconciliation.refusalText] : [])
       + (mayBeLost ? ["if the disks of the missing nodes are gone for good, see `rialto restore --help`"] : [])
   }
@@ -225,6 +228,7 @@ private struct Survey {
     let ill = found.filter { !$0.status.serves }.map { "\($0.status.name) is \($0.status.health)" }
     if !ill.isEmpty { return ill.joined(separator: ", ") + ": it refuses requests; see `rialto findings`" }
     if !agrees { return "DISAGREEMENT: nodes with the same entries have different books" }
+    if let replacement { return "REPLACED: " + replacement }
     if let lost = lostDisks {
       return
         "A MAJORITY OF THE DISKS IS GONE (\(lost.joined(separator: ", "))): waiting does not help. Stop all nodes, "

@@ -237,7 +237,11 @@ extension Replica {
   public func awaitedNodes(_ clocks: LogicalTime) -> AwaitedNodes? {
     guard orderedLog.hasRecovered else { return nil }
     guard !views.hearsMajority else { return isConfirmed ? nil : unconfirmedNodes }
-    let missing = views.electors.filter { !isHeard($0, clocks) }
+    // Nobody can start the member whose place this node wants.
+    func isReplaced(_ member: RegisteredOrigin) -> Bool {
+      me == nil && (member.publicKey == signatures.publicKey || member.name == membership.name)
+    }
+    let missing = views.electors.filter { !isHeard($0, clocks) && !isReplaced(register.origins[$0.int]) }
     guard !missing.isEmpty else { return nil }
     return AwaitedNodes(nodes: missing.map { describe($0) }, needed: max(1, view.majority - views.electorsHeard))
   }

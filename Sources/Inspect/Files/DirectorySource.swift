@@ -8,6 +8,8 @@ import Storage
 /// One side of a comparison that answers from a node's directory.
 public actor DirectorySource: ReplicaSource {
   public nonisolated let label: String
+  /// See `NodeFile.clusterID`.
+  package nonisolated let clusterID: Hash256
   public nonisolated var isStored: Bool { true }
   private let file: NodeFile
   private let inspector: StoreInspector
@@ -28,6 +30,7 @@ public actor DirectorySource: ReplicaSource {
   public init(_ file: sending NodeFile, label: String) throws(Inconclusive) {
     self.label = label
     self.file = file
+    clusterID = file.clusterID
     guard let register = file.decision?.value.register else {
       throw Inconclusive("\(label): its origins are unknown; pass the member list with --genesis")
     }

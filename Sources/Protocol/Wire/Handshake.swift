@@ -229,7 +229,7 @@ extension Handshake {
       let (mine, other) = (own.clusterID.prefix(8), peer.clusterID.prefix(8))
       guard !earlierClusters.contains(peer.clusterID) else {
         let advice = peer.sender.role == .member ? "start the old node with an empty directory" : "connect again"
-        throw Refusal(.cluster, "cluster \(other)… was replaced by a restore, as \(mine)…: to use that one, \(advice)")
+        throw Refusal(.cluster, "cluster \(other)… \(Refusal.restoreWords), as \(mine)…: to use that one, \(advice)")
       }
       throw Refusal(.cluster, "this side is in cluster \(mine)…, the other in \(other)…: check cluster id and address")
     }

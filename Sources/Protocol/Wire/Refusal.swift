@@ -26,6 +26,9 @@ public enum RefusalCode: UInt8, Hashable, Sendable, CaseIterable {
 ///
 /// Frame `0x04`: `code u8, text prefixed`. The sender closes the connection after it.
 public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
+  /// The part of a text that says that the refused side's cluster was restored as another.
+  package static let restoreWords = "was replaced by a restore"
+
   public let code: RefusalCode
   /// At most `Limits.reasonBytesMax` bytes of UTF-8.
   public let text: String

@@ -153,7 +153,8 @@ extension NodeServer {
     status.isWriter = replica.isWriter
     // A node stops writing as soon as it hears of the decision, before it has entered that view.
     status.writers = names(inner.writers.filter { $0 != inner.me || replica.isWriter })
-    status.holdingUp = names(replica.holdingUp(now))
+    // A node that has no majority and is no member hears no promises, not even those of healthy members.
+    status.holdingUp = inner.me == nil && !replica.hearsMajority ? [] : names(replica.holdingUp(now))
     status.writersDropped = inner.writersDropped
     status.writerChanges = health.history.writerChanges.map {
       WriterChange(member: names([$0.origin])[0], writes: $0.writes, view: $0.view, at: $0.at)

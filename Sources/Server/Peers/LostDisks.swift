@@ -39,7 +39,7 @@ final class LostDisks {
     lostSince = view.members.count - lost.count < view.view.majority ? lostSince ?? now : nil
     let wasKnown = !names.isEmpty
     let isLost = lostSince.map { now - $0 >= .seconds(Self.patienceSeconds) } ?? false
-    names = isLost ? lost.map(\.name).sorted() : []
+    names = isLost && replacement == nil ? lost.map(\.name).sorted() : []
     return isLost && !wasKnown
   }
 
@@ -70,7 +70,7 @@ extension NodeServer {
   }
 
   func noteIfReplaced(_ refusal: Refusal) {
-    guard refusal.code == .cluster, refusal.text.contains(" was replaced by a restore"), !replica.hearsMajority
+    guard refusal.code == .cluster, refusal.text.contains(Refusal.restoreWords), !replica.hearsMajority
     else { return }
     lostDisks.replacement = refusal.text
   }
