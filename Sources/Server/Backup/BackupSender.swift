@@ -19,7 +19,7 @@ final class BackupSender {
   /// A client that asks for nothing for this long loses its backup.
   static let silenceSeconds: Int64 = 30
   /// While the node takes orders, the thread rests this many times as long as it has worked.
-  private static let restFactor: Int64 = 4
+  private static let restFactor: Int64 = 9
 
   private enum Stage {
     /// Waits for the checkpoint. Next: `filing`.
