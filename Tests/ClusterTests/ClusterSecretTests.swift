@@ -108,6 +108,28 @@ import Wire
     withExtendedLifetime(nodes) {}
   }
 
+  @Test func anObserverLosesItsAccessWithItsSecret() async throws {
+    func refusals(_ reason: Denial.Reason) async -> Bool {
+      await status(0, secret: Self.second)?.refusals?[reason.rawValue] ?? 0 > 0
+    }
+    let member = try start(0, peers: 0..<1, expect: 1)
+    try write(Self.first, to: "old")
+    var observer = try start(1, peers: 0..<1, expect: nil, secret: "old", more: ["--observe"])
+    try await eventually("n1 follows") { await status(1)?.peers.contains(where: \.connected) == true }
+    try write(Self.second, to: "secret")
+    try await eventually("n0 drops n1") { await refusals(.expiredInvitation) }
+    try await eventually("n1 says why") { observer.errors.contains("another cluster secret") }
+    observer.signal(SIGTERM)
+    #expect(try await observer.exitCode() == 0)
+
+    observer = try start(1, peers: 0..<1, expect: nil, secret: "old")
+    try await eventually("n0 refuses n1 as a member") { await refusals(.noInvitation) }
+    #expect(await status(0, secret: Self.second)?.members == ["n0"])
+    try write(Self.second, to: "old")
+    try await eventually("n1 joins") { await status(0, secret: Self.second)?.members.count == 2 }
+    withExtendedLifetime((member, observer)) {}
+  }
+
   @Test(arguments: ["", "short", first + "\nshort", "-----BEGIN ENCRYPTED PRIVATE KEY-----\n" + first])
   func aWeakSecretIsRefused(text: String) {
     #expect(throws: StartError.self) { try ClusterSecret(text: text, source: "the test") }

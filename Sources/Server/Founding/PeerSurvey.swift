@@ -68,9 +68,10 @@ struct PeerSurvey: Sendable {
     from address: Address, cluster: Hash256? = nil, name: String, isObserver: Bool
   ) async throws -> Invitation {
     let client = try await connect(to: address, cluster: cluster)
-    // An observer never becomes a member, so it shows its invitation for as long as it runs.
-    let milliseconds = isObserver ? MemberRequest.millisecondsMax : Self.invitationMilliseconds
-    return try await Invitation(from: client) {
+    // An observer shows its invitation for as long as it runs, so that must last as long as the secret, and no longer.
+    let seed = isObserver ? secret.ticketSeed(ofObserver: key.publicKey) : nil
+    let milliseconds = isObserver ? 0 : Self.invitationMilliseconds
+    return try await Invitation(from: client, seed: seed) {
       .join(name: name, milliseconds: milliseconds, ticket: $0, node: key.publicKey)
     }
   }

@@ -229,7 +229,7 @@ extension NodeServer: ConnectionOwner {
     } else if connection.refusal?.code == .yourself {
       // All nodes may be given the same list of peers, which then includes each of them.
       dials.meet(configuration.key.publicKey, at: connection.remote)
-    } else {
+    } else if !access.isRenewingInvitation || connection.refusal.map(Denial.isCuredByInvitation) != true {
       dials.warn("no handshake", reason, about: dialed)
     }
   }

@@ -30,10 +30,11 @@ extension NodeServer {
     switch request {
     case .invite(let name, let milliseconds, let ticket):
       guard try freeName(name) else { throw RequestRefusal(.malformed, "a member has that name: choose another one") }
-      return try invite(name, milliseconds, ticket).bytes
+      return try invite(name, until: timeOfDay + milliseconds, ticket).bytes
     case .join(let name, let milliseconds, let ticket, let node):
-      try makeRoom(for: node, named: name)
-      return try invite(name, milliseconds, ticket).bytes
+      let isObserver = milliseconds == 0
+      try makeRoom(for: node, named: name, isObserver: isObserver)
+      return try invite(name, until: isObserver ? 0 : timeOfDay + milliseconds, ticket).bytes
     case .leave(let name): keys = try roster.departureMarks(named: name, connected: connectedKeys)
     case .expel(let name):
       guard configuration.isSecure else {
@@ -59,18 +60,18 @@ extension NodeServer {
   }
 
   /// Without a majority the node is invited all the same: it waits as a joiner, and replaces its namesake later.
-  private func makeRoom(for node: PublicKey, named name: String) throws(RequestRefusal) {
+  private func makeRoom(for node: PublicKey, named name: String, isObserver: Bool) throws(RequestRefusal) {
     guard !access.policy.expelled.contains(node) else { throw RequestRefusal(.malformed, Denial.expelled.refusal.text) }
     let namesakes = roster.members.map(\.node).filter { $0.name == name }.map(\.publicKey)
     guard !namesakes.contains(node) else { return }
     guard !namesakes.contains(where: connectedKeys.contains) else {
       throw RequestRefusal(.malformed, "a running member has the name \(name); give this node another --name")
     }
-    _ = try freeName(name)
+    if !isObserver { _ = try freeName(name) }
   }
 
   private func invite(
-    _ name: String, _ milliseconds: UInt64, _ ticket: PublicKey
+    _ name: String, until expiry: UInt64, _ ticket: PublicKey
   ) throws(RequestRefusal) -> Introduction {
     let members = roster.members
     endTransitionIfDone()
@@ -81,8 +82,7 @@ extension NodeServer {
     let own = addresses.initial ?? address
     let isLocal = HostReach(host: own.host) == .sameHost
     let grant = InvitationGrant(
-      name: name, view: replica.viewValue.number, expiry: timeOfDay + milliseconds, ticket: ticket, cluster: cluster,
-      by: configuration.key)
+      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket, cluster: cluster, by: configuration.key)
     logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,

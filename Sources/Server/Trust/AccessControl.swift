@@ -215,7 +215,7 @@ final class AccessControl {
     // Those for origins far beyond the known ones would only fill the list.
     let marksMax = view.origins.count + ViewLimits.firstAdmissionsMax
     var invitedName: String?
-    if case .invitee(_, let grant)? = link.authenticator?.principal { invitedName = grant.name }
+    if case .invitee(_, let grant)? = link.authenticator?.principal, !grant.isForObserver { invitedName = grant.name }
     return nodes.filter { key in
       // An invited node may report that the member with its name is gone.
       if let origin = Departure.origin(of: key), let invitedName, view.register[origin]?.name == invitedName {

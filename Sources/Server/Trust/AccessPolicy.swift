@@ -49,7 +49,10 @@ struct AccessPolicy {
     (cluster, own, isSecure) = (configuration.genesis.clusterID, configuration.key, configuration.isSecure)
     firstOrigin = configuration.genesis.firstOrigin
     introduction = configuration.invitation?.introduction
-    evidence = isSecure ? configuration.invitation?.proof.bytes ?? [] : Self.openEvidence
+    // An observer that now wants to be a member is refused, and so asks for another invitation.
+    let isUseless = configuration.wantsMembership && introduction?.grant.isForObserver == true
+    let proof = isUseless ? nil : configuration.invitation?.proof
+    evidence = isSecure ? proof?.bytes ?? [] : Self.openEvidence
     self.expelled = expelled
     clusterSecret = configuration.clusterSecret
     if let keys = configuration.keys { setKeys(keys) }
@@ -129,16 +132,19 @@ struct AccessPolicy {
         $0.name == grant.name && $0.origin.incarnation > grant.view && $0.publicKey != node
       }
       guard !isUsed else { throw .usedInvitation }
-      guard now < grant.expiry else { throw .expiredInvitation }
+      let isValid =
+        grant.isForObserver ? clusterSecret?.accepts(ticket: grant.ticket, ofObserver: node) == true : now < grant.expiry
+      guard isValid else { throw .expiredInvitation }
     }
     return principal
   }
 
-  /// An invitee may ask to join only for itself, and only under the invited name.
+  /// An invitee may ask to join only for itself, and only under the invited name. An observer may not.
   func denial(of message: SignedViewMessage, from principal: Principal, _ view: ViewValue) -> Denial? {
     guard case .invitee(let node, let grant) = principal, case .join(_, _, let name, _, _) = message.message,
       !knows(node, view)
     else { return nil }
+    if grant.isForObserver { return .noInvitation }
     return message.sender == .node(node) && name == grant.name ? nil : .otherName
   }
 

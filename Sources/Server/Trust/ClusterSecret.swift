@@ -1,3 +1,4 @@
+import EventLog
 import Foundation
 import Primitives
 import RialtoClient
@@ -59,6 +60,18 @@ package struct ClusterSecret: Equatable, Sendable {
   /// - Returns: the secret with which a client has made its code; nil if it is none of these.
   func secret(behind code: Hash256, binding: Hash256) -> [UInt8]? {
     lines.map { Array($0.utf8) }.first { code.equalsInConstantTime(ClientEvidence.code(of: .client, $0, binding)) }
+  }
+
+  /// The seed of the ticket with which this node observes.
+  func ticketSeed(ofObserver node: PublicKey) -> [UInt8] { Self.ticketSeed(lines[0], node) }
+
+  /// Whether the node has made this ticket from one of the lines.
+  func accepts(ticket: PublicKey, ofObserver node: PublicKey) -> Bool {
+    lines.contains { Ed25519(seed: Self.ticketSeed($0, node))?.publicKey == ticket }
+  }
+
+  private static func ticketSeed(_ line: String, _ node: PublicKey) -> [UInt8] {
+    SHA256().hash(Array("rialto.observer.1".utf8) + node.bytes + Array(line.utf8)).bytes
   }
 
   func accepts(_ secret: [UInt8]) -> Bool { lines.contains { $0.utf8.elementsEqual(secret) } }

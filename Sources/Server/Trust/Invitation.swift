@@ -78,9 +78,11 @@ package struct Invitation: Sendable {
     try await self.init(from: client) { .invite(name: name, milliseconds: milliseconds, ticket: $0) }
   }
 
-  /// - Parameter request: gets the ticket's public key.
-  init(from client: RialtoClient, _ request: (PublicKey) -> MemberRequest) async throws {
-    seed = (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
+  /// - Parameters:
+  ///   - given: the seed of the ticket; nil draws one.
+  ///   - request: gets the ticket's public key.
+  init(from client: RialtoClient, seed given: [UInt8]? = nil, _ request: (PublicKey) -> MemberRequest) async throws {
+    seed = given ?? (0..<Ed25519.seedByteCount).map { _ in UInt8.random(in: .min ... .max) }
     guard let ticket = Ed25519(seed: seed) else { throw StartError("no key can be made") }
     self.ticket = ticket
     introduction = try Introduction(bytes: try await client.administer(request(ticket.publicKey)))
@@ -148,7 +150,7 @@ package enum MemberRequest: Hashable, Sendable {
   case expel(name: String)
   /// 3: a node that is down has left for good. The answer is empty.
   case leave(name: String)
-  /// 4: like 1, and then `the node's public key`. A node asks for its own invitation.
+  /// 4: like 1, and then `the node's public key`. A node asks for its own invitation, an observer for 0 ms.
   case join(name: String, milliseconds: UInt64, ticket: PublicKey, node: PublicKey)
 
   static let mark = TunnelledProtocol.members.rawValue

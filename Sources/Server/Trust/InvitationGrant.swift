@@ -13,7 +13,7 @@ package struct InvitationGrant: Hashable, Sendable, ByteRecord {
   package var name: String
   /// The view in which it was issued. It counts as used once a later view has admitted that name.
   var view: UInt64
-  /// Milliseconds since 1970.
+  /// Milliseconds since 1970; see `isForObserver` for 0.
   package var expiry: UInt64
   var ticket: PublicKey
   var inviter: PublicKey
@@ -25,6 +25,9 @@ package struct InvitationGrant: Hashable, Sendable, ByteRecord {
     signature = key.sign([])
     signature = key.sign(message(cluster))
   }
+
+  /// It admits no member, and has no time of its own: it is valid where the ticket is that of a cluster secret.
+  var isForObserver: Bool { expiry == 0 }
 
   func isSigned(cluster: Hash256, _ signatures: Ed25519) -> Bool {
     signatures.isValid(signature, of: message(cluster), by: inviter)
