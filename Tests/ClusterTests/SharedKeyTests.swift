@@ -72,6 +72,42 @@ import Wire
     }
   }
 
+  @Test(arguments: [false, true]) func aMemberThatHasLostItsKeysDoesNotCount(isDamaged: Bool) async throws {
+    try await withSecureCluster(3) { cluster in
+      func file(_ name: String) -> URL { URL(fileURLWithPath: cluster.directory(name) + "/" + SharedKeyFile.name) }
+      func records(_ name: String) -> [KeyRecord]? {
+        (try? Data(contentsOf: file(name))).flatMap { SharedKeyFile.decode(Array($0)) }
+      }
+      let key = try #require(try await change(Self.add, at: "n1", cluster).key)
+      try await eventually("n3 has stored the key") { records("n3")?.count == 1 }
+      try await cluster.stop("n3")
+      try await cluster.waitForWriters(["n1", "n2"])
+      #expect(try await change(.remove(key: key.key), at: "n1", cluster).isStoredByMajority)
+      for name in ["n1", "n2"] { try await cluster.stop(name) }
+      if isDamaged { try Data().write(to: file("n2")) } else { try FileManager.default.removeItem(at: file("n2")) }
+
+      try await cluster.startSecure("n3", peers: [])
+      try await cluster.startSecure("n2", peers: ["n3"])
+      let admin = try await cluster.administrator("n3")
+      try await eventually("n2 and n3 write") { try await admin.status().writers?.sorted() == ["n2", "n3"] }
+      for name in ["n2", "n3"] { #expect(try await refusal(of: key, at: name, cluster) == Denial.staleKeys.refusal) }
+      #expect(records("n2") == nil)
+
+      try await cluster.startSecure("n1", peers: ["n2", "n3"])
+      try await eventually("n3 knows of the removal") {
+        try #require(try await refusal(of: key, at: "n3", cluster)) == Denial.wrongKey.refusal
+      }
+      if !isDamaged { try await eventually("n2 has a file again") { records("n2") == [.removal(key: key.key)] } }
+    }
+  }
+
+  @Test func aMajorityOfANewClusterTakesKeys() async throws {
+    try await withCluster(3) { cluster in
+      for name in ["n1", "n2"] { try await cluster.startSecure(name) }
+      #expect(try await change(Self.add, at: "n1", cluster).isStoredByMajority)
+    }
+  }
+
   @Test func withoutAMajorityKeysAreRemovedButNotAdded() async throws {
     try await withSecureCluster(2) { cluster in
       let key = try #require(try await change(Self.add, at: "n1", cluster).key)

@@ -52,7 +52,7 @@ final class KeyCalls {
     changes.removeAll { change in
       let outcome = KeyOutcome(record: change.added, changes: change.limits, members: progress(change.serial))
       let patience = outcome.isStoredByMajority ? Self.allMilliseconds : Self.majorityMilliseconds
-      let isAwaited = outcome.members.contains { $0.progress == .unconfirmed }
+      let isAwaited = outcome.members.contains { $0.progress == .unconfirmed || $0.progress == .notIntact }
       guard !isAwaited || now - change.since >= .milliseconds(patience) else { return false }
       answers.append((change.call, outcome.bytes))
       return true

@@ -31,12 +31,15 @@ enum KeyMessage: Hashable, Sendable, ByteMessage {
   case page(isCurrent: Bool, KeyPage)
   /// 3: the sender has on disk all that a last page has covered.
   case stored(through: UInt64)
+  /// 4: the pages so far were of an intact copy.
+  case intact
 
   func write(to writer: inout ByteWriter) {
     switch self {
     case .follow: writer.write(UInt8(1))
     case .page(let isCurrent, let page): writer.writeKind(2, isCurrent, page)
     case .stored(let through): writer.writeKind(3, through)
+    case .intact: writer.write(UInt8(4))
     }
   }
 
@@ -45,6 +48,7 @@ enum KeyMessage: Hashable, Sendable, ByteMessage {
     case 1: self = .follow
     case 2: self = try .page(isCurrent: reader.readField(), reader.readField())
     case 3: self = .stored(through: try reader.readField())
+    case 4: self = .intact
     default: throw .invalid(field: "kind")
     }
   }
@@ -106,6 +110,8 @@ package struct KeyOutcome: Hashable, Sendable, ByteMessage {
     case unconfirmed = 3
     /// The node that answers cannot write its file.
     case cannotStore = 4
+    /// It has started without a readable file, and has not compared with enough members since.
+    case notIntact = 5
   }
 
   package struct Member: Hashable, Sendable, ByteEncodable {

@@ -17,7 +17,10 @@ extension NodeServer {
   /// Called at every tick, and after each message or request about keys.
   func shareKeys() {
     guard let keyExchange else { return }
-    if access.policy.awaitsKeys, hasComparedKeys(keyExchange) { access.noteKeysAreCurrent() }
+    if access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
+      access.noteKeysAreCurrent()
+      keyExchange.file.noteIntact()
+    }
     let now = NIODeadline.now()
     keyExchange.tend(replica.viewValue, now: now)
     guard !keyExchange.calls.isEmpty else { return }
@@ -34,12 +37,27 @@ extension NodeServer {
     scheduleTurn()
   }
 
-  /// A majority includes a member of every majority that has stored a change. A peer that shares no keys stores none.
+  /// Whether this node has every change that a majority has stored, as far as any member still has it.
   private func hasComparedKeys(_ exchange: SharedKeyExchange) -> Bool {
-    let compared = links.all.filter { peer, link in
-      exchange.isShared(over: link) ? exchange.isCompared(over: link) : replica.rules(of: peer) != nil
+    // The view of a joiner, or of a node with a new disk, may be of any age.
+    guard replica.member != nil else { return false }
+    var compared = [configuration.key.publicKey]
+    var intact = exchange.file.isIntact ? compared : []
+    for (peer, link) in links.all {
+      let isShared = exchange.isShared(over: link)
+      guard let key = link.established?.publicKey,
+        isShared ? exchange.isCompared(over: link) : replica.rules(of: peer) != nil
+      else { continue }
+      compared.append(key)
+      // A peer that shares no keys has stored none, and so has lost none.
+      if !isShared || exchange.isIntact(over: link) { intact.append(key) }
     }
-    return roster.isMajority(compared.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey])
+    let roster = roster
+    guard roster.isMajority(compared) else { return false }
+    let members = roster.members.map(\.node.publicKey)
+    // Half of the members include one of every majority. The members of a new cluster have no files, and no records.
+    return 2 * members.count(where: intact.contains) >= roster.view.members.count
+      || members.allSatisfy(compared.contains) || access.policy.shared.count == 0
   }
 
   private func progress(through serial: UInt64, _ exchange: SharedKeyExchange) -> [KeyOutcome.Member] {
@@ -47,10 +65,12 @@ extension NodeServer {
     return view.members.compactMap { view.register[$0.origin] }.map { node in
       let progress: KeyOutcome.Progress
       if node.publicKey == configuration.key.publicKey {
-        progress = exchange.file.stored >= serial ? .stored : exchange.file.hasFailed ? .cannotStore : .unconfirmed
+        let pending: KeyOutcome.Progress = exchange.file.isIntact ? .unconfirmed : .notIntact
+        progress = exchange.file.stored >= serial ? .stored : exchange.file.hasFailed ? .cannotStore : pending
       } else if let (peer, link) = linked.first(where: { $0.link.established?.publicKey == node.publicKey }) {
         if exchange.isShared(over: link) {
-          progress = exchange.isStored(serial, over: link) ? .stored : .unconfirmed
+          let pending: KeyOutcome.Progress = exchange.isIntact(over: link) ? .unconfirmed : .notIntact
+          progress = exchange.isStored(serial, over: link) ? .stored : pending
         } else {
           progress = replica.rules(of: peer) == nil ? .notConnected : .notSharing
         }
@@ -125,6 +145,7 @@ extension KeyOutcome.Progress {
     case .notConnected: "is not connected"
     case .notSharing: "runs an earlier version or without --secure"
     case .unconfirmed: "has not confirmed that it is on its disk"
+    case .notIntact: "has no intact file `\(SharedKeyFile.name)`, and waits for the keys of more members"
     case .cannotStore: "cannot write the file `\(SharedKeyFile.name)` in its directory"
     }
   }

@@ -29,6 +29,9 @@ final class SharedKeyExchange {
     var isFollowing = false
     /// This node has all that the peer had at some time since the link came up.
     var isCompared = false
+    var isIntact = false
+    /// It has been told that this node's copy is intact.
+    var wasToldIntact = false
     var sent: UInt64 = 0
     /// The flag of the latest last page; nil before the first.
     var sentIsCurrent: Bool?
@@ -81,6 +84,7 @@ final class SharedKeyExchange {
     }
     switch try frame.decode(KeyMessage.init(from:)) {
     case .follow: peer.isFollowing = true
+    case .intact: peer.isIntact = peer.isCompared
     case .stored(let through): peer.stored = min(through, peer.sent)
     case .page(let isCurrent, let page):
       guard peer.isTrusted else { return false }
@@ -109,6 +113,10 @@ final class SharedKeyExchange {
         peer.send(.follow)
       }
       if peer.isFollowing { sendPages(to: peer) }
+      if file.isIntact, !peer.wasToldIntact, peer.sentIsCurrent != nil, peer.sent == access.policy.shared.serial {
+        peer.wasToldIntact = true
+        peer.send(.intact)
+      }
       if let place = peer.receiptsOwed.lastIndex(where: { $0.own <= file.stored }) {
         let through = peer.receiptsOwed[place].through
         peer.receiptsOwed.removeFirst(place + 1)
@@ -137,6 +145,8 @@ final class SharedKeyExchange {
   func isShared(over link: Connection) -> Bool { peer(on: link) != nil }
 
   func isCompared(over link: Connection) -> Bool { peer(on: link)?.isCompared == true }
+
+  func isIntact(over link: Connection) -> Bool { peer(on: link)?.isIntact == true }
 
   func isStored(_ serial: UInt64, over link: Connection) -> Bool { peer(on: link).map { $0.stored >= serial } == true }
 }

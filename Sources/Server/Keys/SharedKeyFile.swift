@@ -25,6 +25,9 @@ final class SharedKeyFile {
   private var nextTry = NIODeadline.distantPast
   /// The serial number through which the keys are on disk.
   private(set) var stored: UInt64 = 0
+  /// Whether this node has all that it ever stored. Until then it writes nothing: the next start would trust the file.
+  private(set) var isIntact = false
+  private var isWritten = false
   /// Why the last read or write has failed.
   private var fault: String?
 
@@ -55,13 +58,16 @@ final class SharedKeyFile {
     let data = try? FileHandle(forReadingAtPath: path)?.read(upToCount: Self.bytesMax)
     if let records = data.flatMap({ Self.decode(Array($0)) }) {
       keys.merge(records)
-      stored = keys.serial
+      (stored, isIntact, isWritten) = (keys.serial, true, true)
     } else {
       mayReplace = false
       report(Self.unreadable(path))
     }
     return keys
   }
+
+  /// The other members have made up for a file that was missing or damaged.
+  func noteIntact() { isIntact = true }
 
   private static func unreadable(_ path: String) -> StartError {
     StartError(
@@ -76,13 +82,13 @@ final class SharedKeyFile {
       switch result {
       case .success(let serial):
         if fault != nil { logger.warning("the account keys are stored again") }
-        (stored, fault, mayReplace) = (serial, nil, true)
+        (stored, fault, mayReplace, isWritten) = (serial, nil, true, true)
       case .failure(let error):
         nextTry = now + .seconds(Self.retrySeconds)
         report(error)
       }
     }
-    guard !isWriting, stored < keys.serial || hasFailed, now >= nextTry else { return }
+    guard isIntact, !isWriting, stored < keys.serial || hasFailed || !isWritten, now >= nextTry else { return }
     isWriting = true
     queue.async { [slot, path, mayReplace] in
       let result = Result { () throws(StartError) -> UInt64 in

@@ -55,7 +55,8 @@ extension Denial {
   static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
   static let staleKeys = Denial(
     .staleKeys, .notReady,
-    "this node has not reached a majority since its start, so its account keys may be out of date; "
+    "this node has not reached a majority since its start, so its account keys may be out of date "
+      + "(a member that has lost its file `accounts` does not count); "
       + "a node's key and the cluster secret still connect")
   static let noKeys = Denial(
     .wrongKey, .badProof, "this node has no key file: start it with --keys, or connect without a key")
