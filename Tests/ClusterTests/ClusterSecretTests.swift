@@ -108,6 +108,19 @@ import Wire
     withExtendedLifetime(nodes) {}
   }
 
+  @Test func aNodeWithAMemberListJoinsUnderItsHostsName() async throws {
+    let member = try start(0, peers: 0..<1, expect: 1)
+    try await waitUntilWriting([0], at: 0)
+    let joiner = try RialtoProcess(node: [
+      "--data", path("the directory"), "--genesis", path("n0/genesis.json"), "--cluster-secret", path("secret"),
+      "--listen", "\(addresses[1])", "--peer", "\(addresses[0])",
+    ])
+    let name = try await eventually("it joins") { await status(0)?.members.first { $0 != "n0" } }
+    let host = try String(contentsOfFile: "/proc/sys/kernel/hostname", encoding: .utf8)
+    #expect(host.contains(name) && !joiner.errors.contains("rialto invite"), "\(name): \(joiner.errors)")
+    withExtendedLifetime(member) {}
+  }
+
   @Test func anObserverLosesItsAccessWithItsSecret() async throws {
     func refusals(_ reason: Denial.Reason) async -> Bool {
       await status(0, secret: Self.second)?.refusals?[reason.rawValue] ?? 0 > 0

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import Inspect
 import Logging
 import Membership
 import Primitives
@@ -101,6 +102,15 @@ extension NodeCommand {
         "this node has no cluster yet, and no peers",
         advice: "Name the other machines with --peer, or give --expect 1 for a cluster of one.")
     }
+  }
+
+  /// The name of a node that neither the member list, an invitation nor `--name` names.
+  func defaultName(in members: Genesis) -> String {
+    guard founding.clusterSecret != nil else { return URL(fileURLWithPath: data).lastPathComponent }
+    // A member that has joined before the cluster had a secret keeps its name.
+    let file = try? NodeFile(data, genesis: members, holdingStill: false)
+    defer { file?.store.close() }
+    return file?.nodeName ?? Self.hostName()
   }
 
   /// Up to the first dot. A long one loses its beginning, because numbered hosts differ at the end.

@@ -260,7 +260,7 @@ struct NodeCommand: AsyncParsableCommand {
     let addresses = accepted?.introduction.addresses ?? []
     let isFar = addresses.contains { HostReach(host: $0.host) == .network }
     let listed = members.founderName(of: secret.publicKey) ?? accepted?.introduction.grant.name
-    let own = listed ?? name ?? URL(fileURLWithPath: data).lastPathComponent
+    let own = listed ?? name ?? defaultName(in: members)
     guard !own.isEmpty, own.utf8.count <= Limits.nameBytesMax else {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")
     }
@@ -272,7 +272,9 @@ struct NodeCommand: AsyncParsableCommand {
       seed: seed ?? UInt64.random(in: 0 ... .max), logger: logger)
     // Containers often share a directory name, so offer a second name in case it is taken.
     let other = own + "-" + secret.publicKey.description.prefix(4)
-    if listed == nil, name == nil, other.utf8.count <= Limits.nameBytesMax { configuration.otherName = other }
+    if listed == nil, name == nil, clusterSecret == nil, other.utf8.count <= Limits.nameBytesMax {
+      configuration.otherName = other
+    }
     configuration.wantsMembership = !observe
     configuration.isDemo = demo
     let secureFile = SecureFile(in: data)
