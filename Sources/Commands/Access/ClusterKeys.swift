@@ -64,6 +64,7 @@ extension KeyOutcome {
         switch member.progress {
         case .notConnected: "it gets the change when it connects"
         case .notSharing: "it knows only the keys of its --keys until that changes"
+        case .notIntact: "start the members that are down, or remove them with `rialto leave NAME`"
         case .unconfirmed, .cannotStore, .stored: "see its log"
         }
       Output.note("warning: \(member.name) \(member.progress.text); \(outlook)")

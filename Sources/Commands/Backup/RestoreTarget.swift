@@ -16,7 +16,7 @@ struct RestoreTarget {
 
   var work: String { path + "/" + Self.workName }
   var isInterrupted: Bool { exists(work) }
-  var hasAccountKeys: Bool { exists(path + "/accounts") }
+  var hasAccountKeys: Bool { Backup.hasAccountKeys(in: path) }
 
   /// Locks the directory, and removes what an interrupted restore has left in it.
   /// - Returns: the lock, which also keeps a node from starting.

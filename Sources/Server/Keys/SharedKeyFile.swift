@@ -107,3 +107,11 @@ final class SharedKeyFile {
     if exchange(&fault, with: error.description) != error.description { logger.error("\(error)") }
   }
 }
+
+extension Backup {
+  /// A secure member has the file even if its cluster has never had a key.
+  package static func hasAccountKeys(in directory: String) -> Bool {
+    let data = FileManager.default.contents(atPath: directory + "/" + SharedKeyFile.name)
+    return data.map { Array($0) != SharedKeyFile.encode([]) } ?? false
+  }
+}
