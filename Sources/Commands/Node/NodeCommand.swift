@@ -154,16 +154,8 @@ struct NodeCommand: AsyncParsableCommand {
     let server = try await NodeStart(isListenGiven: listen != nil, isService: service).run(configuration)
     await probes.makeWay()
     let open = try await Self.openGateway(offer, to: server)
-    let watches = [
-      founding.watchSecret(for: server, logger: configuration.logger),
-      open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: configuration.logger) },
-      access.watchKeys(logger: configuration.logger) { keys in
-        server.setKeys(keys)
-        await open?.keyring.setFile(keys)
-      },
-      open?.followKeys(of: server),
-    ]
     let logger = configuration.logger
+    let watches = watch(for: server, open, logger: logger)
     let (signalled, signal) = AsyncStream.makeStream(of: Never.self)
     let stop = { @Sendable in
       signal.finish()
@@ -181,12 +173,7 @@ struct NodeCommand: AsyncParsableCommand {
     if let open { await probes.serve(open.gateway) } else { await probes.serve(server, logger: logger, memory: memory) }
     let signals = earlyStop?.pass(to: stop) ?? StopSignals { _ in stop() }
     if stopWithStdin, earlyStop == nil { StdinWatch.onEnd(stop) }
-    let files = NodeDirectory(path: data)
-    try files.writeRunning(
-      RunningNode(
-        name: server.name, address: server.address.description, pid: getpid(), http: open?.address.description,
-        outsideAddress: server.outsideAddress?.description, key: keyPathElsewhere))
-    announce(server, open, probes)
+    try announce(server, open, probes)
     starting?.cancel()
     manager?.ready("\(server.name) listens on \(server.listening)")
     var trader: Task<Void, Never>?
@@ -195,7 +182,7 @@ struct NodeCommand: AsyncParsableCommand {
     trader?.cancel()
     let lastSignals = linger && LeftFile(in: data).exists ? StopSignals { _ in signal.finish() } : nil
     signals.cancel()
-    files.removeRunning()
+    NodeDirectory(path: data).removeRunning()
     AddressFile.flush()
     if let lastSignals {
       await probes.starting("this node has left its cluster")
@@ -208,6 +195,19 @@ struct NodeCommand: AsyncParsableCommand {
       manager?.failed(failure)
       throw server.needsOperator ? CommandError(failure) as any Error : PassingFailure(description: failure)
     }
+  }
+
+  /// Follows the secret, the certificate and the account keys while the node runs.
+  private func watch(for server: NodeServer, _ open: RunningGateway?, logger: Logger) -> [Task<Void, Never>?] {
+    [
+      founding.watchSecret(for: server, logger: logger),
+      open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: logger) },
+      access.watchKeys(logger: logger) { keys in
+        server.setKeys(keys)
+        await open?.keyring.setFile(keys)
+      },
+      open?.followKeys(of: server),
+    ]
   }
 
   /// Ends the process in two seconds, if the stop still hangs then. Everything that was acknowledged is on disk.
@@ -308,7 +308,11 @@ struct NodeCommand: AsyncParsableCommand {
     return configuration
   }
 
-  private func announce(_ server: NodeServer, _ open: RunningGateway?, _ probes: Probes) {
+  private func announce(_ server: NodeServer, _ open: RunningGateway?, _ probes: Probes) throws {
+    try NodeDirectory(path: data).writeRunning(
+      RunningNode(
+        name: server.name, address: server.address.description, pid: getpid(), http: open?.address.description,
+        outsideAddress: server.outsideAddress?.description, key: keyPathElsewhere))
     if json {
       Output.result(json: [
         "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,
