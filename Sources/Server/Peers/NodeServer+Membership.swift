@@ -82,7 +82,8 @@ extension NodeServer {
     let own = addresses.initial ?? address
     let isLocal = HostReach(host: own.host) == .sameHost
     let grant = InvitationGrant(
-      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket, cluster: cluster, by: configuration.key)
+      name: name, view: replica.viewValue.number, expiry: expiry, ticket: ticket, cluster: cluster,
+      by: configuration.key)
     logger.notice("node invited", metadata: ["name": "\(name.debugDescription)"])
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,

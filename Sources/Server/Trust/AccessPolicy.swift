@@ -133,7 +133,8 @@ struct AccessPolicy {
       }
       guard !isUsed else { throw .usedInvitation }
       let isValid =
-        grant.isForObserver ? clusterSecret?.accepts(ticket: grant.ticket, ofObserver: node) == true : now < grant.expiry
+        grant.isForObserver
+        ? clusterSecret?.accepts(ticket: grant.ticket, ofObserver: node) == true : now < grant.expiry
       guard isValid else { throw .expiredInvitation }
     }
     return principal
