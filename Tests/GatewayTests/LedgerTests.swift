@@ -7,6 +7,11 @@ import Testing
 struct LedgerTests {
   private static let usd = Asset("USD")!
 
+  @Test func aWithdrawalThatAwaitsReconciliationIsNoInternalError() {
+    let error = APIError.refused(RequestRefusal(.unsupported, Reconciliation.refusalText))
+    #expect(error.code == -2010 && error.message.hasPrefix("Refused: the cluster was restored"))
+  }
+
   /// `Market.bitcoin` with fees of 0.1 % and 0.2 %, and a minimum of 5.
   private static func funded(_ dot: String = "0-1", _ status: InstrumentStatus = .trading) throws -> Listing {
     var instrument = Market.bitcoin.instrument

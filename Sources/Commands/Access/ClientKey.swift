@@ -15,6 +15,8 @@ package struct ClientKey: Sendable {
   /// Whether a node must prove that it belongs to the cluster. A node's key asks for no proof.
   private(set) var checksNodes = true
 
+  var isClusterSecret: Bool { account == nil && checksNodes }
+
   /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the `HostNode`.
   /// - Returns: nil if none of them names a file.
   package static func given() throws -> ClientKey? {

@@ -13,8 +13,9 @@ struct GatewayCommand: AsyncParsableCommand {
       A gateway is a client of its nodes. It uses one at a time, and switches to another when orders stop becoming \
       final there. It stays with the cluster of the first node that answers. If the nodes require a key, \
       RIALTO_KEY_FILE must name a file with an admin key, or give --cluster-secret. The gateway then follows the \
-      account keys of a secure cluster, and needs no --keys. To run a gateway inside a node instead, use `rialto node \
-      --http`.
+      account keys of a secure cluster, and needs no --keys. That requires TLS, unless it listens on loopback. After \
+      a restore it needs a restart, and /rialto/v1/live answers 503. To run a gateway inside a node instead, use \
+      `rialto node --http`.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once pending requests are answered. Under `nohup` it \
       ignores SIGHUP.
@@ -37,9 +38,11 @@ struct GatewayCommand: AsyncParsableCommand {
 
   func run() async throws {
     Output.stopWaitingForReaders()
+    let key = try ClientKey.given()
+    var access = access
+    if key?.isClusterSecret == true { access.secure = true }
     var configuration = try options.configuration(
       listen: http, access, nodes: to.addresses, logger: .standardError(logLevel))
-    let key = try ClientKey.given()
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }
@@ -49,9 +52,11 @@ struct GatewayCommand: AsyncParsableCommand {
         advice: "Create one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
     }
     // A false node must not be able to give this gateway keys.
-    configuration.awaitsKeys = key?.checksNodes == true
+    configuration.awaitsKeys = key?.checksNodes == true && !configuration.isExposed
     if key?.checksNodes == false {
       Output.note("with a node's key, this gateway does not follow the cluster's account keys; give it an admin key")
+    } else if key != nil, configuration.isExposed {
+      Output.note("without --tls-cert, this gateway takes only the keys of --keys, not the cluster's account keys")
     }
     ConnectionLimits.raiseFilesMax()
     let memory = MemoryWatch(logger: configuration.logger)

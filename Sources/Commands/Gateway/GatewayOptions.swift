@@ -98,7 +98,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
     configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (isLocal && !access.secure ? nil : [])
     configuration.tls = try tls()
     if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
-    guard !access.secure || isLocal || configuration.tls != nil else {
+    guard !access.secure || !configuration.isExposed else {
       throw CommandError(
         "--http \(listen) would serve other hosts without TLS, which a secure cluster forbids",
         advice: "Give --tls-cert and --tls-key, or listen on 127.0.0.1 behind a proxy.")
@@ -111,6 +111,11 @@ struct GatewayOptions: ParsableArguments, Sendable {
     if let ordersPerTenSeconds { configuration.ordersPerTenSeconds = ordersPerTenSeconds }
     return configuration
   }
+}
+
+extension GatewayConfiguration {
+  /// Whether it serves other hosts without TLS.
+  var isExposed: Bool { tls == nil && HostReach(host: listen.host) != .sameHost }
 }
 
 /// A gateway that listens.

@@ -48,7 +48,7 @@ extension Gateway {
       attempts += 1
       if session.isClosed { break }
       if await chooser.review(), attempts % accounts.attemptsMax != 0 { continue }
-      session.resumeReadyWaiters(.unavailable("\(error)"))
+      session.resumeReadyWaiters(unreachable("\(error)"))
       if session.unsent.isEmpty { break }
       try? await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
     }

@@ -17,6 +17,7 @@ extension Gateway {
       return try await readiness()
     case ("live", 1):
       try expect(.GET)
+      if let livenessError { throw livenessError }
       return Self.liveness
     case ("status", 1):
       try expect(.GET)
@@ -59,7 +60,7 @@ extension Gateway {
   func askNode<Value: Sendable>(
     _ question: (RialtoClient) async throws(ClientError) -> Value
   ) async throws(APIError) -> Value {
-    guard let client = await reportedNode() else { throw .notReady(market.refusal) }
+    guard let client = await reportedNode() else { throw .notReady(chooser.fault?.text ?? market.refusal) }
     do throws(ClientError) { return try await question(client) } catch { throw .notReady("\(error)") }
   }
 

@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import RialtoClient
+import Synchronization
 
 /// Chooses the one node that a gateway uses, for the market and for all accounts.
 ///
@@ -55,8 +56,9 @@ actor NodeChooser {
   private var leases: [Lease] = []
   /// Connections on which nodes are asked how they are.
   private var probes: [Node: RialtoClient] = [:]
-  /// Nodes of another cluster that the log has named already.
-  private var foreignNodes: Set<Node> = []
+  /// The last complaint that the log has about each node that refuses.
+  private var complaints: [Node: String] = [:]
+  private let knownFault = Mutex<GatewayFault?>(nil)
   private var running: Task<Bool, Never>?
   private var watcher: Task<Void, Never>?
   private var isClosed = false
@@ -69,6 +71,9 @@ actor NodeChooser {
     demo = configuration.demo
     self.loop = loop
   }
+
+  /// A restore counts until a node of the gateway's own cluster is ready, a refused credential until a node takes it.
+  nonisolated var fault: GatewayFault? { knownFault.withLock { $0 } }
 
   private var hasChoice: Bool { home != nil || demo != nil || nodes.count > 1 }
 
@@ -112,6 +117,7 @@ actor NodeChooser {
   func obstacle() async -> String? {
     let node = chosen
     guard let obstacle = await examine(node).obstacle else { return nil }
+    if let fault { return fault.text }
     if home != nil { await review() }
     return chosen == node ? obstacle : await examine(chosen).obstacle
   }
@@ -204,6 +210,7 @@ actor NodeChooser {
   private func examine(_ node: Node) async -> Examination {
     do throws(ClientError) {
       let status = try await probe(node).briefStatus()
+      if status.notReadyReason == nil { knownFault.withLock { $0 = nil } }
       return Examination(status: status, obstacle: status.notReadyReason.map { "\(status.name): \($0)" })
     } catch {
       probes[node] = nil
@@ -212,11 +219,22 @@ actor NodeChooser {
         let cause = error.isConnectFailure ? ": \(error)" : ""
         return Examination(obstacle: "the node at \(node.address) does not answer\(cause)")
       }
-      let advice = home == nil ? "; correct --to" : ""
-      let text = "the node at \(node.address) belongs to another cluster, and is not used" + advice
-      if foreignNodes.insert(node).inserted { logger.error("\(text)") }
-      return Examination(obstacle: text)
+      return Examination(obstacle: complaint(about: node, refusal))
     }
+  }
+
+  /// - Returns: nil for a refusal that passes by itself.
+  private func complaint(about node: Node, _ refusal: Refusal) -> String? {
+    if home == nil, let fault = GatewayFault(refusal) { return fault.logLine(of: refusal, at: node.address) }
+    guard refusal.code == .cluster else { return nil }
+    let advice = home == nil ? "; correct --to" : ""
+    return "the node at \(node.address) belongs to another cluster, and is not used" + advice
+  }
+
+  private func note(_ error: ClientError, of node: Node) {
+    guard case .refused(let refusal) = error, let text = complaint(about: node, refusal) else { return }
+    if complaints.updateValue(text, forKey: node) != text { logger.error("\(text)") }
+    if home == nil, let fault = GatewayFault(refusal) { knownFault.withLock { if $0 != .restored { $0 = fault } } }
   }
 
   /// - Parameter group: nil for a probe, which may outlive the gateway's event loop.
@@ -224,15 +242,24 @@ actor NodeChooser {
     _ node: Node, _ account: AccountID, group: (any EventLoop)? = nil,
     onUpdates: (@Sendable ([OrderUpdate]) -> Void)? = nil
   ) async throws(ClientError) -> RialtoClient {
-    let client = try await RialtoClient.connect(
-      to: node.address, account: account, name: RialtoClient.reroutingName, clusterID: cluster, group: group,
-      timeoutMilliseconds: Self.timeoutMilliseconds,
-      requestTimeoutMilliseconds: group == nil ? Self.timeoutMilliseconds : Self.requestMilliseconds,
-      credential: node.key.flatMap { credential?.expecting($0) } ?? credential, onUpdates: onUpdates)
-    cluster = cluster ?? client.clusterID
-    // Another node may have answered first meanwhile.
-    guard client.clusterID == cluster else { throw .refused(Refusal(.cluster, "the node belongs to another cluster")) }
-    return client
+    do throws(ClientError) {
+      let client = try await RialtoClient.connect(
+        to: node.address, account: account, name: RialtoClient.reroutingName, clusterID: cluster, group: group,
+        timeoutMilliseconds: Self.timeoutMilliseconds,
+        requestTimeoutMilliseconds: group == nil ? Self.timeoutMilliseconds : Self.requestMilliseconds,
+        credential: node.key.flatMap { credential?.expecting($0) } ?? credential, onUpdates: onUpdates)
+      cluster = cluster ?? client.clusterID
+      // Another node may have answered first meanwhile.
+      guard client.clusterID == cluster else {
+        throw ClientError.refused(Refusal(.cluster, "the node belongs to another cluster"))
+      }
+      complaints[node] = nil
+      knownFault.withLock { if $0 == .credential { $0 = nil } }
+      return client
+    } catch {
+      note(error, of: node)
+      throw error
+    }
   }
 }
 

@@ -62,7 +62,9 @@ extension Gateway {
   package func noteKeysArrived() { trust.awaitsKeys = false }
 
   /// Why this gateway cannot tell yet which keys are valid; nil if it can.
-  var keysObstacle: String? { trust.awaitsKeys ? "This gateway has not got the cluster's account keys yet." : nil }
+  var keysObstacle: String? {
+    trust.awaitsKeys ? chooser.fault?.text ?? "This gateway has not got the cluster's account keys yet." : nil
+  }
 
   /// - Throws: as `KeyRing.key`; but 503 while no keys have arrived, so that a client retries and keeps its key.
   func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {

@@ -226,7 +226,7 @@ extension Gateway {
         Task { await synchronizeWaiters() }
       }
     }
-    guard isReached else { throw .unavailable(market.refusal) }
+    guard isReached else { throw unreachable(market.refusal) }
   }
 
   private func synchronizeWaiters() async {

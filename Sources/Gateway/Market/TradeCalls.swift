@@ -70,7 +70,7 @@ extension Gateway {
   /// - Throws: -1001 if no node answers, or it lacks some of them.
   func trades(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [StoredFill] {
     if let known = market.trades[asked.dot]?.answer(window) { return Array(known) }
-    guard let client = market.client else { throw .unavailable(market.refusal) }
+    guard let client = market.client else { throw unreachable(market.refusal) }
     do throws(ClientError) {
       guard window.isFromEnd, window.until == HistoryWindow.timeMax else {
         return try await client.tradeHistory(of: asked.dot, window)

@@ -103,7 +103,10 @@ package final class ProbeServer: Sendable {
       response["Allow"] = "GET, HEAD"
       return send(response)
     }
-    if isLive { return send(HTTPResponse(200, Gateway.liveness)) }
+    if isLive {
+      if let error = state.withLock({ $0.gateway })?.livenessError { return send(HTTPResponse(error)) }
+      return send(HTTPResponse(200, Gateway.liveness))
+    }
     let (gateway, reason) = state.withLock { state in
       if state.gateway != nil { state.answersUnderWay += 1 }
       return (state.gateway, state.reason)
