@@ -28,6 +28,7 @@ struct GatewayCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Where to listen; port 0 means any free port.", valueName: "host:port")) var http: String
   @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
   var to: AddressList
+  @Flag(help: "Try the nodes in random order, so that several gateways spread over them.") var shuffle = false
   @OptionGroup var secret: ClusterSecretOption
   @OptionGroup var access: AccessOptions
   @OptionGroup var options: GatewayOptions
@@ -42,7 +43,7 @@ struct GatewayCommand: AsyncParsableCommand {
     var access = access
     if key?.isClusterSecret == true { access.secure = true }
     var configuration = try options.configuration(
-      listen: http, access, nodes: to.addresses, logger: .standardError(logLevel))
+      listen: http, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }

@@ -40,6 +40,7 @@ spec:
           args:
             - gateway
             - --secure
+            - --shuffle
             - --http=0.0.0.0:8443
             - --tls-cert=/etc/rialto/tls/tls.crt
             - --tls-key=/etc/rialto/tls/tls.key
