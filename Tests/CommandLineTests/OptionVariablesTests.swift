@@ -38,6 +38,8 @@ import Testing
       "RIALTO_NAME": "n1", "RIALTO_DATA": "d", "RIALTO_KEYS": "k", "RIALTO_CLUSTER": "c", "RIALTO_PORT": "tcp://a:1",
     ]
     for text in ["invite", "account list", "status", "demo"] { #expect(try line(text, others) == text) }
+    #expect(try line("node", ["RIALTO_KEY": "of-a-bot"]) == "node")
+    #expect(try line("node", ["RIALTO_NODE_KEY": "k"]) == "node --key=k")
     #expect(try line("log d", ["RIALTO_TO": "a:1"]) == "log d")
     #expect(try line("invite", ["RIALTO_INVITE_NAME": "n4"]) == "invite --name=n4")
     #expect(try line("status", ["RIALTO_STATUS_CLUSTER": "1"]) == "status --cluster")
@@ -56,12 +58,23 @@ import Testing
 
   @Test(arguments: [
     ("RIALTO_JSON=perhaps", "status", "RIALTO_JSON must be true or false"),
-    ("RIALTO_TO=nowhere", "status", "--to is set by RIALTO_TO"),
+    ("RIALTO_TO=127.0.0.1:none", "status", "--to is set by RIALTO_TO"),
     ("RIALTO_HTTP=8080", "gateway --to 127.0.0.1:1", "--http is set by RIALTO_HTTP"),
   ])
   func aBadValueNamesItsVariable(setting: String, command: String, text: String) async throws {
     let run = try await shell("\(setting) \"$0\" \(command)")
     #expect(run.code == 2 && run.errors.contains(text), "\(run)")
+  }
+
+  @Test func aSecretInPlaceOfAKeyFileIsNotRepeated() async throws {
+    let run = try await shell(#"RIALTO_KEY_FILE=sesame "$0" status --to 127.0.0.1:1"#)
+    #expect(run.code == 2 && run.errors.contains("RIALTO_KEY_FILE names no file"), "\(run)")
+    #expect(!(run.output + run.errors).contains(/sesame|handshake/), "\(run)")
+  }
+
+  @Test func addressesMayLackAPortAndEndALine() {
+    #expect(AddressList(argument: "a, b:2\r")?.addresses.map(\.description) == ["a:7001", "b:2"])
+    for text in ["", "a,", "7001", "a:0", "a:"] { #expect(AddressList(argument: text) == nil, "\(text)") }
   }
 
   @Test func helpNamesTheVariables() async throws {

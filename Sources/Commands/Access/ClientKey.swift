@@ -22,6 +22,10 @@ package struct ClientKey: Sendable {
   package static func given() throws -> ClientKey? {
     let (option, ambient) = (ClusterSecretOption.given, path(in: ClusterSecretOption.variable))
     if option == nil || option == ambient, let path = path(in: variable) {
+      // The value is not repeated: it may be the secret itself.
+      guard access(path, F_OK) == 0 || errno == EACCES else {
+        throw CommandError("\(variable) names no file", advice: "Set it to the path of a key file, not to the key.")
+      }
       do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
     }
     if let path = option ?? ambient { return try ClientKey(secretPath: path) }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Foundation
 import RialtoClient
 import Workloads
 
@@ -9,7 +10,8 @@ package struct AddressList: ExpressibleByArgument {
   package init?(argument: String) {
     var addresses: [Address] = []
     for part in argument.split(separator: ",", omittingEmptySubsequences: false) {
-      guard let address = Address(String(part)), address.port > 0 else { return nil }
+      let text = part.trimmingCharacters(in: .whitespacesAndNewlines)
+      guard let address = try? Address.peer(text) else { return nil }
       addresses.append(address)
     }
     self.addresses = addresses
@@ -22,7 +24,10 @@ package struct NodeOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Node addresses, separated by commas. (default: the local cluster or demo, else this host's node)",
+      """
+      Node addresses, separated by commas; the port defaults to 7001. (default: the local cluster or demo, else this \
+      host's node)
+      """,
       valueName: "host:port"))
   package var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
@@ -34,7 +39,11 @@ package struct NodeOptions: ParsableArguments {
   package var account: UInt64 { givenAccount ?? NodeConnector.ownAccount.value }
 
   /// Those of `--to`, or else the running nodes of the local cluster.
-  package func addresses() throws -> [Address] { try to?.addresses ?? ClusterDirectory.localAddresses() }
+  package func addresses() throws -> [Address] {
+    // A fault of the key's file must not look like a node's refusal.
+    _ = try ClientKey.given()
+    return try to?.addresses ?? ClusterDirectory.localAddresses()
+  }
 
   /// Connects to the first node that is ready, or else to one that answers.
   package func connectToAny() async throws -> RialtoClient {
@@ -73,6 +82,7 @@ package enum NodeConnector {
     guard !addresses.isEmpty else {
       throw CommandError("no address was given", advice: "name a node with --to host:port")
     }
+    _ = try ClientKey.given()
     do throws(ClientError) {
       return try await NodeSearch.choose(among: addresses) { address throws(ClientError) in
         try await connect(to: address, account: account)

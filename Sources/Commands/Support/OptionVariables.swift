@@ -21,11 +21,11 @@ struct OptionVariables {
   }
 
   private static let prefix = "RIALTO_"
-  /// Variables that are not options. Kubernetes sets `RIALTO_PORT` beside a service named rialto; the checkout's
-  /// scripts and tests read those from `tests` on.
+  /// Variables that are not options. Kubernetes sets `RIALTO_PORT` beside a service named rialto, and a bot may keep
+  /// its API key in `RIALTO_KEY`. The checkout's scripts and tests read those from `tests` on.
   private static let taken = [
-    "cluster", "key-file", "options", "port", "tests", "ci", "kills", "long", "maelstrom", "record", "regenerate",
-    "seeds", "url",
+    "cluster", "key", "key-file", "options", "port", "tests", "ci", "kills", "long", "maelstrom", "record",
+    "regenerate", "seeds", "url",
   ]
   /// Options that mean the same in a node and in other commands.
   private static let common = ["json", "log-level", "cluster-secret"]
