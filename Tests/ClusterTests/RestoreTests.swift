@@ -1,4 +1,5 @@
 import Foundation
+import Server
 import Testing
 
 /// `rialto restore`, and the cluster that it founds, as an operator meets them.
@@ -167,6 +168,26 @@ import Testing
       #expect(refused.code == 2 && refused.errors.contains("different restores"), "\(refused)")
     }
     try await succeed("restore @new --data @next")
+  }
+
+  @Test func aBackupReplacesOnlyOlderOnesOfItsClusterAndOfThoseBefore() async throws {
+    _ = try await unpack("0d73651")
+    try await succeed("backup @backup --data @n1")
+    let key = try await succeed("key @other").output.trimmingCharacters(in: .newlines)
+    try await succeed("genesis --out @other/genesis.json --member other=" + key)
+    let other = try await start("other")
+    try await waitUntilReady(other.address)
+    let foreign = try await run("backup @backup --force", to: other.address)
+    #expect(foreign.code == 2 && foreign.errors.contains("another cluster"), "\(foreign)")
+
+    try await succeed("restore @backup --data @new")
+    try await succeed("backup @backup --force --data @new")
+    let replaced = try await run("backup @backup --force --data @n1")
+    #expect(replaced.code == 2 && replaced.errors.contains("another cluster"), "\(replaced)")
+
+    var summary = try Backup.unpack(path("backup"), into: path("unpacked"))
+    summary.entries -= 1
+    #expect(throws: BackupError.self) { try Backup.expectReplaceable(path("backup"), by: summary) }
   }
 
   @Test func anInterruptedRestoreLeavesNoClusterAndOverwritesNone() async throws {

@@ -1,6 +1,8 @@
 import ArgumentParser
 import Glibc
+import Inspect
 import Primitives
+import Resources
 import RialtoClient
 import Server
 
@@ -16,6 +18,9 @@ struct BackupCommand: AsyncParsableCommand {
 
       FILE appears only when it is complete, and only its owner can read it. It is not compressed.
 
+      Even --force keeps a backup that has more entries, or that is of another cluster, unless this cluster was \
+      restored from that one. So a new, empty cluster cannot overwrite the backups of a lost one.
+
       Examples:
         rialto backup monday.rialto --to 10.0.0.1:7001
         rialto backup - | zstd > monday.rialto.zst
@@ -30,11 +35,15 @@ struct BackupCommand: AsyncParsableCommand {
   @Argument(help: "The file to write, or - for stdout.", completion: .file()) var file: String
   @OptionGroup var member: MemberOptions
   @Flag(help: "Replace FILE if it exists.") var force = false
+  @Flag(help: "Check the backup as `rialto verify` does, and write FILE only if it is sound.") var verify = false
   @Flag(help: "Print the result as one JSON object on one line; on stderr if FILE is -.") var json = false
 
   func run() async throws {
     let start = ContinuousClock.now
     var output = try BackupOutputFile(file, replaces: force)
+    guard !verify || output.draftPath != nil else {
+      throw CommandError("--verify needs a regular file", advice: "Name one, or pipe into `rialto verify -`.")
+    }
     var isCurrent: Bool?
     let summary: BackupSummary
     if let data = member.data, !NodeDirectory(path: data).isInUse {
@@ -49,6 +58,10 @@ struct BackupCommand: AsyncParsableCommand {
         throw failure(error, client.welcome.nodeName)
       }
       await client.close()
+    }
+    if let draft = output.draftPath {
+      if force, access(file, F_OK) == 0 { try Backup.expectReplaceable(file, by: summary) }
+      if verify { try Backup.withScratch { try expectSound(draft, in: $0) } }
     }
     try output.commit()
     var line = summary.json
@@ -69,6 +82,17 @@ struct BackupCommand: AsyncParsableCommand {
     let source = try BackupSource(stopped: directory, genesis: nil)
     while let bytes = try source.next() { try output.write(bytes) }
     return source.summary
+  }
+
+  private func expectSound(_ draft: String, in scratch: String) throws {
+    let summary = try Backup.unpackShowingProgress(draft, into: scratch)
+    var options = Verification.Options()
+    options.threads = ControlGroup.own.processors(of: sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+    let report = try Verification.runShowingProgress(try NodeFile(scratch, genesis: summary.genesis), options)
+    guard let damage = report.damages.first else { return }
+    throw CommandError(
+      "the backup is damaged, so \(file) is not written: \(damage.text)",
+      advice: "Take it from another node, and check this one with `rialto verify`.")
   }
 
   /// Waits until the present moment is final at the node. Then it has every entry that any client knows as final.
@@ -119,6 +143,8 @@ private struct BackupOutputFile {
     }
     file = try AtomicFile(path, isSecret: true)
   }
+
+  var draftPath: String? { file.draftPath }
 
   mutating func write(_ bytes: [UInt8]) throws {
     try file.write(bytes)

@@ -20,6 +20,19 @@ struct ProgressLine {
 }
 
 extension Backup {
+  /// Lends the path of a directory to unpack into. It is removed afterwards, also after a signal.
+  static func withScratch(_ body: (String) throws -> Void) rethrows {
+    let scratch = ScratchPlace.path("rialto-backup")
+    defer { try? FileManager.default.removeItem(atPath: scratch) }
+    // The copy is as large as a node's file, and may hold keys.
+    let signals = StopSignals { number in
+      try? FileManager.default.removeItem(atPath: scratch)
+      kill(getpid(), number)
+    }
+    defer { signals.cancel() }
+    try body(scratch)
+  }
+
   /// As `unpack`, with its progress on stderr.
   static func unpackShowingProgress(
     _ source: String, into directory: String, genesis: Genesis? = nil

@@ -56,7 +56,7 @@ struct VerifyCommand: AsyncParsableCommand {
     var options = Verification.Options()
     options.damagesMax = list
     options.threads = ControlGroup.own.processors(of: ProcessInfo.processInfo.activeProcessorCount)
-    if isBackup { return try verifyBackup(options) }
+    if isBackup { return try Backup.withScratch { try verifyBackup(options, in: $0) } }
     var done: [String] = []
     var (file, report) = try look(options)
     if repair, !report.isSound {
@@ -90,17 +90,9 @@ struct VerifyCommand: AsyncParsableCommand {
       || access(directory, F_OK) == 0 && !DataDirectory.isDirectory(directory) && !directory.hasSuffix(Store.fileName)
   }
 
-  private func verifyBackup(_ options: Verification.Options) throws {
+  private func verifyBackup(_ options: Verification.Options, in scratch: String) throws {
     guard !repair else { throw CommandError("a backup cannot be repaired", advice: "Take another one.") }
     let start = ContinuousClock.now
-    let scratch = ScratchPlace.path("rialto-backup")
-    defer { try? FileManager.default.removeItem(atPath: scratch) }
-    // The copy is as large as a node's file, and may hold keys.
-    let signals = StopSignals { number in
-      try? FileManager.default.removeItem(atPath: scratch)
-      kill(getpid(), number)
-    }
-    defer { signals.cancel() }
     let summary: BackupSummary
     do {
       summary = try Backup.unpackShowingProgress(directory, into: scratch)

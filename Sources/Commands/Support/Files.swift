@@ -166,6 +166,9 @@ package final class AtomicFile {
     guard Files.write(bytes, to: descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
   }
 
+  /// Where the bytes so far can be read before `commit`; nil if it is written directly.
+  var draftPath: String? { temporary.map { isNamed ? $0 : "/proc/self/fd/\(descriptor)" } }
+
   /// Writes the bytes so far to the disk.
   func sync() throws {
     guard temporary == nil || fdatasync(descriptor) == 0 else { throw Files.failure("cannot write \(path)") }

@@ -76,6 +76,31 @@ package enum Backup {
     return summary
   }
 
+  /// Refuses to let a backup replace a file that holds what the new one lacks.
+  ///
+  /// That is a backup of another cluster, unless the new one's was restored from it, or one with more entries.
+  /// - Complexity: O(bytes of the file).
+  package static func expectReplaceable(_ path: String, by new: BackupSummary) throws {
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { throw failure("cannot read \(path)") }
+    defer { close(descriptor) }
+    var decoder = BackupDecoder(name: path)
+    var log = new.genesis.logID
+    while let bytes = try readSlice(descriptor, name: path) {
+      // Only the beginning of a damaged backup counts.
+      do { try decoder.feed(bytes) { if case .begin(let id, _, _) = $0 { log = id } } } catch { break }
+    }
+    let (old, own) = (decoder.summary, new.genesis.clusterID)
+    let cluster = old?.genesis.clusterID ?? own
+    let advice = "it is kept. Give another name, or move it away"
+    guard log == new.genesis.logID, cluster == own || new.genesis.earlierClusterIDs.contains(cluster) else {
+      throw BackupError("\(path) is a backup of another cluster than \(own.prefix(16)), so \(advice)")
+    }
+    if let old, cluster == own, old.entries > new.entries {
+      throw BackupError("\(path) holds more entries than this node has, so \(advice)")
+    }
+  }
+
   /// - Returns: nil at the end of the file.
   private static func readSlice(_ descriptor: Int32, name: String) throws -> [UInt8]? {
     var bytes = [UInt8](repeating: 0, count: BackupSource.sliceBytes)

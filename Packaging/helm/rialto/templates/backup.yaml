@@ -19,21 +19,17 @@ spec:
         spec:
           {{- include "rialto.pod" (list $ $.Values.jobs) | nindent 10 }}
           restartPolicy: Never
-          initContainers:
+          containers:
             - name: backup
               {{- include "rialto.container" (list $ $.Values.jobs) | nindent 14 }}
-              args: [backup, /backups/{{ $slot }}.rialto, --force, "--to={{ include "rialto.addresses" $ }}"]
-              env: [{{ include "rialto.secretVariable" $ }}]
+              args: [backup, /backups/{{ $slot }}.rialto, --force, --verify, "--to={{ include "rialto.addresses" $ }}"]
+              env:
+                - {{ include "rialto.secretVariable" $ }}
+                # The check unpacks the backup, which may not fit on the machine's own disk.
+                - {name: TMPDIR, value: /backups}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- include "rialto.mounts" $ | nindent 16 }}
-          containers:
-            - name: verify
-              {{- include "rialto.container" (list $ $.Values.jobs) | nindent 14 }}
-              args: [verify, /backups/{{ $slot }}.rialto]
-              # The check unpacks the backup, which may not fit on the machine's own disk.
-              env: [{name: TMPDIR, value: /backups}]
-              volumeMounts: [{name: backups, mountPath: /backups}]
           volumes:
             - {name: backups, persistentVolumeClaim: {claimName: {{ quote $.Values.backup.claim }}}}
             {{- include "rialto.volumes" $ | nindent 12 }}
