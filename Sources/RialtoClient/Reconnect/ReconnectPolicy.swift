@@ -7,7 +7,7 @@
 /// |---|---|
 /// | a read | asked again |
 /// | a command that was refused or not sent yet | sent to the new node, in order |
-/// | an unanswered order with a client order id | sent again; it takes effect once |
+/// | an unanswered order with a client order id | sent again; it takes effect once while the book remembers its id |
 /// | an unanswered transfer | sent again; it takes effect once, and `isRepeat` may be true |
 /// | any other unanswered command | fails with `connectionLost` or `goodbye`: its outcome is unknown |
 /// | `subscribe`, `accountUpdates`, `catalogUpdates` | continue with a new snapshot |
@@ -17,6 +17,10 @@
 /// If the first copy of an order did arrive, the second is rejected as `repeated`. `order` and `Cancel` accept the
 /// dot of either. No call is sent after its request timeout; a command that no node has taken by then is refused.
 /// Calls that mean one particular node, such as `leaveCluster`, are refused as `unsupported`.
+///
+/// The book remembers the id of an ended order for 10 minutes, but only the newest 1,000,000 ids of all accounts: at
+/// 100,000 orders with ids a second, that is 10 seconds. A later copy is a new order, so keep the request timeout below
+/// that span.
 public struct ReconnectPolicy: Sendable {
   public enum Event: Equatable, Sendable {
     /// The connection has ended, or the client has left it. No further updates of its entries come.
