@@ -58,6 +58,30 @@ import Testing
     }
   }
 
+  @Test func answersAboutADroppedOrderSayWhy() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      let old = try await client.accepted(.limit(instrument, .sell, 5_000, 2))
+      try await cluster.withGateway(at: "n1") { trader in
+        let placed = try await trader.place("BUY", 2, at: nil, as: 7, "&newClientOrderId=once")
+        #expect(placed.status == 200, "\(placed)")
+      }
+      let ended = nowMilliseconds()
+      try await trade(client, instrument) { $0.historySinceMilliseconds ?? 0 > ended + 1_000 }
+      // Memory has the newest ended orders.
+      try await cluster.stop("n1")
+      try await cluster.start("n1", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })
+      try await cluster.withGateway(at: "n1") { trader in
+        let again = try await trader.place("BUY", 2, at: nil, as: 7, "&newClientOrderId=once")
+        #expect(again["code"] == "-2010" && again["msg"].contains("history begins at"), "\(again)")
+      }
+      let explained = try await rialto("explain", old.dot.description, "--to", cluster.address("n1").description)
+      #expect(explained.errors.contains("--keep") && !explained.errors.contains("--account 1"), "\(explained)")
+    }
+  }
+
   @Test func historyOutlivesTheMemberThatWroteIt() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)

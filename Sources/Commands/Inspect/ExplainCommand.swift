@@ -72,10 +72,14 @@ struct ExplainCommand: AsyncParsableCommand {
     }
     guard let stored else {
       if let fork { return tellVoid(dot, fork, text) }
+      let dropped = try await client.status().history.logBase.dropFirst(now.origin.int).first ?? 0
+      let cause =
+        now.sequence <= dropped
+        ? "its log begins later, because of --keep, --retain or a start from a snapshot" : "it may be on its way"
       throw ExitCode.notGood(
         "\(client.welcome.nodeName) has no entry \(dot) in its log",
-        advice: "it may be on its way, or be part of a snapshot; ask another node. "
-          + "For an order's status and fills: rialto order show \(dot) --account \(nodes.account)")
+        advice: "\(cause); ask another node. For an order's status and fills: rialto order show \(dot) --account N, "
+          + "with the order's account")
     }
     let batch = Divergence.CheckedBatch(
       checking: stored, of: now.origin, cluster: overview.cluster, NodeFile.signatures)

@@ -8,6 +8,11 @@ extension APIError {
     APIError(400, -2013, "Order does not exist, as far as this node knows: \(lack).")
   }
 
+  /// An order repeats one that has left the nodes' history.
+  static func duplicate(of first: Dot, because lack: String) -> APIError {
+    APIError(400, -2010, "Duplicate order sent. It repeats order \(first), whose result is no longer kept: \(lack).")
+  }
+
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }

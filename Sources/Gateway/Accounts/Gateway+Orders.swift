@@ -111,7 +111,14 @@ extension Gateway {
     let first = try? await ask(account) { (client) throws(ClientError) in
       try await client.finalOrder(.dot(order.refersTo))
     }
-    guard let first else { throw .timeout }
+    guard let first else {
+      let found = try? await ask(account) { (client) throws(ClientError) in
+        try await client.find(.dot(order.refersTo), isOpen: false)
+      }
+      // To send it again would not help.
+      guard let lack = found?.lack else { throw .timeout }
+      throw .duplicate(of: order.refersTo, because: lack)
+    }
     if let reason = first.order.detail.rejectReason { throw reason.apiError }
     return first
   }
