@@ -133,6 +133,7 @@ extension NodeStatus {
     let since = history.historySinceMilliseconds
     return [
       Row("history_since_ms", since), Row("keep_ms", history.keepMilliseconds),
+      Row("history_gap_ms", history.historyGapMilliseconds),
       Row(
         nil, since.map { $0 / 1_000 }, gauge: "rialto_history_start_time_seconds",
         "Unix time since which the node has every order and fill; 0 if it has all."),

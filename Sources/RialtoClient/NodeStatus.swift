@@ -150,6 +150,8 @@ extension NodeStatus {
     /// The node has every order and fill after this time, in milliseconds since 1970; 0 if it has all. Nil from an
     /// earlier version.
     public var historySinceMilliseconds: UInt64?
+    /// The node also holds history up to this earlier time, which only an export reads; nil if it holds none.
+    public var historyGapMilliseconds: UInt64?
     /// The age at which the node drops history; nil if it keeps all.
     public var keepMilliseconds: UInt64?
     /// Whether it lacks history that it wants, and asks the other members for it.

@@ -30,7 +30,7 @@ enum StoreSchema {
     let keepsPresent = try hasTable("present_pieces", database)
     let keepsMoney = try hasMoneyTables(database)
     let exports = try hasExportIndexes(database)
-    let marksHistory = try hasTable(historyTable, database)
+    let marksHistory = try hasTable(spansTable, database)
     if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory { return }
     try database.transaction {
       if isNew {
@@ -45,6 +45,7 @@ enum StoreSchema {
       }
       try database.execute(exportSQL)
       try database.execute(historySQL)
+      try database.execute(spansSQL)
       if notesChanges && !countsPrevented { try database.execute(RowChanges.dropSQL) }
       try database.execute(RowChanges.sql)
     }

@@ -24,11 +24,33 @@ import Testing
     /// As a node that joins from a snapshot of the flow.
     convenience init(joining flow: borrowing CommandFlow, _ whole: Tables) throws {
       try self.init()
+      try skip(to: flow, whole)
+    }
+
+    func skip(
+      to flow: borrowing CommandFlow, _ whole: Tables, checkpoints: CheckpointList = CheckpointList()
+    ) throws {
       let counts = whole.store.counts()
       let info = SnapshotInfo(number: 1, checkpointHash: .zero, entries: counts.entries, byteCount: 0, hash: .zero)
       try store.install(
         Snapshot(info: info, bases: flow.bases, pieces: []), ends: [], records: [], seed: flow.auditSeed(counts),
-        checkpoints: CheckpointList())
+        checkpoints: checkpoints)
+    }
+
+    /// The lines of an export, until it ends or meets a gap.
+    func export(_ table: ExportTable, after: UInt64 = 0) throws -> (lines: [Substring], resumesAfter: UInt64?) {
+      var reader = ExportReader(ExportLineage(nil), releasedThrough: Stamp(.max), final: (0, .zero))
+      reader.rowsMax = 50
+      var question = ExportQuestion(table, .csv, after: ExportCursor(number: after))
+      var lines: [Substring] = []
+      while true {
+        let answer = try store.withTables { try reader.answer(question, from: store) }
+        if case .begins(let cursor, _) = answer { return (lines, cursor.number) }
+        guard case .page(let page) = answer else { return (lines, nil) }
+        lines += page.text.split(separator: "\n")
+        (question.after, question.mark) = (page.last, page.mark)
+        if !page.hasMore { return (lines, nil) }
+      }
     }
 
     func restart() throws {
@@ -216,6 +238,76 @@ import Testing
     // That member has no more, but another one has.
     #expect(try joined.fetch(from: kept) != .done)
     #expect(try joined.fetch(from: whole) == .done && joined.rows() == whole.rows())
+  }
+
+  /// Tables that have returned through a snapshot twice, and where each of the four runs ends.
+  private func returnTwice(seed: UInt64, _ whole: Tables, _ kept: Tables) throws -> (Tables, [Stamp]) {
+    let archive = try Tables()
+    var flow = CommandFlow(seed: seed)
+    var stamps: [Stamp] = []
+    for round in 0..<4 {
+      let run = flow.run(300)
+      for tables in [whole, kept] { try tables.store.writeAudit(run) }
+      if round % 2 == 0 { try archive.store.writeAudit(run) } else { try archive.skip(to: flow, whole) }
+      stamps.append(flow.stamp)
+    }
+    try archive.restart()
+    return (archive, stamps)
+  }
+
+  @Test(arguments: 1...3 as ClosedRange<UInt64>) func rowsFromBeforeASnapshotStay(seed: UInt64) throws {
+    let (whole, kept) = (try Tables(), try Tables())
+    let (archive, stamps) = try returnTwice(seed: seed, whole, kept)
+    #expect(try archive.store.historyBeginning()?.stamp == stamps[3])
+    let spans = try archive.store.historySpans()
+    try #require(spans.map(\.last.stamp.value) == [stamps[0].value - 1, stamps[2].value - 1])
+    for (table, count) in [(ExportTable.fills, spans[0].last.fills), (.orders, spans[0].endedOrders)] {
+      let (all, old) = (try whole.export(table).lines, try archive.export(table))
+      #expect(count > 20 && old.lines == Array(all.prefix(Int(count))))
+      let resumed = try #require(old.resumesAfter)
+      guard table == .fills else { continue }
+      let next = try archive.export(table, after: resumed).lines
+      #expect(next == Array(all[Int(resumed)..<Int(spans[1].last.fills)]))
+    }
+
+    // The member has only the second gap.
+    while try kept.prune(through: Stamp(stamps[2].value - 1)) {}
+    #expect(try archive.fetch(from: kept) == .done && archive.store.historyBeginning()?.stamp == stamps[1])
+    #expect(try archive.store.historySpans() == [spans[0]])
+    #expect(try archive.fetch(from: whole) == .done && archive.store.historyBeginning() == nil)
+    #expect(try archive.rows() == whole.rows())
+    #expect(try archive.store.tradesHash() == whole.store.tradesHash())
+    #expect(try archive.store.database.integer("SELECT count(*) FROM span_orders") == 0)
+  }
+
+  @Test func rowsFromBeforeASnapshotArePruned() throws {
+    let (whole, kept) = (try Tables(), try Tables())
+    let (archive, stamps) = try returnTwice(seed: 4, whole, kept)
+    let cutoff = Stamp(stamps[1].value / 2 + stamps[2].value / 2)
+    while try archive.prune(through: cutoff) {}
+    let (first, all) = (try whole.store.mark(at: cutoff), try whole.export(.fills).lines)
+    #expect(try archive.store.historySpans().map(\.first) == [first])
+    #expect(try archive.store.database.integer("SELECT min(number) FROM fills") == Int64(first.fills) + 1)
+    #expect(try archive.export(.fills).resumesAfter == first.fills)
+    #expect(try archive.export(.fills, after: first.fills).lines.first == all[Int(first.fills)])
+    while try archive.prune(through: stamps[3]) {}
+    #expect(try archive.store.historySpans().isEmpty)
+  }
+
+  @Test func rowsOfAnotherHistoryGoWithASnapshot() throws {
+    let (whole, wrong) = (try Tables(), try Tables())
+    var flow = CommandFlow(seed: 5)
+    let run = flow.run(600)
+    for tables in [whole, wrong] { try tables.store.writeAudit(run) }
+    let right = checkpoints(of: run)
+    try #require(right.kept.count >= 2)
+    try wrong.store.commit(batches: [], checkpoints: right)
+    wrong.store.checkpointRows[1].hash = SHA256().hash([1])
+    try whole.store.writeAudit(flow.run(100))
+    try wrong.skip(to: flow, whole, checkpoints: right)
+    let agreed = try whole.store.mark(at: Checkpoint.lastStamp(right.kept[0].number))
+    #expect(try wrong.store.historySpans().map(\.last) == [agreed] && wrong.store.newestFill() == agreed.fills)
+    #expect(try wrong.fetch(from: whole) == .done && wrong.rows() == whole.rows())
   }
 
   enum Lie: CaseIterable {

@@ -49,28 +49,37 @@ package struct ExportReader: Sendable {
   private func fills(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
     let (after, total) = (question.after.number, store.counts().fills)
     try checkEnd(question.after, total: total, store)
-    let beginning = try self.beginning(of: store)
+    let span = try store.historySpans().first { $0.last.fills > max(after, $0.first.fills) }
+    let beginning = try span.map { (fills: $0.first.fills, stamp: $0.first.stamp) } ?? self.beginning(of: store)
     guard after >= beginning.fills else {
       throw Detour(.begins(after: lineage.cursor(beginning.fills, at: beginning.stamp), beginning.stamp))
     }
     let own = try store.fills(of: .none, after...after, count: 1, fromEnd: false).first
     try checkLineage(question.after, at: own?.stamp ?? beginning.stamp, isExact: own != nil)
-    let rows = try store.ownedFills(after: after, count: rowsMax)
-    guard rows.count == min(UInt64(rowsMax), total - after),
+    let rows =
+      try span.map { try store.ownedFills(after: after, count: rowsMax, in: $0) }
+      ?? store.ownedFills(after: after, count: rowsMax)
+    guard rows.count == min(UInt64(rowsMax), (span?.last.fills ?? total) - after),
       rows.last?.fill.number ?? after == after + UInt64(rows.count)
     else { throw StoreError.damagedAudit(table: "fills", column: "number") }
     var instruments = Instruments(store: store)
-    return try page(of: rows, question, mark: nil, store, stamp: \.fill.stamp) { text, row, cursor in
+    return try page(of: rows, question, mark: nil, span: span, store, stamp: \.fill.stamp) { text, row, cursor in
       text.add(row, cursor, try instruments.known(row.fill.instrument))
       return nil
     }
   }
 
   private func orders(_ question: ExportQuestion, _ store: Store) throws -> ExportPage {
-    let mark = try find(question, in: .endedOrders, floor: try beginning(of: store).stamp, store)
-    let rows = try store.endedOrders(after: mark.key, count: rowsMax)
+    let span = try store.historySpans().first { !$0.isEmpty && $0.endedOrders > question.after.number }
+    let floor = try span?.first.stamp ?? beginning(of: store).stamp
+    let mark = try find(question, in: .endedOrders, floor: floor, span: span, store)
+    var rows = try store.endedOrders(after: mark.key, count: rowsMax)
+    if let span {
+      rows.removeAll { $0.changedStamp > span.last.stamp }
+      if rows.isEmpty { throw StoreError.damagedAudit(table: "orders", column: "dot") }
+    }
     var instruments = Instruments(store: store)
-    return try page(of: rows, question, mark: mark, store, stamp: \.changedStamp) { text, row, cursor in
+    return try page(of: rows, question, mark: mark, span: span, store, stamp: \.changedStamp) { text, row, cursor in
       guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
       // A later entry may define the instrument that such an order named.
       let isUnknown = row.rejectReason == .unknownInstrument
@@ -90,8 +99,8 @@ package struct ExportReader: Sendable {
 
   /// - Parameter add: writes a row, and returns its key if it has one. A `Detour` ends the page before that row.
   private func page<Row>(
-    of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, _ store: Store, stamp: (Row) -> Stamp,
-    add: (inout ExportText, Row, ExportCursor) throws -> RowKey?
+    of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, span: HistorySpan? = nil, _ store: Store,
+    stamp: (Row) -> Stamp, add: (inout ExportText, Row, ExportCursor) throws -> RowKey?
   ) throws -> ExportPage {
     var page = ExportPage(last: question.after, mark: mark)
     var text = ExportText(question.table, question.format)
@@ -112,6 +121,9 @@ package struct ExportReader: Sendable {
     // The first row that is left, or else the last of a full read: others may share its stamp.
     if let next = rows.dropFirst(taken).first ?? (rows.count == rowsMax ? rows.last : nil) {
       (page.completeThrough, page.hasMore) = (stamp(next).previous, stamp(next) <= releasedThrough)
+    } else if let span {
+      // The next answer names the gap.
+      (page.completeThrough, page.hasMore) = (span.last.stamp, true)
     } else {
       page.completeThrough = max(store.auditPosition.stamp.previous, isComplete(store) ? final.stamp : .zero)
     }
@@ -121,16 +133,19 @@ package struct ExportReader: Sendable {
   // MARK: Cursors
 
   /// The mark of the question's cursor.
-  /// - Parameter floor: the tables have all rows with later stamps.
-  private func find(_ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, _ store: Store) throws -> ExportMark {
+  /// - Parameter floor: the tables have all rows with later stamps, or those up to the end of `span`.
+  private func find(
+    _ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: Store
+  ) throws -> ExportMark {
     let (after, bottom) = (question.after.number, RowKey(endOf: floor))
     if after == 0, floor == .zero { return ExportMark(0, bottom) }
     let given = question.mark.flatMap { $0.number >= after && ($0.stamp > bottom.stamp || $0.key == bottom) ? $0 : nil }
     if let given, given.number == after { return given }
-    let total = try store.total(of: rows)
+    let total = try span?.endedOrders ?? store.total(of: rows)
     try checkEnd(question.after, total: total, store)
     // A mark from a node that is further ahead may be beyond the last row here.
-    let start = given.flatMap { $0.number <= total ? $0 : nil } ?? ExportMark(total, RowKey(endOf: Stamp(.max)))
+    let top = ExportMark(total, RowKey(endOf: span?.last.stamp ?? Stamp(.max)))
+    let start = given.flatMap { $0.number <= total ? $0 : nil } ?? top
     let (key, steps) = try store.stepBack(min(start.number - after, stepsMax), in: rows, from: start.key, floor: floor)
     let mark = ExportMark(start.number - steps, key ?? bottom)
     guard mark.number == after else {

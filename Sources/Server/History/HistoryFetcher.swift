@@ -54,6 +54,8 @@ final class HistoryFetcher {
   private var since = Stamp.zero
   /// The fills before the tables, when the attempt began. An answer may come after the file was closed.
   private var lackedFills: UInt64 = 0
+  /// The log has named the gap in the tables.
+  private var hasWarned = false
 
   init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
     (self.disk, self.queries, self.logger) = (disk, queries, logger)
@@ -64,6 +66,7 @@ final class HistoryFetcher {
     (state, attempts, nextStep, fetchingBefore) = (.resting, [], .now(), nil)
     restMilliseconds = Self.restMillisecondsMin
     generation += 1
+    hasWarned = false
   }
 
   /// Takes the next step if it is due.
@@ -90,6 +93,8 @@ final class HistoryFetcher {
       return nextStep = now + .milliseconds(Self.restMillisecondsMax)
     }
     lackedFills = start.mark.fills
+    // Each member has been asked twice.
+    if restMilliseconds > 2 * Self.restMillisecondsMin, !hasWarned { warnOfGap(before: start.mark.stamp) }
     if attempts.isEmpty {
       let peers = peers()
       attempts = [true, false].flatMap { isOfRows in peers.map { Attempt(peer: $0, isOfRows: isOfRows) } }
@@ -102,6 +107,15 @@ final class HistoryFetcher {
     } else {
       endAttempt()
     }
+  }
+
+  private func warnOfGap(before end: Stamp) {
+    guard let span = try? disk.store.historySpans().last, !span.isEmpty else { return }
+    hasWarned = true
+    let gap = "from \(span.last.stamp.utcText) to \(end.utcText)"
+    logger.warning(
+      "no member has sent the history \(gap); the older rows stay in \(disk.store.path), and `rialto export` reads them"
+    )
   }
 
   private func endAttempt() {

@@ -44,5 +44,7 @@ extension NodeServer {
     guard let start = try? disk.store.historyStart() else { return }
     status.history.historySinceMilliseconds = start.mark.stamp.milliseconds
     status.history.wantsHistory = start.lacksRows(since: wantedSince)
+    guard let span = try? disk.store.historySpans().last, !span.isEmpty else { return }
+    status.history.historyGapMilliseconds = span.last.stamp.milliseconds
   }
 }

@@ -103,7 +103,10 @@ extension Store {
   /// The log is about to lose entries. Tables without a row are whole until then.
   func keepHistoryStart() throws(StoreError) { try database.run("INSERT OR IGNORE INTO history_start (id) VALUES (1)") }
 
-  func forgetHistoryStart() throws(StoreError) { try database.run("DELETE FROM history_start") }
+  func forgetHistoryStart() throws(StoreError) {
+    try database.run("DELETE FROM history_start")
+    try save(spans: [])
+  }
 }
 
 extension AuditSeed {

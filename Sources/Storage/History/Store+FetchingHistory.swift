@@ -57,8 +57,9 @@ extension Store {
       if let next = page.next { fetch.after = next } else { fetch.beginNextPart() }
     }
     start.fetch = fetch
+    let held = try historySpans().last?.last.stamp ?? .zero
     var request = HistoryRequest(
-      part: fetch.part, after: fetch.after, since: max(since, fetch.reaches.stamp), through: start.mark)
+      part: fetch.part, after: fetch.after, since: max(since, held, fetch.reaches.stamp), through: start.mark)
     guard fetch.part != .seededOrders else {
       let (dots, last) = try seededOrders(after: fetch.after.key)
       request.dots = dots
@@ -102,7 +103,7 @@ extension Store {
       start.fetch = nil
       return .rejected(reason)
     case .sound:
-      (start.mark, start.fetch) = (fetch.reaches, nil)
+      (start.mark, start.fetch) = (try joinSpan(endingAt: fetch.reaches), nil)
       return .done
     }
   }

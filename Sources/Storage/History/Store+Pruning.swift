@@ -18,11 +18,16 @@ extension Store {
   ) throws(StoreError) -> Bool {
     let batchesMax = max(1, rowsMax / 4)
     var hasMore = try compact(retaining: 0, of: unneeded, through: stamp, batchesMax: batchesMax) == batchesMax
-    let end = min(stamp, logBegins, audit.position.stamp)
-    guard end > .zero, try end >= historyStart().mark.stamp else { return hasMore }
+    let cutoff = min(stamp, logBegins, audit.position.stamp)
+    let (start, hasSpans) = (try historyStart().mark, try !historySpans().isEmpty)
+    guard cutoff > .zero, cutoff >= start.stamp || hasSpans else { return hasMore }
     try writeUnsynced {
       if try putBackChangedRows() > 0 { tape = TradesHasher() }
-      guard let mark = try moveHistoryStart(to: end, fillsMax: 4 * rowsMax) else { return hasMore = true }
+      if hasSpans, cutoff >= start.stamp { try save(spans: []) }
+      let reached =
+        try cutoff < start.stamp ? shortenSpans(through: cutoff) : moveHistoryStart(to: cutoff, fillsMax: 4 * rowsMax)
+      guard let mark = reached else { return hasMore = true }
+      let end = mark.stamp
       // A fill is found in the index of accounts through its orders, so the fills go first.
       if try dropFills(through: mark.fills, rowsMax) || dropOrders(endedBy: end, rowsMax) { hasMore = true }
       if try dropEntries(of: "rejections", where: "stamp <= ?1", end, rowsMax) { hasMore = true }

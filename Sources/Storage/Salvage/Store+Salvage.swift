@@ -210,6 +210,7 @@ extension Store {
     guard !unreadable.isEmpty else {
       // Rows that another program has changed are put back from here.
       try copyIfThere(RowChanges.table)
+      for table in [StoreSchema.spansTable, StoreSchema.spanOrdersTable] { try copyIfThere(table) }
       return
     }
     salvage.emptied += unreadable

@@ -34,7 +34,8 @@ extension Store {
   /// Installs a snapshot that was fetched from peers, in one synced transaction.
   ///
   /// A log that reaches the end of the snapshot stays. Any other log is deleted and restarts where the snapshot ends.
-  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables restart from `seed`.
+  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables continue from `seed`, and keep
+  /// their older rows as a `HistorySpan`.
   /// - Parameters:
   ///   - ends: after which sequence an origin's log ends for ever.
   ///   - checkpoints: the snapshot's; they replace the stored ones.
@@ -52,9 +53,7 @@ extension Store {
       try insert(snapshot, snapshot.pieces.indices)
       try insertRow(snapshot)
       for record in records { try put(record.key, record.value) }
-      try deleteAuditRows()
-      try insert(seed)
-      try save(seed.historyStart)
+      try skipTables(to: seed, checkpoints)
       try replace(with: checkpoints)
     }
     try beginAgain(with: [snapshot.info], seed.state, checkpoints)
@@ -152,6 +151,18 @@ extension Store {
       return true
     }
     return false
+  }
+
+  /// Drops every batch that a snapshot covers, sound or not.
+  /// - Precondition: the audit tables have reached it.
+  package func beginLogs(at info: SnapshotInfo) throws(StoreError) {
+    let covered = try bases(of: info)
+    try write {
+      for (place, base) in covered.enumerated() where base.head.sequence > 0 {
+        try beginLog(of: OriginIndex(UInt32(place)), after: base)
+      }
+    }
+    try loadBases()
   }
 
   // MARK: Reading

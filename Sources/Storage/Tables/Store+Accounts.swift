@@ -113,6 +113,21 @@ extension Store {
     ) { try OwnedFill($0) }
   }
 
+  /// The same within a span, where the orders that were open at its end have been set aside.
+  package func ownedFills(after number: UInt64, count: Int, in span: HistorySpan) throws(StoreError) -> [OwnedFill] {
+    try database.rows(
+      """
+      SELECT \(Self.feeColumns), coalesce(sm.account, m.account), coalesce(sm.first_dot, m.first_dot),
+        coalesce(st.account, t.account), coalesce(st.first_dot, t.first_dot)
+      FROM fills f LEFT JOIN fill_fees r ON r.number = f.number
+      LEFT JOIN orders m ON m.dot = f.maker LEFT JOIN span_orders sm ON sm.dot = f.maker
+      LEFT JOIN orders t ON t.dot = f.taker LEFT JOIN span_orders st ON st.dot = f.taker
+      WHERE f.number > ? AND f.number <= ? AND coalesce(sm.dot, m.dot) NOT NULL AND coalesce(st.dot, t.dot) NOT NULL
+      ORDER BY f.number LIMIT ?
+      """, [Int64(clamping: number), span.last.fills, count]
+    ) { try OwnedFill($0) }
+  }
+
   /// Every fill after a number, ascending.
   package func forEachFill(after number: UInt64, _ body: (OwnedFill) -> Void) throws(StoreError) {
     let row = try database.statement(
@@ -121,9 +136,9 @@ extension Store {
     while try row.step() { body(try OwnedFill(row)) }
   }
 
-  private static let ownedColumns =
-    StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined()
-    + "r.maker_rate, r.taker_rate, m.account, m.first_dot, t.account, t.first_dot"
+  private static let feeColumns =
+    StoredFill.columns.split(separator: ", ").map { "f.\($0), " }.joined() + "r.maker_rate, r.taker_rate"
+  private static let ownedColumns = feeColumns + ", m.account, m.first_dot, t.account, t.first_dot"
   private static let owners = """
     CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
     LEFT JOIN fill_fees r ON r.number = f.number

@@ -1,0 +1,176 @@
+import EventLog
+import Primitives
+
+/// Rows from before the start of history: those that the tables had when a snapshot took the node across a gap.
+///
+/// They may be the only copy. An export reads them, and a fetch that fills the gap joins them to the rest.
+/// - Source: `docs/internals/history.md`.
+package struct HistorySpan: Hashable, Sendable {
+  /// The tables have every fill and ended order after `first`, through `last`.
+  package var first: HistoryMark
+  package var last: HistoryMark
+  /// How many orders had ended through `last`, since the first entry.
+  package var endedOrders: UInt64
+
+  /// Pruning has dropped its rows.
+  package var isEmpty: Bool { first.stamp >= last.stamp }
+}
+
+extension StoreSchema {
+  static let spansTable = "history_spans"
+  static let spanOrdersTable = "span_orders"
+
+  fileprivate static let orderColumns = DerivedTable.all.filter { $0.name == "orders" }.flatMap(\.columns)
+    .joined(separator: ", ")
+
+  static let spansSQL = """
+    CREATE TABLE IF NOT EXISTS \(spansTable) (  -- before history_start, the tables have everything within these
+      after_stamp INTEGER NOT NULL, after_fills INTEGER NOT NULL,
+      stamp INTEGER PRIMARY KEY, fills INTEGER NOT NULL, ended_orders INTEGER NOT NULL
+    );
+    CREATE TABLE IF NOT EXISTS \(spanOrdersTable) (  -- orders that were open where a span ends
+      dot INTEGER PRIMARY KEY, \(orderColumns)
+    );
+    -- An earlier version has emptied the tables.
+    CREATE TRIGGER IF NOT EXISTS spans_restarted AFTER UPDATE ON audit_state WHEN NEW.entries = 0 BEGIN
+      DELETE FROM \(spansTable); DELETE FROM \(spanOrdersTable);
+    END;
+    """
+}
+
+extension Store {
+  /// Oldest first. Read them in the same transaction as the rows.
+  package func historySpans() throws(StoreError) -> [HistorySpan] {
+    if isReadOnly, try !StoreSchema.hasTable(StoreSchema.spansTable, database) { return [] }
+    return try database.rows(
+      "SELECT after_fills, after_stamp, fills, stamp, ended_orders FROM history_spans ORDER BY stamp"
+    ) { row in
+      HistorySpan(
+        first: HistoryMark(fills: row.bits(0), stamp: row.stamp(1)),
+        last: HistoryMark(fills: row.bits(2), stamp: row.stamp(3)), endedOrders: row.bits(4))
+    }
+  }
+
+  /// - Precondition: in a transaction, as for the following.
+  func save(spans: [HistorySpan]) throws(StoreError) {
+    try database.run("DELETE FROM history_spans")
+    if spans.isEmpty { try database.run("DELETE FROM span_orders") }
+    for span in spans {
+      try database.run(
+        "INSERT INTO history_spans VALUES (?, ?, ?, ?, ?)",
+        [span.first.stamp, span.first.fills, span.last.stamp, span.last.fills, span.endedOrders])
+    }
+  }
+
+  // MARK: Beginning a gap
+
+  /// Moves the tables to the end of a snapshot. Their history stays, except where it differs from the snapshot's.
+  /// - Parameter checkpoints: the snapshot's.
+  /// - Complexity: O(open orders + transfers), and O(rejections) if rows have to go.
+  func skipTables(to seed: AuditSeed, _ checkpoints: CheckpointList) throws(StoreError) {
+    try putBackChangedRows()
+    var start = seed.historyStart
+    let isAhead = audit.counts.entries >= seed.counts.entries
+    // Further entries may share the stamp of the tables' position.
+    let reached = isAhead ? seed.state.position.stamp : Stamp(max(audit.position.stamp.value, 1) - 1)
+    let end = min(reached, agreement(with: checkpoints))
+    let own = try historyStart()
+    var spans = try spans(from: own.mark, through: end)
+    guard audit.counts.orders > 0, seed.counts.orders > 0, let newest = spans.last else {
+      try deleteAuditRows()
+      try insert(seed)
+      return try save(start)
+    }
+    try indexFills(through: audit.counts.fills)
+    if isAhead || end < reached { try deleteRows(after: end) }
+    try setOrdersAside(where: "status IN (0, 1, 2)")
+    for order in seed.open { try database.run("DELETE FROM orders WHERE dot = ?", [order.dot]) }
+    for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
+      try database.run("DELETE FROM \(table.name)")
+    }
+    try dropPresent()
+    try insert(seed)
+    try database.run("INSERT OR REPLACE INTO account_fills_state (id, fills) VALUES (1, ?)", [seed.counts.fills])
+    if newest.last == start.mark { start.mark = spans.removeLast().first }
+    start.lacksStamps = start.lacksStamps || own.lacksStamps || own.fetch?.part == .seededOrders
+    try save(spans: spans)
+    try save(start)
+  }
+
+  /// The stamp through which this node's history can be the one of these checkpoints.
+  private func agreement(with checkpoints: CheckpointList) -> Stamp {
+    var agreed = Stamp.zero
+    for row in checkpointRows where row.hash != .zero {
+      guard let theirs = checkpoints.kept.first(where: { $0.number == row.number }) else { continue }
+      guard theirs.hash == row.hash else { return agreed }
+      agreed = Checkpoint.lastStamp(row.number)
+    }
+    return Stamp(.max)
+  }
+
+  /// The stored spans and the rest of the tables, cut off after a stamp.
+  private func spans(from start: HistoryMark, through end: Stamp) throws(StoreError) -> [HistorySpan] {
+    let rest = HistorySpan(
+      first: start, last: HistoryMark(fills: audit.counts.fills, stamp: audit.position.stamp),
+      endedOrders: try total(of: .endedOrders))
+    var spans = try historySpans()
+    spans.append(rest)
+    spans.removeAll { $0.isEmpty || $0.first.stamp >= end }
+    guard var cut = spans.popLast() else { return [] }
+    if cut.last.stamp > end {
+      let later = try database.integer(
+        "SELECT count(*) FROM orders WHERE status > 2 AND changed_stamp > ? AND changed_stamp <= ?",
+        [end, cut.last.stamp])
+      cut.endedOrders -= min(cut.endedOrders, UInt64(clamping: later ?? 0))
+      cut.last = HistoryMark(fills: min(cut.last.fills, try mark(at: end).fills), stamp: end)
+    }
+    return spans + [cut]
+  }
+
+  private func deleteRows(after end: Stamp) throws(StoreError) {
+    try deleteFills(Int64(clamping: try firstFill(notBefore: Stamp(end.value + 1)))...Int64.max)
+    try setOrdersAside(where: "status > 2 AND changed_stamp > \(end.stored)")
+    for table in DerivedTable.all where table.scope == .entries && table.name != "orders" {
+      try database.run("DELETE FROM \(table.name) WHERE stamp > ?", [end])
+    }
+  }
+
+  /// Nobody here knows what has become of these orders, but the fills of a span need their accounts.
+  private func setOrdersAside(where condition: String) throws(StoreError) {
+    try database.run(
+      "INSERT OR IGNORE INTO span_orders SELECT dot, \(StoreSchema.orderColumns) FROM orders WHERE \(condition)")
+    try database.run("DELETE FROM orders WHERE \(condition)")
+  }
+
+  // MARK: Ending it
+
+  /// - Returns: where history begins, now that the tables are whole after `mark`.
+  func joinSpan(endingAt mark: HistoryMark) throws(StoreError) -> HistoryMark {
+    var spans = try historySpans()
+    guard let newest = spans.popLast(), newest.last == mark else { return mark }
+    // An index that was made again during the gap lacks the fills of these orders.
+    for side in ["maker", "taker"] {
+      try database.run(
+        """
+        INSERT OR IGNORE INTO account_fills (account, instrument, number)
+        SELECT o.account, f.instrument, f.number FROM span_orders o CROSS JOIN fills f ON f.\(side) = o.dot
+        """)
+    }
+    try save(spans: spans)
+    return newest.first
+  }
+
+  /// Gives up the spans' rows through a stamp before the start of history.
+  /// - Returns: through which point rows may be dropped; nil if none. Those of the last gap stay for their fetch.
+  func shortenSpans(through stamp: Stamp) throws(StoreError) -> HistoryMark? {
+    let before = try historySpans()
+    guard let newest = before.last else { return nil }
+    let end = min(stamp, newest.last.stamp)
+    var spans = before.filter { $0.last.stamp >= end }
+    guard end >= spans[0].first.stamp else { return HistoryMark(fills: spans[0].first.fills, stamp: end) }
+    let first = HistoryMark(fills: min(spans[0].last.fills, try mark(at: end).fills), stamp: end)
+    spans[0].first = first
+    if spans != before { try save(spans: spans) }
+    return first
+  }
+}
