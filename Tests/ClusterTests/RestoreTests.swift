@@ -2,6 +2,8 @@ import Foundation
 import Server
 import Testing
 
+@testable import Storage
+
 /// `rialto restore`, and the cluster that it founds, as an operator meets them.
 @Suite(.endsIfItHangs) struct RestoreTests {
   private let folder: TemporaryDirectory
@@ -144,6 +146,33 @@ import Testing
     let twice = try await run("funds withdraw 800 USD --account 7 --id w3 --json", to: new.address)
     #expect(try twice.json()["reason"] as? String == "insufficientFunds", "\(twice)")
     try await succeed("funds withdraw 9 USD --account 7 --id w4", to: new.address)
+  }
+
+  @Test func aCopyWithAHoleInItsOldLogFoundsAClusterThatOthersJoin() async throws {
+    let old = try await start("old", ["--snapshot", "1s"])
+    try await waitUntilReady(old.address)
+    try await succeed("instrument define BTC-USD", to: old.address)
+    let file = try SQLiteConnection(path("old/" + Store.fileName))
+    try await eventually("two snapshots follow the first orders") {
+      try await succeed("order place sell 1 --price 100 --wait-final 10s", to: old.address)
+      return try file.integer("SELECT count(*) FROM snapshot_bases WHERE sequence > 5") ?? 0 >= 2
+    }
+    old.process.signal(SIGTERM)
+    _ = try await old.process.outcome()
+    try file.run(
+      "DELETE FROM log WHERE first_sequence = (SELECT min(first_sequence) FROM log WHERE first_sequence > 1)")
+    file.close()
+
+    #expect(try await run("restore @old --data @new").code == 1)
+    let restored = try await succeed("restore @old --data @new --name n1 --unverified")
+    #expect(restored.errors.contains("is damaged") && restored.errors.contains("is left out"), "\(restored)")
+    let new = try await start("new", ["--snapshot", "1s"])
+    try await waitUntilReady(new.address)
+    let joiner = try await start(
+      "joiner", ["--genesis", path("new/genesis.json"), "--peer", new.address, "--name", "n2", "--snapshot", "1s"])
+    try await waitUntilReady(joiner.address)
+    try await succeed("backup @backup", to: new.address)
+    try await succeed("verify @backup")
   }
 
   @Test(arguments: ["46244c0", "0d73651", "0d73651-journal"])

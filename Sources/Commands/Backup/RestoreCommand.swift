@@ -38,7 +38,7 @@ struct RestoreCommand: ParsableCommand {
       earlier restore. (default: at least 1,000 above those in the copy)
       """, valueName: "origin"))
   var firstOrigin: Int?
-  @Flag(help: "Restore a copy whose history is damaged, if its newest snapshot and the log after it are sound.")
+  @Flag(help: "Restore a damaged copy without the log before its newest sound snapshot, if the rest is sound.")
   var unverified = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -72,26 +72,44 @@ struct RestoreCommand: ParsableCommand {
     let earlier = DataDirectory.isDirectory(source) ? try DataDirectory.genesis(genesis, near: source) : nil
     let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier)
     let key = try KeyFile.loadOrCreate(work + "/key")
+    let warning = try verify(work, summary.genesis)
     let file = try NodeFile(work, genesis: summary.genesis)
     defer { file.store.close() }
-    if !unverified { try verify(file) }
     let founding = try Refounding(
       file, of: summary.genesis, key: key.publicKey, name: name ?? NodeCommand.hostName(), firstOrigin: firstOrigin,
       now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
     file.store.close()
     try founding.rewrite(work, founder: key, token: .random())
     try AtomicFile.write(GenesisFile.encode(founding.genesis), to: work + "/genesis.json")
+    if let warning { Output.note(warning) }
     return (summary, founding)
   }
 
-  private func verify(_ file: NodeFile) throws {
+  /// Leaves a sound file in `work`. Nobody could join a node whose log has a hole, so `--unverified` drops that part.
+  /// - Returns: a warning if it did.
+  private func verify(_ work: String, _ genesis: Genesis) throws -> String? {
     var options = Verification.Options()
     options.threads = ProcessInfo.processInfo.activeProcessorCount
-    let report = try Verification.runShowingProgress(file, options)
-    guard let damage = report.damages.first else { return }
-    throw ExitCode.notGood(
-      "\(source) is damaged, and nothing is restored: \(damage.text)",
-      advice: "Restore from another copy, or see `rialto verify \(source.quotedForShell)` and --unverified.")
+    let file = try NodeFile(work, genesis: genesis)
+    defer { file.store.close() }
+    guard let damage = try Verification.runShowingProgress(file, options).damages.first else { return nil }
+    func refusal(_ text: String, _ more: String = "") -> any Error {
+      ExitCode.notGood(
+        "\(source) is damaged, and nothing is restored: \(text)",
+        advice: "Restore from another copy, or see `rialto verify \(source.quotedForShell)`\(more).")
+    }
+    guard unverified else { throw refusal(damage.text, " and --unverified") }
+    guard let snapshot = try file.dropLogBeforeSnapshot(in: work) else {
+      throw refusal("\(damage.text); it has no sound snapshot to start from")
+    }
+    let time = EntryText.time(snapshot.lastStamp)
+    let rest = try NodeFile(work, genesis: genesis)
+    defer { rest.store.close() }
+    if let later = try Verification.runShowingProgress(rest, options).damages.first {
+      throw refusal("\(later.text); its newest sound snapshot, of \(time), does not cover that")
+    }
+    return "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
+      + "orders and fills until then are kept, unverified"
   }
 
   // MARK: Output
