@@ -149,6 +149,8 @@ import Testing
   }
 
   @Test func aCopyWithAHoleInItsOldLogFoundsAClusterThatOthersJoin() async throws {
+    let key = try await succeed("key @old").output.trimmingCharacters(in: .newlines)
+    try await succeed("genesis --out @old/genesis.json --member old=" + key)
     let old = try await start("old", ["--snapshot", "1s"])
     try await waitUntilReady(old.address)
     try await succeed("instrument define BTC-USD", to: old.address)
