@@ -82,7 +82,7 @@ import Testing
       try await expectMembers(cluster, ["n1", "n2"])
       let first = try await cluster.connect("n1")
       func launch() throws -> RialtoProcess {
-        try cluster.launch("n3", peers: [cluster.address("n1")], more: ["--demo", "--die-at", "lease"])
+        try cluster.launch("n3", peers: [cluster.address("n1")], more: ["--rejoin", "--demo", "--die-at", "lease"])
       }
       var joiner = try launch()
       let mutex = try await eventually("n3 has the join mutex") {
