@@ -186,8 +186,11 @@ final class TestCluster: Sendable {
   }
 
   /// Cuts members apart: who is in different groups hears nothing of each other. None ends it.
+  ///
+  /// The smallest group is cut off first. Otherwise it may still hear, through a node that is cut later, of the ballot
+  /// that drops it, and then takes no orders.
   func partition(_ groups: [[String]]) async throws {
-    for name in groups.isEmpty ? names : groups.flatMap({ $0 }) {
+    for name in groups.isEmpty ? names : groups.sorted(by: { $0.count < $1.count }).flatMap({ $0 }) {
       let others = groups.filter { !$0.contains(name) }.flatMap { $0 }
       let cuts = others.map { CutLink(node: key($0).publicKey.nodeID, direction: .both) }
       try await connect(name).inject(.links(cuts))
