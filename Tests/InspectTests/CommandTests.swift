@@ -43,7 +43,8 @@ import Testing
     let names = try await rialto("diff", "n1", "n2")
     #expect(names.code == 2 && names.errors.contains("host:port"), "\(names.errors)")
 
-    #expect(try await rialto("verify", scratch.path + "/nothing").code == 2)
+    let missing = try await rialto("verify", scratch.path + "/nothing")
+    #expect(missing.code == 2 && missing.errors.contains("No such file") && missing.errors.contains("backup"))
     #expect(try await rialto("verify", scratch.path).code == 2)
     try "no database".write(toFile: scratch.path + "/node.sqlite", atomically: true, encoding: .utf8)
     let other = try await rialto("verify", scratch.path)

@@ -52,6 +52,10 @@ struct VerifyCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
+    guard directory == "-" || access(directory, F_OK) == 0 else {
+      let reason = String(cString: strerror(errno))
+      throw CommandError("\(directory) cannot be read: \(reason)", advice: "Name a node's data directory, or a backup.")
+    }
     let start = ContinuousClock.now
     var options = Verification.Options()
     options.damagesMax = list
@@ -86,8 +90,7 @@ struct VerifyCommand: AsyncParsableCommand {
 
   /// A node's SQLite file is none: its user meant the directory.
   private var isBackup: Bool {
-    directory == "-"
-      || access(directory, F_OK) == 0 && !DataDirectory.isDirectory(directory) && !directory.hasSuffix(Store.fileName)
+    directory == "-" || !DataDirectory.isDirectory(directory) && !directory.hasSuffix(Store.fileName)
   }
 
   private func verifyBackup(_ options: Verification.Options, in scratch: String) throws {
