@@ -45,7 +45,7 @@ extension EntryText {
 
   func text(_ compared: ComparedOrder) -> String {
     let order = compared.resting
-    var parts = [order.side == .buy ? "buy" : "sell", "open", quantity(order.openLots, of: order.instrument)]
+    var parts = [order.side.word, "open", quantity(order.openLots, of: order.instrument)]
     parts += ["filled", quantity(order.filledLots, of: order.instrument)]
     if order.priceTicks != 0 { parts.append("at \(price(order.priceTicks, of: order.instrument))") }
     if order.isWaiting { parts.append("waiting for \(price(order.stopPriceTicks, of: order.instrument))") }

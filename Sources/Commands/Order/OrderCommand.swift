@@ -21,8 +21,6 @@ extension Side: ExpressibleByArgument {
   }
 
   public static var allValueStrings: [String] { ["buy", "sell"] }
-
-  var word: String { self == .buy ? "buy" : "sell" }
 }
 
 extension TimeInForce: ExpressibleByArgument {
@@ -30,15 +28,6 @@ extension TimeInForce: ExpressibleByArgument {
   public static var allValueStrings: [String] { allCases.map(\.word) }
   public static var allValueDescriptions: [String: String] { descriptions(\.word, \.meaning) }
   public var defaultValueDescription: String { word }
-
-  var word: String {
-    switch self {
-    case .goodTillCancel: "gtc"
-    case .immediateOrCancel: "ioc"
-    case .fillOrKill: "fok"
-    case .goodTillDate: "gtd"
-    }
-  }
 
   private var meaning: String {
     switch self {
@@ -55,16 +44,6 @@ extension SelfTradePrevention: ExpressibleByArgument {
   public static var allValueStrings: [String] { allCases.map(\.word) }
   public static var allValueDescriptions: [String: String] { descriptions(\.word, \.meaning) }
   public var defaultValueDescription: String { word }
-
-  var word: String {
-    switch self {
-    case .none: "none"
-    case .cancelNewest: "cancel-newest"
-    case .cancelOldest: "cancel-oldest"
-    case .cancelBoth: "cancel-both"
-    case .decrement: "decrement"
-    }
-  }
 
   private var meaning: String {
     switch self {

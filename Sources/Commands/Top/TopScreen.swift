@@ -207,7 +207,7 @@ struct TopScreen {
     let cells = market.trades.prefix(rows - 1).map { trade -> [StyledText] in
       let style: StyledText.Style = trade.takerSide == .buy ? .green : .red
       return [
-        StyledText(time(trade.stamp.milliseconds), .dim), StyledText(trade.takerSide == .buy ? "buy" : "sell", style),
+        StyledText(time(trade.stamp.milliseconds), .dim), StyledText(trade.takerSide.word, style),
         StyledText(market.instrument.tick.decimal(trade.priceTicks), style),
         StyledText(market.instrument.lot.decimal(trade.quantityLots)),
       ]

@@ -5,6 +5,9 @@ public enum Side: UInt8, Hashable, Sendable, CaseIterable {
   case buy = 0
   case sell = 1
   @inlinable public var opposite: Side { self == .buy ? .sell : .buy }
+
+  /// As commands and exports spell it.
+  package var word: String { self == .buy ? "buy" : "sell" }
 }
 
 /// FIX tag 40.
@@ -21,6 +24,16 @@ public enum TimeInForce: UInt8, Hashable, Sendable, CaseIterable {
   case immediateOrCancel = 1
   case fillOrKill = 2
   case goodTillDate = 3
+
+  /// As commands and exports spell it.
+  package var word: String {
+    switch self {
+    case .goodTillCancel: "gtc"
+    case .immediateOrCancel: "ioc"
+    case .fillOrKill: "fok"
+    case .goodTillDate: "gtd"
+    }
+  }
 }
 
 /// The action to take when both sides of a trade belong to one account.
@@ -30,6 +43,17 @@ public enum SelfTradePrevention: UInt8, Hashable, Sendable, CaseIterable {
   case cancelOldest = 2
   case cancelBoth = 3
   case decrement = 4
+
+  /// As commands and exports spell it.
+  package var word: String {
+    switch self {
+    case .none: "none"
+    case .cancelNewest: "cancel-newest"
+    case .cancelOldest: "cancel-oldest"
+    case .cancelBoth: "cancel-both"
+    case .decrement: "decrement"
+    }
+  }
 }
 
 /// The owner of an order. Only this account may cancel or amend it.

@@ -173,7 +173,7 @@ extension Finding: CustomStringConvertible {
   private var placeText: String {
     var text = ""
     if !instrument.isNone { text += ", instrument \(instrument)" }
-    if let side { text += " \(side == .buy ? "buy" : "sell")" }
+    if let side { text += " \(side.word)" }
     if priceTicks > 0 { text += " at \(priceTicks) ticks" }
     return text
   }

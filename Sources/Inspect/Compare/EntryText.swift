@@ -205,7 +205,3 @@ public struct EntryText: Sendable {
     }
   }
 }
-
-extension Side {
-  fileprivate var word: String { self == .buy ? "buy" : "sell" }
-}

@@ -54,7 +54,7 @@ struct ExportText {
     put(Self.value(fill.value, in: instrument))
     put(text: instrument.funding?.base.description)
     put(text: instrument.funding?.quote.description)
-    put(Self.word(fill.takerSide))
+    put(fill.takerSide.word)
     for (order, owner, side, rate) in [
       (fill.maker, owned.maker, fill.takerSide.opposite, fill.fees.maker),
       (fill.taker, owned.taker, fill.takerSide, fill.fees.taker),
@@ -78,9 +78,9 @@ struct ExportText {
     put(text: order.clientOrderID.isNone ? nil : order.clientOrderID.description)
     put(bare: order.account.description)
     put(text: instrument?.symbol.description)
-    put(Self.word(order.side))
+    put(order.side.word)
     put("\(order.type)")
-    put(Self.word(order.timeInForce))
+    put(order.timeInForce.word)
     put(price(order.priceTicks))
     put(price(order.stopPriceTicks))
     put(instrument?.lot.decimal(order.quantityLots))
@@ -88,7 +88,7 @@ struct ExportText {
     put(order.quoteValue > 0 ? instrument.map { Self.value(UInt128(order.quoteValue), in: $0) } : nil)
     put(time: order.expiry)
     put(bare: order.postOnly.description)
-    put(Self.word(order.selfTradePrevention))
+    put(order.selfTradePrevention.word)
     put(time: state.stamp)
     put(time: state.triggeredStamp)
     put(instrument?.lot.decimal(state.filledLots))
@@ -163,26 +163,5 @@ struct ExportText {
     let (tick, lot) = (instrument.tick, instrument.lot)
     return Increment.decimal(
       steps, times: UInt128(tick.mantissa) * UInt128(lot.mantissa), decimals: Int(tick.scale) + Int(lot.scale))
-  }
-
-  private static func word(_ side: Side) -> String { side == .buy ? "buy" : "sell" }
-
-  private static func word(_ timeInForce: TimeInForce) -> String {
-    switch timeInForce {
-    case .goodTillCancel: "gtc"
-    case .immediateOrCancel: "ioc"
-    case .fillOrKill: "fok"
-    case .goodTillDate: "gtd"
-    }
-  }
-
-  private static func word(_ prevention: SelfTradePrevention) -> String {
-    switch prevention {
-    case .none: "none"
-    case .cancelNewest: "cancel-newest"
-    case .cancelOldest: "cancel-oldest"
-    case .cancelBoth: "cancel-both"
-    case .decrement: "decrement"
-    }
   }
 }
