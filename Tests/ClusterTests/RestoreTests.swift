@@ -28,9 +28,13 @@ import Testing
     return (process, try await process.address().description)
   }
 
+  /// A joiner that installs a snapshot tells its clients to reconnect.
   private func status(_ address: String) async throws -> [String: Any] {
-    let nodes = try await run("status --json", to: address).json()["nodes"] as? [[String: Any]]
-    return nodes?.first ?? [:]
+    let outcome = try await eventually("\(address) has reloaded") { () -> CommandOutcome? in
+      let outcome = try await run("status --json", to: address)
+      return outcome.errors.contains("reloading from disk; reconnect") ? nil : outcome
+    }
+    return (try outcome.json()["nodes"] as? [[String: Any]])?.first ?? [:]
   }
 
   private func waitUntilReady(_ address: String) async throws {
