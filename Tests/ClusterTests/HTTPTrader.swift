@@ -67,7 +67,7 @@ struct HTTPTrader: Sendable {
 }
 
 extension TestCluster {
-  /// Runs `body` with a gateway in front of a node, once that shows the instrument's book.
+  /// Runs `body` with a gateway in front of a node, once that shows the instrument's book and the node takes orders.
   func withGateway(
     at name: String, configure: (inout GatewayConfiguration) -> Void = { _ in },
     _ body: (HTTPTrader) async throws -> Void
@@ -80,6 +80,9 @@ extension TestCluster {
     do {
       let trader = HTTPTrader(address: address)
       try await eventually("the gateway shows the book") { try await trader.get("depth").status == 200 }
+      // After a restart the book comes first: orders wait until the clock has passed what the node promised.
+      let client = try await connect(name)
+      try await eventually("\(name) takes orders") { try await client.status().ready }
       try await body(trader)
     } catch {
       await gateway.stop()
