@@ -75,7 +75,8 @@ import Testing
       try await expectWriters(cluster, cluster.names)
       let end = try await agreement(cluster, cluster.names)
       #expect(end.orders == 12 && end.origins == 3)
-      #expect(!cluster.log.contains("is given up"))
+      // With a slow disk a restart takes over half a second, and then the others rightly find the node gone.
+      #expect(cluster.log.count("is given up") == cluster.log.count("its address refuses connections"))
     }
   }
 
