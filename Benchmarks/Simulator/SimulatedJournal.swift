@@ -6,11 +6,13 @@ import Runtime
 struct SimulatedJournal {
   /// Small, so that segments are written over all the time.
   private static let segmentBytes = 4_096
+  /// A crash may spoil the whole page in which a write begins.
+  private static let pageBytes = 256
   /// A crash leaves each as it was, as it was to be, or with garbage where it was to change.
   private static let sectorBytes = 64
 
   private var segments: [[UInt8]] = []
-  private var writer = JournalWriter(id: 1, segmentBytes: segmentBytes)
+  private var writer = JournalWriter(id: 1, segmentBytes: segmentBytes, pageBytes: pageBytes)
   /// Its own: what happens here changes nothing else of a run.
   private var generator: SeededGenerator
   private var underWay: (place: JournalPlace, bytes: [UInt8], commit: JournalCommit)?
@@ -57,7 +59,7 @@ struct SimulatedJournal {
       fault = "commit \(other.place.number) is not read as it was written"
     }
     needed = []
-    writer = JournalWriter(id: generator.next() | 1, segmentBytes: Self.segmentBytes)
+    writer = JournalWriter(id: generator.next() | 1, segmentBytes: Self.segmentBytes, pageBytes: Self.pageBytes)
     return (isThere, fault)
   }
 
@@ -67,14 +69,17 @@ struct SimulatedJournal {
   }
 
   private mutating func tear(_ write: (place: JournalPlace, bytes: [UInt8], commit: JournalCommit)) {
-    let starts = Array(stride(from: 0, to: write.bytes.count, by: Self.sectorBytes))
+    let starts = Array(stride(from: 0, to: write.place.byteCount, by: Self.sectorBytes))
     let share = [0, 50, 100][generator.pick(0...2)] as UInt64
     let spoiled = starts[generator.pick(0...starts.count - 1)]
     for start in starts where generator.chance(share, of: 100) {
-      var sector = write.bytes.dropFirst(start).prefix(Self.sectorBytes)
+      var sector = write.bytes[start..<min(start + Self.sectorBytes, write.place.byteCount)]
       if start == spoiled { sector[start + generator.pick(0...sector.count - 1)] ^= 1 << UInt8(generator.below(8)) }
       put(sector, write.place.segment, at: write.place.offset + start)
     }
+    guard share == 0, spoiled > 0 else { return }
+    let page = write.place.offset / Self.pageBytes * Self.pageBytes
+    put([UInt8](repeating: 0, count: Self.pageBytes)[...], write.place.segment, at: page)
   }
 
   private mutating func put(_ bytes: ArraySlice<UInt8>, _ segment: Int, at offset: Int) {

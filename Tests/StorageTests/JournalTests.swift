@@ -88,6 +88,17 @@ private final class RunningStore {
     }
   }
 
+  @Test(arguments: [0, 3_000, 9_000]) func aSpoiledPageCostsOnlyTheNewestCommit(ballast: Int) throws {
+    let node = try RunningStore(reserves: true)
+    try node.commit(6, ballast: ballast)
+    let (last, page) = (node.places[5], JournalFiles.pageBytes)
+    for start in stride(from: last.offset / page * page, to: last.offset + last.byteCount, by: page) {
+      let copy = try node.directory.copyLive()
+      try change(copy, last) { $0.replaceSubrange(start..<start + page, with: repeatElement(0, count: page)) }
+      try check(try copy.open(), node.batches.prefix(5), "page at \(start)")
+    }
+  }
+
   @Test func damageBeforeTheEndIsNoTornCommit() throws {
     let node = try RunningStore()
     try node.commit(5)

@@ -1,12 +1,15 @@
 import Primitives
 
-/// Says where each commit is written: behind the one before, or at the start of a free segment if that one's is full.
+/// Says where each commit is written: in the pages after the one before, or at the start of a free segment if that
+/// one's is full.
 ///
+/// No two commits share a page, because a power cut may spoil the whole page that is being written.
 /// Segments are written over once the tables have their commits. A file that has its blocks already syncs in half the
 /// time of one that grows. Each commit MUST be durable before the next one is written: see `JournalScan`.
 package struct JournalWriter {
   package let id: UInt64
   private let segmentBytes: Int
+  private let pageBytes: Int
   /// For each segment, the number of its last commit; nil if it is free.
   private var lastNumbers: [UInt64?] = [0]
   private var segment = 0
@@ -15,24 +18,31 @@ package struct JournalWriter {
   package private(set) var number: UInt64 = 0
   private let sha = SHA256()
 
-  /// - Parameter segmentBytes: a commit that is longer has a segment for itself.
-  package init(id: UInt64, segmentBytes: Int) {
+  /// - Parameters:
+  ///   - segmentBytes: a commit that is longer has a segment for itself.
+  ///   - pageBytes: the unit in which the disk is written.
+  package init(id: UInt64, segmentBytes: Int, pageBytes: Int) {
     self.id = id
     self.segmentBytes = segmentBytes
+    self.pageBytes = pageBytes
   }
 
   /// Segments that hold commits which are needed.
   package var segmentsInUse: Int { lastNumbers.count { $0 != nil } }
 
+  /// - Returns: the frame's place, and the frame with zeros to the end of its last page. The kernel need not read a
+  ///   page that is written whole.
   package mutating func frame(_ commit: JournalCommit) -> (place: JournalPlace, bytes: [UInt8]) {
     number += 1
-    let bytes = JournalFrame.bytes(commit, id: id, number: number, sha)
+    var bytes = JournalFrame.bytes(commit, id: id, number: number, sha)
+    let byteCount = bytes.count
+    bytes += [UInt8](repeating: 0, count: (pageBytes - byteCount % pageBytes) % pageBytes)
     if offset > 0, offset + bytes.count > segmentBytes {
       segment = lastNumbers.firstIndex(of: nil) ?? lastNumbers.count
       if segment == lastNumbers.count { lastNumbers.append(nil) }
       offset = 0
     }
-    let place = JournalPlace(number: number, segment: segment, offset: offset, byteCount: bytes.count)
+    let place = JournalPlace(number: number, segment: segment, offset: offset, byteCount: byteCount)
     lastNumbers[segment] = number
     offset += bytes.count
     return (place, bytes)

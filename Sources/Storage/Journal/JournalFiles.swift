@@ -6,6 +6,7 @@ import Primitives
 package final class JournalFiles: @unchecked Sendable {
   package static let directoryName = "journal"
   package static let segmentBytes = 4 << 20
+  package static let pageBytes = 4_096
   /// Segments that are preallocated: one is written while the other is filed.
   private static let segmentsReserved = 2
   /// Free segments that are kept.
@@ -49,7 +50,7 @@ package final class JournalFiles: @unchecked Sendable {
       guard (0..<Self.segmentBytes).contains(length) else { continue }
       do throws(StoreError) {
         // Write page by page: after one long write the kernel uses large pages, and scans a whole one at every sync.
-        let page = [UInt8](repeating: 0, count: 4_096)
+        let page = [UInt8](repeating: 0, count: Self.pageBytes)
         for offset in stride(from: length, to: Self.segmentBytes, by: page.count) {
           try write(page, to: segment, at: offset, syncs: offset + page.count >= Self.segmentBytes)
         }

@@ -31,6 +31,7 @@ package final class OpenJournal {
   package private(set) var tables: StoreProgress
   /// The commit that was read last: its batches are asked for one after the other.
   private var cached: (number: UInt64, commit: JournalCommit)?
+  /// Of frames, without the zeros that fill their last pages.
   package private(set) var writtenBytes: UInt64 = 0
   /// The newest commit that has ended a log; 0 if none has.
   package private(set) var lastCut: UInt64 = 0
@@ -39,7 +40,7 @@ package final class OpenJournal {
 
   init(id: UInt64, files: JournalFiles, tables: StoreProgress) {
     self.tables = tables
-    writer = JournalWriter(id: id, segmentBytes: JournalFiles.segmentBytes)
+    writer = JournalWriter(id: id, segmentBytes: JournalFiles.segmentBytes, pageBytes: JournalFiles.pageBytes)
     self.files = files
   }
 
@@ -83,7 +84,7 @@ package final class OpenJournal {
     let (commit, place) = (write.commit, write.place)
     isStopped = false
     number = place.number
-    writtenBytes += UInt64(write.bytes.count)
+    writtenBytes += UInt64(place.byteCount)
     for row in commit.rows {
       // No row of the tables is negative.
       let mark = LogPlace(row: ~row.origin, firstSequence: row.firstSequence, firstStamp: row.firstStamp)

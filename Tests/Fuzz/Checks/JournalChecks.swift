@@ -5,7 +5,7 @@ import Primitives
 enum JournalChecks {
   @Sendable static func commit(_ input: [UInt8]) throws(Finding) -> Bool {
     let sha = SHA256()
-    var writer = JournalWriter(id: 7, segmentBytes: 4_096)
+    var writer = JournalWriter(id: 7, segmentBytes: 4_096, pageBytes: 64)
     var garbage = JournalScan(id: writer.id, after: 0)
     input.withUnsafeBytes { garbage.read(segment: 0, $0) }
     try expect(garbage.finish().places.isEmpty, "finds a commit that nobody has written")
