@@ -45,6 +45,9 @@ final class FlowBook {
 
   func id(of order: RestingOrder) -> UInt64 { firstID + order.dot.sequence - 1 }
 
+  /// Nil unless the order is open.
+  func order(id: UInt64) -> RestingOrder? { engine.order(Dot(origin: Self.orderOrigin, sequence: id - firstID + 1)) }
+
   /// The open order that took its place about `age` places ago (0: the newest).
   /// - Parameter forget: drop the place at once. Ages count places that were given up, so this shapes the flow.
   func pick(age: Int, forget: Bool) -> RestingOrder? {

@@ -51,10 +51,18 @@ public struct RandomFlowIterator: IteratorProtocol {
     if isMixOfAll, generator.chance(1, of: Self.cancelAllOneIn) {
       return FlowOperation(.cancelAll, id: 0, account: drawAccount())
     }
-    if generator.below(1_000) < cancelPermilleNow, let target = pickTarget() { return cancel(of: target) }
+    if drawsCancel(), let target = pickTarget() { return cancel(of: target) }
+    return drawOther { $0.pickTarget() }
+  }
+
+  mutating func drawsCancel() -> Bool { generator.below(1_000) < cancelPermilleNow }
+
+  /// Anything but a cancel.
+  /// - Parameter pickTarget: the order to change.
+  mutating func drawOther(_ pickTarget: (inout Self) -> RestingOrder?) -> FlowOperation {
     let draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
     var bound = configuration.replacePermille
-    if draw < bound, let target = pickTarget() {
+    if draw < bound, let target = pickTarget(&self) {
       return isMixOfAll && generator.chance(1, of: Self.amendOneIn) ? amendment(of: target) : replacement(of: target)
     }
     bound += configuration.marketPermille
@@ -101,7 +109,7 @@ public struct RandomFlowIterator: IteratorProtocol {
       account: isMixOfAll ? drawAccount() : nil, selfTradePrevention: isMixOfAll ? drawSelfTradePrevention() : .none)
   }
 
-  private func cancel(of target: RestingOrder) -> FlowOperation {
+  func cancel(of target: RestingOrder) -> FlowOperation {
     FlowOperation(.cancel, id: market.id(of: target), account: isMixOfAll ? target.account : nil)
   }
 
