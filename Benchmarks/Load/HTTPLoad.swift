@@ -57,6 +57,7 @@ package struct HTTPRate: Sendable {
   package var latency = LatencyHistogram()
   /// The server's CPU time for each answer.
   package var cpuNanoseconds: UInt64 = 0
+  package var loadCPUNanoseconds: UInt64 = 0
 
   /// Keeps one order under way on each connection.
   /// - Throws: `BenchFailure` at the first answer that is no final order.
@@ -64,17 +65,17 @@ package struct HTTPRate: Sendable {
   {
     var orders = orders
     let sockets = try HTTPSockets(address, count: connections)
-    let start = ContinuousClock.now + .seconds(warmUp)
-    let end = start + .seconds(seconds)
-    var sent = [ContinuousClock.Instant](repeating: .now, count: connections)
-    var before: ProcessFigures?
+    let start = Timing.microseconds() + UInt64(warmUp) * 1_000_000
+    let end = start + UInt64(seconds) * 1_000_000
+    var sent = [UInt64](repeating: Timing.microseconds(), count: connections)
+    var before: (server: ProcessFigures, load: UInt64)?
     for index in 0..<connections { try sockets.send(orders.next(), on: index) }
     var underWay = connections
     while underWay > 0 {
       let readable = sockets.readable(waitMilliseconds: 15_000)
       guard !readable.isEmpty else { throw BenchFailure("\(underWay.counted("order")) got no answer") }
-      let now = ContinuousClock.now
-      if before == nil, now >= start { before = try ProcessFigures(pid) }
+      let now = Timing.microseconds()
+      if before == nil, now >= start { before = (try ProcessFigures(pid), Timing.processMicroseconds()) }
       for index in readable {
         guard let answer = try sockets.receive(on: index) else { continue }
         guard answer.isFinalOrder else {
@@ -84,14 +85,15 @@ package struct HTTPRate: Sendable {
           underWay -= 1
           continue
         }
-        if now >= start { latency.record(microseconds: UInt64(sent[index].duration(to: now).microseconds)) }
+        if now >= start { latency.record(microseconds: now - sent[index]) }
         sent[index] = now
         try sockets.send(orders.next(), on: index)
       }
     }
     perSecond = latency.count / seconds
-    let spent = try ProcessFigures(pid).cpuMicroseconds - (before?.cpuMicroseconds ?? 0)
+    let spent = try ProcessFigures(pid).cpuMicroseconds - (before?.server.cpuMicroseconds ?? 0)
     cpuNanoseconds = spent * 1_000 / UInt64(max(1, latency.count))
+    loadCPUNanoseconds = (Timing.processMicroseconds() - (before?.load ?? 0)) * 1_000 / UInt64(max(1, latency.count))
   }
 }
 

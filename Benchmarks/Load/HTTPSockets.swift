@@ -4,6 +4,7 @@ import RialtoClient
 /// Many connections to one HTTP server, served by one thread that does as little as it can: it shares the processors
 /// with what it measures.
 package final class HTTPSockets: @unchecked Sendable {
+  private let poller: Poller
   private var descriptors: [Int32] = []
   /// By connection, the start of an answer that is not whole yet.
   private var begun: [[UInt8]]
@@ -14,7 +15,11 @@ package final class HTTPSockets: @unchecked Sendable {
   /// - Parameter receiveBytes: the size of each receive buffer; nil lets the system choose.
   package init(_ address: Address, count: Int, receiveBytes: Int32? = nil) throws {
     begun = Array(repeating: [], count: count)
-    for _ in 0..<count { descriptors.append(try connectedSocket(to: address, receiveBytes: receiveBytes)) }
+    poller = try Poller()
+    for index in 0..<count {
+      descriptors.append(try connectedSocket(to: address, receiveBytes: receiveBytes))
+      try poller.add(descriptors[index], tag: index)
+    }
   }
 
   deinit { for descriptor in descriptors { close(descriptor) } }
@@ -26,11 +31,7 @@ package final class HTTPSockets: @unchecked Sendable {
   }
 
   /// The connections on which something has come.
-  func readable(waitMilliseconds: Int32) -> [Int] {
-    var all = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-    guard poll(&all, nfds_t(all.count), waitMilliseconds) > 0 else { return [] }
-    return all.indices.filter { all[$0].revents != 0 }
-  }
+  func readable(waitMilliseconds: UInt64) -> [Int] { poller.readable(waitMicroseconds: waitMilliseconds * 1_000) }
 
   /// Reads once, and forgets it.
   /// - Returns: how many bytes came.
@@ -46,7 +47,7 @@ package final class HTTPSockets: @unchecked Sendable {
     let count = try skip(on: index)
     begun[index] += chunk[..<count]
     guard let answer = HTTPAnswer(begun[index]) else { return nil }
-    begun[index].removeAll(keepingCapacity: true)
+    begun[index] = []
     return answer
   }
 
@@ -79,12 +80,14 @@ package struct HTTPAnswer {
 
   private static func end(of text: StaticString, in bytes: [UInt8]) -> Int? {
     let count = text.utf8CodeUnitCount
-    return bytes.withUnsafeBufferPointer { bytes in
+    return bytes.withUnsafeBytes { bytes in
+      guard let base = bytes.baseAddress else { return nil }
       var place = 0
-      while place + count <= bytes.count {
-        if bytes[place] == text.utf8Start.pointee, memcmp(bytes.baseAddress! + place, text.utf8Start, count) == 0 {
-          return place + count
-        }
+      while place + count <= bytes.count,
+        let found = memchr(base + place, Int32(text.utf8Start.pointee), bytes.count - count - place + 1)
+      {
+        place = UnsafeRawPointer(found) - base
+        if memcmp(found, text.utf8Start, count) == 0 { return place + count }
         place += 1
       }
       return nil

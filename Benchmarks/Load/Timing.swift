@@ -18,6 +18,9 @@ package enum Timing {
     return UInt64(now.tv_sec) * 1_000_000 + UInt64(now.tv_nsec) / 1_000
   }
 
+  /// The processor time of this process.
+  static func processMicroseconds() -> UInt64 { microseconds(CLOCK_PROCESS_CPUTIME_ID) }
+
   /// Runs `body` `count` times on a thread of its own, where it may block.
   /// - Returns: the nanoseconds of each run.
   @discardableResult

@@ -103,5 +103,6 @@ struct HTTPReport: BenchReport, Sendable {
     fields.add("p50_us", "p50", .usAsMs) { $0.1.latency.percentile(permille: 500).microseconds }
     fields.add("p99_us", "p99", .usAsMs) { $0.1.latency.percentile(permille: 990).microseconds }
     fields.add("cpu_ns_per_order", "CPU of the server's process for each", .ns) { $0.1.cpuNanoseconds }
+    fields.add("load_cpu_ns_per_order", "CPU of the load for each", .ns) { $0.1.loadCPUNanoseconds }
   }
 }

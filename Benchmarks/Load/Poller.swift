@@ -1,0 +1,72 @@
+import Glibc
+
+/// Tells which of many sockets have input, at a cost that does not grow with their number.
+final class Poller {
+  // Swift's Glibc has no epoll, so its functions are looked up by name.
+  private typealias Create = @convention(c) (Int32) -> Int32
+  private typealias Control = @convention(c) (Int32, Int32, Int32, UnsafeRawPointer) -> Int32
+  private typealias Wait = @convention(c) (Int32, UnsafeMutableRawPointer, Int32, Int32) -> Int32
+
+  /// A `struct epoll_event` in words of 32 bits: it is packed on x86-64 only.
+  #if arch(x86_64)
+    private static let eventWords = 3
+  #else
+    private static let eventWords = 4
+  #endif
+  private static let tagWord = eventWords - 2
+  private static let addOperation: Int32 = 1
+  /// More than a benchmark has sockets.
+  private static let eventsMax = 8_192
+  /// A longer wait is rounded to milliseconds, which saves a system call.
+  private static let exactMicrosecondsMax: UInt64 = 10_000
+
+  private let descriptor: Int32
+  private let control: Control
+  private let wait: Wait
+  private var events = [UInt32](repeating: 0, count: eventsMax * eventWords)
+
+  /// Create it before the sockets: see `waitForInput`.
+  init() throws {
+    func function<Function>(_ name: String) throws -> Function {
+      guard let address = dlsym(nil, name) else { throw LoadError("the C library has no \(name)") }
+      return unsafeBitCast(address, to: Function.self)
+    }
+    let create: Create = try function("epoll_create1")
+    control = try function("epoll_ctl")
+    wait = try function("epoll_wait")
+    descriptor = create(O_CLOEXEC)
+    guard descriptor >= 0 else { throw LoadError.system("cannot create an epoll instance") }
+  }
+
+  deinit { close(descriptor) }
+
+  func add(_ socket: Int32, tag: Int) throws {
+    var event = [UInt32](repeating: 0, count: Self.eventWords)
+    (event[0], event[Self.tagWord]) = (UInt32(POLLIN), UInt32(tag))
+    guard control(descriptor, Self.addOperation, socket, event) == 0 else {
+      throw LoadError.system("cannot watch a socket")
+    }
+  }
+
+  /// The tags of the sockets that have input or are closed, now or within that time.
+  func readable(waitMicroseconds: UInt64) -> [Int] {
+    let isShort = (1..<Self.exactMicrosecondsMax).contains(waitMicroseconds)
+    if isShort, !Self.waitForInput(descriptor, microseconds: waitMicroseconds) { return [] }
+    let count = wait(
+      descriptor, &events, Int32(Self.eventsMax), isShort ? 0 : Int32(clamping: waitMicroseconds / 1_000))
+    return (0..<max(0, Int(count))).map { Int(events[$0 * Self.eventWords + Self.tagWord]) }
+  }
+
+  /// Waits more exactly than `poll`, whose milliseconds would send a steady load in bursts.
+  /// - Returns: whether there may be input.
+  @discardableResult static func waitForInput(_ descriptor: Int32, microseconds: UInt64) -> Bool {
+    guard descriptor < FD_SETSIZE else {
+      var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+      return poll(&request, 1, Int32(clamping: (microseconds + 999) / 1_000)) > 0
+    }
+    var set = fd_set()
+    withUnsafeMutableBytes(of: &set) { $0[Int(descriptor) / 8] = 1 << UInt8(descriptor % 8) }
+    var time = timespec(tv_sec: Int(microseconds / 1_000_000), tv_nsec: Int(microseconds % 1_000_000) * 1_000)
+    return pselect(descriptor + 1, &set, nil, nil, &time, nil) > 0
+  }
+}
