@@ -167,7 +167,7 @@ let package = Package(
     .target(
       name: "Load",
       dependencies: [
-        "Convergence", "EngineBenchmark", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "OrderBook",
+        "Convergence", "EngineBenchmark", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "Flow", "OrderBook",
         "Primitives", "Wire", deque, nioCore,
       ],
       path: "Benchmarks/Load", swiftSettings: strict),

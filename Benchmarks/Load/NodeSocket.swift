@@ -28,7 +28,7 @@ func connectedSocket(to address: Address, receiveBytes: Int32? = nil) throws -> 
 
 /// A connection to a node that speaks the native protocol without the cost of the client library.
 struct NodeSocket {
-  private static let readBytes = 1 << 18
+  private static let readBytes = 1 << 16
 
   let descriptor: Int32
   private let address: Address
@@ -38,28 +38,27 @@ struct NodeSocket {
   private var outputStart = 0
   /// Frames that are still to be encrypted.
   private var plain: [UInt8] = []
-  private var chunk = [UInt8](repeating: 0, count: readBytes)
 
   var unsentBytes: Int { output.count - outputStart + plain.count }
 
   /// Connects and completes the handshake, over TLS if there is a credential. The socket blocks until `stopBlocking`.
-  init(_ address: Address, credential: Credential?, name: String) throws {
+  init(_ address: Address, credential: Credential?, name: String, account: AccountID = PairedFlow.account) throws {
     self.address = address
     descriptor = try connectedSocket(to: address)
     do {
-      try shakeHands(credential, name)
+      try shakeHands(credential, name, account)
     } catch {
       close()
       throw error
     }
   }
 
-  private mutating func shakeHands(_ credential: Credential?, _ name: String) throws {
+  private mutating func shakeHands(_ credential: Credential?, _ name: String, _ account: AccountID) throws {
     var generator = SystemRandomNumberGenerator()
     let nonce = (0..<32).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
     guard let signatures = Ed25519(seed: nonce) else { throw LoadError("cannot generate a key") }
     var handshake = Handshake.client(
-      clusterID: nil, account: PairedFlow.account.value, name: name, nonce: nonce, signatures: signatures)
+      clusterID: nil, account: account.value, name: name, nonce: nonce, signatures: signatures)
     if let credential {
       handshake.gate = credential
       handshake.binding = try beginTLS()
@@ -151,9 +150,14 @@ struct NodeSocket {
   /// - Returns: false if the read would block or has timed out.
   private mutating func fill() throws -> Bool {
     while true {
-      let count = chunk.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress, $0.count, 0) }
+      var bytes = ByteBuffer()
+      let (count, error) = withUnsafeTemporaryAllocation(byteCount: Self.readBytes, alignment: 1) { chunk in
+        let result = (count: recv(descriptor, chunk.baseAddress, chunk.count, 0), error: errno)
+        if result.count > 0 { bytes = ByteBuffer(bytes: UnsafeRawBufferPointer(rebasing: chunk[..<result.count])) }
+        return result
+      }
+      errno = error
       if count > 0 {
-        let bytes = ByteBuffer(bytes: chunk[..<count])
         splitter.append(try tls?.receive(bytes) ?? bytes)
         return true
       }

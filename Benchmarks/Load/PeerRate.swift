@@ -16,6 +16,19 @@ package struct PeerRate: Sendable {
   /// The second measurement uses values as long as one of Rialto's orders on the wire.
   package var encodedBytes = 0
   package var encodedWritesPerSecond = 0
+  /// Nil at the full rate.
+  package var steady: PeerSteadyRate?
+
+  /// Starts it, and sends it `rate` values a second.
+  package static func measure(
+    _ name: String, _ system: any SteadyPeer, rate: Int, warmUpSeconds: Int, seconds: Int
+  ) async throws -> PeerRate {
+    try await system.start()
+    let steady = try await PeerSteadyRate.measure(system, rate: rate, warmUpSeconds: warmUpSeconds, seconds: seconds)
+    return PeerRate(
+      name: name, title: system.title, writesPerSecond: steady.writesPerSecond,
+      cpuNanosecondsPerWrite: steady.cpuPercent * 10_000_000 / UInt64(max(1, steady.writesPerSecond)), steady: steady)
+  }
 
   /// Starts it, looks for the window that serves it best, and measures that for so many seconds; then for half as long
   /// with values of `encodedBytes`.
@@ -44,9 +57,9 @@ package struct PeerRate: Sendable {
     return result
   }
 
-  private static let callMicroseconds: Int64 = 5_000_000
+  static let callMicroseconds: Int64 = 5_000_000
 
-  private static func cpu(_ system: any PeerSystem) throws -> UInt64 {
+  static func cpu(_ system: any PeerSystem) throws -> UInt64 {
     try system.pids.reduce(0) { $0 + (try ProcessFigures($1).cpuMicroseconds) }
   }
 

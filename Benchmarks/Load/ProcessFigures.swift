@@ -5,7 +5,8 @@ import Foundation
 package struct ProcessFigures: Hashable, Sendable {
   /// User and system time of all threads, to within 10 ms.
   package var cpuMicroseconds: UInt64
-  /// The most memory that it has had resident.
+  /// The memory that it has resident, and the most that it has had.
+  package var residentBytes: UInt64
   package var peakResidentBytes: UInt64
   /// The bytes of the pages that it made dirty; 0 if the kernel does not say. A large page counts in full, so this can
   /// be ten times what reaches the disk.
@@ -20,6 +21,7 @@ package struct ProcessFigures: Hashable, Sendable {
       throw LoadError("/proc/\(pid)/stat cannot be read")
     }
     cpuMicroseconds = (user + system) * 1_000_000 / UInt64(max(1, sysconf(Int32(_SC_CLK_TCK))))
+    residentBytes = Self.value("VmRSS", in: "/proc/\(pid)/status") * 1_024
     peakResidentBytes = Self.value("VmHWM", in: "/proc/\(pid)/status") * 1_024
     writtenBytes = Self.value("write_bytes", in: "/proc/\(pid)/io")
   }

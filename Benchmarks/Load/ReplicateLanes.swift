@@ -3,52 +3,110 @@ import Primitives
 import RialtoClient
 import Wire
 
-/// One connection of a `ReplicateLoad`, which does not block. The ledger tracks its outstanding requests.
-struct ReplicateLane {
-  private var socket: NodeSocket
-  private let bodies: [(bytes: [UInt8], ends: [Int])]
-  private var nextRequest: UInt64 = 1
-  private(set) var submitted = 0
-  var lastSubmit: UInt64 = 0
-  var lastAsk: UInt64 = 0
+/// The connections of a `ReplicateLoad`, which do not block. The ledger tracks their outstanding requests.
+///
+/// Connection `n` leads to node `n % nodes`. All connections to a node share one sequence of request numbers, and the
+/// first of them carries the questions.
+struct ReplicateLanes {
+  /// A node drops a client that has been silent for a minute.
+  private static let pingMicroseconds: UInt64 = 25_000_000
 
-  var descriptor: Int32 { socket.descriptor }
-  var unsentBytes: Int { socket.unsentBytes }
+  private let poller: Poller
+  private let reportsOneIn: Int?
+  private var sockets: [NodeSocket] = []
+  private var nextRequests: [UInt64]
+  /// The connections that have something to send.
+  private var unflushed: [Int] = []
+  /// By connection, whether it has sent anything since `lastPing`.
+  private var hasSpoken: [Bool]
+  private var lastPing = Timing.microseconds()
 
-  init(_ address: Address, _ credential: Credential?, _ bodies: [(bytes: [UInt8], ends: [Int])]) throws {
-    self.bodies = bodies
-    socket = try NodeSocket(address, credential: credential, name: "load")
-    try socket.stopBlocking()
-    socket.put { ClientRequest.ownUpdates(false).write(to: &$0) }
+  /// - Parameters:
+  ///   - followsRejections: the nodes report the operations that the book rejects.
+  ///   - reportsOneIn: one of so many connections to a node gets all reports on its operations; nil if none does.
+  init(
+    _ addresses: [Address], _ credential: Credential?, accounts: [AccountID], followsRejections: Bool,
+    reportsOneIn: Int?
+  ) throws {
+    self.reportsOneIn = reportsOneIn
+    poller = try Poller()
+    nextRequests = Array(repeating: 1, count: addresses.count)
+    hasSpoken = Array(repeating: false, count: accounts.count)
+    for (index, account) in accounts.enumerated() {
+      sockets.append(try NodeSocket(addresses[node(of: index)], credential: credential, name: "load", account: account))
+      try sockets[index].stopBlocking()
+      try poller.add(sockets[index].descriptor, tag: index)
+      put(.ownUpdates(hasReports(index)), on: index)
+      if followsRejections {
+        let request = takeRequests(1, at: node(of: index))
+        put(.subscribe(SubscribeRequest(request: request, symbol: nil, content: .ownRejections)), on: index)
+      }
+      try flush()
+    }
   }
 
-  /// Appends a frame of orders.
-  /// - Returns: the request number of the first.
-  mutating func submit(_ count: Int) -> UInt64 {
-    let body = bodies[(submitted / 64) % bodies.count]
-    let first = nextRequest
-    socket.put { writer in
+  func node(of connection: Int) -> Int { connection % nextRequests.count }
+
+  func hasReports(_ connection: Int) -> Bool { reportsOneIn.map { connection / nextRequests.count % $0 == 0 } ?? false }
+
+  private mutating func takeRequests(_ count: Int, at node: Int) -> UInt64 {
+    defer { nextRequests[node] += UInt64(count) }
+    return nextRequests[node]
+  }
+
+  private mutating func put(on connection: Int, _ write: (inout ByteWriter) -> Void) {
+    if sockets[connection].unsentBytes == 0 { unflushed.append(connection) }
+    hasSpoken[connection] = true
+    sockets[connection].put(write)
+  }
+
+  private mutating func put(_ request: ClientRequest, on connection: Int) {
+    put(on: connection) { request.write(to: &$0) }
+  }
+
+  /// Appends the tape's next frame.
+  /// - Returns: the request number of its first operation.
+  mutating func submitNext(of tape: inout LoadTape) -> UInt64 {
+    let frame = tape.next
+    let first = takeRequests(frame.count, at: node(of: frame.connection))
+    put(on: frame.connection) { writer in
       writer.writeFrame(type: ClientFrame.submit.rawValue) { writer in
         writer.writeVarint(first)
         writer.writeVarint(0)
-        writer.writeVarint(UInt64(count))
-        body.bytes.withUnsafeBytes { writer.write(UnsafeRawBufferPointer(rebasing: $0[..<body.ends[count - 1]])) }
+        writer.writeVarint(UInt64(frame.count))
+        tape.writeNext(to: &writer, nowMilliseconds: Timing.wallMicroseconds() / 1_000)
       }
     }
-    nextRequest += UInt64(count)
-    submitted += count
     return first
   }
 
   /// - Returns: its request number.
-  mutating func ask(_ query: ClientQuery) -> UInt64 {
-    defer { nextRequest += 1 }
-    socket.put { [nextRequest] in ClientRequest.query(request: nextRequest, query).write(to: &$0) }
-    return nextRequest
+  mutating func ask(_ query: ClientQuery, of node: Int) -> UInt64 {
+    let request = takeRequests(1, at: node)
+    put(.query(request: request, query), on: node)
+    return request
   }
 
-  mutating func flush() throws { try socket.flush() }
+  mutating func pingSilent(now: UInt64) {
+    guard now >= lastPing + Self.pingMicroseconds else { return }
+    lastPing = now
+    for connection in sockets.indices {
+      if !hasSpoken[connection] { put(.ping(nonce: 0), on: connection) }
+      hasSpoken[connection] = false
+    }
+  }
 
-  /// The messages that can be read without waiting.
-  mutating func receive() throws -> [NodeMessage] { try socket.receive() }
+  mutating func flush() throws {
+    for connection in exchange(&unflushed, with: []) {
+      try sockets[connection].flush()
+      if sockets[connection].unsentBytes > 0 { unflushed.append(connection) }
+    }
+  }
+
+  /// Hands over the messages that have come, after waiting that long for the first.
+  mutating func receive(waitMicroseconds: UInt64, _ take: (NodeMessage, _ connection: Int) throws -> Void) throws {
+    for connection in poller.readable(waitMicroseconds: waitMicroseconds) {
+      for message in try sockets[connection].receive() { try take(message, connection) }
+    }
+  }
 }

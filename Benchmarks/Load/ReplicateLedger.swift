@@ -5,15 +5,21 @@ import Workloads
 
 /// Due times at a fixed rate: evenly spaced, the first at the start.
 struct ReplicateSchedule {
+  /// Up to this rate each operation is sent alone. Above it, the system calls of single ones would fill the processors.
+  static let framesPerSecondMax = 6_000
+
   /// Monotonic microseconds.
   let start: UInt64
   /// Microseconds from one to the next.
   let step: Double
 
-  init(start: UInt64, perSecond rate: Int, among lanes: Int = 1) {
+  init(start: UInt64, perSecond rate: Int) {
     self.start = start
-    step = 1_000_000 * Double(lanes) / Double(rate)
+    step = 1_000_000 / Double(rate)
   }
+
+  /// How many operations are sent together at a rate, to Rialto and to other systems.
+  static func perFrame(rate: Int) -> Int { (rate + framesPerSecondMax - 1) / framesPerSecondMax }
 
   /// How many are due before that time.
   func count(before time: UInt64) -> Int { time <= start ? 0 : Int((Double(time - start) / step).rounded(.up)) }
@@ -29,6 +35,8 @@ struct ReplicateFrame: Hashable {
   var firstDue: Double
   /// Microseconds until the next was.
   var step: Double = 0
+  /// Its node reports each of them when it is final.
+  var isReported = false
 
   var endRequest: UInt64 { firstRequest + UInt64(count) }
   func due(_ place: Int) -> UInt64 { UInt64(firstDue + Double(place) * step) }
@@ -46,7 +54,7 @@ struct ReplicateFrame: Hashable {
   func part(_ places: Range<Int>) -> ReplicateFrame {
     ReplicateFrame(
       firstRequest: firstRequest + UInt64(places.lowerBound), count: places.count,
-      firstDue: firstDue + Double(places.lowerBound) * step, step: step)
+      firstDue: firstDue + Double(places.lowerBound) * step, step: step, isReported: isReported)
   }
 }
 
@@ -54,6 +62,9 @@ struct ReplicateFrame: Hashable {
 ///
 /// Throughput counts the orders that become final at all nodes within the window. Latency covers the orders that are
 /// due within it, whenever they become final; otherwise it would miss the slow ones.
+///
+/// If nodes report on orders, the latency until final is that of the reported orders, until their report. A question
+/// about finality can only follow an acceptance, so its answer comes later than a report would.
 package struct ReplicateLedger {
   /// A node may wait for so many answers about finality.
   static let questionsMax = 64
@@ -65,7 +76,7 @@ package struct ReplicateLedger {
     var refused = 0
     /// Orders that became final everywhere within the window.
     var finals = 0
-    /// From when an order was due: until its node had it on disk, and until it was final everywhere.
+    /// From when an order was due: until its node had it on disk, and until it was final.
     var acceptance = LatencyHistogram()
     var finality = LatencyHistogram()
     var reads = LatencyHistogram()
@@ -73,13 +84,21 @@ package struct ReplicateLedger {
     var readsFailed = 0
     /// Orders that were given up; in the latencies they count as `patienceMicroseconds`.
     var lost = 0
+    /// All operations that were sent, and the cancels and amends among them.
+    var sent = 0
+    var cancels = 0
+    var amends = 0
+    /// Cancels and amends whose order had ended; and operations that the book rejected for any other reason.
+    var tooLate = 0
+    var rejected = 0
 
     /// One line, which the load's process prints for the benchmark's.
     package var words: String {
       let latencies = [acceptance, finality, reads].flatMap { histogram in
         [histogram.count] + [500, 990, 999, 1_000].map { Int(histogram.percentile(permille: $0).microseconds) }
       }
-      return ([finals, accepted, refused, lost, readsFailed] + latencies).map { "\($0)" }.joined(separator: " ")
+      let counts = [finals, accepted, refused, lost, readsFailed, sent, cancels, amends, tooLate, rejected]
+      return (counts + latencies).map { "\($0)" }.joined(separator: " ")
     }
   }
 
@@ -87,8 +106,8 @@ package struct ReplicateLedger {
   struct Lane {
     /// Ascending by request number.
     fileprivate var unanswered: Deque<ReplicateFrame> = []
-    /// Accepted and not final everywhere, ascending by stamp.
-    fileprivate var tentative: Deque<(stamps: ArraySlice<Stamp>, orders: ReplicateFrame)> = []
+    /// Accepted and not final everywhere.
+    fileprivate var tentative = StampedOrders()
     fileprivate var questions: Set<UInt64> = []
     /// When each read was due.
     fileprivate var reads: [UInt64: UInt64] = [:]
@@ -106,9 +125,16 @@ package struct ReplicateLedger {
   private(set) var lanes: [Lane]
   private(set) var outcome = Outcome()
   private var newestStamp = Stamp.zero
+  private let hasReports: Bool
+  /// When each accepted order was due whose report is missing, and when each report came whose acceptance is.
+  private var unreported: [Dot: UInt64] = [:]
+  private var earlyReports: [Dot: UInt64] = [:]
+  /// For each connection with reports, the newest accepted order. Later fills of older ones bring reports, too.
+  private var newestDots: [Int: Dot] = [:]
 
-  init(nodes: Int, window: Range<UInt64>) {
+  init(nodes: Int, window: Range<UInt64>, hasReports: Bool = false) {
     self.window = window
+    self.hasReports = hasReports
     lanes = Array(repeating: Lane(), count: nodes)
   }
 
@@ -116,7 +142,11 @@ package struct ReplicateLedger {
 
   // MARK: Asked
 
-  mutating func sent(_ orders: ReplicateFrame, to lane: Int) {
+  mutating func sent(_ orders: ReplicateFrame, to lane: Int, connection: Int = 0, cancels: Int = 0, amends: Int = 0) {
+    if orders.isReported, newestDots[connection] == nil { newestDots[connection] = Dot.none }
+    outcome.sent += orders.count
+    outcome.cancels += cancels
+    outcome.amends += amends
     lanes[lane].unanswered.append(orders)
     lanes[lane].outstanding += orders.count
   }
@@ -138,7 +168,7 @@ package struct ReplicateLedger {
   // MARK: Answered
 
   /// - Throws: `LoadError` if the connection is over, or the node answers what it was not asked.
-  mutating func take(_ message: NodeMessage, from lane: Int, now: UInt64) throws {
+  mutating func take(_ message: NodeMessage, from lane: Int, connection: Int = 0, now: UInt64) throws {
     switch message {
     case .accepted(let runs):
       for run in runs {
@@ -147,7 +177,8 @@ package struct ReplicateLedger {
         var stamps = run.stamps[...]
         for orders in try lanes[lane].answer(run.firstRequest, run.stamps.count) {
           outcome.acceptance.record(orders, dueIn: window, now)
-          lanes[lane].tentative.append((stamps.prefix(orders.count), orders))
+          lanes[lane].tentative.add(stamps.prefix(orders.count), orders)
+          if orders.isReported { awaitReports(of: orders, in: run, connection) }
           stamps = stamps.dropFirst(orders.count)
         }
       }
@@ -171,7 +202,38 @@ package struct ReplicateLedger {
         outcome.reads.record(microseconds: now - min(now, due))
       }
     case .goodbye(let reason): throw LoadError("a node ended the connection: \(reason)")
-    case .answer, .updates, .marketSnapshot, .marketChange, .pong: break
+    case .updates(let updates):
+      for update in updates where update.flags.contains(.final) { take(final: update, connection, now) }
+    case .answer, .marketSnapshot, .marketChange, .pong: break
+    }
+  }
+
+  private mutating func awaitReports(of orders: ReplicateFrame, in run: AcceptedRun, _ connection: Int) {
+    let measured = orders.places(dueIn: window)
+    for place in 0..<orders.count {
+      let dot = run.acceptance(Int(orders.firstRequest - run.firstRequest) + place).dot
+      let (reported, due) = (earlyReports.removeValue(forKey: dot), orders.due(place))
+      newestDots[connection] = dot
+      guard measured.contains(place) else { continue }
+      if let reported {
+        outcome.finality.record(microseconds: reported - min(reported, due))
+      } else {
+        unreported[dot] = due
+      }
+    }
+  }
+
+  private mutating func take(final update: OrderUpdate, _ connection: Int, _ now: UInt64) {
+    if let reason = update.rejectReason {
+      if reason == .notOpen || reason == .unknownOrder { outcome.tooLate += 1 } else { outcome.rejected += 1 }
+    }
+    guard hasReports else { return }
+    if let due = unreported.removeValue(forKey: update.entry) {
+      outcome.finality.record(microseconds: now - min(now, due))
+    } else if let newest = newestDots[connection],
+      update.entry.origin != newest.origin || update.entry.sequence > newest.sequence
+    {
+      earlyReports[update.entry] = earlyReports[update.entry] ?? now
     }
   }
 
@@ -179,9 +241,10 @@ package struct ReplicateLedger {
   mutating func settle(now: UInt64) {
     let frontier = lanes.lazy.map(\.frontier).min() ?? .zero
     for lane in lanes.indices {
-      while let orders = lanes[lane].takeFinal(through: frontier) {
+      while let orders = lanes[lane].tentative.take(through: frontier) {
+        lanes[lane].outstanding -= orders.count
         if window.contains(now) { outcome.finals += orders.count }
-        outcome.finality.record(orders, dueIn: window, now)
+        if !hasReports { outcome.finality.record(orders, dueIn: window, now) }
       }
     }
   }
@@ -190,17 +253,20 @@ package struct ReplicateLedger {
   /// - Parameter unsent: further orders, which were due and could not even be sent.
   mutating func giveUp(unsent: [ReplicateFrame] = []) {
     let unanswered = (lanes.flatMap(\.unanswered) + unsent).reduce(0) { $0 + $1.places(dueIn: window).count }
-    let tentative = lanes.flatMap(\.tentative).reduce(0) { $0 + $1.orders.places(dueIn: window).count }
+    let tentative = lanes.reduce(0) { $0 + $1.tentative.count(dueIn: window) }
     outcome.acceptance.record(microseconds: Self.patienceMicroseconds, count: unanswered)
-    outcome.finality.record(microseconds: Self.patienceMicroseconds, count: unanswered + tentative)
+    outcome.finality.record(
+      microseconds: Self.patienceMicroseconds, count: unanswered + (hasReports ? unreported.count : tentative))
     outcome.lost = (lanes.map(\.outstanding) + unsent.map(\.count)).reduce(0, +)
     outcome.readsFailed += lanes.reduce(0) { $0 + $1.reads.count }
   }
 }
 
 extension LatencyHistogram {
-  fileprivate mutating func record(_ orders: ReplicateFrame, dueIn window: Range<UInt64>, _ now: UInt64) {
-    for place in orders.places(dueIn: window) { record(microseconds: now - min(now, orders.due(place))) }
+  mutating func record(_ orders: ReplicateFrame, dueIn window: Range<UInt64>, _ now: UInt64) {
+    let places = orders.places(dueIn: window)
+    if orders.step == 0 { return record(microseconds: now - min(now, orders.due(0)), count: places.count) }
+    for place in places { record(microseconds: now - min(now, orders.due(place))) }
   }
 }
 
@@ -212,9 +278,10 @@ extension ReplicateLedger.Lane {
     var next = firstRequest
     let end = firstRequest + UInt64(count)
     while next < end {
-      guard let place = unanswered.firstIndex(where: { $0.endRequest > next }),
-        unanswered[place].firstRequest <= next
-      else { throw LoadError("a node answers what it was not asked, or twice") }
+      let place = unanswered.partitionPoint { $0.endRequest > next }
+      guard place < unanswered.count, unanswered[place].firstRequest <= next else {
+        throw LoadError("a node answers what it was not asked, or twice")
+      }
       let frame = unanswered[place]
       let places = Int(next - frame.firstRequest)..<Int(min(end, frame.endRequest) - frame.firstRequest)
       let rest = [frame.part(0..<places.lowerBound), frame.part(places.upperBound..<frame.count)]
@@ -224,18 +291,42 @@ extension ReplicateLedger.Lane {
     }
     return answered
   }
+}
+
+/// Accepted orders of one node, ascending by stamp.
+struct StampedOrders {
+  private var runs: Deque<(stamps: ArraySlice<Stamp>, orders: ReplicateFrame)> = []
+
+  /// The answers of several connections are read in any order.
+  mutating func add(_ stamps: ArraySlice<Stamp>, _ orders: ReplicateFrame) {
+    let first = stamps[stamps.startIndex]
+    runs.insert((stamps, orders), at: runs.partitionPoint { $0.stamps[$0.stamps.startIndex] > first })
+  }
+
+  func count(dueIn window: Range<UInt64>) -> Int { runs.reduce(0) { $0 + $1.orders.places(dueIn: window).count } }
 
   /// The next orders whose stamps are not above this one; nil if there are none.
-  fileprivate mutating func takeFinal(through stamp: Stamp) -> ReplicateFrame? {
-    guard let (stamps, orders) = tentative.first else { return nil }
-    let count = stamps.prefix { $0 <= stamp }.count
+  mutating func take(through stamp: Stamp) -> ReplicateFrame? {
+    guard let (stamps, orders) = runs.first else { return nil }
+    let count = stamps.partitionPoint { $0 > stamp } - stamps.startIndex
     guard count > 0 else { return nil }
     if count == orders.count {
-      tentative.removeFirst()
+      runs.removeFirst()
     } else {
-      tentative[0] = (stamps.dropFirst(count), orders.part(count..<orders.count))
+      runs[0] = (stamps.dropFirst(count), orders.part(count..<orders.count))
     }
-    outstanding -= count
     return orders.part(0..<count)
+  }
+}
+
+extension RandomAccessCollection where Index == Int {
+  /// The index of the first element that passes a test which all later ones pass, too.
+  fileprivate func partitionPoint(_ isBeyond: (Element) -> Bool) -> Int {
+    var (low, high) = (startIndex, endIndex)
+    while low < high {
+      let middle = (low + high) / 2
+      if isBeyond(self[middle]) { high = middle } else { low = middle + 1 }
+    }
+    return low
   }
 }

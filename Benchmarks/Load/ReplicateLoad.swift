@@ -1,72 +1,75 @@
-import Glibc
 import OrderBook
-import Pipeline
 import Primitives
 import RialtoClient
 import Wire
 
-/// Orders for several nodes from one thread, each followed until it is final at all of them.
+/// Operations for several nodes from one thread, each followed until it is final at all of them.
 ///
-/// It shares the processors with the nodes, so it does as little as it can: frames of orders are encoded beforehand,
-/// and what comes back is runs. Half of the orders rest beside the middle, half are immediate and take what rests, so
-/// that the book stays as it is. With a rate an order is due when the rate says, whatever holds it up; without one,
-/// when there is room for it among those under way.
+/// It shares the processors with the nodes, so it does as little as it can: frames are encoded beforehand, and what
+/// comes back is runs. With a rate an operation is due when the rate says, whatever holds it up; without one, when
+/// there is room for it among those under way.
 package struct ReplicateLoad: ~Copyable {
-  private static let ordersPerFrame = 512
-  private static let framesPerNode = 32
-  /// How often a node is asked how far everything is final, at most; and how long it may take to answer.
-  private static let askMicroseconds: UInt64 = 1_000
+  /// How often a node is asked how far everything is final, at most: if the answers give the latencies, and if they
+  /// only give the rate.
+  private static let askMicroseconds: (often: UInt64, seldom: UInt64) = (1_000, 10_000)
+  /// At a steady rate, a market's accounts get reports on their operations, as bots do. Above this rate only some do.
+  private static let reportedPerSecondMax = 3_000
+  /// How long a node may take to answer a question.
   private static let waitMilliseconds: UInt64 = 30_000
-  private static let sendMicroseconds: UInt64 = 500
+  /// The longest wait for input: a full socket may have room again, and a read may be due.
+  private static let idleMicroseconds: UInt64 = 1_000
   /// Without a rate, how long a node that refuses orders gets no more.
   private static let refusedMicroseconds: UInt64 = 100_000
-  /// With a rate, no more orders are queued behind this many unsent bytes. They stay due.
-  private static let unsentBytesMax = 1 << 20
+  /// With a rate, a node gets no more while so many are not final. They stay due.
+  private static let backlogMax = 1 << 17
+  /// Answers are read after so many frames.
+  private static let framesPerTurnMax = 256
+  /// Reports come over other connections than the word that all is final, and may be read a little later.
+  private static let lastReportsMicroseconds: UInt64 = 20_000
+  /// Ids begin at the time of day, in units so short that no load sends more orders. So no load meets an earlier one's.
+  private static let idsPerMicrosecond: UInt64 = 16
   private static let bookDepth = 10
 
   private let symbol: Symbol
   private let outstandingMax: Int
-  private var lanes: [ReplicateLane] = []
+  private let askMicroseconds: UInt64
+  private var tape: LoadTape
+  private var lanes: ReplicateLanes
   private var ledger: ReplicateLedger
-  /// When each node's orders are due (only with a rate), and when reads are.
+  /// When operations are due (only with a rate), and when reads are.
   private let orders: ReplicateSchedule?
   private let reads: ReplicateSchedule?
+  private var ordersSent = 0
   private var readsSent = 0
+  private var lastAsks: [UInt64]
 
   /// Connects and starts the clock.
   /// - Parameters:
-  ///   - rate: orders a second to all nodes together; nil keeps `window` orders outstanding at each node.
+  ///   - rate: operations a second to all nodes together; nil keeps `window` of them outstanding at each node.
   ///   - readsPerSecond: how often the final book of `symbol` is requested meanwhile.
   package init(
-    _ addresses: [Address], credential: Credential?, instrument: Dot, symbol: Symbol, rate: Int?, window: Int,
-    warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64
+    _ addresses: [Address], credential: Credential?, flow: LoadFlow, instrument: Dot, symbol: Symbol, rate: Int?,
+    window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64
   ) throws {
     self.symbol = symbol
-    outstandingMax = window
-    for (index, address) in addresses.enumerated() {
-      var flow = PairedFlow(seed: seed &+ UInt64(index))
-      let bodies = (0..<Self.framesPerNode).map { _ in Self.body(instrument, &flow) }
-      lanes.append(try ReplicateLane(address, credential, bodies))
-    }
+    outstandingMax = rate == nil ? window : Self.backlogMax
+    tape = LoadTape(
+      flow, nodes: addresses.count, instrument: instrument,
+      perFrame: min(flow.perFrameMax, rate.map(ReplicateSchedule.perFrame) ?? .max),
+      operations: rate.map { $0 * (warmUpSeconds + seconds) } ?? .max,
+      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed)
+    let reportsOneIn = flow == .paired ? nil : rate.map { ($0 - 1) / Self.reportedPerSecondMax + 1 }
+    lanes = try ReplicateLanes(
+      addresses, credential, accounts: tape.accounts, followsRejections: flow != .paired, reportsOneIn: reportsOneIn)
+    askMicroseconds = reportsOneIn == nil ? Self.askMicroseconds.often : Self.askMicroseconds.seldom
+    lastAsks = Array(repeating: 0, count: addresses.count)
     let start = Timing.microseconds()
     let measured = start + UInt64(warmUpSeconds) * 1_000_000
-    ledger = ReplicateLedger(nodes: lanes.count, window: measured..<measured + UInt64(seconds) * 1_000_000)
-    orders = rate.map { ReplicateSchedule(start: start, perSecond: $0, among: addresses.count) }
+    ledger = ReplicateLedger(
+      nodes: addresses.count, window: measured..<measured + UInt64(seconds) * 1_000_000, hasReports: reportsOneIn != nil
+    )
+    orders = rate.map { ReplicateSchedule(start: start, perSecond: $0) }
     reads = readsPerSecond > 0 ? ReplicateSchedule(start: start, perSecond: readsPerSecond) : nil
-  }
-
-  /// Commands as they are in a frame, and where each ends: a frame may end after any of them.
-  private static func body(
-    _ instrument: Dot, _ flow: inout PairedFlow
-  ) -> (bytes: [UInt8], ends: [Int]) {
-    var writer = ByteWriter(reserving: ordersPerFrame * 8)
-    var context = CommandContext()
-    var ends: [Int] = []
-    for _ in 0..<ordersPerFrame {
-      writer.write(command: .order(flow.nextOrder(instrument: instrument)), &context)
-      ends.append(writer.count)
-    }
-    return (writer.bytes, ends)
   }
 
   /// Sends until the window ends, then waits until everything is final.
@@ -78,79 +81,86 @@ package struct ReplicateLoad: ~Copyable {
     while true {
       let now = Timing.microseconds()
       while let next = notes.first, now >= next.0 { note(notes.removeFirst().1) }
-      if notes.isEmpty, now >= deadline || ledger.isDone && unsent.isEmpty { break }
-      var didSomething = false
-      for index in lanes.indices { didSomething = submit(index, now) || didSomething }
+      if notes.isEmpty, now >= deadline || ledger.isDone && unsent == nil { break }
+      let nextFrame = submit(now)
       read(now)
-      try turn(now, waitMilliseconds: didSomething ? 0 : 1)
+      let nextQuestion = ask(now)
+      lanes.pingSilent(now: now)
+      try lanes.flush()
+      try receive(until: min(nextFrame, nextQuestion, now + Self.idleMicroseconds))
     }
-    ledger.giveUp(unsent: unsent)
+    let end = Timing.microseconds() + Self.lastReportsMicroseconds
+    while Timing.microseconds() < end { try receive(until: end) }
+    ledger.giveUp(unsent: unsent.map { [$0] } ?? [])
     return ledger.outcome
   }
 
-  /// Orders that were due before the end and are not sent.
-  private var unsent: [ReplicateFrame] {
-    guard let orders else { return [] }
-    let due = orders.count(before: ledger.window.upperBound)
-    return lanes.filter { $0.submitted < due }.map {
-      ReplicateFrame(
-        firstRequest: 0, count: due - $0.submitted, firstDue: orders.due($0.submitted), step: orders.step)
-    }
+  /// Operations that were due before the end and are not sent.
+  private var unsent: ReplicateFrame? {
+    guard let orders else { return nil }
+    let count = orders.count(before: ledger.window.upperBound) - ordersSent
+    guard count > 0 else { return nil }
+    return ReplicateFrame(firstRequest: 0, count: count, firstDue: orders.due(ordersSent), step: orders.step)
   }
 
-  /// Sends a node its due orders. With a rate it catches up after the window, so that the latest orders count too.
-  private mutating func submit(_ index: Int, _ now: UInt64) -> Bool {
-    guard let orders else {
-      let isResting = ledger.lanes[index].refusedAt.map { now - $0 < Self.refusedMicroseconds } ?? false
-      let room = outstandingMax - ledger.lanes[index].outstanding
-      guard now < ledger.window.upperBound, !isResting, room >= Self.ordersPerFrame, lanes[index].unsentBytes == 0
-      else { return false }
-      send(ReplicateFrame(firstRequest: 0, count: Self.ordersPerFrame, firstDue: Double(now)), index)
-      return true
+  /// Sends the frames that are due, in the order of the tape. With a rate it catches up after the window, so that the
+  /// latest operations count too.
+  /// - Returns: when the next frame is due; the far future if it waits for room.
+  private mutating func submit(_ now: UInt64) -> UInt64 {
+    for _ in 0..<Self.framesPerTurnMax {
+      let next = tape.next
+      let node = lanes.node(of: next.connection)
+      guard ledger.lanes[node].outstanding + next.count <= outstandingMax else { return .max }
+      var frame = ReplicateFrame(firstRequest: 0, count: next.count, firstDue: Double(now))
+      if let orders {
+        (frame.firstDue, frame.step) = (orders.due(ordersSent), orders.step)
+        guard unsent != nil else { return .max }
+        // A frame leaves when its last operation is due.
+        guard frame.due(next.count - 1) <= now else { return frame.due(next.count - 1) }
+      } else {
+        let isResting = ledger.lanes[node].refusedAt.map { now - $0 < Self.refusedMicroseconds } ?? false
+        guard now < ledger.window.upperBound, !isResting else { return .max }
+      }
+      frame.firstRequest = lanes.submitNext(of: &tape)
+      frame.isReported = lanes.hasReports(next.connection)
+      ledger.sent(frame, to: node, connection: next.connection, cancels: next.cancels, amends: next.amends)
+      ordersSent += next.count
     }
-    let sent = lanes[index].submitted
-    let count = min(orders.count(before: min(now + 1, ledger.window.upperBound)) - sent, Self.ordersPerFrame)
-    guard count == Self.ordersPerFrame || count > 0 && now - lanes[index].lastSubmit >= Self.sendMicroseconds,
-      lanes[index].unsentBytes <= Self.unsentBytesMax
-    else { return false }
-    send(ReplicateFrame(firstRequest: 0, count: count, firstDue: orders.due(sent), step: orders.step), index)
-    lanes[index].lastSubmit = now
-    return true
-  }
-
-  private mutating func send(_ orders: ReplicateFrame, _ index: Int) {
-    var orders = orders
-    orders.firstRequest = lanes[index].submit(orders.count)
-    ledger.sent(orders, to: index)
+    return now
   }
 
   /// Asks the nodes in turn for the final book, as often as that is due.
   private mutating func read(_ now: UInt64) {
     guard let reads else { return }
     while readsSent < reads.count(before: min(now + 1, ledger.window.upperBound)) {
-      let index = readsSent % lanes.count
-      let request = lanes[index].ask(.book(symbol, depth: Self.bookDepth, .final))
-      ledger.read(request, due: UInt64(reads.due(readsSent)), from: index)
+      let node = readsSent % lastAsks.count
+      let request = lanes.ask(.book(symbol, depth: Self.bookDepth, .final), of: node)
+      ledger.read(request, due: UInt64(reads.due(readsSent)), from: node)
       readsSent += 1
     }
   }
 
-  private mutating func turn(_ now: UInt64, waitMilliseconds: Int32) throws {
-    for index in lanes.indices {
-      if now - lanes[index].lastAsk >= Self.askMicroseconds, let stamp = ledger.stampToAsk(index) {
-        let request = lanes[index].ask(.finality(.atLeast(stamp, waitMilliseconds: Self.waitMilliseconds)))
-        ledger.asked(request, stamp, of: index)
-        lanes[index].lastAsk = now
+  /// Asks the nodes to say when the newest accepted operation is final.
+  /// - Returns: when the next question is due.
+  private mutating func ask(_ now: UInt64) -> UInt64 {
+    var next = UInt64.max
+    for node in lastAsks.indices {
+      guard let stamp = ledger.stampToAsk(node) else { continue }
+      guard now >= lastAsks[node] + askMicroseconds else {
+        next = min(next, lastAsks[node] + askMicroseconds)
+        continue
       }
-      try lanes[index].flush()
+      let request = lanes.ask(.finality(.atLeast(stamp, waitMilliseconds: Self.waitMilliseconds)), of: node)
+      ledger.asked(request, stamp, of: node)
+      lastAsks[node] = now
     }
-    var sockets = lanes.map {
-      pollfd(fd: $0.descriptor, events: Int16($0.unsentBytes > 0 ? POLLIN | POLLOUT : POLLIN), revents: 0)
-    }
-    let ready = poll(&sockets, nfds_t(sockets.count), waitMilliseconds)
-    guard ready > 0 else { return }
-    for index in lanes.indices where sockets[index].revents & Int16(POLLIN | POLLHUP | POLLERR) != 0 {
-      for message in try lanes[index].receive() { try ledger.take(message, from: index, now: Timing.microseconds()) }
+    return next
+  }
+
+  private mutating func receive(until time: UInt64) throws {
+    let nodes = lastAsks.count
+    try lanes.receive(waitMicroseconds: time - min(time, Timing.microseconds())) { message, connection in
+      try ledger.take(message, from: connection % nodes, connection: connection, now: Timing.microseconds())
     }
     ledger.settle(now: Timing.microseconds())
   }

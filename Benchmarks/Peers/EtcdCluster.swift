@@ -3,7 +3,7 @@ import Foundation
 /// Three etcd members, and a client that puts values through the leader.
 ///
 /// The client speaks gRPC over one blocking socket, as etcd's own does; the JSON gateway would cost another hop.
-public final class EtcdCluster: PeerSystem, @unchecked Sendable {
+public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
   private let program: String
   private let directory: String
   private var version = ""
@@ -13,6 +13,8 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
   /// The index of the member that led at the start.
   public private(set) var leader = 0
   private var puts: UInt64 = 0
+  /// The numbers of a steady load's writes, by the stream of their call.
+  private var calls: [UInt32: Range<Int>] = [:]
   /// As many as a transaction takes by default.
   private static let putsPerTransaction = 128
 
@@ -70,6 +72,17 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
     return Protobuf.put("o\(puts)", value)
   }
 
+  private func transaction(_ value: [UInt8], puts: Int) -> [UInt8] {
+    var transaction = Protobuf()
+    for _ in 0..<puts {
+      // `success` holds operations, of which a put is the second kind; without conditions they are all done.
+      var operation = Protobuf()
+      operation.write(2, request(value))
+      transaction.write(2, operation.bytes)
+    }
+    return transaction.bytes
+  }
+
   public func write(_ value: [UInt8]) throws {
     _ = try connected().call("/etcdserverpb.KV/Put", request(value))
   }
@@ -82,14 +95,7 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
     var underWay = 0
     while true {
       while underWay + puts <= window, shouldContinue() {
-        var transaction = Protobuf()
-        for _ in 0..<puts {
-          // `success` holds operations, of which a put is the second kind; without conditions they are all done.
-          var operation = Protobuf()
-          operation.write(2, request(value))
-          transaction.write(2, operation.bytes)
-        }
-        try connection.begin("/etcdserverpb.KV/Txn", transaction.bytes)
+        try connection.begin("/etcdserverpb.KV/Txn", transaction(value, puts: puts))
         underWay += puts
         count += puts
       }
@@ -97,6 +103,23 @@ public final class EtcdCluster: PeerSystem, @unchecked Sendable {
       let answer = Protobuf(bytes: try connection.awaitAnswer())
       guard answer.field(2)?.number == 1 else { throw PeerError("etcd has refused a transaction") }
       underWay -= puts
+    }
+  }
+
+  public var descriptor: Int32 { connection?.descriptor ?? -1 }
+
+  /// Values that are sent together share a transaction.
+  public func send(_ value: [UInt8], numbers: Range<Int>) throws {
+    for first in stride(from: numbers.lowerBound, to: numbers.upperBound, by: Self.putsPerTransaction) {
+      let part = first..<min(numbers.upperBound, first + Self.putsPerTransaction)
+      let (method, message) = part.count == 1 ? ("Put", request(value)) : ("Txn", transaction(value, puts: part.count))
+      calls[try connected().begin("/etcdserverpb.KV/" + method, message)] = part
+    }
+  }
+
+  public func receive(_ answer: (Range<Int>, Bool) -> Void) throws {
+    for (stream, message) in try connected().takeEnded(waitMilliseconds: 0) {
+      if let numbers = calls.removeValue(forKey: stream) { answer(numbers, message != nil) }
     }
   }
 

@@ -39,6 +39,8 @@ final class GRPCConnection {
     try socket.write(bytes)
   }
 
+  var descriptor: Int32 { socket.descriptor }
+
   private static func fixed(_ value: UInt32) -> [UInt8] {
     (0..<4).map { UInt8(truncatingIfNeeded: value >> (24 - 8 * $0)) }
   }

@@ -4,7 +4,7 @@ import Foundation
 ///
 /// The client speaks the text protocol over one blocking socket to the stream's leader: a `PUB` with a reply subject,
 /// and a `MSG` with the acknowledgement.
-public final class NatsCluster: PeerSystem, @unchecked Sendable {
+public final class NatsCluster: SteadyPeer, @unchecked Sendable {
   public enum Sync: String, Sendable {
     /// A write is synced before it is acknowledged.
     case always
@@ -92,6 +92,14 @@ public final class NatsCluster: PeerSystem, @unchecked Sendable {
     try connected().publishBatch(of: value, to: Self.subject, window: window, while: shouldContinue)
   }
 
+  public var descriptor: Int32 { connection?.descriptor ?? -1 }
+
+  public func send(_ value: [UInt8], numbers: Range<Int>) throws {
+    try connected().publish(value, to: Self.subject, numbers: numbers)
+  }
+
+  public func receive(_ answer: (Range<Int>, Bool) -> Void) throws { try connected().takeAcknowledgements(answer) }
+
   public func ping() throws { try connected().ping() }
 
   public func stop() {
@@ -168,6 +176,45 @@ final class NatsConnection {
       bytes += [13, 10]
     }
     try socket.write(bytes)
+  }
+
+  var descriptor: Int32 { socket.descriptor }
+
+  /// Publishes a value once for each number, which ends the subject of its acknowledgement.
+  func publish(_ value: [UInt8], to subject: String, numbers: Range<Int>) throws {
+    let (start, end) = (Array("PUB \(subject) \(inbox).s.".utf8), Array(" \(value.count)\r\n".utf8) + value + [13, 10])
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(numbers.count * (start.count + end.count + 20))
+    for number in numbers {
+      bytes += start
+      bytes += String(number).utf8
+      bytes += end
+    }
+    try socket.write(bytes)
+  }
+
+  /// Reads the acknowledgements of numbered messages that have come. It builds no texts, to leave the processors to
+  /// the servers.
+  func takeAcknowledgements(_ answer: (Range<Int>, Bool) -> Void) throws {
+    func lastNumber(_ bytes: some BidirectionalCollection<UInt8>) -> Int {
+      bytes.suffix(bytes.reversed().prefix { (48...57).contains($0) }.count).reduce(0) { $0 * 10 + Int($1 - 48) }
+    }
+    while socket.hasInput(waitMilliseconds: 0) {
+      // MSG subject subscription length
+      let message = try socket.nextLine { line -> (number: Int, length: Int)? in
+        if line.starts(with: "PING".utf8) { return nil }
+        guard line.starts(with: "MSG ".utf8) || line.starts(with: "HMSG ".utf8) else {
+          throw PeerError("NATS says '\(String(decoding: line, as: UTF8.self))'")
+        }
+        return (lastNumber(line.drop { $0 != 32 }.dropFirst().prefix { $0 != 32 }), lastNumber(line))
+      }
+      guard let (number, length) = message else {
+        try socket.write(Array("PONG\r\n".utf8))
+        continue
+      }
+      // An error comes first in its answer, or is a header.
+      answer(number..<number + 1, try socket.read(length + 2).starts(with: #"{"stream""#.utf8))
+    }
   }
 
   /// - Throws: `PeerError` if the message was not stored.

@@ -35,6 +35,18 @@ public protocol PeerSystem: AnyObject, Sendable {
   func stop()
 }
 
+/// A system that takes a steady load: it answers every write, and the client sends more without waiting for that.
+public protocol SteadyPeer: PeerSystem {
+  /// The socket on which answers come, while it runs.
+  var descriptor: Int32 { get }
+
+  /// Sends a value once for each of these numbers, at once. The numbers of a load ascend.
+  func send(_ value: [UInt8], numbers: Range<Int>) throws
+
+  /// Reads the answers that have come, without waiting for more.
+  func receive(_ answer: (_ numbers: Range<Int>, _ isStored: Bool) -> Void) throws
+}
+
 extension PeerSystem {
   /// How many members.
   public static var memberCount: Int { 3 }

@@ -5,9 +5,10 @@ final class PeerSocket {
   static let timeoutSeconds = 10
   private static let chunkBytes = 1 << 16
 
-  private let descriptor: Int32
+  let descriptor: Int32
   private var buffer: [UInt8] = []
   private var start = 0
+  private var chunk = [UInt8](repeating: 0, count: chunkBytes)
 
   init(port: UInt16) throws {
     descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
@@ -61,14 +62,12 @@ final class PeerSocket {
       buffer.removeFirst(start)
       start = 0
     }
-    let before = buffer.count
-    buffer.append(contentsOf: repeatElement(0, count: Self.chunkBytes))
     while true {
-      let count = buffer.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress! + before, Self.chunkBytes, 0) }
+      let count = recv(descriptor, &chunk, Self.chunkBytes, 0)
       if count < 0, errno == EINTR { continue }
-      buffer.removeLast(Self.chunkBytes - max(0, count))
       if count < 0 { throw Self.failure("no answer") }
       if count == 0 { throw PeerError("the other side has closed the connection") }
+      buffer += chunk[..<count]
       return
     }
   }

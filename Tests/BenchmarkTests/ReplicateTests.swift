@@ -37,7 +37,7 @@ struct ReplicateTests {
 
   @Test("an order is due when the rate says, the first at once; none is left out or counted twice")
   func schedule() {
-    let schedule = ReplicateSchedule(start: 1_000, perSecond: 10_000, among: 2)
+    let schedule = ReplicateSchedule(start: 1_000, perSecond: 5_000)
     #expect([0, 1_000, 1_001, 1_200, 1_201, 2_000].map(schedule.count) == [0, 0, 1, 1, 2, 5])
     #expect(schedule.due(3) == 1_600)
     let frame = Self.frame(1, 5, due: schedule.due(0), step: schedule.step)
@@ -182,7 +182,7 @@ struct ReplicateTests {
     run.lost = 2
     run.readsFailed = 3
     #expect(run.failures.count == 3)
-    for wrong in [["1", "2"], [String](repeating: "-1", count: 20)] {
+    for wrong in [["1", "2"], [String](repeating: "-1", count: 25)] {
       let isRead = run.read(wrong)
       #expect(!isRead)
     }

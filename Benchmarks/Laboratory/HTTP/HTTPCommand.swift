@@ -23,7 +23,7 @@ extension BenchCommand {
                      the native protocol, in turns
           rate       signed orders, one under way on each of --connections; an
                      order counts when it is answered as final
-          followers  the peak of the native flow of `bench replicate`, in turns
+          followers  the peak of the paired flow of `bench replicate`, in turns
                      without and with --sockets WebSockets that follow the book
                      every 100 ms, a tenth of which never read
           nginx      the requests of latency and rate, to one nginx process
@@ -54,6 +54,7 @@ extension BenchCommand {
       name: .customLong("skip"),
       help: ArgumentHelp("Leave a part out: latency, rate, followers or nginx; once for each.", valueName: "part"))
     var skipped: [HTTPPart] = []
+    @Option(help: BenchCluster.programHelp) var program: String?
     @Option(help: BenchCluster.peersHelp) var peers: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
     @Option(help: BenchCluster.directoryHelp) var dir: String?
@@ -67,6 +68,7 @@ extension BenchCommand {
       try require("--orders", orders, in: 1...1_000_000)
       try require("--sockets", sockets, in: 1...8_000)
       try require("--rounds", rounds, in: 1...100)
+      try BenchCluster.require(program: program, "--program")
     }
 
     func run() async throws {
@@ -79,7 +81,8 @@ extension BenchCommand {
         let limit = "2000000000"
         let http = ["--http", "127.0.0.1:0", "--requests-per-minute", limit, "--orders-per-ten-seconds", limit]
         return try await BenchCluster.run(
-          nodes: 3, seed: seed, directory: dir, logLevel: "warning", further: { $0 == "n1" ? http : [] },
+          nodes: 3, seed: seed, directory: dir, logLevel: "warning", program: program,
+          further: { $0 == "n1" ? http : [] },
           stopOthers: { nginx?.stop() },
           work: { try await HTTPRun(options: self, cluster: $0, watch: $1, nginx: nginx).run() })
       }

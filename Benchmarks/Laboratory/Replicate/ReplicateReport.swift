@@ -28,6 +28,9 @@ struct ReplicateReport: BenchReport, Sendable {
   struct Run: Sendable {
     /// How much less than its rate may become final, in per cent.
     static let missedPercentMax = 10
+    /// How many operations of a thousand the book may reject, apart from cancels and amends that come too late.
+    static let rejectedPermilleMax = 1
+    static let tablesMillisecondsMax: UInt64 = 1_000
 
     /// 0 for the peak.
     var rate: Int
@@ -40,6 +43,11 @@ struct ReplicateReport: BenchReport, Sendable {
     var accepted = 0
     var refused = 0
     var lost = 0
+    var sent = 0
+    var cancels = 0
+    var amends = 0
+    var tooLate = 0
+    var rejected = 0
     /// Latencies of the orders that were due during the measurement; nil if there were none.
     var acceptance: Latency?
     var finality: Latency?
@@ -57,8 +65,7 @@ struct ReplicateReport: BenchReport, Sendable {
     var commitMicroseconds: UInt64 = 0
     var peakResidentBytes: [UInt64] = []
     var auditLag: [UInt64] = []
-    /// The most of any node, looked at every five seconds.
-    var auditLagMax: UInt64 = 0
+    var samples = ReplicateSamples()
     /// The sum over all nodes.
     var journalBytes: UInt64?
     /// The size of the first node's directory at the end.
@@ -79,7 +86,16 @@ struct ReplicateReport: BenchReport, Sendable {
       counts.flatMap { $0.entries == 0 ? nil : $0.undone * 1_000 / ($0.entries * UInt64(max(1, auditLag.count))) }
     }
 
-    var tables: Workload.Tables { Workload.Tables(behind: auditLagMax, operationsPerSecond: ordersPerSecond) }
+    /// Processor time of the measured time, in hundredths of a core.
+    func cores(_ cpuMicroseconds: UInt64) -> UInt64 { cpuMicroseconds * 100 / max(1, microseconds) }
+
+    var tables: Workload.Tables {
+      Workload.Tables(behind: samples.tablesBehindEntriesMax, operationsPerSecond: ordersPerSecond)
+    }
+
+    /// By the same measure as other systems.
+    var reachesRate: Bool { lost == 0 && refused == 0 && PeerSteadyRate.reaches(rate, perSecond: ordersPerSecond) }
+    var keepsTables: Bool { reachesRate && samples.tablesBehindMillisecondsMax ?? .max <= Self.tablesMillisecondsMax }
 
     var title: String { rate == 0 ? "at the peak" : "at \(rate.grouped) orders a second" }
 
@@ -98,6 +114,9 @@ struct ReplicateReport: BenchReport, Sendable {
           "only \(ordersPerSecond.grouped) orders a second became final, over \(Self.missedPercentMax) % less")
       }
       if refused > 0 { failures.append("refused: \(refused.counted("order"))") }
+      if rejected * 1_000 > sent * Self.rejectedPermilleMax {
+        failures.append("rejected by the book: \(rejected.counted("order")) of \(sent.grouped)")
+      }
       if lost > 0 {
         let seconds = ReplicateLedger.patienceMicroseconds / 1_000_000
         failures.append("not final \(seconds) s after the end, and counted as \(seconds) s: \(lost.counted("order"))")
@@ -117,22 +136,32 @@ struct ReplicateReport: BenchReport, Sendable {
   let plan: ReplicatePlan
   var runs: [Run] = []
   var highestWithinLimit: Int?
+  var highestWithTables: Int?
   var peers: [PeerRate] = []
   var bookHash = ""
   var tradesHash = ""
   var failures: [String] = []
 
   /// Names the tables of the first run; each run also reports its own.
-  var workload: Workload { .paired(tables: runs.first?.tables) }
+  var workload: Workload {
+    guard plan.flow != .paired else { return .paired(tables: runs.first?.tables) }
+    var workload = Workload(
+      plan.flow == .funded ? "funded random flow" : "random flow",
+      accounts: plan.flow.accounts(nodes: plan.nodes).count,
+      hasClientOrderIDs: true, gateways: plan.nodes, tables: runs.first?.tables)
+    if let run = runs.first { workload.count(cancels: run.cancels, amends: run.amends, of: run.sent) }
+    return workload
+  }
 
   /// Bytes that an order takes on its way to one node, with what is sent around it.
   var bytesPerCopy: Int {
     Int(runs.first?.wireBytesPerOrder ?? 0) / max(1, plan.nodes - 1)
   }
 
-  /// The goals apply to three nodes only.
+  /// The goals apply to the simplest orders on three nodes only.
   var goals: [BenchGoal] {
-    guard plan.nodes == 3, plan.rate == nil, plan.reads == 0, let peak = runs.first, peak.orders > 0 else { return [] }
+    guard plan.flow == .paired, plan.nodes == 3, plan.reads == 0, let peak = runs.first, peak.rate == 0, peak.orders > 0
+    else { return [] }
     var goals: [BenchGoal] = []
     func add(_ name: String, _ limit: UInt64, _ value: UInt64?) {
       if let value { goals.append(BenchGoal(name: name, limit: limit, value: value)) }
@@ -156,7 +185,7 @@ extension ReplicateReport.Run {
   /// - Returns: false if they are malformed.
   mutating func read(_ words: [String]) -> Bool {
     let numbers = words.compactMap { Int($0) }
-    guard words.count == 20, numbers.count == 20, numbers.allSatisfy({ $0 >= 0 }) else { return false }
+    guard words.count == 25, numbers.count == 25, numbers.allSatisfy({ $0 >= 0 }) else { return false }
     func latency(_ first: Int) -> ReplicateReport.Latency? {
       guard numbers[first] > 0 else { return nil }
       let times = numbers[(first + 1)...].prefix(4).map { UInt64($0) }
@@ -167,9 +196,10 @@ extension ReplicateReport.Run {
     refused = numbers[2]
     lost = numbers[3]
     readsFailed = numbers[4]
-    acceptance = latency(5)
-    finality = latency(10)
-    read = latency(15)
+    (sent, cancels, amends, tooLate, rejected) = (numbers[5], numbers[6], numbers[7], numbers[8], numbers[9])
+    acceptance = latency(10)
+    finality = latency(15)
+    read = latency(20)
     return true
   }
 
@@ -215,6 +245,9 @@ extension ReplicateReport {
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.list("runs", "Runs", of: \.runs, describeRun)
     fields.add("highest_within_limit", "highest rate within --limit-ms", isOptional: true) { $0.highestWithinLimit }
+    fields.add("highest_with_tables", "highest rate with the tables within a second", isOptional: true) {
+      $0.highestWithTables
+    }
     fields.list(
       "peers", "Systems", of: { all in all.peers.map { ($0, all.runs.first?.ordersPerSecond ?? 0) } }, describePeer)
     fields.addGoals()
@@ -229,6 +262,9 @@ extension ReplicateReport {
     fields.add("rate", "rate requested (0: the peak)") { $0.rate }
     fields.detail("seconds") { Duration.microseconds(Int64($0.microseconds)) }
     fields.add("orders_per_second", "orders a second, final everywhere") { $0.ordersPerSecond }
+    fields.add("reached", "rate reached", .yesOrNo, help: "at most 2 % less became final; null at the peak") {
+      $0.rate == 0 ? nil : $0.reachesRate
+    }
     fields.detail("accepted", help: "all orders, also before and after the measurement") { $0.accepted }
     fields.detail("refused") { $0.refused }
     fields.detail("lost") { $0.lost }
@@ -237,6 +273,12 @@ extension ReplicateReport {
       fields.add("\(name)_us_p99", "\(name) p99", .usAsMs) { $0[keyPath: latency]?.p99 }
       fields.add("\(name)_us_p999", "\(name) p99.9", .usAsMs) { $0[keyPath: latency]?.p999 }
       fields.add("\(name)_us_max", "\(name) max", .usAsMs) { $0[keyPath: latency]?.max }
+    }
+    fields.add("cpu_percent", "cores, all nodes", .hundredths, help: "of one core, all nodes") {
+      $0.cores($0.cpuMicroseconds)
+    }
+    fields.add("load_cpu_percent", "cores, the load", .hundredths, help: "of one core, the load") {
+      $0.cores($0.loadCPUMicroseconds)
     }
     fields.add("cpu_ns_per_order", "CPU an order, all nodes", .ns) { $0.cpuNanosecondsPerOrder }
     fields.add("load_cpu_ns_per_order", "CPU an order, the load", .ns) { $0.perOrder($0.loadCPUMicroseconds * 1_000) }
@@ -250,6 +292,10 @@ extension ReplicateReport {
     fields.add("commit_us_p99", "commit p99", .usAsMs, help: "the last 1,000 commits, at the slowest node") {
       $0.commitMicroseconds
     }
+    fields.add("sent", "orders sent, with cancels and amends") { $0.sent }
+    fields.add("cancels", "cancels among them") { $0.cancels }
+    fields.add("too_late", "cancels and amends whose order had ended") { $0.tooLate }
+    fields.add("rejected", "rejected for another reason") { $0.rejected }
     fields.add("fills", "fills") { $0.counts?.fills }
     fields.add("entries", "entries: orders and published fills") { $0.counts?.entries }
     let sealed =
@@ -257,27 +303,49 @@ extension ReplicateReport {
       + "from before the first order until the last is final"
     fields.detail("sealed", help: sealed) { $0.sealed }
     fields.add("writers_dropped", "writers dropped") { $0.writersDropped }
+    describeState(&fields)
     fields.add("peak_rss", "peak memory of a node", .bytesAsMiB, help: "bytes, each node") {
       $0.peakResidentBytes.map { "\($0)" }
     }
     fields.add("audit_lag", "tables behind at the end, entries", help: "entries when sending ends, each node") {
       $0.auditLag.map { "\($0)" }
     }
-    fields.add("audit_lag_max", "tables behind at most, sampled every 5 s") { $0.auditLagMax }
+    fields.add("audit_lag_max", "tables behind at most, entries") { $0.samples.tablesBehindEntriesMax }
+    fields.add("audit_lag_ms_max", "tables behind at most", .ms, help: "the same in time; sampled once a second") {
+      $0.samples.tablesBehindMillisecondsMax
+    }
     fields.add("drain_us", "catching up", .usAsMs) { $0.drainMicroseconds }
     fields.add("drain_cpu_ns_per_entry", "catching up: CPU an entry, all nodes", .ns) { $0.drainNanosecondsPerEntry }
     fields.add("reads", "reads of the final book") { $0.read?.count ?? 0 }
     fields.add("read_us_p50", "read p50", .usAsMs) { $0.read?.p50 }
     fields.add("read_us_p99", "read p99", .usAsMs) { $0.read?.p99 }
     fields.add("tables_kept_up", "tables kept up", .yesOrNo) { $0.tables.keptUp }
-    fields.table.note = "An order's time starts when it is due; at the peak, when the window has room and it is sent."
+    fields.table.note =
+      "An order's time starts when it is due; at the peak, when the window has room and it is sent. In a market at a "
+      + "fixed rate it ends when its node reports it final; otherwise, when all nodes have said so."
     fields.table.charts = [
       Chart(
-        picture: "latency-and-rate", title: "Until one disk has an order (accepted), and until it is final everywhere",
+        picture: "latency-and-rate", title: "Until one disk has an order (accepted), and until it is final",
         x: ["orders_per_second"],
         y: ["accepted_us_p50", "accepted_us_p99", "final_us_p50", "final_us_p99", "final_us_p999", "final_us_max"],
         quantity: "time", scale: .logarithmic)
     ]
+  }
+
+  /// How the nodes grow.
+  private static func describeState(_ fields: inout Fields<Run>) {
+    fields.add("resting_by_minute", "resting orders at most", help: "the most resting orders in each minute") {
+      $0.samples.byMinute(\.restingOrders)
+    }
+    fields.detail("rss_by_minute", help: "the most memory of a node in each minute, bytes") {
+      $0.samples.byMinute(\.residentBytes)
+    }
+    for (key, place) in [("first", \[UInt64].first), ("last", \[UInt64].last)] {
+      fields.add("rss_\(key)_minute", "memory of a node, \(key) minute", .bytesAsMiB, help: "null for one minute") {
+        let minutes = $0.samples.byMinute(\.residentBytes)
+        return minutes.count > 1 ? minutes[keyPath: place] : nil
+      }
+    }
   }
 
   private static func describePeer(_ fields: inout Fields<(peer: PeerRate, peak: Int)>) {
@@ -285,8 +353,23 @@ extension ReplicateReport {
     fields.detail("title") { $0.peer.title }
     fields.add("writes_per_second", "operations/s") { $0.peer.writesPerSecond }
     fields.add("cpu_ns_per_write", "server CPU each", .ns) { $0.peer.cpuNanosecondsPerWrite }
-    fields.add("encoded_bytes", "short value, bytes") { $0.peer.encodedBytes }
-    fields.add("encoded_writes_per_second", "short values/s") { $0.peer.encodedWritesPerSecond }
+    fields.add("encoded_bytes", "short value, bytes") { $0.peer.steady == nil ? $0.peer.encodedBytes : nil }
+    fields.add("encoded_writes_per_second", "short values/s") {
+      $0.peer.steady == nil ? $0.peer.encodedWritesPerSecond : nil
+    }
+    fields.add("reached", "rate reached", .yesOrNo, help: "with --rate, as are the next five") {
+      $0.peer.steady?.reachesRate
+    }
+    for (name, permille) in [("p50", 500), ("p99", 990)] {
+      fields.add("final_us_\(name)", name, .usAsMs, help: "until it was acknowledged") {
+        $0.peer.steady?.latency.percentile(permille: permille).microseconds
+      }
+    }
+    fields.add("cpu_percent", "cores", .hundredths, help: "of one core, all servers") { $0.peer.steady?.cpuPercent }
+    fields.detail("load_cpu_percent") { $0.peer.steady?.loadCPUPercent }
+    fields.detail("failed", help: "values that were refused, or not stored 2 s after the end") {
+      $0.peer.steady?.failed
+    }
     fields.add("per_rialto", "Rialto ÷ this", .hundredths, help: "Rialto's peak ÷ its rate, in hundredths") {
       $0.peer.writesPerSecond == 0 ? 0 : $0.peak * 100 / $0.peer.writesPerSecond
     }

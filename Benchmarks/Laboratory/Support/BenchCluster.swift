@@ -35,8 +35,19 @@ enum BenchCluster {
   static let directoryHelp = ArgumentHelp("Keep all files in this directory. (default: a temporary one)")
   static let secureHelp = ArgumentHelp("Run the nodes with --secure: every connection uses TLS.")
   static let strictHelp = ArgumentHelp("Treat a missed goal as a failure.")
+  static let programHelp = ArgumentHelp(
+    "The nodes run this program, such as an earlier version. (default: the rialto beside this one)", valueName: "path")
   static let peersHelp = ArgumentHelp(
     "Where Scripts/peers has put the programs. (default: rialto-peers in the user's cache directory)")
+
+  /// - Throws: `ValidationError` if the option names no program.
+  static func require(program: String?, _ option: String) throws {
+    var isDirectory: ObjCBool = false
+    guard let program else { return }
+    guard FileManager.default.fileExists(atPath: program, isDirectory: &isDirectory), !isDirectory.boolValue,
+      FileManager.default.isExecutableFile(atPath: program)
+    else { throw ValidationError("\(option): \(program) is not a program.") }
+  }
 
   /// The given directory, or the temporary one. Warns if it is not on a disk.
   static func place(_ given: String?) -> String {
@@ -47,10 +58,12 @@ enum BenchCluster {
 
   /// Starts a cluster on this machine, runs `work` and stops the cluster.
   /// - Parameters:
+  ///   - hasGateways: every node answers HTTP, as those of `cluster run` do.
   ///   - further: more arguments for the node of each name.
   ///   - stopOthers: stops other systems that keep files in the directory.
   static func run<Value: Sendable>(
     nodes: Int, fanout: Int = 3, seed: UInt64, directory: String?, logLevel: String = "info", isSecure: Bool = false,
+    hasGateways: Bool = false, program: String? = nil,
     further: @escaping @Sendable (String) -> [String] = { _ in [] }, stopOthers: () -> Void = {},
     work: @escaping @Sendable (LocalCluster, ClusterWatch) async throws -> Value
   ) async throws -> Value {
@@ -58,10 +71,13 @@ enum BenchCluster {
     if directory != nil, FileManager.default.fileExists(atPath: path + "/genesis.json") {
       throw CommandError("\(path) holds a cluster already", advice: "Name another --dir, or remove it.")
     }
-    let cluster = LocalCluster(directory: ClusterDirectory(path: path))
+    var files = ClusterDirectory(path: path)
+    files.program = program
+    let cluster = LocalCluster(directory: files)
     return try await cleaningUp {
       Output.note("starting \(nodes.counted("node"))")
       try cluster.directory.create(.init(nodes: nodes, fanout: fanout, seed: seed, logLevel: logLevel))
+      if hasGateways { try cluster.directory.set(http: true) }
       // This process and its children then connect with the key of the first node.
       if isSecure { setenv(ClientKey.variable, cluster.directory.node("n1").keyPath, 1) }
       for name in ClusterDirectory.names(nodes) {

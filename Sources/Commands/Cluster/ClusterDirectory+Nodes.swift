@@ -58,7 +58,7 @@ extension ClusterDirectory {
     for peer in peers { arguments += ["--peer", peer] }
     for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
     arguments += further
-    let process = try NodeProcess(arguments: arguments, logPath: files.logPath, attached: attached)
+    let process = try NodeProcess(program, arguments: arguments, logPath: files.logPath, attached: attached)
     spawned(process)
     do {
       for _ in 0..<NodeDirectory.startAsksMax {
@@ -128,12 +128,12 @@ package final class NodeProcess: @unchecked Sendable {
   package private(set) var pid: Int32 = 0
 
   /// - Parameter attached: the child ends when this process does, however that ends.
-  package init(arguments: [String], logPath: String, attached: Bool) throws {
+  package init(_ program: String? = nil, arguments: [String], logPath: String, attached: Bool) throws {
     let descriptor = open(logPath, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
     guard descriptor >= 0 else { throw Files.failure("\(logPath) cannot be written") }
     let log = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     // Children have a process group of their own, so Ctrl-C here does not reach them.
-    process.executableURL = URL(fileURLWithPath: try Program.rialto.path())
+    process.executableURL = URL(fileURLWithPath: try program ?? Program.rialto.path())
     process.arguments = arguments + (attached ? ["--stop-with-stdin"] : [])
     process.standardInput = attached ? input : FileHandle.nullDevice
     process.standardOutput = log

@@ -37,6 +37,8 @@ package struct ClusterDirectory {
   }
 
   package var path: String
+  /// The path of the `rialto` that nodes run; nil for the one beside this program.
+  package var program: String?
 
   package init(path: String) { self.path = path }
 

@@ -81,7 +81,7 @@ struct FlowFileOptions: ParsableArguments {
 
 extension FlowUnits {
   /// The instrument of a funded random flow: the standard tick and lot, fees of 0.1 % and 0.2 %, and no minimum.
-  static func funded(_ symbol: String?) throws -> FlowUnits {
+  package static func funded(_ symbol: String?) throws -> FlowUnits {
     let standard = try Instruments.standard(parseSymbol(symbol ?? Instruments.defaultSymbol))
     var funding = try Funding(for: standard.symbol, advice: "give another --symbol")
     (funding.makerFee, funding.takerFee) = try (FeeRate(decimal: "0.001"), FeeRate(decimal: "0.002"))
@@ -90,7 +90,7 @@ extension FlowUnits {
 
   /// The instrument to define if there is none of that name: with the file's tick, lot and assets, where it says them.
   /// - Parameter symbol: nil names it after the assets, or takes the default.
-  func instrument(_ symbol: String? = nil) throws -> Instrument {
+  package func instrument(_ symbol: String? = nil) throws -> Instrument {
     let name = symbol ?? funding.map { "\($0.base)-\($0.quote)" } ?? Instruments.defaultSymbol
     var instrument = try Instruments.standard(parseSymbol(name))
     instrument.funding = funding

@@ -1,0 +1,212 @@
+import Commands
+import Flow
+import Load
+import OrderBook
+import Primitives
+import RialtoClient
+import Workloads
+
+struct ReplicatePlan: Hashable, Sendable {
+  /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes share
+  /// a machine, the later each of them is, and peers request late batches again.
+  static let underWay = 98_304
+
+  var nodes: Int
+  var seconds: Int
+  var warmUp: Int
+  var rate: Int?
+  var window: Int
+  var reads: Int
+  var searchMilliseconds: Int?
+  var measuresLatency: Bool
+  var drains: Bool
+  var seed: UInt64
+  var flow = LoadFlow.paired
+  var searchesTables = false
+}
+
+/// Loads on a cluster, and what they cost its processes.
+struct ReplicateRun: Sendable {
+  static let searchSeconds = 5
+  static let searchSteps = 6
+  /// The rates between which `searchTables` looks.
+  static let tablesRates = 5_000...320_000
+  /// It does not divide a second, so that the samples do not keep step with the nodes' own timers.
+  static let sampleMilliseconds = 930
+  static let samplesPerNote = 5
+  /// How long the audit tables may take to catch up.
+  static let drainSeconds = 1_800
+
+  let plan: ReplicatePlan
+  let cluster: LocalCluster
+  let watch: ClusterWatch
+
+  func run() async throws -> ReplicateReport {
+    var report = ReplicateReport(plan: plan)
+    let record = try await plan.flow == .funded ? fundedInstrument() : cluster.instrument()
+    if plan.searchesTables {
+      try await searchTables(record.dot, &report)
+    } else if let rate = plan.rate {
+      report.runs.append(try await measure(record.dot, rate: rate, plan.seconds))
+    } else {
+      Output.note("the peak: \(plan.window.grouped) orders of each node under way")
+      let peak = try await measure(record.dot, rate: nil, plan.seconds)
+      report.runs.append(peak)
+      if let limit = plan.searchMilliseconds, peak.orders > 0 {
+        try await search(record.dot, peak.ordersPerSecond, UInt64(limit) * 1_000, &report)
+      }
+      if plan.measuresLatency, peak.orders > 0 {
+        report.runs.append(try await measure(record.dot, rate: max(1, peak.ordersPerSecond / 2), plan.seconds))
+      }
+    }
+    report.failures = report.runs.flatMap(\.failures)
+    report.failures += try await watch.disagreement()
+    let statuses = try await watch.statuses(cluster.names).map(\.status)
+    report.bookHash = statuses.first?.bookHash ?? ""
+    report.tradesHash = statuses.first?.tradesHash ?? ""
+    // The hash covers only the fills that are in the tables.
+    if plan.drains, Set(statuses.map(\.tradesHash)).count != 1 {
+      report.failures.append("the nodes hold different fills")
+    }
+    return report
+  }
+
+  /// Defines the instrument of `cluster run --funded`, and gives every account the deposits that it gives.
+  private func fundedInstrument() async throws -> InstrumentRecord {
+    let clients = try await cluster.connectAll(account: BenchCluster.account)
+    let record = try await Instruments.findOrDefine(FlowUnits.funded(nil).instrument(), at: clients)
+    let deposits = plan.flow.accounts(nodes: plan.nodes).flatMap {
+      RandomFlow.Configuration().deposits(for: record.instrument, besides: $0).compactMap(\.transfer)
+    }
+    for outcome in try await clients[0].submit(deposits.map(Command.transfer)) {
+      guard case .accepted = outcome else { throw BenchFailure("a deposit was not accepted: \(outcome)") }
+    }
+    for client in clients { await client.close() }
+    if let failure = try await watch.disagreement().first { throw BenchFailure(failure) }
+    return record
+  }
+
+  /// Halves the ratio of the rates between which the highest one lies. Each trial begins with complete tables.
+  private func searchTables(_ instrument: Dot, _ report: inout ReplicateReport) async throws {
+    var (low, high) = (Self.tablesRates.lowerBound, Self.tablesRates.upperBound)
+    report.highestWithTables = 0
+    for step in 1...Self.searchSteps {
+      let rate = Int(Double(low * high).squareRoot()) / 100 * 100
+      var run = try await measure(instrument, rate: rate, plan.seconds)
+      run.isTrial = true
+      if !plan.drains, step < Self.searchSteps { try await drain(&run) }
+      report.runs.append(run)
+      if run.keepsTables { (low, report.highestWithTables) = (rate, rate) } else { high = rate }
+    }
+  }
+
+  /// Halves the interval in which the highest rate lies.
+  private func search(_ instrument: Dot, _ peak: Int, _ limit: UInt64, _ report: inout ReplicateReport) async throws {
+    var low = 0
+    var high = peak
+    for _ in 0..<Self.searchSteps {
+      let rate = (low + high) / 2
+      guard rate > 0 else { break }
+      var run = try await measure(instrument, rate: rate, Self.searchSeconds)
+      run.isTrial = true
+      report.runs.append(run)
+      let isWithin = (run.finality?.p99 ?? .max) <= limit && run.ordersPerSecond >= rate * 98 / 100
+      if isWithin { low = rate } else { high = rate }
+    }
+    report.highestWithinLimit = low
+  }
+
+  private func figures() throws -> [ProcessFigures] {
+    try cluster.names.compactMap { try cluster.process($0).map { try ProcessFigures($0.pid) } }
+  }
+
+  private func measure(_ instrument: Dot, rate: Int?, _ seconds: Int) async throws -> ReplicateReport.Run {
+    let statusesBefore = try await watch.statuses(cluster.names)
+    let addresses = cluster.names.compactMap { cluster.process($0)?.address }.joined(separator: ",")
+    let child = try BenchChild(
+      "orders",
+      [
+        "bench", "replicate-child", "--to", addresses, "--instrument", "\(instrument)", "--rate", "\(rate ?? 0)",
+        "--window", "\(plan.window)", "--warm-up", "\(plan.warmUp)", "--seconds", "\(seconds)", "--reads",
+        "\(plan.reads)", "--seed", "\(plan.seed)", "--workload", plan.flow.rawValue,
+      ])
+    var run = ReplicateReport.Run(rate: rate ?? 0)
+    func expect(_ word: String) throws {
+      let words = try child.nextWords()
+      guard words == [word] else { throw child.nonsense(words) }
+    }
+    try expect("measuring")
+    let before = try figures()
+    let diskBefore = DiskFigures.writtenBytes(under: cluster.directory.path)
+    let loadBefore = try ProcessFigures(child.pid)
+    let start = ContinuousClock.now
+    let progress = Task { await samples(since: start, of: seconds) }
+    defer { progress.cancel() }
+    try expect("measured")
+    let after = try figures()
+    let diskAfter = DiskFigures.writtenBytes(under: cluster.directory.path)
+    let loadAfter = try ProcessFigures(child.pid)
+    progress.cancel()
+    run.samples = await progress.value
+    let last = try await watch.statuses(cluster.names).map(\.status)
+    run.samples.all.append(try sample(last, since: start))
+    run.auditLag = last.map(\.auditLag)
+    let words = try child.nextWords()
+    guard run.read(words) else { throw child.nonsense(words) }
+    try child.finish()
+    run.microseconds = UInt64(seconds) * 1_000_000
+    run.note(before, after)
+    run.loadCPUMicroseconds = loadAfter.cpuMicroseconds - loadBefore.cpuMicroseconds
+    if let diskBefore, let diskAfter { run.diskBytes = diskAfter - diskBefore }
+    let statusesAfter = try await watch.statuses(cluster.names)
+    run.note(cluster.names, statusesBefore, statusesAfter)
+    run.commitMicroseconds = statusesAfter.map(\.status.fsyncP99Microseconds).max() ?? 0
+    Output.note(
+      "\(run.ordersPerSecond.grouped) orders a second, final after \(run.finality?.p50.grouped ?? "?") µs (p50); "
+        + "the audit tables lag by \(run.auditLag.max() ?? 0)")
+    if plan.drains { try await drain(&run) }
+    run.fileBytes = DiskFigures.bytes(in: cluster.directory.node(cluster.names[0]).path)
+    // The most is needed while the last orders become final, and while the tables catch up.
+    run.peakResidentBytes = try figures().map(\.peakResidentBytes)
+    return run
+  }
+
+  private func sample(_ statuses: [NodeStatus], since start: ContinuousClock.Instant) throws -> ReplicateSamples.Sample
+  {
+    .init(
+      milliseconds: UInt64(start.duration(to: .now).microseconds / 1_000),
+      finalEntries: statuses.map { $0.entries - min($0.entries, $0.tentative) }.max() ?? 0,
+      tablesBehindEntries: statuses.map(\.auditLag).max() ?? 0, restingOrders: statuses.map(\.restingOrders).max() ?? 0,
+      residentBytes: try figures().map(\.residentBytes).max() ?? 0)
+  }
+
+  /// Looks at the nodes until the task is cancelled.
+  private func samples(since start: ContinuousClock.Instant, of seconds: Int) async -> ReplicateSamples {
+    var samples = ReplicateSamples()
+    repeat {
+      guard let statuses = try? await watch.statuses(cluster.names).map(\.status), !statuses.isEmpty,
+        let new = try? sample(statuses, since: start)
+      else { continue }
+      samples.all.append(new)
+      guard samples.all.count % Self.samplesPerNote == 0 else { continue }
+      Output.note(
+        "\(new.milliseconds / 1_000) of \(seconds) s; tables \(new.tablesBehindEntries.counted("entry")) behind; "
+          + "\(new.residentBytes >> 20) MiB")
+    } while (try? await Task.sleep(for: .milliseconds(Self.sampleMilliseconds))) != nil
+    return samples
+  }
+
+  /// Waits until the tables for audit have caught up.
+  private func drain(_ run: inout ReplicateReport.Run) async throws {
+    let before = try figures()
+    let start = ContinuousClock.now
+    try await BenchCluster.wait(for: "the audit tables", seconds: Self.drainSeconds) {
+      let statuses = try await watch.statuses(cluster.names).map(\.status)
+      return statuses.count == cluster.names.count && statuses.allSatisfy { $0.auditLag == 0 && $0.tentative == 0 }
+    }
+    run.drainMicroseconds = UInt64(start.duration(to: .now).microseconds)
+    let spent = zip(before, try figures()).reduce(0) { $0 + $1.1.cpuMicroseconds - $1.0.cpuMicroseconds }
+    let lag = run.auditLag.reduce(0, +) / UInt64(max(1, run.auditLag.count))
+    run.drainNanosecondsPerEntry = lag == 0 ? 0 : spent * 1_000 / lag
+  }
+}

@@ -1,0 +1,35 @@
+/// What the nodes showed during a load, looked at once a second.
+struct ReplicateSamples: Sendable {
+  /// Each value is the highest of all nodes.
+  struct Sample: Hashable, Sendable {
+    /// From the start of the measurement.
+    var milliseconds: UInt64
+    var finalEntries: UInt64
+    var tablesBehindEntries: UInt64
+    var restingOrders: UInt64
+    var residentBytes: UInt64
+  }
+
+  static let minuteMilliseconds: UInt64 = 60_000
+
+  /// In the order of their times.
+  var all: [Sample] = []
+
+  var tablesBehindEntriesMax: UInt64 { all.map(\.tablesBehindEntries).max() ?? 0 }
+
+  /// How long the load takes to make as many entries as the tables lacked at worst; nil if it made none.
+  var tablesBehindMillisecondsMax: UInt64? {
+    guard let first = all.first, let last = all.last, last.finalEntries > first.finalEntries else { return nil }
+    return tablesBehindEntriesMax * (last.milliseconds - first.milliseconds) / (last.finalEntries - first.finalEntries)
+  }
+
+  /// The highest value of each minute. Less than half a minute at the end belongs to the minute before.
+  func byMinute(_ value: (Sample) -> UInt64) -> [UInt64] {
+    guard let end = all.last?.milliseconds else { return [] }
+    let count = max(1, Int((end + Self.minuteMilliseconds / 2) / Self.minuteMilliseconds))
+    return all.reduce(into: Array(repeating: 0, count: count)) { highest, sample in
+      let minute = min(count - 1, Int(sample.milliseconds / Self.minuteMilliseconds))
+      highest[minute] = max(highest[minute], value(sample))
+    }
+  }
+}
