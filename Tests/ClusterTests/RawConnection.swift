@@ -132,6 +132,18 @@ final class RawConnection {
     try await eventually("a frame or the end") { try self.nextNow() }
   }
 
+  /// Reads plain text in place of frames, until it has this part.
+  func text(through part: String) async throws -> String {
+    var bytes: [UInt8] = []
+    return try await eventually(part) {
+      var chunk = [UInt8](repeating: 0, count: 4_096)
+      let count = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
+      bytes += chunk.prefix(max(0, count))
+      let text = String(decoding: bytes, as: UTF8.self)
+      return text.contains(part) ? text : nil
+    }
+  }
+
   /// Nil if nothing has come.
   private func nextNow() throws -> Event? {
     while true {

@@ -17,6 +17,8 @@ struct MarketTradeTests {
       node.trades += more
       recent.add(more)
       if random.chance(1, of: 4) { recent.fill(from: node.answer(HistoryWindow(count: RecentTrades.countMin))) }
+      let few = random.pick(1...RecentTrades.countMin)
+      if random.chance(1, of: 4) { recent.fill(from: node.answer(HistoryWindow(count: few)), asked: few) }
       #expect(recent.trades.count <= 2 * RecentTrades.countMin)
       for _ in 0..<10 {
         let (one, other) = (all.trades.randomElement(using: &random)!, all.trades.randomElement(using: &random)!)

@@ -31,7 +31,7 @@ extension Gateway {
     var order = request.order
     // The ledger checks the orders of a funded instrument.
     let checksCredit = configuration.checksFunds && !market.isFunded
-    if checksCredit, order.type == .market { try await synchronizeMarket() }
+    if checksCredit, order.type == .market { try await synchronizeMarketData() }
     let session = checksCredit ? try await sessionWithBalances(order.account) : try await session(order.account)
     if let refusal = session.refusal { throw refusal }
     // An open order without an id goes by such a name.

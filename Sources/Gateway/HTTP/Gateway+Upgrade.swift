@@ -32,8 +32,17 @@ extension Gateway {
         isForOtherHost: request.isForOtherHost)
     default: throw .unknownPath
     }
-    let key = try Self.handshakeKey(of: request)
-    connection.upgrade(to: session, try request.timeUnit(ofSocket: query), answer: Self.answer(to: key))
+    let answer = Self.answer(to: try Self.handshakeKey(of: request))
+    let unit = try request.timeUnit(ofSocket: query)
+    guard session is StreamSession, !followsMarketData, market.client != nil || market.isMoving else {
+      return connection.upgrade(to: session, unit, answer: answer)
+    }
+    // The client expects every event from the answer on, so the gateway must follow the market first.
+    connection.holdForUpgrade()
+    Task {
+      try? await synchronizeMarketData()
+      connection.upgrade(to: session, unit, answer: answer)
+    }
   }
 
   /// Checks the opening handshake (RFC 6455, section 4.2.1).

@@ -58,6 +58,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   /// The client has said that it sends nothing more. It may still wait for answers.
   private var isInputClosed = false
   private var isReadHeld = false
+  private var awaitsUpgrade = false
   private var hasHeardPart = false
 
   init(_ gateway: Gateway, _ listener: HTTPListener, _ address: ClientAddress) {
@@ -111,7 +112,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   /// Reads nothing while a request waits: a client that sends faster than we answer waits in the system's buffers.
   func read(context: ChannelHandlerContext) {
-    if waiting.isEmpty { context.read() } else { isReadHeld = true }
+    if waiting.isEmpty, !awaitsUpgrade { context.read() } else { isReadHeld = true }
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -189,7 +190,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   private func resume(_ context: ChannelHandlerContext) {
     answerNext()
-    if isReadHeld, waiting.isEmpty {
+    if isReadHeld, waiting.isEmpty, !awaitsUpgrade {
       isReadHeld = false
       context.read()
     }
@@ -219,10 +220,14 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   // MARK: Ending
 
+  /// Reads nothing until `upgrade`: the decoder would keep all of it.
+  func holdForUpgrade() { awaitsUpgrade = true }
+
   /// Ends HTTP here: what comes next are frames, those included that the decoder holds already.
   /// - Precondition: the request that was given to the gateway last asked for it.
   func upgrade(to session: any SocketSession, _ timeUnit: TimeUnit, answer: String) {
     guard let context else { return }
+    if exchange(&awaitsUpgrade, with: false), isInputClosed || listener.isClosing { return context.close(promise: nil) }
     let headers = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: \(answer)"
     write(ByteBuffer(string: "HTTP/1.1 101 Switching Protocols\r\n\(headers)\r\n\r\n"))
     let (channel, pipeline) = (context.channel, context.pipeline.syncOperations)

@@ -7,7 +7,7 @@ extension Gateway {
     guard let interval = CandleInterval(rawValue: try call.parameters.text("interval")) else { throw .interval }
     let grid = CandleGrid(interval, zoneMinutes: try call.parameters.zoneMinutes())
     let window = try call.parameters.window()
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     // Bounds are those of opening times.
     let now = market.milliseconds
     var last = grid.period(of: min(now, window.until))

@@ -80,7 +80,7 @@ extension Gateway {
     let asked = try await market(call)
     guard try call.parameters.symbolStatus() ?? asked.status == asked.status else { throw .otherStatus }
     let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     return asked.depth(of: market.book(of: asked), limit: limit)
   }
 }

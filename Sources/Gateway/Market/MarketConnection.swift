@@ -42,7 +42,7 @@ extension Gateway {
         reached = client
         await survey.keep(to: client.clusterID)
         try await followMarket(client, end)
-        (market.client, market.node, reached) = (client, address, nil)
+        (market.client, market.end, market.node, reached) = (client, end, address, nil)
         accounts.isFinalityStopped = false
         logger.info("market connected", metadata: ["node": "\(address)"])
         for await error in ends { throw error }
@@ -52,9 +52,9 @@ extension Gateway {
         // Only the chooser closes the connection, when it has found a better node.
         market.isMoving = error == .closed
       }
-      market.client = nil
+      let ended = market.client.take() ?? reached
       market.tape.disconnect()
-      await reached?.close()
+      await ended?.close()
       if market.isMoving { continue }
       await chooser.review(avoidsChosen: reached != nil)
       if attempts % configuration.nodes.count == 0 {
@@ -63,7 +63,7 @@ extension Gateway {
     }
   }
 
-  /// Returns once the connection has told all books and trades up to now.
+  /// Returns once the connection has told the instruments, and all books and trades up to now if they are needed.
   /// - Parameter end: takes the reason when the connection ends.
   private func followMarket(
     _ client: RialtoClient, _ end: AsyncStream<ClientError>.Continuation
@@ -82,23 +82,45 @@ extension Gateway {
         }
       }
     }
-    _ = try await client.followLevels { [weak self] result in
-      switch result {
-      case .success(let event): self?.assumeIsolated { $0.take(event) }
-      case .failure(let error): end.yield(error)
-      }
-    }
-    _ = try await client.follow(.tape) { [weak self] result in
-      do {
-        let update = try TapeUpdate(bytes: try result.get())
-        self?.assumeIsolated { $0.take(update) }
-      } catch {
-        end.yield(error as? ClientError ?? .protocolViolation("\(error)"))
-      }
-    }
     try await client.ping()
-    try await readMissingTrades(client)
-    try await catchUp()
+    // No suspension follows this check: a socket that opens while there is no connection does not subscribe itself.
+    if needsMarketData(of: client) { try await followMarketData(client, end) } else { forgetMarketData() }
+  }
+
+  /// Returns once the connection has told all books and trades up to now.
+  private func followMarketData(
+    _ client: RialtoClient, _ end: AsyncStream<ClientError>.Continuation
+  ) async throws(ClientError) {
+    var ids: [UInt64] = []
+    market.subscriptions = nil
+    do throws(ClientError) {
+      ids.append(
+        try await client.followLevels { [weak self] result in
+          switch result {
+          case .success(let event): self?.assumeIsolated { $0.take(event) }
+          case .failure(let error):
+            // A refusal to begin is thrown, and leaves the connection usable.
+            if error.refusalCode == nil || self?.assumeIsolated({ $0.followsMarketData }) == true { end.yield(error) }
+          }
+        })
+      ids.append(
+        try await client.follow(.tape) { [weak self] result in
+          do {
+            let update = try TapeUpdate(bytes: try result.get())
+            self?.assumeIsolated { $0.take(update) }
+          } catch {
+            end.yield(error as? ClientError ?? .protocolViolation("\(error)"))
+          }
+        })
+      try await client.ping()
+      try await readMissingTrades(client)
+      try await catchUp()
+    } catch {
+      ids.forEach(client.unfollow)
+      market.tape.disconnect()
+      throw error
+    }
+    market.subscriptions = (client, ids)
   }
 
   // MARK: Updates from the node
@@ -241,6 +263,18 @@ extension Gateway {
     market.isSynchronizing = false
   }
 
+  /// A failure concerns only the calls that need books or trades.
+  private func beginMarketDataIfNeeded(_ client: RialtoClient) async {
+    guard client === market.client, !followsMarketData, needsMarketData(of: client), let end = market.end else {
+      return
+    }
+    do throws(ClientError) {
+      try await followMarketData(client, end)
+    } catch {
+      market.refusal = "\(error)"
+    }
+  }
+
   private func reachNode() async -> Bool {
     let deadline = ContinuousClock.now + .milliseconds(Self.nodeTimeoutMilliseconds)
     while market.connectionTask?.isCancelled == false {
@@ -253,6 +287,7 @@ extension Gateway {
           if let stamp = accounts.stampOfFormerNode.take() {
             _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: Self.formerNodeMilliseconds))
           }
+          await beginMarketDataIfNeeded(client)
           try await client.ping()
           return true
         } catch {

@@ -5,6 +5,8 @@ import RialtoClient
 struct MarketState {
   /// Nil while the gateway looks for a node that answers.
   var client: RialtoClient?
+  /// Takes the reason when that connection ends.
+  var end: AsyncStream<ClientError>.Continuation?
   /// Where that node is.
   var node: Address
   /// Why there is none.
@@ -21,6 +23,10 @@ struct MarketState {
   private(set) var assets = Assets()
   /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
   private(set) var descriptions: [JSON] = []
+
+  var demand = MarketDemand()
+  /// The subscriptions to books and trades, once they have told everything. They may be those of a lost connection.
+  var subscriptions: (client: RialtoClient, ids: [UInt64])?
   var books: [Symbol: LiveBook] = [:]
   /// The highest number of an update in any book.
   var newestUpdate: UInt64 = 0

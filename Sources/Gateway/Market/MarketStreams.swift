@@ -70,6 +70,7 @@ extension Gateway {
     for feed in market.followers.feeds[.none] ?? [] {
       if case .allTickers(let kind) = feed.stream.content { publishAllTickers(kind, to: feed, now) }
     }
+    tendMarketData()
     maintainBooks(now)
     renewListings()
     Task { await publishCandles() }

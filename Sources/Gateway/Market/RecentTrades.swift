@@ -18,12 +18,12 @@ struct RecentTrades: Sendable {
     }
   }
 
-  /// - Parameter newest: the last `countMin` trades of the instrument, asked for a moment ago; fewer are all.
-  mutating func fill(from newest: [StoredFill]) {
+  /// - Parameter newest: the last `asked` trades of the instrument, as of a moment ago; fewer are all.
+  mutating func fill(from newest: [StoredFill], asked: Int = countMin) {
     // A full memory has more than that, and may have dropped the trades in between.
     guard trades.count < Self.countMin else { return }
     trades.insert(contentsOf: newest.prefix { $0.number < first }, at: 0)
-    first = newest.count < Self.countMin ? 1 : trades[0].number
+    first = newest.count < asked ? 1 : trades[0].number
   }
 
   /// - Returns: nil if some of the window may be missing here.

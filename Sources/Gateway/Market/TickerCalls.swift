@@ -13,7 +13,7 @@ extension Gateway {
       }
     let isMini = try parameters.word("type", ["FULL": false, "MINI": true]) ?? false
     let (asked, isOne) = try await markets(call)
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     let now = market.milliseconds
     let deadline = ContinuousClock.now + Self.historyTimeout
     // Start reading for all of them before waiting for the first.
@@ -45,7 +45,7 @@ extension Gateway {
 
   func averagePrice(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     let now = market.milliseconds
     let total = try await readCandles(of: asked, until: .now + Self.historyTimeout) {
       AveragePrice.total(in: &$0, now: now)
@@ -56,7 +56,7 @@ extension Gateway {
 
   func priceTicker(_ call: Call) async throws(APIError) -> JSON {
     let (asked, isOne) = try await markets(call)
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     var tickers: [JSON] = []
     for one in asked {
       let last = try await trades(of: one, HistoryWindow(count: 1)).last
@@ -71,7 +71,7 @@ extension Gateway {
 
   func bookTicker(_ call: Call) async throws(APIError) -> JSON {
     let (asked, isOne) = try await markets(call)
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     let tickers = asked.map { one in
       let book = market.book(of: one)
       return JSON.object {

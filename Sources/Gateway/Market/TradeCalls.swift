@@ -9,7 +9,7 @@ extension Gateway {
   func trades(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
     let window = try call.parameters.window(first: "fromId")
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     let trades = try await trades(of: asked, HistoryWindow(first: window.first, count: window.count))
     return JSON.array { json in for trade in trades { json.element { asked.write(trade, to: &$0) } } }
   }
@@ -18,7 +18,7 @@ extension Gateway {
     let asked = try await market(call)
     let window = try call.parameters.window(first: "fromId")
     if window.first > 0, window.since > 0 { throw .exclusive("fromId", "startTime") }
-    try await synchronizeMarket()
+    try await synchronizeMarketData()
     let rows =
       window.isFromEnd ? try await newestRows(of: asked, window) : try await rows(of: asked, from: window)
     return JSON.array { json in for row in rows { json.element { asked.write(row, to: &$0) } } }
@@ -75,12 +75,27 @@ extension Gateway {
       guard window.isFromEnd, window.until == HistoryWindow.timeMax else {
         return try await client.tradeHistory(of: asked.dot, window)
       }
-      let newest = try await client.tradeHistory(of: asked.dot, HistoryWindow(count: RecentTrades.countMin))
-      market.trades[asked.dot, default: RecentTrades()].fill(from: newest)
-      return newest.suffix(window.count)
+      return try await newestTrades(of: asked.dot, count: window.count, client)
     } catch {
       throw APIError(reading: error)
     }
+  }
+
+  /// Fills the memory, too. A node that has joined from a snapshot may have enough for this call, but not for that.
+  private func newestTrades(
+    of instrument: Dot, count: Int, _ client: RialtoClient
+  ) async throws(ClientError) -> [StoredFill] {
+    var asked = RecentTrades.countMin
+    var newest: [StoredFill]
+    do throws(ClientError) {
+      newest = try await client.tradeHistory(of: instrument, HistoryWindow(count: asked))
+    } catch {
+      guard count < asked, error.refusalCode == .notFound || error.refusalCode == .busy else { throw error }
+      asked = count
+      newest = try await client.tradeHistory(of: instrument, HistoryWindow(count: asked))
+    }
+    market.trades[instrument, default: RecentTrades()].fill(from: newest, asked: asked)
+    return newest.suffix(count)
   }
 }
 

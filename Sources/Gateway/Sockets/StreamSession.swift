@@ -40,6 +40,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   func open(_ socket: WebSocket, _ gateway: isolated Gateway) {
     self.socket = socket
+    gateway.market.demand.addSocket()
     follow(exchange(&unknown, with: []), gateway)
   }
 
@@ -64,6 +65,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   func close(_ gateway: isolated Gateway) {
     for stream in streams.keys { gateway.market.followers.remove(self, stream) }
+    gateway.market.demand.removeSocket(atMilliseconds: AccountSessions.now())
     gateway.trust.detach(self)
     for sink in accounts.values { sink.end(gateway) }
     accounts = [:]

@@ -22,6 +22,8 @@ struct MarketRound {
 final class MarketSubscriptions {
   /// Changes are gathered this long before they are sent.
   private static let intervalMilliseconds: Int64 = 20
+  /// Without subscribers they are dropped this often: the book cannot release a level until its change is taken.
+  private static let idleMilliseconds: Int64 = 1_000
   /// A book hash is computed at most this often for subscribers.
   private static let bookHashMilliseconds: Int64 = 100
   /// Trades kept for subscribers between two rounds; beyond it the oldest are dropped and sequences skip.
@@ -33,8 +35,13 @@ final class MarketSubscriptions {
   private var lastHash = NIODeadline.now()
   /// Whether a change has been published without its book hash, or not at all.
   private var owesHash = false
+  /// The book notes its changes from the first round on.
+  private var hasBegun = false
 
-  var isRoundDue: Bool { !subscriptions.isEmpty && .now() - lastRound >= .milliseconds(Self.intervalMilliseconds) }
+  var isRoundDue: Bool {
+    let interval = subscriptions.isEmpty ? Self.idleMilliseconds : Self.intervalMilliseconds
+    return hasBegun && .now() - lastRound >= .milliseconds(interval)
+  }
 
   func count(of session: ClientSession) -> Int { subscriptions.count { $0.call.session === session } }
 
@@ -71,7 +78,7 @@ final class MarketSubscriptions {
   /// - Returns: nil if there is nothing to publish, or no subscriber.
   func takeRound(_ replica: inout Replica) -> MarketRound? {
     let now = NIODeadline.now()
-    lastRound = now
+    (lastRound, hasBegun) = (now, true)
     let (changes, trades) = (replica.takeChangedLevels(), exchange(&trades, with: []))
     guard !subscriptions.isEmpty, !changes.isEmpty || !trades.isEmpty || owesHash else { return nil }
     owesHash = now - lastHash < .milliseconds(Self.bookHashMilliseconds)
