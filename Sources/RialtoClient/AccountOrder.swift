@@ -36,6 +36,16 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   public var instrument: Dot { detail.instrument }
   public var quoteValue: Int64 { detail.quoteValue }
 
+  /// Without the coder, as `OrderDetail`.
+  public func write(to writer: inout ByteWriter) {
+    detail.write(to: &writer)
+    filledValue.write(to: &writer)
+    writer.writeLots(preventedLots)
+    triggered.write(to: &writer)
+    changed.write(to: &writer)
+    writer.write(refersTo)
+  }
+
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       detail: field(\.detail), filledValue: field(\.filledValue),

@@ -70,6 +70,17 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
     self.isTruncated = isTruncated
   }
 
+  /// Without the coder, as `OrderDetail`.
+  public func write(to writer: inout ByteWriter) {
+    writer.write(entry)
+    stamp.write(to: &writer)
+    writer.writeVarint(UInt64(events.count))
+    for place in events.indices { events[place].write(to: &writer) }
+    writer.write(rejection?.rawValue ?? 0)
+    writer.write(target)
+    writer.write(isTruncated)
+  }
+
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     entry = try field.entry(\.entry, "entry")
     stamp = try field(\.stamp)
@@ -109,6 +120,14 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     self.order = order
     self.lots = lots
     self.trade = trade
+  }
+
+  /// Without the coder, as `OrderDetail`.
+  public func write(to writer: inout ByteWriter) {
+    kind.write(to: &writer)
+    order.write(to: &writer)
+    writer.writeLots(lots)
+    trade?.write(to: &writer)
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {

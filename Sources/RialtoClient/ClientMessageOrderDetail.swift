@@ -89,6 +89,34 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     side.rawValue | type.rawValue << 1 | timeInForce.rawValue << 3 | (postOnly ? 32 : 0) | (isFinal ? 64 : 0)
   }
 
+  private var moreShape: UInt8 {
+    selfTradePrevention.rawValue | (isWaiting ? 8 : 0) | (quoteValue != 0 ? 16 : 0) | (instrument.isNone ? 0 : 32)
+  }
+
+  /// The same bytes as `init(coding:)` gives. A node writes this for every event of a followed account, and the coder
+  /// copies a large record for each field.
+  public func write(to writer: inout ByteWriter) {
+    writer.write(dot)
+    writer.writeVarint(stamp.value)
+    clientOrderID.write(to: &writer)
+    symbol.write(to: &writer)
+    account.write(to: &writer)
+    writer.write(shape)
+    writer.write(moreShape)
+    writer.writeSigned(priceTicks)
+    writer.writeSigned(quantityLots)
+    writer.writeSigned(stopPriceTicks)
+    writer.writeSigned(displayLots)
+    writer.writeVarint(expiry.value)
+    writer.writeLots(openLots)
+    writer.writeLots(filledLots)
+    status.write(to: &writer)
+    writer.write(reason)
+    writer.writeVarint(fillsOmitted)
+    if quoteValue != 0 { writer.writeSigned(quoteValue) }
+    if !instrument.isNone { writer.write(instrument) }
+  }
+
   /// All but the fills.
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     dot = try field.entry(\.dot, "order id")
@@ -97,10 +125,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     symbol = try field(\.symbol)
     account = try field(\.account)
     let shape = try field.flags("order shape", known: 127, \.shape)
-    let more = try field.flags("order shape", known: 63) {
-      $0.selfTradePrevention.rawValue | ($0.isWaiting ? 8 : 0) | ($0.quoteValue != 0 ? 16 : 0)
-        | ($0.instrument.isNone ? 0 : 32)
-    }
+    let more = try field.flags("order shape", known: 63, \.moreShape)
     guard let side = Side(rawValue: shape & 1), let type = OrderType(rawValue: shape >> 1 & 3),
       let timeInForce = TimeInForce(rawValue: shape >> 3 & 3), let prevention = SelfTradePrevention(rawValue: more & 7)
     else { throw .invalid(field: "order shape") }

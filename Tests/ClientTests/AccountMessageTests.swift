@@ -113,6 +113,17 @@ extension RandomMessages {
     }
   }
 
+  /// Orders are written without the coder that reads them.
+  @Test func anOrderKeepsItsOptionalFields() throws {
+    for seed in 1...100 as ClosedRange<UInt64> {
+      var random = RandomMessages(seed: seed)
+      var order = random.accountOrder()
+      (order.detail.quoteValue, order.detail.instrument) = (random.flag() ? random.signed() : 0, random.dotOrNone())
+      let update = AccountUpdate.open([order], isTruncated: false, trades: 0, through: .zero)
+      try check(update, \.bytes, AccountUpdate.init(bytes:), seed)
+    }
+  }
+
   /// The longest ones fit into a frame.
   @Test func theLongestFit() {
     let most = Int64.max
