@@ -73,11 +73,11 @@ package struct JSON: Hashable, Sendable {
   }
   package subscript(_ name: StaticString) -> Int {
     @available(*, unavailable) get { 0 }
-    set { number(name, String(newValue)) }
+    set { number(name, UInt64(newValue.magnitude), isNegative: newValue < 0) }
   }
   package subscript(_ name: StaticString) -> UInt64 {
     @available(*, unavailable) get { 0 }
-    set { number(name, String(newValue)) }
+    set { number(name, newValue) }
   }
   package subscript(_ name: StaticString) -> Bool {
     @available(*, unavailable) get { false }
@@ -98,7 +98,7 @@ package struct JSON: Hashable, Sendable {
   // MARK: Elements of an array
 
   package mutating func element(_ value: String) { string(nil, value) }
-  package mutating func element(_ value: Int) { number(nil, String(value)) }
+  package mutating func element(_ value: Int) { number(nil, UInt64(value.magnitude), isNegative: value < 0) }
   package mutating func element(_ value: JSON) { member(nil, value) }
   package mutating func element(_ body: (inout JSON) -> Void) { object(nil, body) }
   package mutating func list(_ body: (inout JSON) -> Void) { array(nil, body) }
@@ -119,8 +119,7 @@ package struct JSON: Hashable, Sendable {
 
   /// - Parameter text: JSON already.
   package mutating func literal(_ name: StaticString?, _ text: StaticString) {
-    begin(name)
-    append(text)
+    write(name, bytesMax: text.utf8CodeUnitCount) { $0.write(text: text) }
   }
 
   /// Writes a name that is known only at run time. The next element is its value.
@@ -138,9 +137,23 @@ package struct JSON: Hashable, Sendable {
   }
 
   private mutating func string(_ name: StaticString?, _ value: String, escapesControls: Bool = true) {
+    var value = value
+    value.withUTF8 { bytes in
+      guard bytes.allSatisfy({ $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }) else {
+        return escape(name, bytes, escapesControls: escapesControls)
+      }
+      write(name, bytesMax: bytes.count + 2) { cursor in
+        cursor.write(byte: UInt8(ascii: "\""))
+        cursor.write(bytes: bytes)
+        cursor.write(byte: UInt8(ascii: "\""))
+      }
+    }
+  }
+
+  private mutating func escape(_ name: StaticString?, _ bytes: UnsafeBufferPointer<UInt8>, escapesControls: Bool) {
     begin(name)
     utf8.append(UInt8(ascii: "\""))
-    for byte in value.utf8 {
+    for byte in bytes {
       switch byte {
       case UInt8(ascii: "\""), UInt8(ascii: "\\"): utf8 += [UInt8(ascii: "\\"), byte]
       case 0..<0x20 where escapesControls: utf8 += ((byte < 16 ? "\\u000" : "\\u00") + String(byte, radix: 16)).utf8
@@ -150,13 +163,15 @@ package struct JSON: Hashable, Sendable {
     utf8.append(UInt8(ascii: "\""))
   }
 
-  private mutating func number(_ name: StaticString?, _ digits: String) {
-    begin(name)
-    utf8.append(contentsOf: digits.utf8)
+  private mutating func number(_ name: StaticString?, _ magnitude: UInt64, isNegative: Bool = false) {
+    write(name, bytesMax: TextCursor.digitsMax + 1) { cursor in
+      if isNegative { cursor.write(byte: UInt8(ascii: "-")) }
+      cursor.write(digitsOf: magnitude)
+    }
   }
 
   private mutating func time(_ name: StaticString?, _ milliseconds: UInt64, isClosing: Bool) {
-    number(name, String(milliseconds))
+    number(name, milliseconds)
     // 0 means "no time" in either unit.
     if milliseconds > 0 { times.append(TimeMark(end: utf8.count, isClosing: isClosing)) }
   }
@@ -164,22 +179,29 @@ package struct JSON: Hashable, Sendable {
   private mutating func enclose(
     _ name: StaticString?, _ start: Unicode.Scalar, _ end: Unicode.Scalar, _ body: (inout JSON) -> Void
   ) {
-    begin(name)
-    utf8.append(UInt8(ascii: start))
+    write(name, bytesMax: 1) { $0.write(byte: UInt8(ascii: start)) }
     needsComma = false
     body(&self)
     utf8.append(UInt8(ascii: end))
     needsComma = true
   }
 
-  private mutating func begin(_ name: StaticString?) {
-    if needsComma { utf8.append(UInt8(ascii: ",")) }
-    needsComma = true
-    guard let name else { return }
-    utf8.append(UInt8(ascii: "\""))
-    append(name)
-    utf8.append(UInt8(ascii: "\""))
-    utf8.append(UInt8(ascii: ":"))
+  private mutating func begin(_ name: StaticString?) { write(name, bytesMax: 0) { _ in } }
+
+  /// Writes the comma, the name and a value of at most so many bytes.
+  @inline(__always) private mutating func write(
+    _ name: StaticString?, bytesMax: Int, _ value: (inout TextCursor) -> Void
+  ) {
+    let hasComma = exchange(&needsComma, with: true)
+    utf8.append(atMost: (name?.utf8CodeUnitCount ?? 0) + #","":"#.utf8.count + bytesMax) { cursor in
+      if hasComma { cursor.write(byte: UInt8(ascii: ",")) }
+      if let name {
+        cursor.write(byte: UInt8(ascii: "\""))
+        cursor.write(text: name)
+        cursor.write(text: "\":")
+      }
+      value(&cursor)
+    }
   }
 
   private mutating func append(_ text: StaticString) {
