@@ -89,10 +89,15 @@ public actor Gateway {
 
   // MARK: Operations
 
-  /// Answers a call, whichever way it came.
-  func answer(_ call: Call) async throws(APIError) -> Answer {
+  /// The checks that come before those of the operation itself.
+  func check(_ call: Call) throws(APIError) {
     try call.operation.check(call.parameters)
     if memoryShortage != nil { try refuseForMemory(call.operation) }
+  }
+
+  /// Answers a call, whichever way it came.
+  func answer(_ call: Call) async throws(APIError) -> Answer {
+    try check(call)
     return switch call.operation {
     case .ping: Answer(.raw("{}"))
     case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })

@@ -26,8 +26,8 @@ struct OrderAnswerTests {
   @Test(arguments: [false, true]) func aRefusalIsUncertainIfAnotherNodeMayHaveTheCommand(wasSentBefore: Bool) async {
     let completion = await withCheckedContinuation { waiter in
       let submission = Submission(
-        .cancelAll(CancelAll(account: AccountID(7))), Market.bitcoin.instrument.symbol, name: nil,
-        deadlineMilliseconds: 0, waiter)
+        .cancelAll(CancelAll(account: AccountID(7))), Market.bitcoin.instrument.symbol, withinMilliseconds: 0
+      ) { waiter.resume(returning: $0) }
       submission.wasSentBefore = wasSentBefore
       submission.refuse(.refused(RequestRefusal(.notReady, "this node only follows")))
     }

@@ -52,7 +52,7 @@ struct SignatureTests {
   @Test(arguments: [
     ("signature=00&a=1&b=%20", ["a=1&b=%20"]), ("a=1&signature=00&b=2", ["a=1", "&b=2"]),
     ("a=1&signature=00", ["a=1", ""]),
-    ("signature=00", [""]), ("xsignature=00&signature=", ["xsignature=00&signature="]), ("", [""]),
+    ("signature=00", [""]), ("xsignature=00&signature=", ["xsignature=00&signature="]), ("", []),
   ])
   func payloadIsWhatWasSent(text: String, payload: [String]) {
     #expect(Form(Array(text.utf8)).signed.map { String(decoding: $0, as: UTF8.self) } == payload)

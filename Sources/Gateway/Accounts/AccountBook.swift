@@ -75,14 +75,13 @@ struct AccountBook: Sendable {
     // The names differ after a move between a node of version 0.1.0 and a later one.
     let (name, nameBefore) = (order.instrumentName, (before ?? order).instrumentName)
     guard lots != lotsBefore || value != valueBefore || name != nameBefore else { return }
+    if name == nameBefore { return positions[name, default: .none].lock((lots, value), for: (lotsBefore, valueBefore)) }
     hold((lots, value), of: name)
-    positions[nameBefore, default: .none].lockedLots -= lotsBefore
-    positions[nameBefore, default: .none].lockedValue -= valueBefore
+    positions[nameBefore, default: .none].lock((0, 0), for: (lotsBefore, valueBefore))
   }
 
   mutating func hold(_ more: Hold, of instrument: InstrumentName) {
-    positions[instrument, default: .none].lockedLots += more.lots
-    positions[instrument, default: .none].lockedValue += more.value
+    positions[instrument, default: .none].lock(more, for: (0, 0))
   }
 
   // MARK: Dates
@@ -134,6 +133,11 @@ struct AccountBook: Sendable {
 
 extension AccountBook.Position {
   static let none = AccountBook.Position(traded: AccountHolding(instrument: .none))
+
+  fileprivate mutating func lock(_ new: Hold, for old: Hold) {
+    lockedLots = lockedLots + new.lots - old.lots
+    lockedValue = lockedValue + new.value - old.value
+  }
 }
 
 extension AccountOrder {

@@ -65,6 +65,8 @@ final class AccountSession: @unchecked Sendable {
   private var firstTentative: [ClientOrderID: Dot] = [:]
   /// Orders that hold funds back, and that the node has not answered yet.
   private var unanswered: [ObjectIdentifier: Submission] = [:]
+  /// The commands of this turn of the event loop. They count as sent, and go to the connection in one call.
+  private var outgoing: (client: RialtoClient, connection: Int, submissions: [Submission])?
   /// Waits for the next connection.
   private(set) var unsent: [Submission] = []
   private(set) var counts = Counts()
@@ -234,7 +236,17 @@ final class AccountSession: @unchecked Sendable {
     guard isReady, !isPaused, let client else { return unsent.append(submission) }
     counts.sent += 1
     if submission.hold != (0, 0) { unanswered[ObjectIdentifier(submission)] = submission }
-    client.submit([submission.command]) { [self, connection] _, outcome in take(outcome, submission, connection) }
+    if outgoing?.connection != connection {
+      flush()
+      outgoing = (client, connection, [])
+      sessions.loop.execute { [self] in flush() }
+    }
+    outgoing?.submissions.append(submission)
+  }
+
+  private func flush() {
+    guard let (client, connection, submissions) = outgoing.take() else { return }
+    client.submit(submissions.map(\.command)) { [self] in take($1, submissions[$0], connection) }
   }
 
   private func take(_ outcome: Outcome, _ submission: Submission, _ connection: Int) {

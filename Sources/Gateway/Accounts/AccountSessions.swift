@@ -22,7 +22,7 @@ final class AccountSessions: @unchecked Sendable {
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
   private var reports: UInt64 = 0
-  private let loop: any EventLoop
+  let loop: any EventLoop
   private var ticks: RepeatedTask?
   private var due: [Int64: [(session: AccountSession, entry: Dot)]] = [:]
   /// The last generated client order id. Its upper half tells gateways apart, its lower half counts.
@@ -83,8 +83,9 @@ final class AccountSessions: @unchecked Sendable {
   /// Stops waiting for an entry to become final.
   func expire(_ entry: Dot, of session: AccountSession, atMilliseconds time: Int64) {
     let timer = time / Self.timerMilliseconds + 1
+    let timers = due.count
     due[timer, default: []].append((session, entry))
-    guard due[timer]?.count == 1 else { return }
+    guard due.count > timers else { return }
     loop.scheduleTask(deadline: .uptimeNanoseconds(UInt64(timer * Self.timerMilliseconds) * 1_000_000)) { [self] in
       for (session, entry) in due.removeValue(forKey: timer) ?? [] { session.stopWaiting(for: entry) }
     }

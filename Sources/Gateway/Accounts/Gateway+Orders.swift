@@ -9,6 +9,40 @@ extension Gateway {
     return try await place(try orderRequest(call, market), market)
   }
 
+  /// As `placeOrder` without a task, which would cost as much as the rest. An order needs none if its instrument and
+  /// its account's session are at hand, and no credit is checked.
+  /// - Parameter tell: called once, on the event loop, if this returns true.
+  /// - Returns: false if the call needs `answer`; then nothing has happened.
+  func placeOrderDirectly(_ call: Call, tell: @escaping AnswerHandler) throws(APIError) -> Bool {
+    guard let market = call.parameters["symbol"].flatMap(liveMarket), !checksCredit(in: market),
+      let session = readySession(try call.signer())
+    else { return false }
+    try check(call)
+    let request = try orderRequest(call, market)
+    try checkRoom(for: request.order, in: session)
+    let placement = try admit(request, market, session, counted: nil)
+    let submission = Submission(
+      .order(placement.order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds
+    ) { [self] completion in
+      assumeIsolated { gateway in
+        if let answer = placement.answer(ifTakenBy: completion) { return tell(gateway, .success(answer)) }
+        Task(executorPreference: executor) { await self.conclude(placement, completion, session, tell: tell) }
+      }
+    }
+    session.send(submission)
+    return true
+  }
+
+  private func conclude(
+    _ placement: Placement, _ completion: Submission.Completion, _ session: AccountSession, tell: AnswerHandler
+  ) async {
+    do throws(APIError) {
+      tell(self, .success(try await answer(placement, completion, session)))
+    } catch {
+      tell(self, .failure(error))
+    }
+  }
+
   /// Checks an order as far as that needs no book.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     let market = try await self.market(call)
@@ -28,23 +62,39 @@ extension Gateway {
 
   /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
-    var order = request.order
-    // The ledger checks the orders of a funded instrument.
-    let checksCredit = configuration.checksFunds && !market.isFunded
+    let (order, checksCredit) = (request.order, checksCredit(in: market))
     if checksCredit, order.type == .market { try await synchronizeMarketData() }
     let session = checksCredit ? try await sessionWithBalances(order.account) : try await session(order.account)
-    if let refusal = session.refusal { throw refusal }
-    // An open order without an id goes by such a name.
-    if let dot = APINames.entry(named: order.clientOrderID.description),
-      session.book[.dot(dot)]?.detail.clientOrderID.isNone == true
-    {
-      throw .duplicate
-    }
+    try checkRoom(for: order, in: session)
     let hold = checksCredit ? hold(for: order, market, in: session) : (0, 0)
     // An open order that is sent again has been paid for, and the book rejects any other one with its id.
     if hold == nil, session.book[.client(order.clientOrderID)] == nil {
       return try await answer(unpaid: request, market, session)
     }
+    let placement = try admit(request, market, session, counted: counted)
+    let completion = await submit(
+      .order(placement.order), market, holding: hold ?? (0, 0), within: request.finalWithinMilliseconds, session)
+    return try await answer(placement, completion, session)
+  }
+
+  /// The ledger checks the orders of a funded instrument.
+  private func checksCredit(in market: Market) -> Bool { configuration.checksFunds && !market.isFunded }
+
+  private func checkRoom(for order: Order, in session: AccountSession) throws(APIError) {
+    if let refusal = session.refusal { throw refusal }
+    // An open order without an id goes by such a name.
+    if order.clientOrderID.kind == .text, let dot = APINames.entry(named: order.clientOrderID.description),
+      session.book[.dot(dot)]?.detail.clientOrderID.isNone == true
+    {
+      throw .duplicate
+    }
+  }
+
+  /// Counts an order against its account's limits. The caller must send it before it suspends.
+  private func admit(
+    _ request: OrderRequest, _ market: Market, _ session: AccountSession, counted: Int?
+  ) throws(APIError) -> Placement {
+    var order = request.order
     let count = if let counted { counted } else { try limits.countOrder(of: order.account) }
     if let limit = trust.limits[order.account]?.ordersPerSecond,
       session.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
@@ -53,17 +103,22 @@ extension Gateway {
     }
     // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = accounts.makeClientOrderID() }
-    switch await submit(
-      .order(order), market, holding: hold ?? (0, 0), within: request.finalWithinMilliseconds, session)
-    {
+    return Placement(order, of: request, in: market, orderCount: count)
+  }
+
+  private func answer(
+    _ placement: Placement, _ completion: Submission.Completion, _ session: AccountSession
+  ) async throws(APIError) -> Answer {
+    if let answer = placement.answer(ifTakenBy: completion) { return answer }
+    switch completion {
     case .final(let entry, _):
-      let (placed, trades) = try await placed(by: entry, order.account)
-      return Answer(placed.placed(market, request.responseType, trades), orderCount: count)
+      let (original, trades) = try await original(repeatedBy: entry, session.account)
+      return placement.answer(original, trades)
     case .taken(let acceptance):
-      let taken = AccountOrder(tentative: order, acceptance, market.instrument.symbol)
-      let first = await first(named: request.order.clientOrderID, in: session) ?? taken
+      let taken = AccountOrder(tentative: placement.order, acceptance, placement.market.instrument.symbol)
+      let first = await first(named: placement.givenID, in: session) ?? taken
       guard first.dot == taken.dot || first.hasTerms(of: taken) else { throw .duplicate }
-      return Answer(first.placed(market, request.responseType, []), orderCount: count)
+      return placement.answer(first, [])
     case .failed(let error): throw error
     }
   }
@@ -96,16 +151,12 @@ extension Gateway {
     return session[.client(id)]
   }
 
-  /// An order's state after its own entry, and the trades of that entry. For a repeat, the current state of the
-  /// original order.
-  private func placed(
-    by entry: AccountEntry, _ account: AccountID
+  /// The current state of the order that a rejected one repeats, and the trades that it made on arrival.
+  /// - Throws: the reason of any other rejection.
+  private func original(
+    repeatedBy entry: AccountEntry, _ account: AccountID
   ) async throws(APIError) -> (AccountOrder, [AccountTrade]) {
-    let events = entry.events.filter { $0.order.dot == entry.entry }
-    guard let order = events.last?.order else { throw .timeout }
-    guard let reason = order.detail.rejectReason else {
-      return (order, events.compactMap(\.trade).filter { $0.order == order.dot && !$0.isMaker })
-    }
+    guard let order = entry.ownOrder, let reason = order.detail.rejectReason else { throw .timeout }
     guard reason == .repeated else { throw reason.apiError }
     // The order exists, so no error may say that nothing has happened.
     let first = try? await ask(account) { (client) throws(ClientError) in

@@ -16,6 +16,13 @@ extension Gateway {
     return session
   }
 
+  /// The same without waiting; nil unless it is connected.
+  func readySession(_ account: AccountID) -> AccountSession? {
+    guard let session = accounts.all[account], session.isReady else { return nil }
+    session.lastUsedMilliseconds = AccountSessions.now()
+    return session
+  }
+
   private func open(_ account: AccountID) throws(APIError) -> AccountSession {
     let session = try accounts.add(account, of: self)
     session.connectionTask = Task { await keepConnected(session) }
@@ -216,10 +223,9 @@ extension Gateway {
     _ session: AccountSession
   ) async -> Submission.Completion {
     await withCheckedContinuation { waiter in
-      let submission = Submission(
-        command, market.instrument.symbol, name: name,
-        deadlineMilliseconds: AccountSessions.now() + Int64(milliseconds),
-        waiter)
+      let submission = Submission(command, market.instrument.symbol, name: name, withinMilliseconds: milliseconds) {
+        waiter.resume(returning: $0)
+      }
       submission.hold = hold()
       session.send(submission)
     }

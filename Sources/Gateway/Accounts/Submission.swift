@@ -30,7 +30,7 @@ final class Submission: @unchecked Sendable {
   let deadlineMilliseconds: Int64
   /// The funds that an order reserves until it is final, if funds are checked.
   var hold: Hold = (0, 0)
-  private var waiter: CheckedContinuation<Completion, Never>?
+  private var waiter: ((Completion) -> Void)?
   var acceptance: Acceptance?
   /// A connection was lost before it was final.
   var wasSentBefore = false
@@ -41,24 +41,22 @@ final class Submission: @unchecked Sendable {
   /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []
 
+  /// - Parameter waiter: called once, in the middle of the session's work. It must not call the session.
   init(
-    _ command: Command, _ symbol: Symbol, name: String?, deadlineMilliseconds: Int64,
-    _ waiter: CheckedContinuation<Completion, Never>
+    _ command: Command, _ symbol: Symbol, name: String? = nil, withinMilliseconds: UInt64,
+    waiter: @escaping (Completion) -> Void
   ) {
     self.command = command
     self.symbol = symbol
     self.name = name
-    self.deadlineMilliseconds = deadlineMilliseconds
+    deadlineMilliseconds = AccountSessions.now() + Int64(withinMilliseconds)
     self.waiter = waiter
   }
 
   var isAwaited: Bool { waiter != nil }
 
   /// Only the first call has an effect.
-  func end(_ completion: Completion) {
-    waiter?.resume(returning: completion)
-    waiter = nil
-  }
+  func end(_ completion: Completion) { waiter.take()?(completion) }
 
   /// Ends it with an error that says that nothing has happened, unless an earlier node may have taken it.
   func refuse(_ error: APIError) { end(.failed(wasSentBefore ? .timeout : error)) }

@@ -9,25 +9,28 @@ enum Decimal {
   /// - Throws: -1100 if it is no plain decimal.
   static func count(_ text: String, of increment: Increment, _ name: String) throws(APIError) -> Int64? {
     let (whole, fraction) = try digits(text, name)
-    guard fraction.count <= Int(increment.scale) else { return nil }
+    guard fraction <= Int(increment.scale) else { return nil }
     // At most 20 + 18 digits: below 2^128.
     var value: UInt128 = 0
-    for digit in whole { value = value * 10 + UInt128(digit - 48) }
-    for digit in fraction { value = value * 10 + UInt128(digit - 48) }
-    for _ in fraction.count..<Int(increment.scale) { value *= 10 }
+    var text = text
+    text.withUTF8 { bytes in
+      for place in 0..<whole { value = value &* 10 &+ UInt128(bytes[place] - 48) }
+      for place in 0..<fraction { value = value &* 10 &+ UInt128(bytes[whole + 1 + place] - 48) }
+    }
+    for _ in fraction..<Int(increment.scale) { value &*= 10 }
     let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment.mantissa))
     return rest == 0 && count <= 1 << 62 ? Int64(count) : nil
   }
 
   /// - Throws: -1100 if it is no plain decimal; -1111 if it has more decimals than these, or than an amount has.
   static func amount(_ text: String, decimalsMax: Int = Amount.decimals, _ name: String) throws(APIError) -> Amount {
-    guard try digits(text, name).fraction.count <= min(decimalsMax, Amount.decimals) else { throw .tooPrecise(name) }
+    guard try digits(text, name).fraction <= min(decimalsMax, Amount.decimals) else { throw .tooPrecise(name) }
     do { return try Amount(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
   }
 
   /// - Throws: as `amount`; -1130 above 1.
   static func feeRate(_ text: String, _ name: String) throws(APIError) -> FeeRate {
-    guard try digits(text, name).fraction.count <= FeeRate.decimals else { throw .tooPrecise(name) }
+    guard try digits(text, name).fraction <= FeeRate.decimals else { throw .tooPrecise(name) }
     do { return try FeeRate(decimal: text) } catch { throw .invalid(name, because: "It \(error).") }
   }
 
@@ -42,16 +45,20 @@ enum Decimal {
     return increment
   }
 
-  /// - Returns: the fraction without trailing zeros.
-  private static func digits(
-    _ text: String, _ name: String
-  ) throws(APIError) -> (whole: Substring.UTF8View, fraction: Substring.UTF8View) {
-    let parts = text.utf8.split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
-    let isPlain = parts.allSatisfy { (1...20).contains($0.count) && $0.allSatisfy { (48...57).contains($0) } }
-    guard isPlain, !parts.isEmpty else { throw .illegal(name, range: range) }
-    var fraction = parts.count == 2 ? parts[1] : parts[0].prefix(0)
-    while fraction.last == UInt8(ascii: "0") { fraction = fraction.dropLast() }
-    return (parts[0], fraction)
+  /// - Returns: how many digits stand before the point, and how many after it without trailing zeros.
+  private static func digits(_ text: String, _ name: String) throws(APIError) -> (whole: Int, fraction: Int) {
+    var text = text
+    let counts: (whole: Int, fraction: Int)? = text.withUTF8 { bytes in
+      func isPlain(_ part: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
+        (1...20).contains(part.count) && part.allSatisfy { (48...57).contains($0) }
+      }
+      let point = bytes.firstIndex(of: UInt8(ascii: ".")) ?? bytes.count
+      guard isPlain(bytes[..<point]), point == bytes.count || isPlain(bytes[(point + 1)...]) else { return nil }
+      let last = bytes[point...].lastIndex { $0 != UInt8(ascii: "0") } ?? point
+      return (point, last - point)
+    }
+    guard let counts else { throw .illegal(name, range: range) }
+    return counts
   }
 
   static func decimals(of text: String) -> Int { text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().count }

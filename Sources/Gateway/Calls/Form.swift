@@ -7,32 +7,46 @@ struct Form {
   /// Hexadecimal digits, as they were sent.
   private(set) var signature: String?
   /// The signed bytes: the text as it was sent, without the signature's pair and the `&` that joined it.
-  private(set) var signed: [ArraySlice<UInt8>]
+  private(set) var signed: [ArraySlice<UInt8>] = []
   /// Name of the first value that cannot be decoded.
   private(set) var malformed: String?
 
+  /// Room for the parameters of a usual order.
+  private static let usualPairs = 12
+
   init(_ text: [UInt8]) {
-    signed = [text[...]]
-    var start = 0
-    while start < text.count {
-      let end = text[start...].firstIndex(of: UInt8(ascii: "&")) ?? text.count
-      take(start..<end, of: text)
-      start = end + 1
+    guard !text.isEmpty else { return }
+    pairs.reserveCapacity(Self.usualPairs)
+    text.withUnsafeBufferPointer { bytes in
+      var start = 0
+      while start < bytes.count {
+        var (end, equals) = (start, Int.max)
+        var isPlain = true
+        while end < bytes.count, case let byte = bytes[end], byte != UInt8(ascii: "&") {
+          if byte == UInt8(ascii: "=") { equals = min(equals, end) }
+          if byte == UInt8(ascii: "%") || byte == UInt8(ascii: "+") || byte >= 0x80 { isPlain = false }
+          end += 1
+        }
+        let name = UnsafeBufferPointer(rebasing: bytes[start..<min(equals, end)])
+        let value = UnsafeBufferPointer(rebasing: bytes[(equals < end ? equals + 1 : end)..<end])
+        if signature == nil, !value.isEmpty, name.count == 9, name.elementsEqual("signature".utf8) {
+          signature = String(decoding: value, as: UTF8.self)
+          signed = start == 0 ? [text[end...].dropFirst()] : [text[..<(start - 1)], text[end...]]
+        } else {
+          take(name, value, isPlain: isPlain)
+        }
+        start = end + 1
+      }
     }
+    if signature == nil { signed = [text[...]] }
   }
 
-  private mutating func take(_ pair: Range<Int>, of text: [UInt8]) {
-    let equals = text[pair].firstIndex(of: UInt8(ascii: "=")) ?? pair.upperBound
-    let (name, value) = (text[pair.lowerBound..<equals], text[equals..<pair.upperBound].dropFirst())
+  /// - Parameter isPlain: both are ASCII without escapes.
+  private mutating func take(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>, isPlain: Bool) {
     if value.isEmpty { return flags.append(String(decoding: name, as: UTF8.self)) }
-    if signature == nil, name.elementsEqual("signature".utf8) {
-      signature = String(decoding: value, as: UTF8.self)
-      signed =
-        pair.lowerBound == 0
-        ? [text[pair.upperBound...].dropFirst()] : [text[..<(pair.lowerBound - 1)], text[pair.upperBound...]]
-    } else if let name = Self.decoded(name) {
-      if let value = Self.decoded(value) { pairs.append((name, value)) } else { malformed = malformed ?? name }
-    }
+    if isPlain { return pairs.append((String(decoding: name, as: UTF8.self), String(decoding: value, as: UTF8.self))) }
+    guard let name = Self.decoded(name) else { return }
+    if let value = Self.decoded(value) { pairs.append((name, value)) } else { malformed = malformed ?? name }
   }
 
   /// - Returns: nil if an escape is not whole, or the result is no UTF-8.

@@ -45,8 +45,31 @@ struct KeyRing {
   /// - Throws: -1102 without a signature, -1022 if it is not that of the payload.
   func check(_ signature: String?, of payload: [ArraySlice<UInt8>], by key: AccountKey) throws(APIError) {
     guard let signature else { throw .missing("signature") }
-    guard let given = Hash256(hex: signature), given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
+    guard let given = Hash256(signature: signature),
+      given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
     else { throw .signature }
+  }
+}
+
+extension Hash256 {
+  /// As `init(hex:)`, without its arrays.
+  init?(signature: String) {
+    guard signature.utf8.count == 2 * Self.byteCount else { return nil }
+    var text = signature
+    let words = text.withUTF8 { digits in
+      func word(_ place: Int) -> UInt64? {
+        var word: UInt64 = 0
+        for character in digits[(16 * place)..<(16 * place + 16)] {
+          guard let digit = character.hexadecimalDigit else { return nil }
+          word = word << 4 | UInt64(digit)
+        }
+        return word
+      }
+      return (word(0), word(1), word(2), word(3))
+    }
+    guard case (let first?, let second?, let third?, let fourth?) = words else { return nil }
+    self = .zero
+    (word0, word1, word2, word3) = (first, second, third, fourth)
   }
 }
 

@@ -135,12 +135,19 @@ enum Operation: Int, CaseIterable, Sendable {
   private static let apiParameters = Set(routes.filter { !$0.isOwn }.flatMap(\.parameters))
   static let commonParameters = Route.common
 
-  /// By method and path: `GET /api/v3/depth`.
-  static let byPath = Dictionary(uniqueKeysWithValues: zip(routes.map(\.request), allCases))
+  /// The operations of one path.
+  struct Methods: Sendable {
+    fileprivate var all: [(method: String, operation: Operation)] = []
+
+    func operation(_ method: String) -> Operation? { all.first { $0.method == method }?.operation }
+  }
+
+  static let byPath: [String: Methods] = zip(routes, allCases).reduce(into: [:]) { paths, pair in
+    let parts = pair.0.request.split(separator: " ").map(String.init)
+    paths[parts[1], default: Methods()].all.append((parts[0], pair.1))
+  }
   /// By name in the WebSocket API.
   static let byName = Dictionary(uniqueKeysWithValues: allCases.compactMap { one in one.route.name.map { ($0, one) } })
-  /// The paths of all operations, without their methods.
-  static let paths = Set(routes.map { String($0.request.drop { $0 != "/" }) })
 
   var permission: Permission { Self.routes[rawValue].permission }
 
@@ -169,6 +176,8 @@ struct Call: Sendable {
   /// Nil if the operation needs no key.
   var account: AccountKey?
 }
+
+typealias AnswerHandler = @Sendable (isolated Gateway, Result<Answer, APIError>) -> Void
 
 /// An operation's result: JSON text, the same over HTTP and over a socket.
 struct Answer: Sendable {

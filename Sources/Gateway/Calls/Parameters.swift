@@ -3,38 +3,29 @@ import RialtoClient
 /// Names and values as a client gave them, decoded; an empty value counts as missing.
 struct Parameters: Sendable {
   /// Requests have few, and most of their names fit into a word: looking through them all is faster than a table.
-  private var names: [String] = []
-  /// In the order of `names`.
-  private var values: [String] = []
+  private var pairs: [(String, String)] = []
   /// The names that came with an empty value.
   private(set) var emptyNames: [String] = []
+  /// As it was sent. A form has it apart from the other parameters.
+  var signature: String?
 
   init() {}
 
   /// - Parameter pairs: where a name comes twice, the first counts.
-  init(_ pairs: some Sequence<(String, String)>) {
-    for (name, value) in pairs {
-      if value.isEmpty {
-        emptyNames.append(name)
-      } else {
-        names.append(name)
-        values.append(value)
-      }
+  init(_ pairs: [(String, String)]) { add(pairs) }
+
+  mutating func add(_ more: [(String, String)]) {
+    guard more.contains(where: \.1.isEmpty) else {
+      // Shares the array.
+      if pairs.isEmpty { pairs = more } else { pairs += more }
+      return
     }
+    for (name, value) in more { if value.isEmpty { emptyNames.append(name) } else { pairs.append((name, value)) } }
   }
 
   subscript(_ name: String) -> String? {
-    get { names.firstIndex(of: name).map { values[$0] } }
-    set {
-      while let place = names.firstIndex(of: name) {
-        names.remove(at: place)
-        values.remove(at: place)
-      }
-      if let newValue {
-        names.append(name)
-        values.append(newValue)
-      }
-    }
+    let count = name.utf8.count
+    return pairs.firstIndex { $0.0.utf8.count == count && $0.0 == name }.map { pairs[$0].1 }
   }
 
   /// - Throws: -1102 if it is missing.
@@ -75,7 +66,7 @@ struct Parameters: Sendable {
 
   /// - Throws: -1106 with the first name that is refused.
   func refuse(where isRefused: (String) -> Bool) throws(APIError) {
-    if let name = names.first(where: isRefused) { throw .superfluous(name) }
+    for (name, _) in pairs where isRefused(name) { throw .superfluous(name) }
   }
 
   /// A value from a fixed set.

@@ -29,7 +29,7 @@ extension Gateway {
     } else {
       // The answer to the request itself says whether this page may read it.
       guard ["GET", "HEAD"].contains(request["Access-Control-Request-Method"]),
-        Operation.byPath["GET \(request.path)"]?.permission ?? .anybody == .anybody
+        Operation.byPath[request.path]?.operation("GET")?.permission ?? .anybody == .anybody
       else { return refusal(APIError(405, APIError.otherMethod.code, Self.advice(for: origin)), to: address) }
       response["Access-Control-Allow-Origin"] = "*"
       response["Access-Control-Allow-Methods"] = "GET"
@@ -84,6 +84,7 @@ extension HTTPRequest {
   /// Whether a proxy says that it passes the request on for a client that is not on this machine, or that it hides.
   var isForOtherHost: Bool {
     var clients: [String] = []
+    guard mayHave("Forwarded") || mayHave("X-Forwarded-For") || mayHave("X-Real-IP") else { return false }
     for (name, value) in head.headers where name.utf8.count >= "Forwarded".utf8.count {
       switch name.lowercased() {
       case "x-forwarded-for", "x-real-ip": clients += value.split(separator: ",").map(String.init)

@@ -29,12 +29,62 @@ extension Gateway {
   }
 
   func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
-    guard request.wantsWebSocket else {
-      // The rest asks other nodes and starts processes, which must not hold up the loop.
-      let preferred = request.path.hasPrefix("/api/") ? executor : nil
-      Task(executorPreference: preferred) { await self.answer(request, on: connection) }
+    if request.wantsWebSocket { return serveUpgrade(request, on: connection) }
+    let operations = Operation.byPath[request.path]
+    guard request.method != .OPTIONS, operations != nil || request.path.hasPrefix("/api/v3/") else {
+      Task { await answerOutsideAPI(request, on: connection) }
       return
     }
+    let operation = operations?.operation(request.method.rawValue)
+    var unit = TimeUnit.millisecond
+    do throws(APIError) {
+      try limits.countRequest(of: connection.address)
+      guard let operation else { throw operations == nil ? MissingFeature.refusal(of: request.path) : .otherMethod }
+      unit = try request.timeUnit()
+      let (key, parameters) = try caller(request, operation.permission)
+      try serve(Call(operation: operation, parameters: parameters, account: key), of: request, unit, on: connection)
+    } catch {
+      finish(request, operation, with: .failure(error), unit, on: connection)
+    }
+  }
+
+  private func serve(
+    _ call: Call, of request: HTTPRequest, _ unit: TimeUnit, on connection: HTTPConnection
+  ) throws(APIError) {
+    let operation = call.operation
+    let tell: AnswerHandler = { gateway, result in
+      gateway.finish(request, operation, with: result, unit, on: connection)
+    }
+    if operation == .placeOrder, try placeOrderDirectly(call, tell: tell) { return }
+    // The rest asks other nodes and starts processes, which must not hold up the loop.
+    let preferred = request.path.hasPrefix("/api/") ? executor : nil
+    Task(executorPreference: preferred) { await self.answer(call, tell: tell) }
+  }
+
+  private func answer(_ call: Call, tell: AnswerHandler) async {
+    do throws(APIError) { tell(self, .success(try await answer(call))) } catch { tell(self, .failure(error)) }
+  }
+
+  private func finish(
+    _ request: HTTPRequest, _ operation: Operation?, with result: Result<Answer, APIError>, _ unit: TimeUnit,
+    on connection: HTTPConnection
+  ) {
+    var response: HTTPResponse
+    switch result {
+    case .success(let answer):
+      response = HTTPResponse(200, answer.json.converted(to: unit))
+      if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = String(count) }
+    case .failure(let error):
+      note(error, from: connection.address)
+      response = HTTPResponse(error.converted(to: unit))
+    }
+    response["X-MBX-USED-WEIGHT-1M"] = String(limits.requests(of: connection.address))
+    allowOrigin(of: request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
+    if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
+    connection.finish(response)
+  }
+
+  private func serveUpgrade(_ request: HTTPRequest, on connection: HTTPConnection) {
     do throws(APIError) {
       try upgrade(request, on: connection)
     } catch {
@@ -44,15 +94,17 @@ extension Gateway {
     }
   }
 
-  private func answer(_ request: HTTPRequest, on connection: HTTPConnection) async {
+  private func answerOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) async {
     if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
-    var response = await respond(to: request, from: connection.address)
+    let address = connection.address
+    var response =
+      request.method == .OPTIONS ? preflight(request, from: address) : await respondOutsideAPI(request, from: address)
     if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
     connection.finish(response)
   }
 
   private static func methods(of path: String) -> String {
-    var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath["\($0) \(path)"] != nil }
+    var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath[path]?.operation($0) != nil }
     if methods.isEmpty { methods = [path.hasPrefix(ownPrefix + "demo/") ? "POST" : "GET"] }
     return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
   }
@@ -62,33 +114,6 @@ extension Gateway {
     note(error, from: address)
     var response = HTTPResponse(error)
     response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
-    return response
-  }
-
-  func respond(to request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
-    if request.method == .OPTIONS { return preflight(request, from: address) }
-    guard request.path.hasPrefix("/api/v3/") || Operation.paths.contains(request.path) else {
-      return await respondOutsideAPI(request, from: address)
-    }
-    let operation = Operation.byPath["\(request.method.rawValue) \(request.path)"]
-    var response: HTTPResponse
-    var unit = TimeUnit.millisecond
-    do throws(APIError) {
-      try limits.countRequest(of: address)
-      guard let operation else {
-        throw Operation.paths.contains(request.path) ? .otherMethod : MissingFeature.refusal(of: request.path)
-      }
-      unit = try request.timeUnit()
-      let (key, parameters) = try caller(request, operation.permission)
-      let answer = try await self.answer(Call(operation: operation, parameters: parameters, account: key))
-      response = HTTPResponse(200, answer.json.converted(to: unit))
-      if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = "\(count)" }
-    } catch {
-      note(error, from: address)
-      response = HTTPResponse(error.converted(to: unit))
-    }
-    response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
-    allowOrigin(of: request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
     return response
   }
 
@@ -130,8 +155,9 @@ extension Gateway {
   func caller(
     _ request: HTTPRequest, _ permission: Operation.Permission
   ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
-    let (query, body) = (Form(request.query), Form(Array(request.body.readableBytesView)))
-    var parameters = Parameters(request.method == .GET ? query.pairs : query.pairs + body.pairs)
+    let (query, body) = (Form(request.query), Form(request.body))
+    var parameters = Parameters(query.pairs)
+    if request.method != .GET { parameters.add(body.pairs) }
     var signer: AccountKey?
     if permission != .anybody {
       try checkOrigin(of: request, status: 401)
@@ -142,7 +168,7 @@ extension Gateway {
       if permission != .key {
         let signature = query.signature ?? body.signature
         try keys.check(signature, of: query.signed + body.signed, by: key)
-        parameters["signature"] = signature
+        parameters.signature = signature
         try parameters.checkTime(now: NodeClock.machineMilliseconds)
       }
       signer = key

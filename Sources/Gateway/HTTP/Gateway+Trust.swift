@@ -111,7 +111,7 @@ extension Gateway {
 
   /// The signature of a request; nil with demo keys.
   func signature(_ parameters: Parameters) -> Hash256? {
-    keys.takesDemoKeys ? nil : parameters["signature"].flatMap { Hash256(hex: $0) }
+    keys.takesDemoKeys ? nil : parameters.signature.flatMap { Hash256(signature: $0) }
   }
 
   /// For requests that would do harm a second time, and name no order.

@@ -78,10 +78,10 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     if isLast { return }
     switch Self.unwrapInboundIn(data) {
     case .head(let head): begin(HTTPRequest(head))
-    case .body(var bytes):
-      guard incoming != nil else { return }
-      incoming!.body.writeBuffer(&bytes)
-      if incoming!.body.readableBytes > Self.bodyBytesMax { refuse(.bodyTooLong) }
+    case .body(let bytes):
+      guard let incoming else { return }
+      bytes.withUnsafeReadableBytes { incoming.body.append(contentsOf: $0) }
+      if incoming.body.count > Self.bodyBytesMax { refuse(.bodyTooLong) }
     case .end:
       guard let request = incoming else { return }
       guard request.hasValidHost else { return refuse(.missing("Host")) }
@@ -174,17 +174,20 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     let ends = isLast && waiting.isEmpty
     listener.count(response.status)
     guard let context else { return }
-    var buffer = context.channel.allocator.buffer(capacity: 0)
-    response.write(to: &buffer, request: answered, date: listener.date.now(), isLast: ends)
-    write(buffer)
+    write(response.bytes(request: answered, date: listener.date.now(), isLast: ends))
     if ends { return end() }
     state = incoming == nil ? .idle : .receiving
-    resume(context)
+    // The caller may be in the middle of its work, and answers that need no waiting would recurse.
+    if waiting.isEmpty { resume(context) } else { resumeLater(context) }
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
     context.fireChannelWritabilityChanged()
     // Not at once: an answer may be being written.
+    resumeLater(context)
+  }
+
+  private func resumeLater(_ context: ChannelHandlerContext) {
     context.eventLoop.execute { [self] in if let context = self.context { resume(context) } }
   }
 
@@ -205,9 +208,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
       context.close(promise: nil)
       return nil
     }
-    var buffer = context.channel.allocator.buffer(capacity: 0)
-    response.write(to: &buffer, request: answered, date: listener.date.now(), isLast: true, isEndless: true)
-    write(buffer)
+    write(response.bytes(request: answered, date: listener.date.now(), isLast: true, isEndless: true))
     isLast = true
     waiting = []
     state = .streaming

@@ -2,33 +2,40 @@ import NIOCore
 import NIOHTTP1
 import RialtoClient
 
-/// A request, whole.
-struct HTTPRequest: Sendable {
+/// A request, whole. Only the connection that receives it changes it.
+final class HTTPRequest: @unchecked Sendable {
   let head: HTTPRequestHead
-  var body = ByteBuffer()
+  var body: [UInt8] = []
   /// Still percent-encoded.
   let path: String
   let query: [UInt8]
+  /// A bit for the length of each header's name, modulo 64. Most headers that the gateway looks for are missing.
+  private let nameLengths: UInt64
 
   init(_ head: HTTPRequestHead) {
     self.head = head
-    var target = head.uri[...]
+    var target = head.uri
     // Proxies may send a whole address: http://host/path.
-    if !target.hasPrefix("/"), let scheme = target.firstRange(of: "://") {
-      target = target[scheme.upperBound...].drop { $0 != "/" }
+    if target.utf8.first != UInt8(ascii: "/"), let scheme = target.firstRange(of: "://") {
+      target = String(target[scheme.upperBound...].drop { $0 != "/" })
     }
-    let mark = target.utf8.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex
-    path = String(target[..<mark])
-    query = Array(target[mark...].utf8.dropFirst())
+    (path, query) = target.withUTF8 { bytes in
+      let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
+      return (String(decoding: bytes[..<mark], as: UTF8.self), Array(bytes[mark...].dropFirst()))
+    }
+    nameLengths = head.headers.reduce(0) { $0 | 1 &<< $1.name.utf8.count }
   }
 
   /// `HEAD` is answered as `GET` is, without the body.
   var method: HTTPMethod { head.method == .HEAD ? .GET : head.method }
-  subscript(_ header: String) -> String? { head.headers.first(name: header) }
+  subscript(_ header: String) -> String? { mayHave(header) ? head.headers.first(name: header) : nil }
+
+  /// False only if it has no such header.
+  func mayHave(_ header: String) -> Bool { nameLengths & 1 &<< header.utf8.count != 0 }
 
   /// Whether a header's list has a token, which is given in lower case.
   func lists(_ token: String, in header: String) -> Bool {
-    head.headers[canonicalForm: header].contains { $0.lowercased() == token }
+    mayHave(header) && head.headers[canonicalForm: header].contains { $0.lowercased() == token }
   }
 
   var wantsWebSocket: Bool { lists("websocket", in: "Upgrade") }
@@ -41,7 +48,7 @@ struct HTTPRequest: Sendable {
 
   /// After these the decoder may take what comes for another protocol, and read no more requests.
   var mayChangeProtocol: Bool {
-    head.method == .CONNECT || head.headers.contains(name: "Upgrade") && !offersOtherProtocol
+    head.method == .CONNECT || self["Upgrade"] != nil && !offersOtherProtocol
   }
 
   /// HTTP/1.1 needs exactly one (RFC 9112, section 3.2).
@@ -57,7 +64,12 @@ struct HTTPResponse: Sendable {
   var body: [UInt8]
   var type = "application/json"
   /// Each as a line.
-  private var headers = ""
+  private var headers: [UInt8] = []
+
+  /// Room for the headers of an order's answer.
+  private static let headerBytes = 128
+  /// Room for the status line and the headers that `bytes` adds.
+  private static let ownHeaderBytes = 192
 
   init(_ status: Int, _ json: JSON) {
     self.status = status
@@ -76,13 +88,11 @@ struct HTTPResponse: Sendable {
     if status == 401 { self["WWW-Authenticate"] = "X-MBX-APIKEY" }
   }
 
-  subscript(_ header: String) -> String {
+  subscript(_ header: StaticString) -> String {
     @available(*, unavailable) get { "" }
     set {
-      headers += header
-      headers += ": "
-      headers += newValue
-      headers += "\r\n"
+      if headers.isEmpty { headers.reserveCapacity(Self.headerBytes) }
+      headers.append(atMost: header.utf8CodeUnitCount + newValue.utf8.count + 4) { $0.write(header: header, newValue) }
     }
   }
 
@@ -91,25 +101,40 @@ struct HTTPResponse: Sendable {
   ///   - request: nil if it could not be read.
   ///   - isLast: whether the connection ends with it.
   ///   - isEndless: whether more of the body follows, until the connection ends.
-  func write(
-    to buffer: inout ByteBuffer, request: HTTPRequestHead?, date: String, isLast: Bool, isEndless: Bool = false
-  ) {
-    var response = self
-    response["Date"] = date
-    if isLast {
-      response["Connection"] = "close"
-    } else if request?.version == .http1_0 {
-      response["Connection"] = "keep-alive"
+  func bytes(request: HTTPRequestHead?, date: String, isLast: Bool, isEndless: Bool = false) -> ByteBuffer {
+    let bytesMax = Self.ownHeaderBytes + headers.count + date.utf8.count + type.utf8.count + body.count
+    var buffer = ByteBufferAllocator().buffer(capacity: bytesMax)
+    buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: bytesMax) { room in
+      var cursor = TextCursor(room.assumingMemoryBound(to: UInt8.self))
+      cursor.write(text: "HTTP/1.1 ")
+      cursor.write(digitsOf: UInt64(status))
+      cursor.write(text: " ")
+      cursor.write(string: HTTPResponseStatus(statusCode: status).reasonPhrase)
+      cursor.write(text: "\r\n")
+      headers.withUnsafeBufferPointer { cursor.write(bytes: $0) }
+      cursor.write(header: "Date", date)
+      if isLast {
+        cursor.write(header: "Connection", "close")
+      } else if request?.version == .http1_0 {
+        cursor.write(header: "Connection", "keep-alive")
+      }
+      if status != 204 {
+        cursor.write(header: "Content-Type", type)
+        if !isEndless { cursor.write(header: "Content-Length", String(body.count)) }
+      }
+      cursor.write(text: "\r\n")
+      if request?.method != .HEAD { body.withUnsafeBufferPointer { cursor.write(bytes: $0) } }
+      return cursor.count
     }
-    if status != 204 {
-      response["Content-Type"] = type
-      if !isEndless { response["Content-Length"] = String(body.count) }
-    }
-    let line = "HTTP/1.1 \(status) \(HTTPResponseStatus(statusCode: status).reasonPhrase)\r\n"
-    buffer.reserveCapacity(line.utf8.count + response.headers.utf8.count + 2 + body.count)
-    buffer.writeString(line)
-    buffer.writeString(response.headers)
-    buffer.writeStaticString("\r\n")
-    if request?.method != .HEAD { buffer.writeBytes(body) }
+    return buffer
+  }
+}
+
+extension TextCursor {
+  fileprivate mutating func write(header name: StaticString, _ value: String) {
+    write(text: name)
+    write(text: ": ")
+    write(string: value)
+    write(text: "\r\n")
   }
 }

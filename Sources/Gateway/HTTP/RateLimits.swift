@@ -17,7 +17,7 @@ struct RateLimits {
 
   /// - Throws: -1003 beyond the limit.
   mutating func countRequest(of address: ClientAddress) throws(APIError) {
-    guard requests.count(address) else {
+    guard requests.count(address) != nil else {
       throw .tooManyRequests(limit: requests.limit, retryAfter: requests.secondsLeft)
     }
   }
@@ -28,8 +28,10 @@ struct RateLimits {
   /// Counts a new order.
   /// - Returns: how many there are in these ten seconds with it. Throws -1015 beyond the limit.
   mutating func countOrder(of account: AccountID) throws(APIError) -> Int {
-    guard orders.count(account) else { throw .tooManyOrders(limit: orders.limit, retryAfter: orders.secondsLeft) }
-    return orders[account]
+    guard let count = orders.count(account) else {
+      throw .tooManyOrders(limit: orders.limit, retryAfter: orders.secondsLeft)
+    }
+    return count
   }
 
   /// Describes the limit in the API's terms, with how much of it is used unless `count` is nil.
@@ -68,25 +70,28 @@ struct WindowCounter<Key: Hashable> {
     self.limit = limit
   }
 
-  private static var nowSeconds: UInt64 { NodeClock.machine.nowMilliseconds / 1_000 }
+  private static var nowSeconds: UInt64 { NodeClock.machineMilliseconds / 1_000 }
 
   subscript(_ key: Key) -> Int {
     guard window == Self.nowSeconds / seconds else { return 0 }
     return counts[key] ?? (counts.count < keysMax ? 0 : others)
   }
 
-  /// - Returns: false, and counts nothing, if the limit is reached.
-  mutating func count(_ key: Key) -> Bool {
+  /// - Returns: the new count; nil, and counts nothing, if the limit is reached.
+  mutating func count(_ key: Key) -> Int? {
     let now = Self.nowSeconds / seconds
     if window != now {
       window = now
       counts.removeAll(keepingCapacity: counts.count < 1_000)
       others = 0
     }
-    let count = self[key]
-    guard count < limit else { return false }
-    if counts[key] != nil || counts.count < keysMax { counts[key] = count + 1 } else { others += 1 }
-    return true
+    let limit = limit
+    func raise(_ count: inout Int) -> Int? {
+      guard count < limit else { return nil }
+      count += 1
+      return count
+    }
+    return counts.count < keysMax || counts[key] != nil ? raise(&counts[key, default: 0]) : raise(&others)
   }
 
   /// Until the next window begins.

@@ -12,8 +12,11 @@ extension Gateway {
     return known
   }
 
+  /// Nil if only the node can tell what the name stands for.
+  func liveMarket(_ name: String) -> Market? { market.markets[name].flatMap { $0.status == .delisted ? nil : $0 } }
+
   private func market(_ name: String) async throws(APIError) -> Market {
-    if let known = market.markets[name], known.status != .delisted { return known }
+    if let known = liveMarket(name) { return known }
     // It may have been defined a moment ago.
     try await synchronizeMarket(withInstruments: true)
     guard let known = market.markets[name] else { throw .symbol }

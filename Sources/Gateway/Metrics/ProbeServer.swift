@@ -139,9 +139,8 @@ private final class ProbeConnection: ChannelInboundHandler {
       isAnswering = true
       let channel = context.channel
       server.answer(request) { response in
-        var buffer = ByteBuffer()
         let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
-        response.write(to: &buffer, request: request.head, date: date, isLast: true)
+        let buffer = response.bytes(request: request.head, date: date, isLast: true)
         channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }
       }
     }

@@ -143,7 +143,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private func key(
     _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ gateway: isolated Gateway
   ) throws(APIError) -> AccountKey {
-    let (name, signature) = (signed.parameters["apiKey"], signed.parameters["signature"])
+    let (name, signature) = (signed.parameters["apiKey"], signed.parameters.signature)
     try gateway.checkProxy(isForOtherHost: isForOtherHost)
     if let logon, !gateway.keys.isValid(logon.key) { throw .permission }
     let key = try gateway.key(name ?? logon?.key.key, for: scopes)

@@ -1,0 +1,35 @@
+import RialtoClient
+import Testing
+
+/// Orders whose account has a session already are answered from within that session's work.
+@Suite(.endsIfItHangs) struct PipelinedOrderTests {
+  private func request(_ terms: String) -> String {
+    let query = "symbol=\(TestCluster.symbol)&price=5&\(terms)&recvWindow=60000&timestamp=\(nowMilliseconds())"
+    let signature = HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-7".utf8))
+    return "POST /api/v3/order?\(query)&signature=\(signature) HTTP/1.1\r\nHost: a\r\nX-MBX-APIKEY: demo-7\r\n\r\n"
+  }
+
+  @Test func eachIsAnsweredInItsTurnWhateverBecomesOfIt() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      _ = try await cluster.defineInstrument()
+      try await cluster.withGateway(at: "n1") { http in
+        let limit = "finalWithin=10000&type=LIMIT&timeInForce=GTC"
+        let cases = [
+          ("\(limit)&side=SELL&quantity=2&newClientOrderId=a", #""status":"NEW""#),
+          ("\(limit)&side=BUY&quantity=1&newClientOrderId=b", #""fills":[{"price":"5","qty":"1""#),
+          ("\(limit)&side=SELL&quantity=2&newClientOrderId=a", #""status":"PARTIALLY_FILLED""#),
+          ("\(limit)&side=SELL&quantity=3&newClientOrderId=a", "Duplicate order sent."),
+          ("\(limit)&side=SELL&quantity=1&strategyId=1", "-1106"),
+          ("finalWithin=10000&type=LIMIT_MAKER&side=BUY&quantity=1", "would immediately match"),
+          ("\(limit)&side=SELL&quantity=1&newClientOrderId=last", #""clientOrderId":"last""#),
+        ]
+        let connection = try RawConnection(to: http.address)
+        connection.send(Array(cases.map { request($0.0) }.joined().utf8))
+        let answers = try await connection.text(through: #""clientOrderId":"last""#).split(separator: "HTTP/1.1 ")
+        #expect(answers.count == cases.count)
+        for (answer, (_, part)) in zip(answers, cases) { #expect(answer.contains(part)) }
+      }
+    }
+  }
+}

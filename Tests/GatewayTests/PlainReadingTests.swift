@@ -1,0 +1,82 @@
+import NIOCore
+import NIOHTTP1
+import RialtoClient
+import Testing
+
+@testable import Gateway
+
+/// The readers and writers that every order passes through, against plain ones.
+struct PlainReadingTests {
+  private static func text(of parts: [String], countMax: Int, _ random: inout SeededGenerator) -> String {
+    (0..<random.pick(0...countMax)).map { _ in parts.randomElement(using: &random)! }.joined()
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func formsAreSplitAndDecoded(seed: UInt64) {
+    var random = SeededGenerator(seed: seed)
+    let parts = ["&", "&", "=", "=", "a", "b", "signature", "signature=", "%41", "%", "%FF", "+", "ä"]
+    for _ in 0..<500 {
+      let text = Array(Self.text(of: parts, countMax: 12, &random).utf8)
+      var (pairs, signed) = ([[String]](), [[UInt8]]())
+      var (signature, malformed): (String?, String?)
+      for pair in text.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false) {
+        let name = pair.prefix { $0 != UInt8(ascii: "=") }
+        let value = pair.dropFirst(name.count + 1)
+        if signature == nil, !value.isEmpty, name.elementsEqual("signature".utf8) {
+          signature = String(decoding: value, as: UTF8.self)
+          continue
+        }
+        signed.append(Array(pair))
+        guard !value.isEmpty, let name = Form.decoded(name) else { continue }
+        if let value = Form.decoded(value) { pairs.append([name, value]) } else { malformed = malformed ?? name }
+      }
+      let form = Form(text)
+      #expect(form.pairs.map { [$0, $1] } == pairs, "\(text)")
+      #expect(form.signature == signature && form.malformed == malformed, "\(text)")
+      #expect(form.signed.joined().elementsEqual(signed.joined(separator: [UInt8(ascii: "&")])), "\(text)")
+    }
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>) func decimalsAreCounted(seed: UInt64) throws {
+    var random = SeededGenerator(seed: seed)
+    for _ in 0..<500 {
+      let text = Self.text(of: ["0", "0", "5", "1", ".", ".", "000000000", "999999999", "-"], countMax: 5, &random)
+      let increment = try #require(Increment(mantissa: UInt64(random.pick(1...5)), scale: UInt8(random.pick(0...18))))
+      guard let match = text.wholeMatch(of: /([0-9]{1,20})(?:\.([0-9]{1,20}))?/) else {
+        #expect(throws: APIError.illegal("x", range: Decimal.range)) { try Decimal.count(text, of: increment, "x") }
+        continue
+      }
+      let fraction = (match.2 ?? "") + String(repeating: "0", count: 20)
+      let value = try #require(UInt128(match.1 + fraction.prefix(Int(increment.scale))))
+      let (count, rest) = value.quotientAndRemainder(dividingBy: UInt128(increment.mantissa))
+      let isOnGrid = rest == 0 && fraction.dropFirst(Int(increment.scale)).allSatisfy { $0 == "0" }
+      let expected = isOnGrid && count <= 1 << 62 ? Int64(count) : nil
+      #expect(try Decimal.count(text, of: increment, "x") == expected, "\(text)")
+    }
+  }
+
+  @Test func signaturesAreReadAsOtherHashes() {
+    var random = SeededGenerator(seed: 1)
+    for _ in 0..<500 {
+      var digits = (0..<random.pick(63...65)).map { _ in "0123456789abcdefABCDEF".randomElement(using: &random)! }
+      if random.chance(1, of: 3) { digits[random.pick(0...62)] = "gG/:@`ä".randomElement(using: &random)! }
+      #expect(Hash256(signature: String(digits)) == Hash256(hex: String(digits)), "\(digits)")
+    }
+  }
+
+  @Test func numbersAreWrittenInFull() {
+    for number in [0, 9, 10, -1, 1_234_567, Int.min, Int.max] {
+      #expect(JSON.array { $0.element(number) }.text == "[\(number)]")
+    }
+    #expect(JSON.object { $0["a"] = UInt64.max }.text == #"{"a":18446744073709551615}"#)
+  }
+
+  @Test func anAnswerHasItsHeadersInOrder() {
+    var response = HTTPResponse(431, .raw("{}"))
+    response["A"] = String(repeating: "b", count: 300)
+    let request = HTTPRequestHead(version: .http1_0, method: .GET, uri: "/")
+    #expect(
+      String(buffer: response.bytes(request: request, date: "today", isLast: false))
+        == "HTTP/1.1 431 Request Header Fields Too Large\r\nA: \(String(repeating: "b", count: 300))\r\nDate: today\r\n"
+        + "Connection: keep-alive\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}")
+  }
+}
