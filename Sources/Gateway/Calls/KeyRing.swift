@@ -57,13 +57,14 @@ extension Hash256 {
     guard signature.utf8.count == 2 * Self.byteCount else { return nil }
     var text = signature
     let words = text.withUTF8 { digits in
+      // Without a branch for each digit, which no processor could predict.
       func word(_ place: Int) -> UInt64? {
-        var word: UInt64 = 0
+        var (word, valid): (UInt64, Int) = (0, 0)
         for character in digits[(16 * place)..<(16 * place + 16)] {
-          guard let digit = character.hexadecimalDigit else { return nil }
-          word = word << 4 | UInt64(digit)
+          valid &+= (character &- 48 < 10 ? 1 : 0) &+ ((character | 32) &- 97 < 6 ? 1 : 0)
+          word = word << 4 | UInt64(character & 15 &+ 9 &* (character >> 6))
         }
-        return word
+        return valid == 16 ? word : nil
       }
       return (word(0), word(1), word(2), word(3))
     }

@@ -46,8 +46,8 @@ struct MarketState {
 
   init(node: Address) { self.node = node }
 
-  /// By the node's clock, since 1970. Inlined, or each call would copy the whole state.
-  @inline(__always) var milliseconds: UInt64 { clock.nowMilliseconds }
+  /// By the node's clock, since 1970.
+  var milliseconds: UInt64 { clock.nowMilliseconds }
 
   /// Whether `markets` is behind the final listings, or rests on entries that may become void.
   var differsFromFinal: Bool { finalListings.map { !knows($0) } ?? false }
