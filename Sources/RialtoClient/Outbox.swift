@@ -65,6 +65,12 @@ final class Outbox: Sendable {
     return refusal
   }
 
+  /// On the event loop: carries over what was put, before the turn ends.
+  func drainNow() {
+    eventLoop.preconditionInEventLoop()
+    drain()
+  }
+
   /// On the event loop: everything put since the last time.
   func take() -> [ClientCall] {
     state.withLock { state in

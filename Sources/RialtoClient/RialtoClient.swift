@@ -153,6 +153,10 @@ extension RialtoClient {
     for position in commands.indices { onOutcome(position, outcome) }
   }
 
+  /// Writes the calls so far without waiting for the end of the event loop's turn.
+  /// - Precondition: called on the event loop, and not from a callback of this client.
+  package func writeNow() { outbox.drainNow() }
+
   /// Submits a command that is no order, and waits until its outcome is final.
   /// - Throws: `requestRefused` with `timedOut` if it is not final in time: it may still take effect; with any other
   ///   code it has none. `void` if its node was dropped before enough others had it: it has no effect, and may be sent

@@ -72,6 +72,14 @@ extension TestCluster {
     at name: String, configure: (inout GatewayConfiguration) -> Void = { _ in },
     _ body: (HTTPTrader) async throws -> Void
   ) async throws {
+    try await withOwnGateway(at: name, configure: configure) { _, trader in try await body(trader) }
+  }
+
+  /// The same for a test that looks into the gateway.
+  func withOwnGateway(
+    at name: String, configure: (inout GatewayConfiguration) -> Void = { _ in },
+    _ body: (Gateway, HTTPTrader) async throws -> Void
+  ) async throws {
     var configuration = GatewayConfiguration(
       listen: Address(host: "127.0.0.1", port: 0), nodes: [try address(name)],
       logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
@@ -83,7 +91,7 @@ extension TestCluster {
       // After a restart the book comes first: orders wait until the clock has passed what the node promised.
       let client = try await connect(name)
       try await eventually("\(name) takes orders") { try await client.status().ready }
-      try await body(trader)
+      try await body(gateway, trader)
     } catch {
       await gateway.stop()
       throw error

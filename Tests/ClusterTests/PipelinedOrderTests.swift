@@ -1,6 +1,8 @@
 import RialtoClient
 import Testing
 
+@testable import Gateway
+
 /// Orders whose account has a session already are answered from within that session's work.
 @Suite(.endsIfItHangs) struct PipelinedOrderTests {
   private func request(_ terms: String) -> String {
@@ -31,5 +33,38 @@ import Testing
         for (answer, (_, part)) in zip(answers, cases) { #expect(answer.contains(part)) }
       }
     }
+  }
+
+  @Test func manyOrdersOfOneTurnLeaveInPartsAndInOrder() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      _ = try await cluster.defineInstrument()
+      try await cluster.withOwnGateway(at: "n1") { gateway, http in
+        #expect(try await http.place("BUY", 1, at: 5, as: 7).status == 200)
+        let ids = (0..<2 * AccountSession.outgoingMax + 5).map { "id-\($0)" }
+        var answered: [String] = []
+        for await text in try await gateway.placeInOneTurn(ids).prefix(ids.count) {
+          answered.append(text.firstMatch(of: /"clientOrderId":"(.*?)".*"final":true/).map { String($0.1) } ?? text)
+        }
+        #expect(answered == ids)
+      }
+    }
+  }
+}
+
+extension Gateway {
+  /// - Returns: the answers.
+  fileprivate func placeInOneTurn(_ ids: [String]) throws -> AsyncStream<String> {
+    let (answers, writer) = AsyncStream.makeStream(of: String.self)
+    for id in ids {
+      let terms = "symbol=\(TestCluster.symbol)&side=BUY&type=LIMIT_MAKER&price=5&quantity=1&finalWithin=10000"
+      let parameters = Parameters(Form(Array("\(terms)&newClientOrderId=\(id)".utf8)).pairs)
+      let call = Call(operation: .placeOrder, parameters: parameters, account: keys["demo-7"])
+      let isDirect = try placeOrderDirectly(call) { _, result in
+        writer.yield((try? result.get().json.text) ?? "\(result)")
+      }
+      try #require(isDirect)
+    }
+    return answers
   }
 }

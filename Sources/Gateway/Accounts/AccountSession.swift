@@ -8,6 +8,8 @@ final class AccountSession: @unchecked Sendable {
   static let tentativeMax = 65_536
   /// Beyond it new orders are refused. Other clients may place more.
   static let openOrdersMax = 200_000
+  /// So many orders are worth a batch of their own at the node.
+  static let outgoingMax = 64
 
   let account: AccountID
   private unowned let sessions: AccountSessions
@@ -242,6 +244,15 @@ final class AccountSession: @unchecked Sendable {
       sessions.loop.execute { [self] in flush() }
     }
     outgoing?.submissions.append(submission)
+  }
+
+  /// Writes the commands of this turn before its end, if they are many. The nodes then work on them while the gateway
+  /// reads more; otherwise each side would wait for the other.
+  /// - Precondition: not called from a callback of the connection.
+  func sendEarlyIfMany() {
+    guard let client = outgoing?.client, outgoing?.submissions.count ?? 0 >= Self.outgoingMax else { return }
+    flush()
+    client.writeNow()
   }
 
   private func flush() {

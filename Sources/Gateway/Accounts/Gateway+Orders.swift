@@ -30,6 +30,7 @@ extension Gateway {
       }
     }
     session.send(submission)
+    session.sendEarlyIfMany()
     return true
   }
 
@@ -52,7 +53,7 @@ extension Gateway {
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
     var request = try OrderRequest(
-      call.parameters, market, account: try call.signer(), nowMilliseconds: self.market.milliseconds)
+      call.parameters, market, account: try call.signer(), nowMilliseconds: self.market.clock.nowMilliseconds)
     // Derive the id from the signature, so that replaying the request at any node cannot place a second order.
     if request.order.clientOrderID.isNone, let signature = signature(call.parameters) {
       request.order.clientOrderID = ClientOrderID(signature.word0 | 1 << 63)
