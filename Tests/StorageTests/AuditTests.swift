@@ -171,6 +171,39 @@ import Testing
     try check(again, history)
   }
 
+  @Test(arguments: [37, 100, 450])
+  func aTransactionTakesPartsOfSeveralRuns(count: Int) throws {
+    let (run, history) = History.runs(seed: 14, entries: 1000)
+    let parts = run.split(into: 100)
+    let store = try TemporaryDirectory().open()
+    for end in stride(from: count, to: 1000 + count, by: count).map({ min($0, 1000) }) {
+      try store.writeAudit(parts, atMost: count)
+      #expect(store.counts().entries == UInt64(end) && store.auditPosition == run.items[end - 1].key)
+    }
+    try check(store, history)
+  }
+
+  @Test func runsOutOfOrderAreRefused() throws {
+    let parts = History.runs(seed: 13, entries: 20).runs.split(into: 10)
+    let store = try TemporaryDirectory().open()
+    let disorder = StoreError.disorder(after: parts[1].items[9].key, found: parts[0].items[0].key)
+    #expect(storeError { try store.writeAudit([parts[1], parts[0]], atMost: 20) } == disorder)
+    #expect(store.auditPosition == .zero)
+  }
+
+  @Test(arguments: 1...4 as ClosedRange<UInt64>)
+  func placesOfDotsAreThoseOfADictionary(seed: UInt64) {
+    var generator = SeededGenerator(seed: seed)
+    var (places, plain) = (DotPlaces(expecting: Int(generator.below(50))), [Dot: Int]())
+    func draw() -> Dot { Dot(origin: OriginIndex(UInt32(generator.below(40))), sequence: generator.below(100)) }
+    for place in 0..<3_000 {
+      let (known, asked) = (draw(), draw())
+      places.set(place, for: known)
+      plain[known] = place
+      #expect(places[asked] == plain[asked] && places[known] == place, "seed \(seed)")
+    }
+  }
+
   @Test func runOutOfOrderIsRefused() throws {
     let (run, _) = History.runs(seed: 13, entries: 10)
     let store = try TemporaryDirectory().open()

@@ -1,5 +1,7 @@
 import CSQLite
 import Foundation
+import OrderBook
+import Primitives
 import Testing
 
 @testable import Storage
@@ -12,6 +14,20 @@ import Testing
 
   private func connect() throws -> SQLiteConnection {
     try SQLiteConnection(directory.database, flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
+  }
+
+  @Test func anAmountIsStoredAsItsDescription() throws {
+    let connection = try connect()
+    var generator = SeededGenerator(seed: 1)
+    let one: UInt128 = 1_000_000_000_000_000_000
+    var all: [UInt128] = [0, 1, one - 1, one, one * 10, (one << 64) - 1, one << 64, Amount.max.units, .max]
+    for _ in 0..<2_000 {
+      let units = (UInt128(generator.next()) << 64 | UInt128(generator.next())) >> generator.below(128)
+      all.append(units - units % (0..<generator.below(24)).reduce(1) { power, _ in power * 10 })
+    }
+    for amount in all.map(Amount.init(units:)) {
+      #expect(try connection.string("SELECT ?", [amount]) == amount.description)
+    }
   }
 
   @Test func aFailedTransactionLeavesNothingAndSaysWhy() throws {

@@ -6,7 +6,7 @@ import Primitives
 /// They are kept in memory up to a limit. Beyond it nothing is kept, and the tables are made from the log.
 struct AuditBacklog: Sendable {
   /// Oldest first; none is empty.
-  private var runs: [AppliedRun] = []
+  private(set) var runs: [AppliedRun] = []
   private var items = 0
   /// Missing entries through this key are only in the log.
   private(set) var gap: OrderKey?
@@ -63,18 +63,6 @@ struct AuditBacklog: Sendable {
       if first < run.items.count { break }
     }
     return count
-  }
-
-  /// The oldest of them, as one run.
-  func run(after position: OrderKey, atMost count: Int) -> AppliedRun {
-    var slice = AppliedRun()
-    for run in runs where slice.items.count < count {
-      let first = run.first(after: position)
-      for index in (first..<run.items.count).prefix(count - slice.items.count) {
-        slice.append(dot: run.items[index].dot, entry: run.items[index].entry, events: run.events(at: index))
-      }
-    }
-    return slice
   }
 }
 

@@ -1,12 +1,14 @@
 import EventLog
 import Primitives
 import Replica
+import Resources
 import Storage
 
 /// Writes the tables of orders and fills, a run at a time: from memory, or from the log.
 struct AuditWriter: ~Copyable {
-  /// Entries in one transaction. An order that changes several times in a run is written once, and so is a page.
-  static let runItems = 5_000
+  /// The most entries in one transaction. An order that changes several times in a run is written once, and so is a
+  /// page. Each account has pages of its own in four indexes, so only long runs are cheap.
+  static let runItems = ControlGroup.own.fit(64_000, unitBytes: 512, parts: 64)
 
   private var replay: AuditReplay?
   /// Replayed entries that did not fit into the last run.
@@ -22,7 +24,7 @@ struct AuditWriter: ~Copyable {
     guard let gap = backlog.gap, position < gap else {
       guard backlog.isKeeping else { return false }
       self = AuditWriter()
-      try store.writeAudit(backlog.run(after: position, atMost: count))
+      try store.writeAudit(backlog.runs, atMost: count)
       // A short rest waits for more.
       return backlog.count(after: store.auditPosition) >= count
     }
@@ -40,7 +42,7 @@ struct AuditWriter: ~Copyable {
         throw error
       }
     }
-    try store.writeAudit(rest.run(after: position, atMost: count))
+    try store.writeAudit(rest.runs, atMost: count)
     return true
   }
 

@@ -24,11 +24,13 @@ struct BulkInsert {
   private let one: String
   private let many: String
 
-  /// - Parameter columns: with commas between them.
-  init(into table: String, _ columns: String) {
+  /// - Parameters:
+  ///   - columns: with commas between them.
+  ///   - onConflict: as SQL names it. With `ABORT`, SQLite would copy pages to roll back a single statement, although
+  ///     a failure rolls back the whole transaction anyway.
+  init(into table: String, _ columns: String, onConflict: String = "FAIL") {
     let row = "(" + columns.split(separator: ",").map { _ in "?" }.joined(separator: ", ") + ")"
-    // To roll back a single statement SQLite would copy pages. A failure rolls back the whole transaction anyway.
-    one = "INSERT OR FAIL INTO \(table) (\(columns)) VALUES \(row)"
+    one = "INSERT OR \(onConflict) INTO \(table) (\(columns)) VALUES \(row)"
     many = one + String(repeating: ", \(row)", count: Self.rowsAtOnce - 1)
   }
 

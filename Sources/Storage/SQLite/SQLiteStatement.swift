@@ -137,7 +137,10 @@ extension Optional: SQLiteValue where Wrapped: SQLiteValue {
 }
 
 extension String: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { bindText(Array(utf8), to: statement, at: place) }
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+    var text = self
+    return text.withUTF8 { bindText(UnsafeRawBufferPointer($0), to: statement, at: place) }
+  }
 }
 
 extension [UInt8]: SQLiteValue {
@@ -169,13 +172,15 @@ extension ClientOrderID: SQLiteValue {
 
 /// Not by way of a `String`: clients may send bytes that are no text.
 func bindText(_ utf8: [UInt8], to statement: OpaquePointer, at place: CInt) -> CInt {
-  utf8.withUnsafeBytes { raw in
-    // An empty array may have no address, which would mean NULL.
-    let base = raw.baseAddress?.assumingMemoryBound(to: CChar.self)
-    return base.map {
-      sqlite3_bind_text64(statement, place, $0, UInt64(raw.count), transientDestructor, UInt8(SQLITE_UTF8))
-    } ?? sqlite3_bind_text(statement, place, "", 0, transientDestructor)
-  }
+  utf8.withUnsafeBytes { bindText($0, to: statement, at: place) }
+}
+
+func bindText(_ raw: UnsafeRawBufferPointer, to statement: OpaquePointer, at place: CInt) -> CInt {
+  // An empty buffer may have no address, which would mean NULL.
+  let base = raw.baseAddress?.assumingMemoryBound(to: CChar.self)
+  return base.map {
+    sqlite3_bind_text64(statement, place, $0, UInt64(raw.count), transientDestructor, UInt8(SQLITE_UTF8))
+  } ?? sqlite3_bind_text(statement, place, "", 0, transientDestructor)
 }
 
 extension UnsafeRawBufferPointer {

@@ -9,15 +9,13 @@ import Primitives
 extension Store {
   /// - Parameter lastFill: the number of the last fill before the run.
   /// - Precondition: in a transaction that has written the run's instruments.
-  func writeMoney(_ tally: AuditTally, _ run: AppliedRun, after lastFill: UInt64) throws(StoreError) {
+  func writeMoney(_ tally: AuditTally, after lastFill: UInt64) throws(StoreError) {
     var changes = BalanceChanges()
-    for index in tally.instruments {
-      guard case .command(.instrument(let instrument)) = run.items[index].entry.payload else { continue }
-      if instrument.funding != nil { try put(Listing(dot: run.items[index].dot, instrument: instrument)) }
+    for (dot, instrument, _) in tally.instruments where instrument.funding != nil {
+      try put(Listing(dot: dot, instrument: instrument))
     }
-    for index in tally.done { try writeDone(run.items[index], &changes) }
-    for (index, reason, _) in tally.rejections {
-      let item = run.items[index]
+    for item in tally.done { try writeDone(item, &changes) }
+    for (item, reason, _) in tally.rejections {
       guard case .command(.transfer(let transfer)) = item.entry.payload, transfer.takesID(rejectedAs: reason) else {
         continue
       }
@@ -29,7 +27,11 @@ extension Store {
       try writeFees(tally, after: lastFill, &funded, &changes)
       try noteLocks(tally, &funded, &changes)
     }
-    for (key, change) in changes.all { try apply(change, to: key) }
+    var balances: [Balance] = []
+    for (key, change) in changes.all {
+      if let balance = try apply(change, to: key) { balances.append(balance) }
+    }
+    try put(balances)
   }
 
   /// - Precondition: in a transaction; the tables that a snapshot holds whole are empty.
@@ -38,7 +40,7 @@ extension Store {
     try setFormat(Self.moneyFormat)
     for listing in money.listings { try put(listing) }
     for record in money.transfers { try insert(record) }
-    for balance in money.balances { try put(balance) }
+    try put(money.balances)
     for deadline in money.deadlines {
       try insertCancelAfter(deadline.entry, .zero, deadline.account, deadline: deadline.stamp)
     }
@@ -125,7 +127,7 @@ extension Store {
   private func writeFees(
     _ tally: AuditTally, after lastFill: UInt64, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
   ) throws(StoreError) {
-    let insert = try database.statement("INSERT OR REPLACE INTO fill_fees VALUES (?, ?, ?, ?, ?)")
+    var fees: [(place: Int, maker: Amount, taker: Amount)] = []
     for place in tally.fills.indices {
       let fill = tally.fills[place].fill
       guard let terms = try funded.terms(of: fill.instrument) else { continue }
@@ -142,9 +144,20 @@ extension Store {
       }
       let makerFee = settle(fill.maker, fill.takerSide.opposite, fill.fees.maker)
       let takerFee = settle(fill.taker, fill.takerSide, fill.fees.taker)
-      try insert.run([lastFill + UInt64(place) + 1, fill.fees.maker, fill.fees.taker, makerFee, takerFee])
+      fees.append((place, makerFee, takerFee))
+    }
+    try Self.newFees.run(fees.count, in: database) { index, row in
+      let (place, makerFee, takerFee) = fees[index]
+      row.put((lastFill + UInt64(place) + 1).stored)
+      row.put(tally.fills[place].fill.fees.maker.stored)
+      row.put(tally.fills[place].fill.fees.taker.stored)
+      row.put(value: makerFee)
+      row.put(value: takerFee)
     }
   }
+
+  private static let newFees = BulkInsert(
+    into: "fill_fees", "number, maker_rate, taker_rate, maker_fee, taker_fee", onConflict: "REPLACE")
 
   private func noteLocks(
     _ tally: AuditTally, _ funded: inout FundedInstruments, _ changes: inout BalanceChanges
@@ -165,27 +178,40 @@ extension Store {
   // MARK: Balances
 
   /// Sums wrap, and a text that is no amount counts as 0: a wrong book must not stop the node that is to find it.
-  private func apply(_ change: BalanceChanges.Change, to key: BalanceChanges.Key) throws(StoreError) {
-    if change.total | change.locked == 0 { return }
+  /// - Returns: the balance to write; nil if it is unchanged, or empty and deleted.
+  private func apply(_ change: BalanceChanges.Change, to key: BalanceChanges.Key) throws(StoreError) -> Balance? {
+    if change.total | change.locked == 0 { return nil }
     let name = Self.name(key.account, key.asset)
     let before = try database.first("SELECT total, locked FROM balances WHERE name = ?", [name]) { row in
       BalanceChanges.Change(total: row.amount(0)?.units ?? 0, locked: row.amount(1)?.units ?? 0)
     }
     let (total, locked) = ((before?.total ?? 0) &+ change.total, (before?.locked ?? 0) &+ change.locked)
-    guard total | locked != 0 else { return try database.run("DELETE FROM balances WHERE name = ?", [name]) }
-    try put(
-      Balance(
-        account: key.account, asset: key.asset, free: Amount(units: total &- locked), locked: Amount(units: locked)))
+    guard total | locked != 0 else {
+      try database.run("DELETE FROM balances WHERE name = ?", [name])
+      return nil
+    }
+    return Balance(
+      account: key.account, asset: key.asset, free: Amount(units: total &- locked), locked: Amount(units: locked))
   }
 
-  private func put(_ balance: Balance) throws(StoreError) {
-    let total = Amount(units: balance.free.units &+ balance.locked.units)
-    try database.run(
-      "INSERT OR REPLACE INTO balances VALUES (?, ?, ?, ?, ?, ?)",
-      [Self.name(balance.account, balance.asset), balance.account, balance.asset, balance.free, balance.locked, total])
+  private func put(_ balances: [Balance]) throws(StoreError) {
+    try Self.newBalances.run(balances.count, in: database) { place, row in
+      let balance = balances[place]
+      row.put(value: Self.name(balance.account, balance.asset))
+      row.put(balance.account.stored)
+      row.put(value: balance.asset)
+      row.put(value: balance.free)
+      row.put(value: balance.locked)
+      row.put(value: Amount(units: balance.free.units &+ balance.locked.units))
+    }
   }
 
-  private static func name(_ account: AccountID, _ asset: Asset) -> String { "\(asset):\(account.value)" }
+  private static let newBalances = BulkInsert(
+    into: "balances", "name, account, asset, free, locked, total", onConflict: "REPLACE")
+
+  private static func name(_ account: AccountID, _ asset: Asset) -> String {
+    asset.description + ":" + String(account.value)
+  }
 }
 
 /// The net effect of a run on each balance, in units of 10^-18. A loss is negated.
@@ -249,7 +275,37 @@ extension Transfer {
 extension FeeRate: SQLiteInteger { var stored: Int64 { Int64(billionths) } }
 
 extension Amount: SQLiteValue {
-  func bind(to statement: OpaquePointer, at place: CInt) -> CInt { description.bind(to: statement, at: place) }
+  private static let unitsInOne: UInt128 = 1_000_000_000_000_000_000
+  /// 20 digits, the point and the decimals.
+  private static let textBytesMax = 21 + decimals
+
+  /// Binds `description`, without a `String` between: this runs twice a fill and three times a balance.
+  func bind(to statement: OpaquePointer, at place: CInt) -> CInt {
+    let (quotient, remainder) = units.quotientAndRemainder(dividingBy: Self.unitsInOne)
+    guard var whole = UInt64(exactly: quotient) else { return description.bind(to: statement, at: place) }
+    return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.textBytesMax) { text in
+      var first = Self.textBytesMax
+      func prepend(_ byte: UInt8) {
+        first -= 1
+        text[first] = byte
+      }
+      var fraction = UInt64(remainder)
+      if fraction != 0 {
+        for _ in 0..<Self.decimals {
+          if first < Self.textBytesMax || fraction % 10 != 0 { prepend(UInt8(ascii: "0") + UInt8(fraction % 10)) }
+          fraction /= 10
+        }
+        prepend(UInt8(ascii: "."))
+      }
+      repeat {
+        prepend(UInt8(ascii: "0") + UInt8(whole % 10))
+        whole /= 10
+      } while whole != 0
+      return bindText(
+        UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: text[first..<Self.textBytesMax])), to: statement, at: place
+      )
+    }
+  }
 }
 
 extension Asset: SQLiteValue {

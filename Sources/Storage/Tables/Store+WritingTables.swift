@@ -12,28 +12,28 @@ extension Store {
   ///   several times is written once. About 100,000 entries work well.
   /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
   /// - Complexity: O(events log rows).
-  public func writeAudit(_ run: AppliedRun) throws(StoreError) {
-    guard let first = run.items.firstIndex(where: { $0.key > audit.position }), let last = run.lastKey else { return }
-    try checkNames(run, from: first)
+  public func writeAudit(_ run: AppliedRun) throws(StoreError) { try writeAudit([run], atMost: .max) }
+
+  /// The same for runs that follow each other.
+  /// - Parameter count: the most entries that are written; the oldest go first.
+  package func writeAudit(_ runs: [AppliedRun], atMost count: Int) throws(StoreError) {
+    let (parts, last) = try newParts(of: runs, atMost: count)
+    if parts.isEmpty { return }
     var next = audit
     var restored = 0
     try writeUnsynced {
       restored = try putBackChangedRows()
-      let tally = try AuditTally(run, from: first, stored: progress(of:))
+      let tally = try AuditTally(parts, stored: progress(of:))
       next.position = last
-      next.counts.entries += UInt64(run.items.count - first)
+      next.counts.entries += UInt64(parts.entryCount)
       next.counts.orders += tally.placed
       next.counts.fills += UInt64(tally.fills.count)
-      for index in tally.instruments {
-        let item = run.items[index]
-        guard case .command(.instrument(let instrument)) = item.entry.payload else { continue }
-        try writeInstrument(item.dot, instrument, item.entry.stamp)
-      }
+      for (dot, instrument, stamp) in tally.instruments { try writeInstrument(dot, instrument, stamp) }
       try writeOrders(tally)
       try writeFills(tally, after: audit.counts.fills)
       if !tally.fills.isEmpty { try indexFills(through: next.counts.fills) }
-      try writeRejections(tally, run)
-      try writeMoney(tally, run, after: audit.counts.fills)
+      try writeRejections(tally)
+      try writeMoney(tally, after: audit.counts.fills)
       try writeState(next)
     }
     audit = next
@@ -119,13 +119,22 @@ extension Store {
     try result.get()
   }
 
-  private func checkNames(_ run: AppliedRun, from first: Int) throws(StoreError) {
-    var key = audit.position
-    for index in first..<run.items.count {
-      guard key < run.items[index].key else { throw .disorder(after: key, found: run.items[index].key) }
-      key = run.items[index].key
-      guard AuditDot.canEncode(run.items[index].dot) else { throw .sequenceTooLarge(run.items[index].dot) }
+  /// The first items that the tables lack, and the key of the last of them.
+  private func newParts(of runs: [AppliedRun], atMost count: Int) throws(StoreError) -> ([RunPart], last: OrderKey) {
+    var (parts, key, left) = ([RunPart](), audit.position, count)
+    for run in runs where left > 0 {
+      guard let first = parts.isEmpty ? run.items.firstIndex(where: { $0.key > key }) : 0 else { continue }
+      let items = (first..<run.items.count).prefix(left)
+      for index in items {
+        let (dot, found) = (run.items[index].dot, run.items[index].key)
+        guard key < found else { throw .disorder(after: key, found: found) }
+        guard AuditDot.canEncode(dot) else { throw .sequenceTooLarge(dot) }
+        key = found
+      }
+      parts.append(RunPart(run: run, items: items))
+      left -= items.count
     }
+    return (parts, key)
   }
 
   private func writeState(_ state: AuditState) throws(StoreError) {
@@ -176,8 +185,8 @@ extension Store {
   }
 
   private func writeOrders(_ tally: AuditTally) throws(StoreError) {
-    // Origin by origin, so that each row comes right behind the one before.
-    var byOrigin: [[Int]] = []
+    var new: [(account: Int64, dot: Int64, place: Int)] = []
+    new.reserveCapacity(Int(tally.placed))
     let update = try database.statement(
       """
       UPDATE orders SET
@@ -187,8 +196,7 @@ extension Store {
       """)
     for (place, (state, isNew)) in tally.orders.enumerated() {
       if isNew {
-        while byOrigin.count <= state.dot.origin.int { byOrigin.append([]) }
-        byOrigin[state.dot.origin.int].append(place)
+        new.append((state.order.account.stored, state.dot.stored, place))
         continue
       }
       try update.run(integers: [
@@ -197,8 +205,10 @@ extension Store {
         state.refersTo.stored, state.changedBy.stored, state.changedStamp.stored, state.triggeredStamp.stored,
       ])
     }
-    let new = Array(byOrigin.joined())
-    try Self.newOrders.run(new.count, in: database) { $1.put(tally.orders[new[$0]].state) }
+    // Account by account: its pages in three indexes then stay in the processor's cache. That saves more than
+    // appending to the table would.
+    new.sort { $0.account != $1.account ? $0.account < $1.account : $0.dot < $1.dot }
+    try Self.newOrders.run(new.count, in: database) { $1.put(tally.orders[new[$0].place].state) }
   }
 
   private static let newOrders = BulkInsert(
@@ -209,6 +219,8 @@ extension Store {
     first_dot, prevented, client_order_id
     """)
   private static let newFills = BulkInsert(into: "fills", StoredFill.columns)
+  private static let newRejections = BulkInsert(
+    into: "rejections", "dot, stamp, kind, account, reason, target, target_client_order_id", onConflict: "REPLACE")
 
   private func writeFills(_ tally: AuditTally, after last: UInt64) throws(StoreError) {
     try Self.newFills.run(tally.fills.count, in: database) { place, row in
@@ -216,20 +228,19 @@ extension Store {
     }
   }
 
-  private func writeRejections(_ tally: AuditTally, _ run: AppliedRun) throws(StoreError) {
-    for (index, reason, target) in tally.rejections {
-      let item = run.items[index]
+  private func writeRejections(_ tally: AuditTally) throws(StoreError) {
+    try Self.newRejections.run(tally.rejections.count, in: database) { place, row in
+      let (item, reason, target) = tally.rejections[place]
       let (kind, account, reference) = Self.named(item.entry.payload)
       var (dot, clientOrderID) = (target, ClientOrderID.none)
       switch reference {
       case .dot(let named): if dot.isNone { dot = named }
       case .client(let named): clientOrderID = named
       }
-      try database.run(
-        """
-        INSERT OR REPLACE INTO rejections (dot, stamp, kind, account, reason, target, target_client_order_id)
-        VALUES (?, ?, ?, ?, ?, ?, ?)
-        """, [item.dot, item.entry.stamp, kind.rawValue, account, reason.rawValue, dot, clientOrderID])
+      row.put(item.dot.stored, item.entry.stamp.stored, kind.rawValue.stored, account.stored)
+      row.put(reason.rawValue.stored)
+      row.put(dot.stored)
+      row.put(value: clientOrderID)
     }
   }
 
@@ -271,7 +282,7 @@ extension BulkInsert.Row {
     put(fill.takerSide.rawValue.stored, fill.priceTicks, fill.quantityLots, fill.stamp.stored)
   }
 
-  @inline(__always) private mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
+  @inline(__always) fileprivate mutating func put(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64) {
     put(first)
     put(second)
     put(third)
