@@ -324,8 +324,10 @@ extension NodeDisk: Disk {
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
     if moneyMark.isDue(before: write.batches) {
+      // Borrowing the store waits for the run that is being written, so look first.
       moneyMark.isSet =
-        ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.markMoney() } != nil
+        (try? store.isMarkedForMoney()) == true
+        || ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.markMoney() } != nil
     }
     do throws(StoreError) {
       syncer.begin(try journal.begin(commit))
