@@ -1,6 +1,5 @@
 import EventLog
 import Foundation
-import NIOCore
 import OrderBook
 import Primitives
 import RialtoClient
@@ -111,53 +110,4 @@ import Testing
       }
     }
   }
-}
-
-/// How much time the tables get.
-@Suite struct TablePaceTests {
-  /// On two processors, with tables that could use all of one.
-  /// - Parameter used: thousandths of a processor that others use.
-  /// - Returns: thousandths of the time that the tables take, once that has settled.
-  private func share(besides used: UInt64, isBusy: Bool = true, isWanted: Bool = false) -> UInt64 {
-    var now = NIODeadline.uptimeNanoseconds(1)
-    var pace = TablePace(now: now)
-    // In ticks of 10 ms.
-    var (spent, before): (UInt64, UInt64) = (0, 0)
-    for tick in 1...1_500 as ClosedRange<UInt64> {
-      now = now + .milliseconds(10)
-      if isBusy { pace.noteWork(at: now) }
-      if isWanted { pace.want(at: now) }
-      let idle = 2 * tick - min(2 * tick, tick * used / 1_000 + spent)
-      let times = ProcessorTimes(Array("cpu \(2 * tick - idle) 0 0 \(idle) 0 0 0 0".utf8))
-      if pace.allowance(at: now, spent: .milliseconds(10 * Int64(spent)), processors: { times }) > .zero { spent += 1 }
-      if tick == 500 { before = spent }
-    }
-    return spent - before
-  }
-
-  @Test func theyGetWhatIsSpare() {
-    #expect(share(besides: 300) == 1_000)
-    #expect((350...450).contains(share(besides: 1_200)))
-    #expect((15...25).contains(share(besides: 1_650)), "and a little if nothing is")
-    #expect((290...310).contains(share(besides: 1_650, isWanted: true)))
-    #expect(share(besides: 1_000, isBusy: false) == 1_000)
-  }
-}
-
-/// When the audit tables may have processor time, of which there is a limited amount.
-@Suite struct ProcessorTimesTests {
-  private func times(_ line: String) -> ProcessorTimes? { ProcessorTimes(Array(line.utf8)) }
-
-  @Test func littleIsLeft() throws {
-    let before = try #require(times("cpu  1000 0 500 8000 500 0 0 0 0 0"))
-    #expect(before.idle == 8_500 && before.all == 10_000)
-    // Of 100 ticks 29 idle, or 15.
-    let roomy = try #require(times("cpu  1050 0 521 8020 509 0 0 0 0 0"))
-    let crowded = try #require(times("cpu  1050 0 535 8010 505 0 0 0 0 0"))
-    #expect(roomy.spare(since: before) == .milliseconds(90) && crowded.spare(since: before) == .milliseconds(-50))
-    #expect(before.spare(since: before) == .zero && before.spare(since: roomy) == .zero, "it stood, or went back")
-  }
-
-  @Test(arguments: ["", "cpu", "cpu0 1 2 3 4 5 6 7 8 9 10", "cpu  1 2 3 4 x 6 7 8", "intr 1 2 3 4 5 6 7 8 9"])
-  func whatTheKernelDoesNotSayIsUnknown(_ line: String) { #expect(times(line) == nil) }
 }

@@ -18,7 +18,7 @@ extension NodeServer {
     // Before the hash: the tables may advance meanwhile, and a lag of 0 must mean that the hash covers everything.
     let auditLag = tables.lag(replica)
     let trades = try disk.tradesHash()
-    if !replica.isBusy { tables.hurry() }
+    if !replica.isBusy { tables.hurryIfQuiet() }
     var status = briefStatus(isOnSameHost: isOnSameHost)
     (status.tradesHash, status.auditLag, status.queues.audit) = (trades.description, auditLag, auditLag)
     return status

@@ -10,8 +10,10 @@ final class TableKeeper {
   /// How long a client waits for the tables.
   static let waitMilliseconds: Int64 = 5_000
   private static let waitersMax = 10_000
-  /// Writes wait this long for more: a few long transactions write fewer pages than many short ones.
+  /// Commits wait this long for more: a few long transactions write fewer pages than many short ones.
   private static let lingerMilliseconds: Int64 = 250
+  /// After this long without a final entry, waiting for more gains nothing.
+  private static let quietMilliseconds: Int64 = 20
   /// The interval of checks for changes by other programs.
   private static let checkMilliseconds: Int64 = 1_000
   /// The pause after a replay of the log has failed.
@@ -34,6 +36,11 @@ final class TableKeeper {
   /// Whether a reader wants the tables written now.
   private var isUrgent = false
   private var lastWaking = NIODeadline.now()
+  private var lastFinal = NIODeadline.distantPast
+  /// When the latest run began, or when the tables last lacked nothing.
+  private var lastRun = NIODeadline.now()
+  /// The thread's report from before the run that is under way.
+  private var beforeRun: TableThread.Report?
   private var nextReplay = NIODeadline.now()
   private var nextCheck = NIODeadline.now()
 
@@ -56,6 +63,7 @@ final class TableKeeper {
   /// - Returns: whether the run is kept in memory.
   func append(_ run: AppliedRun) -> Bool {
     backlog.append(run)
+    lastFinal = .now()
     defer { fallBehind(ifOver: 2 * backlogMax) }
     return backlog.isKeeping
   }
@@ -123,24 +131,33 @@ final class TableKeeper {
     fallBehind(ifOver: backlogMax)
     let report = disk.report
     let isBehind = backlog.isBehind(report.tables.auditPosition)
+    pace.noteFinal(entries: replica.finalEntries, at: now)
     var time = pace.allowance(at: now, spent: report.auditTime)
+    guard !report.isAwake else { return }
+    if let before = beforeRun.take() {
+      let entries = report.tables.counts.entries
+      pace.noteRun(
+        entries: entries - min(entries, before.tables.counts.entries), used: report.auditTime - before.auditTime,
+        took: now - lastRun)
+    }
     if !isBehind, !waiters.isEmpty { time = max(time, .nanoseconds(1)) }
+    let lacking = isBehind ? .max : backlog.count(after: report.tables.auditPosition)
+    if lacking == 0 { lastRun = now }
+    let isRunDue =
+      lacking > 0
+      && (isUrgent || now - lastRun >= pace.interval || lacking >= min(AuditWriter.runItems, backlogMax / 3))
     // A read-only node's log may lack its latest final entries.
-    if isReadOnly || isBehind && now < nextReplay { time = .zero }
-    let lacking = isBehind ? AuditWriter.runItems : backlog.count(after: report.tables.auditPosition)
-    guard lacking > 0 || !disk.isFiled || report.hasChore || report.lock != nil else {
+    if !isRunDue || isReadOnly || isBehind && now < nextReplay { time = .zero }
+    guard time > .zero || !disk.isFiled || report.hasChore || report.lock != nil else {
       lastWaking = now
       return
     }
     let isPressing =
-      report.hasChore || isUrgent && !disk.isFiled || report.tables.filed < disk.journal.lastCut
-      || time > .zero && lacking >= (isUrgent ? 1 : AuditWriter.runItems)
-    guard
-      now - lastWaking >= .milliseconds(Self.lingerMilliseconds)
-        || isPressing && !report.isAwake && report.lock == nil
-    else { return }
+      time > .zero || report.hasChore || isUrgent && !disk.isFiled || report.tables.filed < disk.journal.lastCut
+    guard now - lastWaking >= .milliseconds(Self.lingerMilliseconds) || isPressing && report.lock == nil else { return }
     lastWaking = now
     isUrgent = false
+    if time > .zero { (lastRun, beforeRun) = (now, report) }
     if !backlog.isKeeping {
       let keeps = lag(replica) <= backlogMax / 2
       backlog.skip(through: replica.finalKey, keeps: keeps)
@@ -152,6 +169,11 @@ final class TableKeeper {
 
   /// Has the tables written at the next chance.
   func hurry() { isUrgent = true }
+
+  /// The same unless entries keep coming: a client that asks often must not make the runs short.
+  func hurryIfQuiet() {
+    if lastFinal + .milliseconds(Self.quietMilliseconds) <= .now() { hurry() }
+  }
 
   /// Gives the tables more time for a while, because a client has asked for rows that they lack.
   func prioritize() {

@@ -13,7 +13,7 @@ final class TableThread: @unchecked Sendable {
   /// How far it has come.
   struct Report: Sendable {
     var tables: StoreProgress
-    /// All the time that went into orders and fills.
+    /// All the processor time that went into orders and fills.
     var auditTime = TimeAmount.zero
     /// Another program holds the write lock.
     var lock: (since: NIODeadline, error: StoreError)?
@@ -49,8 +49,6 @@ final class TableThread: @unchecked Sendable {
   private var commits: [JournalPlace] = []
   private var chore: Chore?
   private var audit = Audit()
-  /// How often it was woken.
-  private var calls: UInt64 = 0
   private var onProgress: (@Sendable () -> Void)?
   private var isWorking = false
   private var loans = 0
@@ -92,11 +90,11 @@ final class TableThread: @unchecked Sendable {
   }
 
   /// - Parameter onProgress: is called on the thread after each step.
+  /// - Precondition: its latest report says that it is not awake.
   func wake(_ audit: Audit, onProgress: (@Sendable () -> Void)?) {
     condition.withLock {
       self.audit = audit
       self.onProgress = onProgress
-      calls += 1
       report.isAwake = true
       condition.broadcast()
     }
@@ -181,7 +179,7 @@ final class TableThread: @unchecked Sendable {
         condition.wait()
         continue
       }
-      let (task, call, hashesTrades) = (audit, calls, keepsTradesHash)
+      let (task, hashesTrades) = (audit, keepsTradesHash)
       isWorking = true
       condition.unlock()
       let step = step(task)
@@ -191,11 +189,9 @@ final class TableThread: @unchecked Sendable {
       isWorking = false
       report.tables = progress
       note(step)
-      if call == calls {
-        audit.time = audit.time - step.auditTime
-        report.isAwake = step.hasCommits || step.hasMore && audit.time > .zero
-        if !report.isAwake { audit = Audit() }
-      }
+      audit.time = audit.time - step.auditTime
+      report.isAwake = step.hasCommits || step.hasMore && audit.time > .zero
+      if !report.isAwake { audit = Audit() }
       condition.broadcast()
       onProgress?()
     }
@@ -216,8 +212,8 @@ final class TableThread: @unchecked Sendable {
     do {
       step.hasCommits = try !file(parts: 1)
       guard !step.hasCommits, task.time > .zero else { return step }
-      let started = NIODeadline.now()
-      defer { step.auditTime = .now() - started }
+      let before = ProcessorTimes.used(by: CLOCK_THREAD_CPUTIME_ID)
+      defer { step.auditTime = ProcessorTimes.used(by: CLOCK_THREAD_CPUTIME_ID) - before }
       step.hasMore = try writer.writeRun(of: task.backlog, to: store, chainStarts: task.chainStarts)
     } catch LogRecoveryError<StoreError>.source(let error) {
       step.error = error

@@ -1,0 +1,83 @@
+import NIOCore
+import Testing
+
+@testable import Server
+
+/// How much time the tables get.
+@Suite struct TablePaceTests {
+  /// On two processors, with tables that could use all of one, in runs of 200 ms.
+  /// - Parameters:
+  ///   - used: thousandths of a processor that others use.
+  ///   - rate: final entries a second.
+  ///   - costs: what an entry took in earlier runs, in microseconds.
+  /// - Returns: thousandths of the time that the tables take, once that has settled.
+  private func share(
+    besides used: UInt64, rate: UInt64 = 500_000, costs: [Int64] = [], keepingPerMille: Int64 = 700,
+    isBusy: Bool = true, isWanted: Bool = false
+  ) -> UInt64 {
+    var now = NIODeadline.uptimeNanoseconds(1)
+    var pace = TablePace(now: now, keepingPerMille: keepingPerMille)
+    for cost in costs { pace.noteRun(entries: 100_000, used: .milliseconds(100 * cost), took: .seconds(1)) }
+    // In ticks of 10 ms.
+    var (spent, reported, before, runEnd, idle): (UInt64, UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0, 0)
+    for tick in 1...10_500 as ClosedRange<UInt64> {
+      now = now + .milliseconds(10)
+      if isBusy { pace.noteWork(at: now) }
+      if isWanted { pace.want(at: now) }
+      pace.noteFinal(entries: tick * rate / 100, at: now)
+      // Work that finds no processor is done later.
+      idle = max(idle, 2 * tick - min(2 * tick, tick * used / 1_000 + spent))
+      let times = ProcessorTimes(Array("cpu \(2 * tick - idle) 0 0 \(idle) 0 0 0 0".utf8))
+      if tick >= runEnd { reported = spent }
+      let time = pace.allowance(at: now, spent: .milliseconds(10 * Int64(reported)), processors: { times })
+      if tick >= runEnd, time > .zero { runEnd = tick + 20 }
+      if tick < runEnd { spent += 1 }
+      if tick == 500 { before = spent }
+    }
+    return (spent - before) / 10
+  }
+
+  @Test func theyGetAllTheyNeedWhileTheyCanKeepUp() {
+    #expect(share(besides: 2_000, rate: 3_000) == 1_000)
+    #expect(share(besides: 2_000, rate: 130_000) == 1_000)
+    #expect(share(besides: 2_000, rate: 150_000) < 30)
+    #expect(share(besides: 2_000, rate: 150_000, costs: [3, 3]) == 1_000)
+    #expect(share(besides: 2_000, rate: 50_000, costs: [20, 20]) < 30)
+    #expect(share(besides: 2_000, rate: 50_000, costs: [5, 200]) == 1_000, "one slow run proves nothing")
+    #expect(share(besides: 2_000, rate: 60_000, keepingPerMille: 250) < 30)
+  }
+
+  @Test func beyondThatTheyGetWhatIsSpare() {
+    #expect(share(besides: 300) >= 950)
+    #expect((350...450).contains(share(besides: 1_200)))
+    #expect((15...25).contains(share(besides: 1_650)), "and a little if nothing is")
+    #expect((290...310).contains(share(besides: 1_650, isWanted: true)))
+    #expect(share(besides: 1_000, isBusy: false) == 1_000)
+  }
+
+  @Test(
+    arguments: [(1, 2, 250), (5, 10, 500), (30, 50, 700), (150, 150, 500), (200, 400, 450)] as [(Int64, Int64, Int64)])
+  func costlyRunsComeAsLateAsASecondAllows(used: Int64, took: Int64, interval: Int64) {
+    var pace = TablePace()
+    pace.noteRun(entries: 100, used: .milliseconds(used), took: .milliseconds(took))
+    #expect(pace.interval == .milliseconds(interval))
+  }
+}
+
+/// When the audit tables may have processor time, of which there is a limited amount.
+@Suite struct ProcessorTimesTests {
+  private func times(_ line: String) -> ProcessorTimes? { ProcessorTimes(Array(line.utf8)) }
+
+  @Test func littleIsLeft() throws {
+    let before = try #require(times("cpu  1000 0 500 8000 500 0 0 0 0 0"))
+    #expect(before.idle == 8_500 && before.all == 10_000)
+    // Of 100 ticks 29 idle, or 15.
+    let roomy = try #require(times("cpu  1050 0 521 8020 509 0 0 0 0 0"))
+    let crowded = try #require(times("cpu  1050 0 535 8010 505 0 0 0 0 0"))
+    #expect(roomy.spare(since: before) == .milliseconds(90) && crowded.spare(since: before) == .milliseconds(-50))
+    #expect(before.spare(since: before) == .zero && before.spare(since: roomy) == .zero, "it stood, or went back")
+  }
+
+  @Test(arguments: ["", "cpu", "cpu0 1 2 3 4 5 6 7 8 9 10", "cpu  1 2 3 4 x 6 7 8", "intr 1 2 3 4 5 6 7 8 9"])
+  func whatTheKernelDoesNotSayIsUnknown(_ line: String) { #expect(times(line) == nil) }
+}
