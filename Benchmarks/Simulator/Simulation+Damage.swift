@@ -29,7 +29,7 @@ extension Simulation {
   func damage(_ node: SimulatedNode, _ fault: Fault) -> Bool {
     // One damage of a node at a time, so that it is known what is found.
     guard let process = node.process, node.damage == nil, process.replica.healthState == .sound,
-      !process.runtime.isCommitting, node.pauses == 0, process.replica.status.restingOrders > 0
+      process.runtime.isDiskIdle, node.pauses == 0, process.replica.status.restingOrders > 0
     else { return false }
     node.damage = SimulatedDamage(kind: fault.kind)
     node.wasDamaged = true

@@ -146,7 +146,9 @@ extension Simulation {
 
   func endTurn(_ node: SimulatedNode, _ process: SimulatedProcess) {
     process.isTurnScheduled = false
-    process.runtime.endTurn()
+    let mayWrite = !profile.postponesWrites || generator.chance(1, of: 2)
+    process.runtime.endTurn(mayWrite: mayWrite)
+    if !mayWrite { endTurnSoon(node, process) }
   }
 
   func tick(_ node: SimulatedNode, _ process: SimulatedProcess) {

@@ -212,7 +212,7 @@ package final class Simulation {
       guard process.restartAt == nil, process.replica.isWriter || !everybody else { return false }
       let status = process.replica.status
       if everybody, status.view != views.newest.number || status.me == nil || status.isWedged { return false }
-      guard status.applied == status.entries, status.missing == 0 || !everybody, !process.runtime.isCommitting else {
+      guard status.applied == status.entries, status.missing == 0 || !everybody, process.runtime.isDiskIdle else {
         return false
       }
       if everybody, !process.replica.isAtRest { return false }

@@ -158,6 +158,8 @@ package struct SimulationProfile: Hashable, Sendable {
   // Disk: how long a sync takes, in microseconds
   package var syncMin: UInt64 = 50
   package var syncMax: UInt64 = 500
+  /// Some turns leave their writes to the next one, as those of a server that gathers orders do.
+  package var postponesWrites = false
 
   // Clients
   package var clients = 5
@@ -297,6 +299,7 @@ package struct SimulationProfile: Hashable, Sendable {
     if generator.chance(1, of: 6) { profile.tentativeEntriesMax = generator.pick(200...2_000) }
     var kinds = name.kinds
     if name == .swarm { kinds = kinds.filter { _ in generator.chance(2, of: 3) } }
+    profile.postponesWrites = [.disks, .crashes].contains(name)
     if [.membership, .sharedClock, .swarm, .upgrade].contains(name) {
       profile.spares = [0, 0, 1, 2][generator.pick(0...3)]
     }

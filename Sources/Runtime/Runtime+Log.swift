@@ -81,7 +81,7 @@ extension Runtime {
   ///   - passMicroseconds: the time of one pass over the book. The log is scrubbed at most five times in that time.
   package func scrubLog(bytesMax: Int, passMicroseconds: UInt64) {
     let now = host.now()
-    guard !isCommitting, !replica.isPaused(at: now) else { return }
+    guard isDiskIdle, !replica.isPaused(at: now) else { return }
     // A replica that makes its book again needs to know of every hole.
     guard scrub.isDue(now.monotonicMicroseconds, isUrgent: replica.healthState != .sound) else { return }
     let passes = scrub.scrubber.passes

@@ -64,18 +64,20 @@ package final class Runtime<Machine: Host> {
     default: break
     }
     replica.step(input, now: host.now(), &effects)
-    return replica.isTurnDue || next < effects.count
+    return replica.isTurnDue || hasEffects
   }
 
   /// Ends a turn: everything that came at once has been given.
-  package func endTurn() {
+  /// - Parameter mayWrite: false leaves the disk's work to a later turn, as if the disk were slow. The commits of both
+  ///   turns then share a sync.
+  package func endTurn(mayWrite: Bool = true) {
     if replica.isTurnDue { replica.step(.flush, now: host.now(), &effects) }
-    carryOut()
+    carryOut(mayWrite: mayWrite)
   }
 
   /// Carries out effects in order, and gives the disk its work. Effects that follow from a commit join the end of the
   /// queue, so this runs until nothing is left or the disk is busy.
-  private func carryOut() {
+  private func carryOut(mayWrite: Bool) {
     repeat {
       while next < effects.count, host.isRunning {
         next += 1
@@ -86,7 +88,7 @@ package final class Runtime<Machine: Host> {
       if replica.finalKey != queue.finalKey, !isInstalling, host.isRunning {
         queue.note(FinalPosition(key: replica.finalKey, entries: replica.finalEntries))
       }
-    } while host.isRunning && startDiskJob()
+    } while mayWrite && host.isRunning && startDiskJob()
     if replica.finalRunCount > 0 { host.becameFinal() }
   }
 
@@ -164,6 +166,12 @@ package final class Runtime<Machine: Host> {
   /// A host SHOULD keep clients' orders back meanwhile, and give them after `commitEnded`. A node promises only while
   /// its own log is durable, so a steady flow of orders would otherwise stop all finality.
   package var isCommitting: Bool { queue.underWay != nil }
+
+  /// Whether the disk has everything that it was given.
+  package var isDiskIdle: Bool { queue.isEmpty }
+
+  /// Whether inputs have caused effects that wait for the end of the turn.
+  package var hasEffects: Bool { next < effects.count }
 
   /// Whether the replica has cut a log that is still whole on disk.
   package var isCutting: Bool { queue.hasCut }

@@ -22,7 +22,7 @@ struct ConvergenceChecker: Checker {
   mutating func sample(_ world: Simulation) -> String? {
     for node in world.nodes {
       // Entries that are not on disk yet may be lost and replaced by others; nobody else has seen them.
-      guard let process = node.process, !process.runtime.isCommitting, node.damage == nil,
+      guard let process = node.process, process.runtime.isDiskIdle, node.damage == nil,
         process.replica.healthState.serves
       else { continue }
       // Which of two logs somebody holds, the vector does not say.

@@ -7,6 +7,8 @@ import RialtoClient
 import Server
 
 struct NodeCommand: AsyncParsableCommand {
+  private static let gatherMillisecondsMax: UInt64 = 100
+
   static let configuration = CommandConfiguration(
     commandName: "node",
     abstract: "Run one node: listen, join its cluster and accept orders.",
@@ -81,6 +83,12 @@ struct NodeCommand: AsyncParsableCommand {
   @OptionGroup(title: "HTTP and WebSocket") var gateway: GatewayOptions
   @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
   @OptionGroup var gossip: GossipOptions
+  @Option(
+    help: """
+      While orders keep coming, milliseconds to collect them for one batch. Less answers sooner and takes more \
+      processor time; 0 sends each at once.
+      """)
+  var gatherMilliseconds: UInt64 = 5
   @Option(name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.")
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
   @Option(help: "Time for one full check of the book in memory against its hashes.")
@@ -118,6 +126,9 @@ struct NodeCommand: AsyncParsableCommand {
     // Anti-entropy never rests longer.
     guard gossip.roundMilliseconds <= 1_000 else {
       throw ValidationError("--round-milliseconds must be between 1 and 1000")
+    }
+    guard gatherMilliseconds <= Self.gatherMillisecondsMax else {
+      throw ValidationError("--gather-milliseconds must be between 0 and \(Self.gatherMillisecondsMax)")
     }
     guard snapshotEvery.milliseconds % 1_000 == 0 else {
       throw ValidationError("--snapshot must be whole seconds, such as 60s")
@@ -295,6 +306,7 @@ struct NodeCommand: AsyncParsableCommand {
     }
     configuration.diesAt = dieAt
     configuration.gossip = gossip.configuration
+    configuration.gatherMicroseconds = gatherMilliseconds * 1_000
     configuration.writers = writers.configuration
     if let advertise {
       let address = try Address.listening(advertise, option: "--advertise")

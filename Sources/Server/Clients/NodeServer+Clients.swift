@@ -27,7 +27,9 @@ extension NodeServer {
       return
     }
     session.dropIfSlow()
-    defer { scheduleTurn() }
+    let waitingBefore = orders.waitingCommands
+    // Orders that join others need no turn: one is set for those.
+    defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
     switch request {
     case .submit(let submit): receive(submit, session)
@@ -65,8 +67,20 @@ extension NodeServer {
     for run in runs { orders.add(run, of: submit, from: session) }
   }
 
-  /// The submissions that a ready node takes now: none while a commit is under way. If that lasts, it refuses them.
+  /// Whether the request has only added orders that wait for more. If so, a turn is set for them.
+  private func gathers(allOf request: ClientRequest, after waitingBefore: Int) -> Bool {
+    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.commands.count else {
+      return false
+    }
+    return gathersOrders()
+  }
+
+  private func gathersOrders() -> Bool { waits(until: orders.gathersUntil(now: .now())) }
+
+  /// The submissions that a ready node takes now: none while it gathers more, or while a commit is under way. If a
+  /// commit lasts, it refuses them.
   func takeOrders() -> [Submission] {
+    if gathersOrders() { return [] }
     guard runtime.isCommitting, !phase.isStopping else { return orders.takeAll() }
     let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
     guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }

@@ -1,3 +1,4 @@
+import Gossip
 import NIOCore
 import OrderBook
 import Primitives
@@ -9,6 +10,8 @@ final class OrderIntake {
   /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
   static let holdMillisecondsMax: Int64 = 3_000
   static let heldCommandsMax = 16_384
+  /// With so many commands, the cost of their batch does not matter any more.
+  static let gatheredCommandsMax = 2_048
 
   /// They enter the replica at the end of the turn, after the messages of peers.
   private var waiting: [Submission] = []
@@ -18,8 +21,11 @@ final class OrderIntake {
   private var heldCommands = 0
   /// Set by the first submission that finds the node not ready. After this time, none is held until it has been ready.
   private var holdDeadline: NIODeadline?
+  private var pace: BatchPace
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
+
+  init(gatherMicroseconds: UInt64) { pace = BatchPace(interval: .microseconds(Int64(gatherMicroseconds))) }
 
   /// An account's new orders that wait.
   func count(of account: AccountID) -> Int {
@@ -33,6 +39,7 @@ final class OrderIntake {
     let first = submit.firstRequest + UInt64(run.lowerBound)
     session.noteArrival(of: first..<first + UInt64(run.count))
     waitingCommands += run.count
+    pace.noteArrival(at: .now())
     waiting.append(
       Submission(
         session: session.id, firstRequest: first, after: submit.after,
@@ -42,8 +49,24 @@ final class OrderIntake {
 
   var isHolding: Bool { !held.isEmpty }
 
+  /// Until when the submissions wait for more; nil if there are none, or they are due.
+  func gathersUntil(now: NIODeadline) -> NIODeadline? {
+    guard !waiting.isEmpty, !isHolding, waitingCommands < Self.gatheredCommandsMax else { return nil }
+    let deadline = pace.batchDeadline
+    return now < deadline ? deadline : nil
+  }
+
+  /// Until when the commit of the last submissions waits for the batches of peers; nil if it is due.
+  func commitWaitsUntil(now: NIODeadline) -> NIODeadline? {
+    let deadline = pace.commitDeadline
+    return now < deadline ? deadline : nil
+  }
+
+  func noteBatch(from peer: PeerIndex) { pace.noteBatch(from: peer, at: .now()) }
+
   /// Takes every submission, and ends a hold.
   func takeAll() -> [Submission] {
+    if !waiting.isEmpty { pace.noteOwnBatch(at: .now()) }
     holdDeadline = nil
     return release()
   }

@@ -46,12 +46,8 @@ extension NodeServer {
     let started = NIODeadline.now()
     if runtime.isCommitting, disk.finishCommit(waiting: 0) == .durable { runtime.commitEnded() }
     guard isRunning else { return }
-    tables.anticipate(replica)
-    for var submission in replica.isReady ? takeOrders() : takeRefused(now: started) {
-      if sessions[submission.session] == nil { submission.wantsReports = false }
-      runtime.input(.submit(submission))
-    }
-    runtime.endTurn()
+    // The batches of a round go to the disk and into the book together.
+    if runtime.hasEffects || !awaitsBatches() { stepReplica(now: started) }
     if health.endTurn(replica) { distrustBook() }
     serveReads()
     serveInspections()
@@ -67,6 +63,29 @@ extension NodeServer {
     outbox.flush()
     // New work should not wait for an idle tick.
     if timer.isIdle, !phase.isStopping, !isIdle { scheduleTick(milliseconds: Self.tickMilliseconds) }
+  }
+
+  private func stepReplica(now: NIODeadline) {
+    tables.anticipate(replica)
+    for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
+      if sessions[submission.session] == nil { submission.wantsReports = false }
+      runtime.input(.submit(submission))
+    }
+    let awaitsBatches = awaitsBatches()
+    if !awaitsBatches, orders.waitingCommands == 0 { timer.cancelLaterTurn() }
+    runtime.endTurn(mayWrite: !awaitsBatches)
+  }
+
+  /// Whether the next commit waits for the batches of peers. Only authors that send their own are known by their link.
+  private func awaitsBatches() -> Bool {
+    replica.gossip.authorReachesAll && waits(until: orders.commitWaitsUntil(now: .now()))
+  }
+
+  /// Sets a turn for the deadline, if there is one. A node that is about to stop waits for nothing.
+  func waits(until deadline: NIODeadline?) -> Bool {
+    guard let deadline, !phase.isStopping, !leaving.isHandingOver else { return false }
+    timer.scheduleTurn(at: deadline) { [self] in turn() }
+    return true
   }
 
   // MARK: Ticks

@@ -63,7 +63,7 @@ public final class NodeServer: @unchecked Sendable {
   let lostDisks = LostDisks()
 
   let sessions: ClientSessions
-  let orders = OrderIntake()
+  let orders: OrderIntake
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
   let reads = WaitingReads()
@@ -85,6 +85,7 @@ public final class NodeServer: @unchecked Sendable {
     health = HealthMonitor(configuration)
     inspector = NodeInspector(name: configuration.name)
     sessions = ClientSessions(outbox: outbox, logger: logger)
+    orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds)
     connections = ConnectionTable(sessions: sessions, logger: logger)
     links = PeerLinks(outbox: outbox)
     dials = DialHistory(logger: logger)
@@ -323,6 +324,8 @@ public final class NodeServer: @unchecked Sendable {
     guard !phase.isStopping, leaving.beginHandOver() else { return }
     guard phase == .running else { return stopNow(nil) }
     rememberAddresses()
+    // Orders that were gathered are taken while the node still writes.
+    if orders.waitingCommands > 0 { turn() }
     input(.handOver)
     scheduleTurn()
     loop.scheduleTask(in: .milliseconds(PendingLeave.handOverMillisecondsMax)) { [self] in stopNow(nil) }

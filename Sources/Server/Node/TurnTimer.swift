@@ -6,6 +6,7 @@ final class TurnTimer {
   private(set) var isTurnScheduled = false
   /// Whether the next tick was scheduled late because the node is idle.
   private(set) var isIdle = false
+  private var laterTurn: (deadline: NIODeadline, task: Scheduled<Void>)?
   private var tick: Scheduled<Void>?
   private var tickNumber: UInt64 = 0
   private var lastSweep = NIODeadline.now()
@@ -15,6 +16,15 @@ final class TurnTimer {
   /// - Returns: false if a turn is already scheduled; otherwise the caller schedules one.
   func requestTurn() -> Bool { !exchange(&isTurnScheduled, with: true) }
   func beginTurn() { isTurnScheduled = false }
+
+  /// Sets a later turn, in place of the one that is set.
+  func scheduleTurn(at deadline: NIODeadline, _ body: @escaping () -> Void) {
+    guard laterTurn?.deadline != deadline else { return }
+    cancelLaterTurn()
+    laterTurn = (deadline, loop.assumeIsolated().scheduleTask(deadline: deadline, body))
+  }
+
+  func cancelLaterTurn() { laterTurn.take()?.task.cancel() }
 
   /// Replaces the scheduled tick.
   func scheduleTick(milliseconds: Int64, isIdle: Bool, _ body: @escaping () -> Void) {

@@ -171,6 +171,7 @@ extension NodeServer: ConnectionOwner {
         {
           return access.deny(connection, denial)
         }
+        if case .batch = message { orders.noteBatch(from: peer) }
         input(.message(from: peer, message))
       } catch {
         logger.warning("unreadable frame", metadata: ["node": "\(name(of: peer))", "error": "\(error)"])
