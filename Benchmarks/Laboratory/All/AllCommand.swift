@@ -14,11 +14,21 @@ extension BenchCommand {
         directory, with SVG pictures and results.json, which holds the output of every command. With --only, new \
         results replace those of the existing report, and the rest of it stays.
 
-        If a benchmark fails or times out, the report shows its error and the others continue. Peers come from \
-        Scripts/peers; missing ones are left out.
+        If a benchmark fails or times out, the report shows its error and the others continue. results.json is \
+        saved after each one. Peers come from Scripts/peers; missing ones are left out.
 
-        A whole run takes a quarter of an hour; --quick takes about three minutes and gives rougher figures. Keep the \
-        machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an earlier run; \
+        The report begins with a table of medians, from --rounds in which this program, the one of --before and the \
+        peers run in turns. Commands show the path of that program as BEFORE. For --only, the table's parts are:
+          market   the random market at the full rate, plain and funded
+          job      `rialto cluster run`
+          steady   the market at 200, 3,000 and 30,000 orders a second
+          signed   signed orders over HTTP
+          tables   the highest rate at which the tables stay within a second
+          long     ten minutes at one rate: the tables' lag, and the memory;
+                   needs some ten GB of disk, and runs only with --long or --only
+
+        A whole run with --before takes about twenty minutes; --quick takes about five and gives rougher figures. Keep \
+        the machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an earlier run; \
         it copies the pictures that commands drew themselves from that directory.
 
         Fields of --json:
@@ -31,6 +41,7 @@ extension BenchCommand {
         Examples:
           rialto bench all --quick --out /tmp/report
           rialto bench all --out Report
+          rialto bench all --before old/rialto --long 100000 --out Report
           rialto bench all --only real --only join --out Report
           rialto bench all --from Report/results.json --out Report
 
@@ -43,6 +54,10 @@ extension BenchCommand {
     @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
     @Option(name: .customLong("only"), help: ArgumentHelp("Only this benchmark; once for each.", valueName: "name"))
     var only: [String] = []
+    @Option(help: ArgumentHelp("An earlier rialto, to be measured in turns with this one.", valueName: "path"))
+    var before: String?
+    @Option(help: "Rounds of the first table. (default: 3; with --quick 1)") var rounds: Int?
+    @Option(help: ArgumentHelp("End with ten minutes at so many orders a second.", valueName: "rate")) var long: Int?
     @Option(help: BenchCluster.peersHelp) var peers: String?
     @Option(help: ArgumentHelp("Write the report from these results; run nothing.", valueName: "file"))
     var from: String?
@@ -50,13 +65,25 @@ extension BenchCommand {
 
     func validate() throws {
       guard !out.isEmpty else { throw ValidationError("--out must name a directory.") }
-      let names = BenchStep.plan(isQuick: quick, seed: seed, peers: []).map(\.name)
+      try require("--rounds", rounds, in: 1...ComparisonPlan.roundsMax)
+      try require("--long", long, in: 1...100_000_000)
+      try BenchCluster.require(program: before, "--before")
+      var names: [String] = []
+      for step in plan(peers: []) where !names.contains(step.group) { names.append(step.group) }
       for name in only where !names.contains(name) {
         throw ValidationError("--only: '\(name)' is not one of \(names.joined(separator: ", ")).")
       }
-      guard from == nil || only.isEmpty && !quick && peers == nil && seed == 1 else {
-        throw ValidationError("--from runs nothing: leave out --quick, --seed, --only and --peers.")
+      guard from == nil || only.isEmpty && !quick && peers == nil && seed == 1 && before == nil && rounds ?? long == nil
+      else {
+        throw ValidationError("--from runs nothing: give it only --out and --json.")
       }
+    }
+
+    func plan(peers: Set<String>) -> [BenchStep] {
+      var comparison = ComparisonPlan(hasBefore: before != nil, longRate: long)
+      comparison.rounds = rounds ?? (quick ? 1 : comparison.rounds)
+      if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.tablesRate }
+      return BenchStep.plan(isQuick: quick, seed: seed, peers: peers, comparison: comparison)
     }
 
     func run() async throws {
@@ -75,9 +102,14 @@ extension BenchCommand {
       } else {
         let new = AllReport(machine: .here(), command: commandLine, seed: seed, isQuick: quick, steps: [])
         let old = try existing(fitFor: new)
-        measured = await measure(new)
-        report = old ?? measured
-        if old != nil { report.take(measured) }
+        func merged(_ measured: AllReport) -> AllReport {
+          guard var report = old else { return measured }
+          report.take(measured)
+          return report
+        }
+        // If this fails, so does the writing at the end, which reports it.
+        measured = await measure(new) { try? AtomicFile(out + "/results.json").commit(merged($0).resultsText) }
+        report = merged(measured)
       }
       try bringPictures(&report)
       for file in report.files() {
@@ -111,14 +143,14 @@ extension BenchCommand {
       }
     }
 
-    /// - Parameter report: without steps.
-    private func measure(_ report: AllReport) async -> AllReport {
-      let programs = PeerKind.installed(in: peers)
-      let all = BenchStep.plan(isQuick: quick, seed: seed, peers: programs)
-      let chosen = all.filter { only.isEmpty || only.contains($0.name) }
+    /// - Parameters:
+    ///   - report: without steps.
+    ///   - save: gets the report after each step.
+    private func measure(_ report: AllReport, save: (AllReport) -> Void) async -> AllReport {
+      let chosen = plan(peers: PeerKind.installed(in: peers)).filter { only.isEmpty || only.contains($0.group) }
       var report = report
       if !report.machine.isOptimised { Output.note("this is a debug build: its figures say nothing") }
-      let runner = BenchStepRunner(directory: out, peers: peers)
+      let runner = BenchStepRunner(directory: out, peers: peers, before: before)
       let signals = StopSignals { _ in runner.interrupt() }
       for (number, step) in chosen.enumerated() {
         Output.note("[\(number + 1) of \(chosen.count)] \(step.command)")
@@ -126,6 +158,7 @@ extension BenchCommand {
         Output.note(
           "  \(result.seconds) s, load before it \(result.loadText)" + (result.error.map { ": \($0)" } ?? ""))
         report.steps.append(result)
+        save(report)
       }
       signals.cancel()
       return report
@@ -136,6 +169,9 @@ extension BenchCommand {
       var words = ["rialto", "bench", "all"]
       if quick { words.append("--quick") }
       if seed != 1 { words += ["--seed", "\(seed)"] }
+      if before != nil { words += ["--before", BenchStep.beforeWord] }
+      if let rounds { words += ["--rounds", "\(rounds)"] }
+      if let long { words += ["--long", "\(long)"] }
       for name in only { words += ["--only", name] }
       return words.joined(separator: " ")
     }

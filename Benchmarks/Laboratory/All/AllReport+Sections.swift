@@ -23,8 +23,8 @@ extension AllReport {
         title: "The simplest orders, beside other systems",
         steps: ["replicate", "reads", "five", "ten", "audit", "secure"],
         pictures: ["throughput": ["replicate"], "latency-and-rate": ["replicate"]],
-        note: "This is Rialto's best case: the orders are encoded in advance, the load follows no single order, and "
-          + "the engine has a faster path for orders without client order ids. The other systems store values of 100 "
+        note: "This is Rialto's best case: one account, no client order ids, no cancels and no gateways. "
+          + "The other systems store values of 100 "
           + "bytes and match nothing: NATS in batches, etcd in transactions of 128, Redis in pipelines. "
           + "`Scripts/peers` fetches them; those that were not installed are missing here."),
       Section(title: "How long an order takes", steps: ["latency"], pictures: ["one-by-one": ["latency"]]),

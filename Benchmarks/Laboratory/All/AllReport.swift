@@ -81,12 +81,12 @@ extension AllReport {
       && isQuick == other.isQuick
   }
 
-  /// Replaces steps with those of a later run, and keeps the order of a whole run.
+  /// Replaces steps with those of a later run, and keeps the order of a whole run. No median mixes two runs.
   mutating func take(_ later: AllReport) {
     let new = later.steps.filter { !$0.isInterrupted }
     guard !new.isEmpty else { return }
-    let order = BenchStep.plan(isQuick: false, seed: seed, peers: []).map(\.name)
-    let all = steps.filter { old in !new.contains { $0.name == old.name } } + new
+    let order = BenchStep.plan(isQuick: false, seed: seed, peers: [], comparison: .whole).map(\.name)
+    let all = steps.filter { old in !new.contains { $0.series == old.series } } + new
     steps = order.flatMap { name in all.filter { $0.name == name } } + all.filter { !order.contains($0.name) }
     if !laterCommands.contains(later.command) { laterCommands.append(later.command) }
   }
@@ -120,8 +120,10 @@ extension AllReport {
   /// The pictures that are drawn here, the results, and last the page.
   func files() -> [File] {
     Self.sections.flatMap(figures).map { File(name: $0.name, text: $0.figure.svg) }
-      + [File(name: "results.json", text: json(path: nil).text + "\n"), File(name: "README.md", text: readme)]
+      + [File(name: "results.json", text: resultsText), File(name: "README.md", text: readme)]
   }
+
+  var resultsText: String { json(path: nil).text + "\n" }
 
   var readme: String {
     var page = [
@@ -144,9 +146,10 @@ extension AllReport {
     let bad = steps.filter { !$0.isGood }.map { "\n- `\($0.command)`: \(Grid.escaped($0.error ?? ""))" }
     page.append(
       bad.isEmpty
-        ? "All \(steps.count) commands were good: they passed their checks. Missed goals are listed [below](#goals)."
+        ? "All \(steps.count) commands were good: they passed their checks. Missed goals are in the first table and "
+          + "[below](#goals)."
         : "\(bad.count) of \(steps.count) commands were not good:\n" + bad.joined())
-    page += Self.sections.flatMap(paragraphs) + goalParagraphs + commandParagraphs
+    page += comparisonParagraphs + Self.sections.flatMap(paragraphs) + goalParagraphs + commandParagraphs
     return page.joined(separator: "\n\n") + "\n"
   }
 

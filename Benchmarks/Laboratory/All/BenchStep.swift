@@ -1,47 +1,68 @@
 /// One command of `bench all`.
 struct BenchStep: Hashable, Sendable {
+  /// Stands for the path of the earlier program, which is of no use to a reader.
+  static let beforeWord = "BEFORE"
+
+  /// Steps that are repeated have their round after a slash.
   var name: String
+  /// What `--only` calls it, together with its other rounds and sides.
+  var group: String
   /// After `rialto`; files are relative to the report.
   var arguments: [String]
   /// The time limit.
-  var secondsMax: Int
+  var secondsMax = 900
+  /// It measures the earlier program.
+  var isBefore = false
 
-  var command: String { "rialto " + arguments.joined(separator: " ") }
+  init(_ name: String, _ words: String, group: String? = nil, seed: UInt64) {
+    self.name = name
+    self.group = group ?? name
+    arguments = words.split(separator: " ").map(String.init) + ["--seed", "\(seed)", "--json"]
+  }
+
+  /// Whether the laboratory runs it, and not `rialto` itself.
+  var isOfLaboratory: Bool { arguments.first == "bench" }
+
+  var command: String {
+    let words = arguments.joined(separator: " ")
+    guard isBefore else { return "rialto " + words }
+    return isOfLaboratory ? "rialto \(words) --program \(Self.beforeWord)" : "\(Self.beforeWord) \(words)"
+  }
 
   /// - Parameter peers: systems that are there to be measured beside Rialto.
-  static func plan(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
-    let longest = isQuick ? 300 : 900
+  static func plan(
+    isQuick: Bool, seed: UInt64, peers: Set<String>, comparison: ComparisonPlan = ComparisonPlan()
+  ) -> [BenchStep] {
     var steps: [BenchStep] = []
     func add(
       _ name: String, _ words: String, quick: String? = nil, onlyFull: Bool = false, of command: String = "bench"
     ) {
       if isQuick, onlyFull { return }
-      let chosen = isQuick ? quick ?? words : words
-      let arguments = [command] + chosen.split(separator: " ").map(String.init) + ["--seed", "\(seed)", "--json"]
-      steps.append(BenchStep(name: name, arguments: arguments, secondsMax: longest))
+      steps.append(BenchStep(name, command + " " + (isQuick ? quick ?? words : words), seed: seed))
+      if isQuick { steps[steps.count - 1].secondsMax = 300 }
     }
     // First, while the disk has nothing to do yet.
     let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
     add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
-    add("cluster", "run --nodes 3 --seconds 20", quick: "run --nodes 3 --seconds 3", of: "cluster")
-    add("cluster-no-http", "run --nodes 3 --seconds 20 --no-http", onlyFull: true, of: "cluster")
+    steps += comparison.repeatedSteps(isQuick: isQuick, seed: seed, peers: peers)
+    add("cluster", "run --nodes 3 --seconds 10", quick: "run --nodes 3 --seconds 3", of: "cluster")
+    add("cluster-no-http", "run --nodes 3 --seconds 10 --no-http", onlyFull: true, of: "cluster")
     let beside = ["nats", "nats-synced", "redis", "etcd"].filter(peers.contains).map { " --peer \($0)" }.joined()
-    add(
-      "replicate", "replicate --nodes 3 --seconds 15 --no-drain" + beside,
-      quick: "replicate --nodes 3 --seconds 3 --warm-up 1 --no-drain" + beside)
-    add("reads", "replicate --nodes 3 --seconds 5 --reads 100 --no-drain", onlyFull: true)
-    add("five", "replicate --nodes 5 --seconds 5 --no-drain", onlyFull: true)
-    add("ten", "replicate --nodes 10 --seconds 5 --no-drain", onlyFull: true)
-    add("audit", "replicate --nodes 3 --seconds 2 --warm-up 1 --no-latency", onlyFull: true)
-    add("secure", "replicate --nodes 3 --seconds 5 --no-drain --no-latency --secure", onlyFull: true)
+    let paired = "replicate --workload paired --warm-up 1"
+    add("replicate", "\(paired) --seconds 4 --no-drain" + beside, quick: "\(paired) --seconds 3 --no-drain" + beside)
+    add("reads", "\(paired) --seconds 3 --reads 100 --no-drain", onlyFull: true)
+    add("five", "\(paired) --nodes 5 --seconds 3 --no-drain", onlyFull: true)
+    add("ten", "\(paired) --nodes 10 --seconds 3 --no-drain", onlyFull: true)
+    add("audit", "\(paired) --seconds 1 --no-latency", onlyFull: true)
+    add("secure", "\(paired) --seconds 4 --no-drain --no-latency --secure", onlyFull: true)
     let withoutNginx = peers.contains("nginx") ? "" : " --skip nginx"
     add(
-      "http", "http --seconds 4 --rounds 2" + withoutNginx,
+      "http", "http --seconds 3 --warm-up 1 --rounds 2" + withoutNginx,
       quick: "http --seconds 1 --warm-up 1 --orders 200 --skip followers" + withoutNginx)
     add(
       "stages", "stages --history 100000,300000,1000000,3000000,10000000",
       quick: "stages --operations 200000 --repetitions 1 --history 100000,300000,1000000")
-    add("engine", "engine", quick: "engine --quick --skip instructions --skip hash")
+    add("engine", "engine --repetitions 3", quick: "engine --quick --skip instructions --skip hash")
     add("spread", "converge --nodes 25,100,1000 --check --svg spread.svg")
     add("loss", "converge --nodes 100 --loss 0,1,5,20 --svg loss.svg")
     add("loss-by-size", "converge --nodes 25,1000 --loss 0,20", onlyFull: true)
@@ -65,7 +86,7 @@ struct BenchStep: Hashable, Sendable {
     add(
       "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
       quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
-    return steps
+    return steps + comparison.tablesSteps(isQuick: isQuick, seed: seed)
   }
 }
 
@@ -85,6 +106,8 @@ struct BenchStepResult: Sendable {
   /// The last line that it printed; empty if there is none.
   var output = ""
 
+  /// The name without the round.
+  var series: String { String(name.prefix { $0 != "/" }) }
   var isGood: Bool { error == nil }
   /// An interrupted command has measured nothing.
   var isInterrupted: Bool { error?.hasSuffix(BenchStepRunner.interrupted) == true }

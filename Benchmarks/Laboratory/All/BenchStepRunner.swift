@@ -16,12 +16,15 @@ final class BenchStepRunner: Sendable {
 
   private let directory: String
   private let peers: String?
+  private let before: String?
   private let isInterrupted = Mutex(false)
 
   /// - Parameters:
   ///   - directory: where commands run, and put their files.
   ///   - peers: given to the commands that start other systems.
-  init(directory: String, peers: String?) {
+  ///   - before: the path of the earlier program.
+  init(directory: String, peers: String?, before: String?) {
+    self.before = before.map { URL(fileURLWithPath: $0).path }
     self.directory = directory
     self.peers = peers
   }
@@ -40,7 +43,8 @@ final class BenchStepRunner: Sendable {
     result.began = Date.ISO8601FormatStyle().format(Date())
     let start = ContinuousClock.now
     do {
-      let program = try step.arguments.first == "bench" ? Program.ownPath() : Program.rialto.path()
+      let earlier = step.isBefore ? before : nil
+      let program = try step.isOfLaboratory ? Program.ownPath() : earlier ?? Program.rialto.path()
       let ended = try await run(program, arguments(of: step), secondsMax: step.secondsMax)
       result.exitCode = ended.exitCode
       result.output = ended.output.split(separator: "\n").last.map(String.init) ?? ""
@@ -53,9 +57,12 @@ final class BenchStepRunner: Sendable {
   }
 
   private func arguments(of step: BenchStep) -> [String] {
-    guard let peers, ["replicate", "latency", "http", "sick"].contains(step.arguments[1]) else { return step.arguments }
-    let path = URL(fileURLWithPath: peers).path
-    return step.arguments + ["--peers", path]
+    var arguments = step.arguments
+    if let before, step.isBefore, step.isOfLaboratory { arguments += ["--program", before] }
+    if let peers, ["replicate", "latency", "http", "sick"].contains(arguments[1]) {
+      arguments += ["--peers", URL(fileURLWithPath: peers).path]
+    }
+    return arguments
   }
 
   struct Ended: Sendable {

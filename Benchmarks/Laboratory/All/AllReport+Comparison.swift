@@ -1,0 +1,199 @@
+import Primitives
+
+/// The report's first table: medians of the steps of a `ComparisonPlan`, held against their goals.
+extension AllReport {
+  struct Comparison {
+    var work: String
+    var before = ""
+    var own: String
+    var peers = ""
+    var goal = ""
+    /// Nil if there is no goal, or what it needs was not measured.
+    var isMet: Bool?
+  }
+
+  /// One system's figures in each round that gave any.
+  struct Rounds {
+    var all: [JSONTree]
+
+    func values(_ key: String) -> [Int] { all.compactMap { $0[key].integer } }
+
+    /// The lower median.
+    subscript(key: String) -> Int? {
+      let sorted = values(key).sorted()
+      return sorted.isEmpty ? nil : sorted[(sorted.count - 1) / 2]
+    }
+
+    func text(_ key: String, _ unit: DisplayUnit = .count) -> String {
+      self[key].map { unit.format($0) + (unit.name.isEmpty ? "" : " " + unit.name) } ?? ""
+    }
+
+    /// In most rounds.
+    var reachesRate: Bool { self["reached"] == 1 }
+  }
+
+  private static let peerTitles = [("etcd", "etcd"), ("nats-synced", "JetStream, synced"), ("nats", "JetStream")]
+  /// The peers that sync before they answer, as Rialto does.
+  private static let syncedPeers = ["etcd", "nats-synced"]
+  private static let latencyUnit = DisplayUnit(name: "ms", divisor: 1e3, decimals: 2)
+  private static let cpuRate = 3_000
+  private static let cpuPercentMax = 50
+  private static let memoryPercentMax = 110
+
+  private func rounds(_ series: String, _ part: (JSONTree) -> JSONTree? = { $0 }) -> Rounds {
+    Rounds(all: steps.filter { $0.series == series }.compactMap { JSONTree($0.output).flatMap(part) })
+  }
+
+  private func runs(_ series: String) -> Rounds { rounds(series) { $0["runs"].items.first } }
+
+  private func peer(_ name: String, in series: String) -> Rounds {
+    rounds(series) { $0["peers"].items.first { $0["system"].text == name } }
+  }
+
+  /// The rows of which this program was measured.
+  var comparisons: [Comparison] {
+    let rates = [
+      fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second", tenths: 30),
+      fullRate("funded", "the same with money", tenths: 25), job, tables,
+    ]
+    return (rates + long + ComparisonPlan.steadyRates.map(latency) + [cpu, signed]).filter { !$0.own.isEmpty }
+  }
+
+  /// A rate, and how many times another one it is.
+  private func times(_ rate: Int?, _ other: Int?) -> String {
+    guard let rate else { return "" }
+    guard let other, other > 0 else { return rate.grouped }
+    return "\(rate.grouped) (\(DisplayUnit.hundredths.format(rate * 100 / other)) times)"
+  }
+
+  private func fullRate(_ series: String, _ work: String, tenths: Int) -> Comparison {
+    let (key, nats) = ("orders_per_second", peer("nats", in: "market")["writes_per_second"])
+    let own = runs(series)[key]
+    return Comparison(
+      work: work, before: times(runs(ComparisonPlan.before(series))[key], nats), own: times(own, nats),
+      peers: nats.map { "JetStream \($0.grouped)" } ?? "", goal: "\(DisplayUnit.tenths.format(tenths)) times JetStream",
+      isMet: nats.map { own ?? 0 >= $0 * tenths / 10 })
+  }
+
+  private var job: Comparison {
+    Comparison(
+      work: "cluster run: one account, through the client library; accepted a second",
+      before: rounds(ComparisonPlan.before("job")).text("entries_per_second"),
+      own: rounds("job").text("entries_per_second"))
+  }
+
+  private var tables: Comparison {
+    func text(_ series: String) -> String {
+      rounds(series)["highest_with_tables"].map { $0 > 0 ? $0.grouped : "none of those tried" } ?? ""
+    }
+    return Comparison(
+      work: "highest rate at which the tables stay within a second, in short trials",
+      before: text(ComparisonPlan.before("tables")), own: text("tables"), goal: ComparisonPlan.tablesRate.grouped,
+      isMet: rounds("tables")["highest_with_tables"].map { $0 >= ComparisonPlan.tablesRate })
+  }
+
+  private var long: [Comparison] {
+    let run = runs("long")
+    guard let rate = run["rate"], let seconds = run["seconds"], let lag = run["audit_lag_ms_max"] else { return [] }
+    let isEnough = run.reachesRate && rate >= ComparisonPlan.tablesRate && seconds >= ComparisonPlan.longSeconds
+    var rows = [
+      Comparison(
+        work: "tables behind at worst, in \(seconds) s at \(rate.grouped) a second",
+        own: "\(lag.grouped) ms" + (run.reachesRate ? "" : "; rate not reached"),
+        goal: "1,000 ms, in \(ComparisonPlan.longSeconds) s at \(ComparisonPlan.tablesRate.grouped)",
+        isMet: isEnough && lag <= ReplicateReport.Run.tablesMillisecondsMax)
+    ]
+    if let first = run["rss_first_minute"], let last = run["rss_last_minute"] {
+      rows.append(
+        Comparison(
+          work: "memory of a node in that run: first minute, last minute",
+          own: ["rss_first_minute", "rss_last_minute"].map { run.text($0, .bytesAsMiB) }.joined(separator: ", "),
+          goal: "at most \(Self.memoryPercentMax - 100) % more", isMet: last * 100 <= first * Self.memoryPercentMax))
+    }
+    return rows
+  }
+
+  private func steadyText(_ rounds: Rounds, _ key: String, _ unit: DisplayUnit) -> String {
+    rounds.all.isEmpty || rounds.reachesRate ? rounds.text(key, unit) : "rate not reached"
+  }
+
+  private func steadyRow(_ rate: Int, _ work: String, _ key: String, _ unit: DisplayUnit) -> Comparison {
+    let series = "steady-\(rate)"
+    let peers = Self.peerTitles.map { ($1, steadyText(peer($0, in: series), key, unit)) }.filter { !$1.isEmpty }
+    return Comparison(
+      work: "\(work) at \(rate.grouped) a second", before: steadyText(runs(ComparisonPlan.before(series)), key, unit),
+      own: steadyText(runs(series), key, unit), peers: peers.map { "\($0) \($1)" }.joined(separator: "; "))
+  }
+
+  private func latency(_ rate: Int) -> Comparison {
+    let (key, own) = ("final_us_p50", runs("steady-\(rate)"))
+    var row = steadyRow(rate, "final (p50)", key, Self.latencyUnit)
+    row.goal = "ahead of etcd and synced JetStream"
+    let peers = Self.syncedPeers.map { peer($0, in: "steady-\(rate)") }
+    let isAhead = own.reachesRate && peers.allSatisfy { !$0.reachesRate || own[key] ?? .max < $0[key] ?? .max }
+    // A peer that was not measured may be faster.
+    row.isMet = isAhead && peers.contains { $0.all.isEmpty } ? nil : isAhead
+    return row
+  }
+
+  private var cpu: Comparison {
+    let own = runs("steady-\(Self.cpuRate)")
+    var row = steadyRow(Self.cpuRate, "cores of all nodes", "cpu_percent", .hundredths)
+    row.goal = DisplayUnit.hundredths.format(Self.cpuPercentMax)
+    row.isMet = own["cpu_percent"].map { own.reachesRate && $0 <= Self.cpuPercentMax }
+    return row
+  }
+
+  private var signed: Comparison {
+    func rate(_ series: String, _ part: String) -> Int? { rounds(series) { $0[part] }["orders_per_second"] }
+    let (own, nginx) = (rate("signed", "rate"), rate("signed", "nginx"))
+    return Comparison(
+      work: "signed orders over HTTP, a second", before: times(rate(ComparisonPlan.before("signed"), "rate"), nginx),
+      own: times(own, nginx), peers: nginx.map { "nginx \($0.grouped)" } ?? "", goal: "a third of nginx",
+      isMet: nginx.map { (own ?? 0) * 3 >= $0 })
+  }
+
+  /// The medians behind the first table, for each system under each load of `bench replicate`.
+  private var details: Grid {
+    let columns: [(key: String, label: String, unit: DisplayUnit)] = [
+      ("final_us_p50", "p50, ms", Self.latencyUnit), ("final_us_p99", "p99, ms", Self.latencyUnit),
+      ("cpu_percent", "cores", .hundredths), ("load_cpu_percent", "cores of the load", .hundredths),
+      ("audit_lag_ms_max", "tables behind, ms", .count), ("sent", "sent", .count), ("fills", "fills", .count),
+      ("too_late", "cancels too late", .count), ("rejected", "rejected", .count),
+    ]
+    let rows = (["market", "funded"] + ComparisonPlan.steadyRates.map { "steady-\($0)" } + ["long"]).flatMap { series in
+      let own = [("Rialto", runs(series)), ("Rialto before", runs(ComparisonPlan.before(series)))]
+      return (own + Self.peerTitles.map { ($1, peer($0, in: series)) }).filter { !$1.all.isEmpty }.map {
+        title, rounds in
+        let rates = rounds.values("orders_per_second") + rounds.values("writes_per_second")
+        return [series, title, rates.map(\.grouped).joined(separator: "; ")]
+          + columns.map { column in rounds[column.key].map { column.unit.format($0) } ?? "" }
+      }
+    }
+    return Grid(
+      ["load", "system", "a second, each round"] + columns.map(\.label), numbers: Set(2..<3 + columns.count), rows)
+  }
+
+  var comparisonParagraphs: [String] {
+    let comparisons = comparisons
+    guard !comparisons.isEmpty else { return [] }
+    let rows = comparisons.map {
+      [$0.work, $0.before, $0.own, $0.peers, $0.goal, $0.isMet.map { $0 ? "met" : "**missed**" } ?? ""]
+    }
+    let workloads = ["market", "funded", "job", "signed"].compactMap { series in
+      steps.first { $0.series == series }?.workload.map { "- \(series): \(Grid.escaped($0))." }
+    }
+    let sections = [
+      "## The work that users bring",
+      "Three nodes. Each figure is the median of its rounds, in which this program, the one before and the peers ran "
+        + "in turns; the tables were measured once. The [last table](#the-commands) has the commands.",
+      Grid(["work", "before", "this program", "peers", "goal", ""], numbers: [1, 2], rows).markdown,
+      "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
+        + "schedule, and a latency lasts from when an operation is due until its client learns that it is final, or "
+        + "stored. A system reaches a rate if it is at most 2 % below it. The peers store values of 100 bytes and match "
+        + "nothing; JetStream without *synced* answers before its disks have the value.",
+      details.markdown, workloads.joined(separator: "\n"),
+    ]
+    return sections.filter { !$0.isEmpty }
+  }
+}
