@@ -4,10 +4,12 @@ import Primitives
 /// The open orders of a random flow: a private matching engine, and the order in which they joined their queues.
 ///
 /// It is exact while the flow is alone in its market, and approximate beside other traders. Orders are named by dots
-/// instead of client order ids, which keeps the engine on its fast path and leaves it nothing to remember.
+/// instead of client order ids, which leaves the engine nothing to remember.
+///
+/// No method calls out while it changes a property, so the checks of exclusive access are off.
 final class FlowBook {
   /// An open order's place in a queue. The order gets a new one whenever it loses its time priority.
-  private struct Place {
+  struct Place {
     var arrival: UInt64
     /// Nil unless the order is a waiting stop.
     var stop: (side: Side, priceTicks: Int64)?
@@ -19,18 +21,18 @@ final class FlowBook {
   static let instrument = Dot(origin: otherOrigin, sequence: 1)
   private static let settleEveryOperations: UInt64 = 256
 
-  private(set) var engine = MatchingEngine(origins: 2)
+  @exclusivity(unchecked) private(set) var engine = MatchingEngine(origins: 2)
   /// The events of the last entry.
-  private(set) var tape = EventTape()
+  @exclusivity(unchecked) private(set) var tape = EventTape()
   private let firstID: UInt64
-  private var otherEntries: UInt64 = 1
+  @exclusivity(unchecked) private var otherEntries: UInt64 = 1
   /// Counts from 1. Operation n has the stamp 2n + 1, and orders that are due before it expire at 2n.
-  private var operationNumber: UInt64 = 1
+  @exclusivity(unchecked) private var operationNumber: UInt64 = 1
   /// By the sequence of the order's dot.
-  private var placeBySequence: [UInt64: Place] = [:]
+  @exclusivity(unchecked) private var placeBySequence = SequenceTable<Place>()
   /// Places in the order in which they were taken, including some that have been given up since.
-  private var arrivals: [(arrival: UInt64, sequence: UInt64)] = []
-  private var arrivalCount: UInt64 = 0
+  @exclusivity(unchecked) private var arrivals: [(arrival: UInt64, sequence: UInt64)] = []
+  @exclusivity(unchecked) private var arrivalCount: UInt64 = 0
 
   init(firstID: UInt64) {
     self.firstID = firstID
@@ -45,18 +47,20 @@ final class FlowBook {
 
   func id(of order: RestingOrder) -> UInt64 { firstID + order.dot.sequence - 1 }
 
+  func isOpen(id: UInt64) -> Bool { placeBySequence[id - firstID + 1] != nil }
+
   /// Nil unless the order is open.
   func order(id: UInt64) -> RestingOrder? { engine.order(Dot(origin: Self.orderOrigin, sequence: id - firstID + 1)) }
 
-  /// The open order that took its place about `age` places ago (0: the newest).
+  /// The id of the open order that took its place about `age` places ago (0: the newest).
   /// - Parameter forget: drop the place at once. Ages count places that were given up, so this shapes the flow.
-  func pick(age: Int, forget: Bool) -> RestingOrder? {
+  func pick(age: Int, forget: Bool) -> UInt64? {
     while !arrivals.isEmpty {
       let index = max(0, arrivals.count - 1 - age)
       let (arrival, sequence) = arrivals[index]
       let isOpen = placeBySequence[sequence]?.arrival == arrival
       if forget || !isOpen { arrivals.remove(at: index) }
-      if isOpen { return engine.order(Dot(origin: Self.orderOrigin, sequence: sequence)) }
+      if isOpen { return firstID + sequence - 1 }
     }
     return nil
   }

@@ -65,8 +65,16 @@ public struct FlowOperation: Hashable, Sendable {
   public let quantityLots: Int64
   /// Line of the file, the header being 1; 0 if it comes from no file.
   public var line: Int
-  /// None if all of it is as usual, else one. Apart, because most rows do without, and a file may have millions.
-  private let rare: [Rare]
+  /// Apart, because most rows do without, and a file may have millions.
+  private let extra: Extra
+
+  /// Copying `none` counts no reference, as copying an empty array would.
+  private enum Extra: Hashable {
+    case none
+    indirect case some(Rare)
+  }
+
+  private var rare: Rare? { if case .some(let rare) = extra { rare } else { nil } }
 
   private struct Rare: Hashable {
     var account: AccountID?
@@ -77,17 +85,17 @@ public struct FlowOperation: Hashable, Sendable {
   }
 
   /// The order's account; nil leaves the choice to the caller. Ids of different accounts are different ids.
-  public var account: AccountID? { rare.first?.account }
+  public var account: AccountID? { rare?.account }
   /// With `goodTillDate`: how long after the client's time the order leaves. For a cancel-after: its time. Else 0.
   ///
   /// Relative, because a file is replayed on other days than the one it was written for. A replay has no clock and
   /// takes one row for one millisecond: the order is gone before the row that comes so many rows later.
-  public var lifetimeMilliseconds: Int64 { rare.first?.lifetimeMilliseconds ?? 0 }
+  public var lifetimeMilliseconds: Int64 { rare?.lifetimeMilliseconds ?? 0 }
   /// Largest visible quantity of an iceberg; 0 shows everything.
-  public var displayLots: Int64 { rare.first?.displayLots ?? 0 }
+  public var displayLots: Int64 { rare?.displayLots ?? 0 }
   /// Ticks: what the last trade must reach before the order enters; 0 if it does not wait.
-  public var stopPriceTicks: Int64 { rare.first?.stopPriceTicks ?? 0 }
-  public var terms: Terms? { rare.first?.terms }
+  public var stopPriceTicks: Int64 { rare?.stopPriceTicks ?? 0 }
+  public var terms: Terms? { rare?.terms }
   public var transfer: Transfer? { if case .transfer(let transfer)? = terms { transfer } else { nil } }
 
   public init(_ transfer: Transfer, line: Int = 0) {
@@ -118,14 +126,13 @@ public struct FlowOperation: Hashable, Sendable {
     self.timeInForce = timeInForce
     let lifetime = timeInForce == .goodTillDate || kind == .cancelAfter ? lifetimeMilliseconds : 0
     let isUsual = account == nil && terms == nil && lifetime == 0 && (!isOrder || displayLots | stopPriceTicks == 0)
-    rare =
+    extra =
       isUsual
-      ? []
-      : [
+      ? .none
+      : .some(
         Rare(
           account: account, lifetimeMilliseconds: lifetime, displayLots: isOrder ? displayLots : 0,
-          stopPriceTicks: isOrder ? stopPriceTicks : 0, terms: terms)
-      ]
+          stopPriceTicks: isOrder ? stopPriceTicks : 0, terms: terms))
   }
 }
 

@@ -51,18 +51,18 @@ public struct RandomFlowIterator: IteratorProtocol {
     if isMixOfAll, generator.chance(1, of: Self.cancelAllOneIn) {
       return FlowOperation(.cancelAll, id: 0, account: drawAccount())
     }
-    if drawsCancel(), let target = pickTarget() { return cancel(of: target) }
+    if drawsCancel(), let id = pickTarget() { return cancel(id) }
     return drawOther { $0.pickTarget() }
   }
 
   mutating func drawsCancel() -> Bool { generator.below(1_000) < cancelPermilleNow }
 
   /// Anything but a cancel.
-  /// - Parameter pickTarget: the order to change.
-  mutating func drawOther(_ pickTarget: (inout Self) -> RestingOrder?) -> FlowOperation {
+  /// - Parameter pickTarget: the id of the order to change.
+  mutating func drawOther(_ pickTarget: (inout Self) -> UInt64?) -> FlowOperation {
     let draw = generator.below(Swift.max(1, 1_000 - configuration.cancelPermille))
     var bound = configuration.replacePermille
-    if draw < bound, let target = pickTarget(&self) {
+    if draw < bound, let target = pickTarget(&self).flatMap(market.order(id:)) {
       return isMixOfAll && generator.chance(1, of: Self.amendOneIn) ? amendment(of: target) : replacement(of: target)
     }
     bound += configuration.marketPermille
@@ -74,7 +74,7 @@ public struct RandomFlowIterator: IteratorProtocol {
     return isMixOfAll ? limitOrStop() : limit()
   }
 
-  private mutating func pickTarget() -> RestingOrder? { market.pick(age: recentAge(), forget: !isMixOfAll) }
+  private mutating func pickTarget() -> UInt64? { market.pick(age: recentAge(), forget: !isMixOfAll) }
 
   // MARK: Operations
 
@@ -109,13 +109,13 @@ public struct RandomFlowIterator: IteratorProtocol {
       account: isMixOfAll ? drawAccount() : nil, selfTradePrevention: isMixOfAll ? drawSelfTradePrevention() : .none)
   }
 
-  func cancel(of target: RestingOrder) -> FlowOperation {
-    FlowOperation(.cancel, id: market.id(of: target), account: isMixOfAll ? target.account : nil)
+  func cancel(_ id: UInt64) -> FlowOperation {
+    FlowOperation(.cancel, id: id, account: isMixOfAll ? market.order(id: id)?.account : nil)
   }
 
   /// A market stop has no price to change: it is cancelled instead.
   private mutating func replacement(of target: RestingOrder) -> FlowOperation {
-    if target.isWaiting && target.type == .stop { return cancel(of: target) }
+    if target.isWaiting && target.type == .stop { return cancel(market.id(of: target)) }
     let price = limitPrice(target.side)
     return FlowOperation(
       .replace, id: market.id(of: target), priceTicks: target.postOnly ? passive(target.side, price) : price,

@@ -43,7 +43,7 @@ package struct TraderTurns {
 
   /// Cancels for all open orders of a trader. After those of all traders the book is empty.
   package func closingTurn(of trader: Int) -> [FlowOperation] {
-    placed[trader].filter { flow.market.order(id: $0) != nil }.map { FlowOperation(.cancel, id: $0) }
+    placed[trader].filter(flow.market.isOpen).map(flow.cancel)
   }
 
   private mutating func add(_ operation: FlowOperation, of trader: Int, to operations: inout [FlowOperation]) {
@@ -56,18 +56,18 @@ package struct TraderTurns {
   /// The mid price stays where it is during a turn.
   private mutating func draw(for trader: Int) -> FlowOperation {
     if flow.drawsCancel() { owedCancels += 1 }
-    if owedCancels > 0, let target = Self.pick(from: &placed[trader], &flow) {
+    if owedCancels > 0, let id = Self.pick(from: &placed[trader], &flow) {
       owedCancels -= 1
-      return flow.cancel(of: target)
+      return flow.cancel(id)
     }
     return flow.drawOther { Self.pick(from: &placed[trader], &$0) }
   }
 
-  private static func pick(from ids: inout [UInt64], _ flow: inout RandomFlowIterator) -> RestingOrder? {
+  private static func pick(from ids: inout [UInt64], _ flow: inout RandomFlowIterator) -> UInt64? {
     let age = flow.recentAge()
     while !ids.isEmpty {
       let index = max(0, ids.count - 1 - age)
-      if let order = flow.market.order(id: ids[index]) { return order }
+      if flow.market.isOpen(id: ids[index]) { return ids[index] }
       ids.remove(at: index)
     }
     return nil
