@@ -37,9 +37,11 @@ struct FlowReportTests {
     func dot(_ origin: UInt32, _ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
     let now = ContinuousClock.now
     var first = FlowCounts()
-    for one in [dot(0, 4), dot(0, 2), dot(1, 9)] { first.accept(one, microseconds: 5, at: now) }
+    for one in [dot(0, 4), dot(0, 2), dot(1, 9)] { first.accept(one, microseconds: 5) }
+    first.lastAccepted = now
     var second = FlowCounts()
-    for one in [dot(1, 11), dot(2, 1)] { second.accept(one, microseconds: 5, at: now + .seconds(1)) }
+    for one in [dot(1, 11), dot(2, 1)] { second.accept(one, microseconds: 5) }
+    second.lastAccepted = now + .seconds(1)
     first.merge(second)
     #expect(first.accepted == 5)
     #expect(first.acknowledged == [dot(0, 4), dot(1, 11), dot(2, 1)])

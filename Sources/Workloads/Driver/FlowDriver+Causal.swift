@@ -16,15 +16,18 @@ extension FlowDriver {
 
   /// One operation at a time, node after node; each later than everything before it.
   /// - Returns: operations that were never sent, since no node took any more.
-  func runCausally(_ source: FlowSource, _ start: ContinuousClock.Instant) async -> Int {
+  func runCausally(_ source: FlowSource, _ start: Int64) async -> Int {
     var source = source
     var state = CausalState(
       groups: groups, last: Stamp(milliseconds: nowMilliseconds), orders: source.isRandom ? nil : FlowOrders())
     var number = 0
     while !mustStop, let operation = source.next() {
-      if let due = dueTime(of: number, start), due > Self.clock.now { try? await Task.sleep(until: due) }
+      if let due = dueTime(of: number, start), due > Self.microseconds {
+        try? await Task.sleep(for: .microseconds(due - Self.microseconds))
+      }
       number += 1
-      let pending = FlowPending(operation: operation, due: Self.clock.now, clientTimeMilliseconds: nowMilliseconds)
+      let pending = FlowPending(
+        operation: operation, dueMicroseconds: Self.microseconds, clientTimeMilliseconds: nowMilliseconds)
       if operation.kind.mustBeFinal {
         let window = window(from: pending, &source, issued: &number, start)
         guard let unsent = await sendUntilFinal(window, &state) else { continue }
@@ -50,8 +53,8 @@ extension FlowDriver {
         settings.onAccepted?(sent.operation, acceptance)
       }
       pending = nil
-      let verdict = lane.settle(outcome, sent, now: Self.clock.now, of: client) { pending = $0 }
-      react(verdict.reaction, on: lane)
+      let verdict = lane.settle([outcome], [sent], of: client) { pending = $0 }
+      react(to: verdict, on: lane)
     }
     guard let pending, pending.isUncertain || pending.refusal != nil else { return pending }
     retries.withLock { $0.append(pending) }

@@ -1,4 +1,5 @@
 import RialtoClient
+import Synchronization
 
 extension FlowDriver {
   private struct Deal {
@@ -30,7 +31,7 @@ extension FlowDriver {
   // MARK: Pipelined
 
   /// - Returns: operations that were never sent, since no node took any more.
-  func runPipelined(_ source: FlowSource, _ start: ContinuousClock.Instant) async -> Int {
+  func runPipelined(_ source: FlowSource, _ start: Int64) async -> Int {
     var undealt = Undealt(source: source, groups: groups, startStamp: Stamp(milliseconds: nowMilliseconds))
     var issued = 0
     var stopped: ContinuousClock.Instant?
@@ -87,9 +88,9 @@ extension FlowDriver {
     lanes.allSatisfy { $0.outstanding == 0 } && retries.withLock { $0.isEmpty }
   }
 
-  private func allowance(since start: ContinuousClock.Instant, issued: Int) -> Int {
+  private func allowance(since start: Int64, issued: Int) -> Int {
     guard let rate = settings.ratePerSecond else { return .max }
-    let elapsed = start.duration(to: Self.clock.now).microseconds
+    let elapsed = Self.microseconds - start
     let (due, overflow) = Int(elapsed).multipliedReportingOverflow(by: rate)
     return overflow ? .max : max(0, due / 1_000_000 + 1 - issued)
   }
@@ -97,12 +98,14 @@ extension FlowDriver {
   /// Deals operations out to the lanes that have room, one each in turn; those that are to be sent again come first.
   /// New ones keep their order: one whose account has no room holds up those behind it.
   private func deal(
-    from undealt: inout Undealt, _ allowed: Int, _ start: ContinuousClock.Instant, _ issued: Int
+    from undealt: inout Undealt, _ allowed: Int, _ start: Int64, _ issued: Int
   ) -> Deal {
     var deal = Deal(
       capacities: lanes.map { min($0.capacity(of: outstandingPerLaneMax), Self.batchMax) },
       batches: [[FlowPending]](repeating: [], count: lanes.count))
     guard deal.capacities.contains(where: { $0 > 0 }) else { return deal }
+    for lane in lanes.indices { deal.batches[lane].reserveCapacity(min(deal.capacities[lane], allowed)) }
+    let room = deal.capacities.reduce(0, +)
     let again = retries.withLock { list in
       defer { list = [] }
       return list
@@ -114,18 +117,18 @@ extension FlowDriver {
       undealt.held = nil
     }
     if undealt.alone != nil { return deal }
-    let now = Self.clock.now
+    let now = Self.microseconds
     let milliseconds = nowMilliseconds
     // Over one connection nothing overtakes: if a cancel finds no order, there is none.
     let isInOrder = lanes.count == groups.count && !hasRetried.load(ordering: .relaxed)
-    while deal.fresh < allowed, !undealt.isExhausted, deal.capacities.contains(where: { $0 > 0 }) {
+    while deal.fresh < allowed, !undealt.isExhausted, deal.total < room {
       guard let operation = undealt.source.next() else {
         undealt.isExhausted = true
         break
       }
       let due = dueTime(of: issued + deal.fresh, start) ?? now
       let pending = FlowPending(
-        operation: operation, due: due, clientTimeMilliseconds: milliseconds,
+        operation: operation, dueMicroseconds: due, clientTimeMilliseconds: milliseconds,
         targetStamp: isInOrder || undealt.source.namesStranger ? undealt.startStamp : .zero)
       deal.fresh += 1
       if operation.kind == .partialCancel || operation.kind.mustBeFinal {
@@ -143,9 +146,11 @@ extension FlowDriver {
   /// - Returns: false if no connection of its account has room.
   private func give(_ pending: FlowPending, _ deal: inout Deal, _ groups: inout [Group]) -> Bool {
     let place = group(of: pending.operation, in: groups)
-    for _ in groups[place].lanes {
-      let lane = groups[place].lanes[groups[place].turn]
-      groups[place].turn = (groups[place].turn + 1) % groups[place].lanes.count
+    let count = groups[place].lanes.count
+    for _ in 0..<count {
+      let turn = groups[place].turn
+      let lane = groups[place].lanes[turn]
+      groups[place].turn = turn + 1 == count ? 0 : turn + 1
       guard deal.capacities[lane] > 0 else { continue }
       deal.capacities[lane] -= 1
       deal.batches[lane].append(pending)
@@ -155,24 +160,46 @@ extension FlowDriver {
     return false
   }
 
-  func dueTime(of number: Int, _ start: ContinuousClock.Instant) -> ContinuousClock.Instant? {
+  /// By `microseconds`, as is `start`; nil without a rate.
+  func dueTime(of number: Int, _ start: Int64) -> Int64? {
     guard let rate = settings.ratePerSecond else { return nil }
-    return start.advanced(by: .seconds(number / rate) + .microseconds(Int64(number % rate) * 1_000_000 / Int64(rate)))
+    return start + Int64(number / rate) * 1_000_000 + Int64(number % rate) * 1_000_000 / Int64(rate)
   }
 
   private func send(_ batch: [FlowPending], on lane: FlowLane) {
     let client = lane.begin(batch.count)
     let threshold = outstandingPerLaneMax * 3 / 4
-    let commands = batch.map { command($0, targetStamp: $0.targetStamp) }
+    let commands = batch.indices.map { command(batch[$0], targetStamp: batch[$0].targetStamp) }
+    let answers = BatchAnswers(count: batch.count)
     client.submit(commands) { [self] position, outcome in
-      let pending = batch[position]
-      if case .accepted(let acceptance) = outcome { settings.onAccepted?(pending.operation, acceptance) }
-      let verdict = lane.settle(outcome, pending, now: Self.clock.now, of: client) { again in
+      guard let outcomes = answers.add(outcome, at: position) else { return }
+      if let onAccepted = settings.onAccepted {
+        for case (let pending, .accepted(let entry)) in zip(batch, outcomes) { onAccepted(pending.operation, entry) }
+      }
+      let verdict = lane.settle(outcomes, batch, of: client) { again in
         hasRetried.store(true, ordering: .relaxed)
         retries.withLock { $0.append(again) }
       }
-      react(verdict.reaction, on: lane)
-      if verdict.outstanding == 0 || verdict.outstanding == threshold || verdict.mustRetry { signal.notify() }
+      react(to: verdict, on: lane)
+      if verdict.outstanding <= threshold || verdict.mustRetry { signal.notify() }
+    }
+  }
+}
+
+/// Gathers the outcomes of a batch. A node answers them together, so they share one look at the clock and the lane.
+private final class BatchAnswers: Sendable {
+  private let state: Mutex<(outcomes: [Outcome], missing: Int)>
+
+  init(count: Int) {
+    state = Mutex((Array(repeating: .accepted(Acceptance(dot: .none, stamp: .zero)), count: count), count))
+  }
+
+  /// - Returns: all outcomes, if this was the last one.
+  func add(_ outcome: Outcome, at position: Int) -> [Outcome]? {
+    state.withLock { state in
+      state.outcomes[position] = outcome
+      state.missing -= 1
+      return state.missing == 0 ? state.outcomes : nil
     }
   }
 }

@@ -31,15 +31,16 @@ extension FlowDriver {
   /// An operation that must be final, and the transfers that directly follow it and are due.
   /// - Parameter issued: how many operations the flow has taken from the source, `first` included.
   func window(
-    from first: FlowPending, _ source: inout FlowSource, issued: inout Int, _ start: ContinuousClock.Instant
+    from first: FlowPending, _ source: inout FlowSource, issued: inout Int, _ start: Int64
   ) -> [FlowPending] {
     var window = [first]
-    let now = Self.clock.now
+    let now = Self.microseconds
     while window.count < Self.windowMax {
       let due = dueTime(of: issued, start) ?? now
       let last = window[window.count - 1].operation
       guard due <= now, let operation = source.next(if: { mayShareWindow(last, $0) }) else { break }
-      window.append(FlowPending(operation: operation, due: due, clientTimeMilliseconds: first.clientTimeMilliseconds))
+      window.append(
+        FlowPending(operation: operation, dueMicroseconds: due, clientTimeMilliseconds: first.clientTimeMilliseconds))
       issued += 1
     }
     return window
@@ -68,8 +69,8 @@ extension FlowDriver {
       let now = Self.clock.now
       var again: [FlowPending] = []
       for (pending, outcome) in zip(sent, outcomes) {
-        let verdict = lane.settle(outcome, pending, now: now, of: client) { again.append($0) }
-        react(verdict.reaction, on: lane)
+        let verdict = lane.settle([outcome], [pending], of: client) { again.append($0) }
+        react(to: verdict, on: lane)
         if case .accepted(let acceptance) = outcome {
           state.last = max(state.last, acceptance.stamp)
           settings.onAccepted?(pending.operation, acceptance)

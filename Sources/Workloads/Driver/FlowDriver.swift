@@ -43,6 +43,9 @@ package final class FlowDriver: Sendable {
   /// Accounts that a flow may have: each costs a connection to each node.
   package static let accountsMax = 64
   static let clock = ContinuousClock()
+  private static let epoch = clock.now
+  /// The time on `clock`, from an arbitrary start.
+  static var microseconds: Int64 { epoch.duration(to: clock.now).microseconds }
   private static let watchMilliseconds = 100
   /// Clocks drift: the nodes' is asked for again after this long.
   private static let clockSecondsMax: Int64 = 60
@@ -104,8 +107,8 @@ package final class FlowDriver: Sendable {
     var source = source
     source.findStrangers(besides: settings.account)
     let watcher = Task { await watch() }
-    let start = Self.clock.now
-    let unsent = settings.isCausal ? await runCausally(source, start) : await runPipelined(source, start)
+    let (start, first) = (Self.clock.now, Self.microseconds)
+    let unsent = settings.isCausal ? await runCausally(source, first) : await runPipelined(source, first)
     isFinished.store(true, ordering: .releasing)
     watcher.cancel()
     var report = report(since: start)
@@ -218,9 +221,12 @@ package final class FlowDriver: Sendable {
     }
   }
 
-  func react(_ reaction: FlowLane.Reaction, on lane: FlowLane) {
+  func react(to verdict: FlowLane.Verdict, on lane: FlowLane) {
+    for reaction in verdict.reactions { react(reaction, on: lane) }
+  }
+
+  private func react(_ reaction: FlowLane.Reaction, on lane: FlowLane) {
     switch reaction {
-    case .none: break
     case .pause(let pause):
       Task {
         try? await Task.sleep(for: pause)

@@ -24,7 +24,8 @@ package struct FlowNode: Sendable {
 /// An operation under way, and when it should have been sent: waiting for room counts as latency.
 struct FlowPending: Sendable {
   var operation: FlowOperation
-  var due: ContinuousClock.Instant
+  /// By `FlowDriver.microseconds`. With an instant in it, every copy of this struct would call the runtime.
+  var dueMicroseconds: Int64
   /// When it was first to be sent, by the nodes' clock. Kept when it is sent again: a lifetime counts from it, and a
   /// repeat of another content is no repeat.
   var clientTimeMilliseconds: UInt64
@@ -39,15 +40,14 @@ struct FlowPending: Sendable {
 /// One node's share of a flow, for one account.
 final class FlowLane: Sendable {
   enum Reaction: Sendable {
-    case none
     /// Leave the lane alone for so long.
     case pause(Duration)
     case reconnect
   }
 
   struct Verdict {
-    /// The driver's next step for the lane; given once for each failure.
-    var reaction = Reaction.none
+    /// The driver's next steps for the lane; each is given once for a failure.
+    var reactions: [Reaction] = []
     var mustRetry = false
     var outstanding = 0
   }
@@ -122,51 +122,26 @@ final class FlowLane: Sendable {
     state.withLock { $0.nextPause(reason, .now) }
   }
 
-  /// Records an answer.
-  /// - Parameter retry: called, before the operation stops counting as outstanding, if it must be sent again.
+  /// Records the answers to some operations.
+  /// - Parameter retry: called, before an operation stops counting as outstanding, if it must be sent again.
   func settle(
-    _ outcome: Outcome, _ pending: FlowPending, now: ContinuousClock.Instant, of client: RialtoClient,
-    retry: (FlowPending) -> Void
+    _ outcomes: [Outcome], _ sent: [FlowPending], of client: RialtoClient, retry: (FlowPending) -> Void
   ) -> Verdict {
-    state.withLock { state in
+    let (now, microseconds) = (ContinuousClock.now, FlowDriver.microseconds)
+    return state.withLock { state in
       var verdict = Verdict()
-      var pending = pending
-      switch outcome {
-      case .accepted(let acceptance):
-        let waited = max(0, pending.due.duration(to: now).microseconds)
-        state.counts.accept(acceptance.dot, microseconds: UInt64(waited), at: now)
-        if pending.operation.kind.isCancel { state.counts.cancels += 1 }
-        if pending.operation.kind.isAmend { state.counts.amends += 1 }
-        if pending.isUncertain { state.counts.perhapsTwice += 1 }
-        if state.client === client {
-          state.backoff = nil
-          state.newest = max(state.newest, acceptance.stamp)
-        }
-      case .refused(let refusal) where refusal.code.isPassing:
-        pending.refusal = refusal
-        verdict.mustRetry = true
-        if state.client === client { verdict.reaction = state.pause(for: refusal.text, now) }
-      case .refused(let refusal): state.counts.refuse(refusal)
-      case .unknown(let error):
-        pending.isUncertain = true
-        verdict.mustRetry = true
-        // Answers of an older connection may still trickle in.
-        guard state.isUp, state.client === client else { break }
-        if error.endsConnection {
-          state.isUp = false
-          state.isCutOff = state.isCutOff || state.newest != .zero
-          state.backoff = state.backoff ?? Backoff(error.cause, since: now)
-          state.backoff?.reason = error.cause
-          verdict.reaction = .reconnect
-        } else {
-          verdict.reaction = state.pause(for: error.cause, now)
+      let acceptedBefore = state.counts.accepted
+      for index in sent.indices {
+        if case .accepted(let acceptance) = outcomes[index] {
+          state.accept(sent[index], as: acceptance, by: client, waited: microseconds - sent[index].dueMicroseconds)
+        } else if let again = state.fail(sent[index], with: outcomes[index], by: client, now, &verdict.reactions) {
+          verdict.mustRetry = true
+          state.counts.retried += 1
+          retry(again)
         }
       }
-      if verdict.mustRetry {
-        state.counts.retried += 1
-        retry(pending)
-      }
-      state.counts.outstanding -= 1
+      if state.counts.accepted > acceptedBefore { state.counts.lastAccepted = now }
+      state.counts.outstanding -= sent.count
       verdict.outstanding = state.counts.outstanding
       return verdict
     }
@@ -203,11 +178,54 @@ final class FlowLane: Sendable {
 }
 
 extension FlowLane.State {
-  fileprivate mutating func pause(for reason: String, _ now: ContinuousClock.Instant) -> FlowLane.Reaction {
+  fileprivate mutating func accept(_ pending: FlowPending, as entry: Acceptance, by sender: RialtoClient, waited: Int64)
+  {
+    counts.accept(entry.dot, microseconds: UInt64(max(0, waited)))
+    if pending.operation.kind.isCancel { counts.cancels += 1 }
+    if pending.operation.kind.isAmend { counts.amends += 1 }
+    if pending.isUncertain { counts.perhapsTwice += 1 }
+    guard client === sender else { return }
+    if backoff != nil { backoff = nil }
+    newest = max(newest, entry.stamp)
+  }
+
+  /// Records an outcome that is no acceptance.
+  /// - Returns: the operation, if it must be sent again.
+  fileprivate mutating func fail(
+    _ pending: FlowPending, with outcome: Outcome, by sender: RialtoClient, _ now: ContinuousClock.Instant,
+    _ reactions: inout [FlowLane.Reaction]
+  ) -> FlowPending? {
+    var pending = pending
+    switch outcome {
+    case .accepted: return nil
+    case .refused(let refusal) where refusal.code.isPassing:
+      pending.refusal = refusal
+      if client === sender { reactions += pause(for: refusal.text, now) }
+    case .refused(let refusal):
+      counts.refuse(refusal)
+      return nil
+    case .unknown(let error):
+      pending.isUncertain = true
+      // Answers of an older connection may still trickle in.
+      guard isUp, client === sender else { break }
+      if error.endsConnection {
+        isUp = false
+        isCutOff = isCutOff || newest != .zero
+        backoff = backoff ?? Backoff(error.cause, since: now)
+        backoff?.reason = error.cause
+        reactions.append(.reconnect)
+      } else {
+        reactions += pause(for: error.cause, now)
+      }
+    }
+    return pending
+  }
+
+  private mutating func pause(for reason: String, _ now: ContinuousClock.Instant) -> [FlowLane.Reaction] {
     // One pause for all that was under way together.
-    if isPaused { return .none }
+    if isPaused { return [] }
     isPaused = true
-    return .pause(nextPause(reason, now))
+    return [.pause(nextPause(reason, now))]
   }
 
   fileprivate mutating func nextPause(_ reason: String, _ now: ContinuousClock.Instant) -> Duration {

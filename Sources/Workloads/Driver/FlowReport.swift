@@ -56,9 +56,8 @@ package struct FlowCounts: Sendable {
     if firstRefusal == nil { firstRefusal = refusal }
   }
 
-  package mutating func accept(_ dot: Dot, microseconds: UInt64, at now: ContinuousClock.Instant) {
+  package mutating func accept(_ dot: Dot, microseconds: UInt64) {
     accepted += 1
-    lastAccepted = now
     latency.record(microseconds: microseconds)
     acknowledge(dot)
   }

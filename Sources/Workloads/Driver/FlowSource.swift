@@ -104,9 +104,10 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     if !opening.isEmpty { return opening.removeFirst() }
     guard left > 0 else { return nil }
     left -= 1
+    if let operation = random?.next() { return operation }
     switch kind {
     case .random(let flow):
-      if random == nil { random = flow.makeIterator() }
+      random = flow.makeIterator()
       return random?.next()
     case .list(let operations, let next):
       kind = .list(operations, next: next + 1)
