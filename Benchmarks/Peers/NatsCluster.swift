@@ -200,16 +200,19 @@ final class NatsConnection {
       bytes.suffix(bytes.reversed().prefix { (48...57).contains($0) }.count).reduce(0) { $0 * 10 + Int($1 - 48) }
     }
     while socket.hasInput(waitMilliseconds: 0) {
+      var isPing = false
       // MSG subject subscription length
       let message = try socket.nextLine { line -> (number: Int, length: Int)? in
-        if line.starts(with: "PING".utf8) { return nil }
+        if line.starts(with: "INFO ".utf8) { return nil }
+        isPing = line.starts(with: "PING".utf8)
+        if isPing { return nil }
         guard line.starts(with: "MSG ".utf8) || line.starts(with: "HMSG ".utf8) else {
           throw PeerError("NATS says '\(String(decoding: line, as: UTF8.self))'")
         }
         return (lastNumber(line.drop { $0 != 32 }.dropFirst().prefix { $0 != 32 }), lastNumber(line))
       }
       guard let (number, length) = message else {
-        try socket.write(Array("PONG\r\n".utf8))
+        if isPing { try socket.write(Array("PONG\r\n".utf8)) }
         continue
       }
       // An error comes first in its answer, or is a header.

@@ -5,7 +5,7 @@ import Primitives
 
 /// Which operations go through the stages.
 public enum PipelineFlow: String, Sendable, CaseIterable {
-  /// The flow of `bench replicate`: half rests, half takes, no client order ids.
+  /// `PairedFlow`: half rests, half takes, no client order ids.
   case paired
   /// A market: client order ids, cancels, replaces, all times in force.
   case random

@@ -190,8 +190,8 @@ extension AllReport {
       Grid(["work", "before", "this program", "peers", "goal", ""], numbers: [1, 2], rows).markdown,
       "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
         + "schedule, and a latency lasts from when an operation is due until its client learns that it is final, or "
-        + "stored. A system reaches a rate if it is at most 2 % below it. The peers store values of 100 bytes and match "
-        + "nothing; JetStream without *synced* answers before its disks have the value.",
+        + "stored. A system reaches a rate if it is at most 2 % below it. The peers store values of 100 bytes and "
+        + "match nothing; JetStream without *synced* answers before its disks have the value.",
       details.markdown, workloads.joined(separator: "\n"),
     ]
     return sections.filter { !$0.isEmpty }

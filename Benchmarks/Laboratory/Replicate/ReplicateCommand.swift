@@ -49,8 +49,9 @@ extension BenchCommand {
 
         With --peer, another system of three members then takes values of 100 bytes on the same machine, from one \
         client with the window that suits it best; a write counts when it is acknowledged. After that it takes values \
-        as long as an order on the wire between Rialto's nodes. With --rate, NATS and etcd get that rate instead, on the \
-        same schedule; it is no failure if they do not reach it. The programs come from Scripts/peers, or from the PATH.
+        as long as an order on the wire between Rialto's nodes. With --rate, NATS and etcd get that rate instead, on \
+        the same schedule; it is no failure if they do not reach it. The programs come from Scripts/peers, or from the \
+        PATH.
 
         \(ReplicateReport.fields.help)
 
@@ -62,7 +63,7 @@ extension BenchCommand {
 
         Exit codes: 0 done; 1 nothing became final, or over 10 % less than the rate that was to be; orders or reads \
         were refused or lost; the book rejected orders; a member was sealed; the nodes do not hold the same book and \
-        fills at the end; or the run was interrupted; 2 could not.
+        fills at the end; a peer failed; or the run was interrupted; 2 could not.
         """)
 
     @Option(help: "Nodes.") var nodes = 3
@@ -131,18 +132,25 @@ extension BenchCommand {
         let encodedBytes = report.bytesPerCopy
         for (name, system) in systems {
           Output.note("measuring \(name)")
-          report.peers.append(
-            try await BenchCluster.cleaningUp {
-              guard let rate, let steady = system as? any SteadyPeer else {
-                return try await PeerRate.measure(name, system, seconds: Double(seconds), encodedBytes: encodedBytes)
-              }
-              return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds)
-            } finally: {
-              system.stop()
-              if dir == nil { try? FileManager.default.removeItem(atPath: directory(of: name)) }
-            })
+          do {
+            report.peers.append(try await measure(name, system, encodedBytes: encodedBytes))
+          } catch let error as PeerError {
+            report.failures.append("\(name): \(error)")
+          }
         }
         return report
+      }
+    }
+
+    private func measure(_ name: String, _ system: any PeerSystem, encodedBytes: Int) async throws -> PeerRate {
+      try await BenchCluster.cleaningUp {
+        guard let rate, let steady = system as? any SteadyPeer else {
+          return try await PeerRate.measure(name, system, seconds: Double(seconds), encodedBytes: encodedBytes)
+        }
+        return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds)
+      } finally: {
+        system.stop()
+        if dir == nil { try? FileManager.default.removeItem(atPath: directory(of: name)) }
       }
     }
 

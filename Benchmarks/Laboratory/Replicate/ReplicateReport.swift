@@ -375,7 +375,11 @@ extension ReplicateReport {
     }
     fields.table.show("title", "settings", .text)
     fields.table.rows = { result in
-      let copies = ["writes_per_second": "orders_per_second", "cpu_ns_per_write": "cpu_ns_per_order"]
+      var copies = ["writes_per_second": "orders_per_second", "cpu_ns_per_write": "cpu_ns_per_order"]
+      // At the peak the other systems have none of these.
+      if result["runs"].items.first?["rate"].integer == 0 {
+        for key in ["final_us_p50", "final_us_p99", "cpu_percent"] { copies[key] = "" }
+      }
       let own = result["runs"].items.first?.adding(["system": "Rialto", "title": "every log synced"], copies: copies)
       return [own ?? .null] + result["peers"].items
     }

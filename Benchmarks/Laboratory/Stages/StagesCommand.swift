@@ -30,7 +30,7 @@ extension BenchCommand {
         """)
 
     @Option(help: "Operations of the flow.") var operations = 1_000_000
-    @Option(help: "Which operations: paired, as bench replicate sends them, or random, as flow random makes them.")
+    @Option(help: "Which operations: paired, as in bench replicate, or random, as flow random makes them.")
     var flow = PipelineFlow.paired
     @Option(help: "Runs of each stage.") var repetitions = 3
     @Option(help: ArgumentHelp("Entries of history at which to measure.", valueName: "n,n…")) var history: String?
