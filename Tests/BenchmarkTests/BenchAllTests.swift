@@ -71,6 +71,8 @@ struct BenchAllTests {
     for (wrong, words) in [
       (["--only", "everything"], "not one of latency"), (["--out", ""], "directory"), (["--seed", "-1"], "--seed"),
       (["--from", "a.json", "--quick"], "--from runs nothing"), (["more"], "more"),
+      (["--before", "/nowhere/rialto"], "not a program"), (["--before", "/"], "not a program"),
+      (["--rounds", "0"], "--rounds"), (["--long", "0"], "--long"), (["--from", "a", "--rounds", "1"], "runs nothing"),
     ] {
       let error = #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.All.parse(wrong) }
       #expect(BenchCommand.All.message(for: try #require(error)).contains(words), "\(wrong)")
@@ -90,7 +92,7 @@ struct BenchAllTests {
   func plans() throws {
     for isQuick in [false, true] {
       for peers: Set<String> in [[], ["nats", "nats-synced", "redis", "etcd"]] {
-        let plan = BenchStep.plan(isQuick: isQuick, seed: 77, peers: peers)
+        let plan = BenchStep.plan(isQuick: isQuick, seed: 77, peers: peers, comparison: .init(longRate: 5))
         #expect(Set(plan.map(\.name)).count == plan.count)
         for step in plan {
           let root: any ParsableCommand.Type = step.arguments[0] == "bench" ? BenchCommand.self : ClusterCommand.self
@@ -105,8 +107,8 @@ struct BenchAllTests {
 
   @Test("every step has one section on the page")
   func sections() {
-    let names = BenchStep.plan(isQuick: false, seed: 1, peers: []).map(\.name)
-    #expect(AllReport.sections.flatMap(\.steps).sorted() == names.sorted())
+    let groups = Set(BenchStep.plan(isQuick: false, seed: 1, peers: [], comparison: .whole).map(\.group))
+    #expect((AllReport.sections.flatMap(\.steps) + ComparisonPlan.groups).sorted() == groups.sorted())
   }
 
   // MARK: Report

@@ -36,6 +36,25 @@ struct PeerRateTests {
     func stop() {}
   }
 
+  @Test("at a steady rate, a value counts from when it was due, also if it is refused or never sent")
+  func steady() {
+    var load = PeerSteadyRate.Progress(
+      schedule: ReplicateSchedule(start: 0, perSecond: 100_000), window: 20..<70, result: PeerSteadyRate(rate: 100_000))
+    (load.sent, load.unanswered) = (6, Set(0..<6))
+    load.take(0..<3, isStored: true, now: 45)
+    #expect(load.stored == 3 && load.result.latency.count == 1 && load.result.latency.maxMicroseconds == 25)
+    load.take(3..<4, isStored: false, now: 50)
+    load.take(5..<6, isStored: true, now: 90)
+    #expect(load.stored == 3 && load.result.latency.maxMicroseconds == 40 && load.result.failed == 1 && !load.isDone)
+    load.giveUp()
+    #expect(load.result.failed == 3 && load.result.latency.count == 4)
+    #expect(load.result.latency.maxMicroseconds == PeerSteadyRate.patienceMicroseconds + 30)
+    load.result.writesPerSecond = 100_000
+    #expect(!load.result.reachesRate)
+    #expect(PeerSteadyRate.reaches(3_000, perSecond: 2_950) && !PeerSteadyRate.reaches(3_000, perSecond: 2_900))
+    #expect([200, 6_000, 6_001, 30_000].map(ReplicateSchedule.perFrame) == [1, 1, 2, 5])
+  }
+
   @Test("another system is measured with the window that serves it best", arguments: [("nats", 2_048), ("etcd", 512)])
   func peers(_ name: String, _ window: Int) async throws {
     let system = Fake(best: window)

@@ -142,7 +142,92 @@ struct ReplicateTests {
     #expect(ledger.outcome.readsFailed == 1 && ledger.outcome.refused == 0)
   }
 
+  @Test("acceptances that are read out of order become final by their stamps")
+  func severalConnections() throws {
+    var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
+    for first: UInt64 in [1, 3, 5] { ledger.sent(Self.frame(first, 2, due: 1), to: 0) }
+    for (first, stamps) in [(3, 30...31), (5, 10...11), (1, 20...21)] as [(UInt64, ClosedRange<UInt64>)] {
+      try ledger.take(Self.accepted(first, stamps), from: 0, now: 2)
+    }
+    for (stamp, finals) in [(9, 0), (20, 3), (29, 4), (31, 6)] as [(UInt64, Int)] {
+      try ledger.take(Self.final(stamp), from: 0, now: 3)
+      ledger.settle(now: 3)
+      #expect(ledger.outcome.finals == finals)
+    }
+  }
+
+  private static func update(_ sequence: UInt64, _ reason: RejectReason? = nil, isFinal: Bool = true) -> NodeMessage {
+    .updates([
+      OrderUpdate(
+        entry: Dot(origin: OriginIndex(0), sequence: sequence), state: reason == nil ? .open : .rejected,
+        reason: reason?.rawValue ?? 0, flags: isFinal ? .final : [])
+    ])
+  }
+
+  @Test("with reports, an order's time ends with its first final one, even if that comes before its acceptance")
+  func reports() throws {
+    var ledger = ReplicateLedger(nodes: 1, window: 10..<100, hasReports: true)
+    var reported = Self.frame(1, 4, due: 9, step: 1)
+    reported.isReported = true
+    ledger.sent(reported, to: 0)
+    ledger.sent(Self.frame(5, 1, due: 10), to: 0, connection: 1)
+    try ledger.take(Self.update(2), from: 0, now: 15)
+    try ledger.take(Self.update(2), from: 0, now: 16)
+    try ledger.take(Self.accepted(1, 1...4), from: 0, now: 20)
+    try ledger.take(Self.accepted(5, 5...5), from: 0, connection: 1, now: 20)
+    #expect(ledger.outcome.finality.count == 1 && ledger.outcome.finality.maxMicroseconds == 5)
+    try ledger.take(Self.update(3, isFinal: false), from: 0, now: 21)
+    // The first was due before the window, and the last has a later fill.
+    for (sequence, now) in [(1, 90), (3, 30), (3, 80)] as [(UInt64, UInt64)] {
+      try ledger.take(Self.update(sequence), from: 0, now: now)
+    }
+    try ledger.take(Self.final(5), from: 0, now: 95)
+    ledger.settle(now: 95)
+    #expect(ledger.outcome.finals == 5)
+    #expect(ledger.outcome.finality.count == 2 && ledger.outcome.finality.maxMicroseconds == 19)
+    ledger.giveUp()
+    #expect(ledger.outcome.finality.count == 3 && ledger.outcome.finality.maxMicroseconds == 60_000_000)
+  }
+
+  @Test("a cancel may come too late, but a run whose orders the book rejects is a failure")
+  func rejections() throws {
+    var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
+    ledger.sent(Self.frame(1, 1_000, due: 1), to: 0, cancels: 440, amends: 20)
+    for reason: RejectReason in [.notOpen, .unknownOrder, .insufficientFunds] {
+      for isFinal in [false, true] { try ledger.take(Self.update(1, reason, isFinal: isFinal), from: 0, now: 2) }
+    }
+    var run = Self.run(rate: 0, ledger.outcome)
+    run.orders = 1
+    #expect(run.tooLate == 2 && run.rejected == 1 && run.failures.isEmpty)
+    run.rejected = 2
+    #expect(run.failures == ["at the peak: rejected by the book: 2 orders of 1,000"])
+    var plan = Self.plan
+    plan.flow = .funded
+    let report = ReplicateReport(plan: plan, runs: [run])
+    #expect(report.workload.text.hasPrefix("funded random flow: 1,000 accounts, client order ids, 44 % cancels, 2 %"))
+    #expect(report.goals.isEmpty)
+  }
+
   // MARK: Report
+
+  @Test("the tables' lag is told in time of the load, and memory by minute")
+  func samples() {
+    var run = ReplicateReport.Run(rate: 1_000, microseconds: 1_000_000, orders: 1_000)
+    #expect(run.samples.tablesBehindMillisecondsMax == nil && !run.keepsTables)
+    run.samples.all = (0...181).map { second in
+      .init(
+        milliseconds: second * 1_000, finalEntries: 7_000 + second * 1_100,
+        tablesBehindEntries: second == 9 ? 1_100 : 5,
+        restingOrders: 0, residentBytes: second)
+    }
+    #expect(run.samples.tablesBehindMillisecondsMax == 1_000 && run.keepsTables)
+    #expect(run.samples.byMinute(\.residentBytes) == [59, 119, 181])
+    run.orders = 970
+    #expect(!run.keepsTables, "the rate was not reached")
+    run.orders = 1_000
+    run.samples.all[100].tablesBehindEntries = 1_102
+    #expect(!run.keepsTables)
+  }
 
   static let plan = ReplicatePlan(
     nodes: 3, seconds: 1, warmUp: 0, window: 512, reads: 0, measuresLatency: false, drains: false, seed: 1)
