@@ -42,6 +42,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var resubmitted: UInt64 = 0
   /// Seconds until most good-till-date orders leave, at most; about four entries each.
   var lifetime: UInt64 = 8
+  /// Commands that set how many client order ids are remembered.
+  var idLimits: UInt64 = 0
 
   var testDescription: String { name }
 
@@ -75,6 +77,10 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   /// Void orders of every kind and age, among cancel-alls.
   static let voids = FlowProfile(
     name: "voids", withAges: true, orders: 60, cancels: 22, amends: 8, cancelAlls: 6, resubmitted: 450)
+  /// The same, while the limit of client order ids goes up and down.
+  static let idLimits = FlowProfile(
+    name: "id limits", withAges: true, orders: 60, cancels: 22, amends: 8, cancelAlls: 6, resubmitted: 300, idLimits: 25
+  )
   /// A few prices with long queues.
   static let deep = FlowProfile(
     name: "deep", prices: 2, lots: 5, orders: 76, cancels: 8, amends: 10, cancelAlls: 0, markets: 1, stops: 8,

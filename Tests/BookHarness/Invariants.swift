@@ -142,37 +142,27 @@ extension MatchingEngine {
 }
 
 extension ClientIDIndex {
-  /// Chains, ring and counts agree.
+  /// Table, ring and counts agree.
   /// - Parameter references: per record, how many order slots name it.
   /// - Complexity: O(records).
   func check(references: (UInt32) -> UInt32) throws(BrokenInvariant) {
-    var found = 0
-    var named = 0
-    for index in 0...mask {
-      var record = chains[index]
-      while record != noSlot {
-        let value = self[record]
-        try ensure(chain(value.account, value.id) == index, "a client order id is in the wrong chain")
-        try ensure(value.references == references(record), "a client order id is not counted right")
-        let keeper = value.head == noSlot ? record : value.head
-        try ensure(
-          value.isInWindow || self[keeper].references > 0, "a forgotten client order id was kept")
-        try check(namesOf: record)
-        if value.id.namesDot { named += 1 }
-        if value.isInWindow {
-          try ensure(self.record(at: value.ordinal) == record, "the ring names another record")
-        }
-        found += 1
-        var older = value.chain
-        while older != noSlot {
-          let same = self[older].id == value.id && self[older].account == value.account
-          try ensure(!same || self[older].ordinal < value.ordinal, "an older record hides a newer one")
-          older = self[older].chain
-        }
-        record = value.chain
-      }
+    var (found, newest, named) = (0, 0, 0)
+    for record in 1..<recordsEnd where !self[record].id.isNone {
+      let value = self[record]
+      let shown = find(value.account, value.id).record
+      if shown == record { newest += 1 }
+      try ensure(shown != noSlot, "a client order id is not found")
+      try ensure(self[shown].ordinal >= value.ordinal, "an older record hides a newer one")
+      try ensure(value.references == references(record), "a client order id is not counted right")
+      let keeper = value.head == noSlot ? record : value.head
+      try ensure(value.isInWindow || self[keeper].references > 0, "a forgotten client order id was kept")
+      try check(namesOf: record)
+      if value.id.namesDot { named += 1 }
+      if value.isInWindow { try ensure(self.record(at: value.ordinal) == record, "the ring names another record") }
+      found += 1
     }
-    try ensure(found == indexed, "client order ids are lost")
+    let cells = (0...table.mask).count { table[$0].record != noSlot }
+    try ensure(found == count && newest == cells && cells == table.count, "client order ids are lost")
     try ensure(named == dotNames, "dots that are names are not counted right")
     try ensure(unchangedBelow <= total, "the hash is ahead of the client order ids")
     var last: UInt64 = 0

@@ -1,8 +1,8 @@
 import OrderBook
 import Primitives
 
-/// What a market sends most: plain orders, cancels and replaces, close upon each other, of three origins, near a price
-/// that wanders and now and then jumps far away.
+/// What a market sends most: limit orders, cancels and replaces, by dot or client order id, close upon each other, of
+/// three origins, near a price that wanders and now and then jumps far away.
 ///
 /// Nearly all of it can go the short way of the engine (`MatchingEngine+Usual.swift`), which a `RandomFlow` hardly ever
 /// takes. Some thousand entries reach what is rare there: new leaves of the index of dots, and a window of prices that
@@ -14,11 +14,13 @@ struct MarketFlow {
 
   var generator: SeededGenerator
   private var count = 0
+  private var lastOrigin = 0
+  private var ids: UInt64 = 0
   private var sequences: [UInt64] = [0, 0, 0]
   private var stamp = Stamp(milliseconds: 1_000_000)
   private var middle: Int64 = 5_000
   /// The newest orders that may rest.
-  private var placed: [(dot: Dot, account: AccountID)] = []
+  private var placed: [(dot: Dot, account: AccountID, id: ClientOrderID)] = []
   private var money: MoneyFlow?
 
   /// - Parameter profile: nil for an instrument that is not funded.
@@ -32,10 +34,11 @@ struct MarketFlow {
   mutating func next() -> Entry {
     count += 1
     // A second has about a thousand entries.
-    stamp = Stamp(stamp.value + 1 + generator.below(1 << 17))
+    let origin = count == 1 ? 0 : generator.pick(0...2)
+    if origin <= lastOrigin || generator.chance(3, of: 4) { stamp = Stamp(stamp.value + 1 + generator.below(1 << 17)) }
+    lastOrigin = origin
     if count % Self.calm == 0 { middle = 1 << Int64(generator.pick(17...40)) }
     if count % 16 == 0 { middle += 1 }
-    let origin = count == 1 ? 0 : generator.pick(0...2)
     sequences[origin] += 1
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
     if let command = money?.command(dot, priceTicks: middle) { return Entry(command: command, dot: dot, stamp: stamp) }
@@ -50,27 +53,44 @@ struct MarketFlow {
     guard share < 3, !placed.isEmpty else { return .order(order(dot, ticks, lots)) }
     // Some have traded, and some are another's.
     let index = generator.pick(0...placed.count - 1)
-    let (target, owner) = placed[index]
+    let (order, owner, id) = placed[index]
+    let target: OrderReference = id.isNone || generator.chance(1, of: 3) ? .dot(order) : .client(id)
     let account = generator.chance(1, of: 16) ? AccountID(1 + generator.below(3)) : owner
+    // A cancel that has overtaken its order, or waits in vain.
+    if generator.chance(1, of: 32) { return .cancel(Cancel(account: account, target: .client(Self.id(ids + 1)))) }
     if share < 2 {
       placed.remove(at: index)
-      return .cancel(Cancel(account: account, target: .dot(target), targetStamp: Stamp(1)))
+      return .cancel(Cancel(account: account, target: target, targetStamp: Stamp(1)))
     }
     return .amend(
       Amend(
-        account: account, target: .dot(target), targetStamp: Stamp(1), priceTicks: ticks, quantityLots: lots,
+        account: account, target: target, targetStamp: Stamp(1), priceTicks: ticks, quantityLots: lots,
         quantityMeaning: generator.chance(1, of: 2) ? .open : .total, forfeitsPriority: generator.chance(1, of: 2)))
   }
 
   /// Nearly always on the passive side: bids below the middle, asks above.
   private mutating func order(_ dot: Dot, _ ticks: Int64, _ lots: Int64) -> Order {
     let side: Side = (ticks < middle) != generator.chance(1, of: 8) ? .buy : .sell
-    let order = Order(
+    var order = Order(
       instrument: money?.instruments[0] ?? Self.instrument, account: AccountID(1 + generator.below(3)), side: side,
       timeInForce: generator.chance(1, of: 6) ? .immediateOrCancel : .goodTillCancel, priceTicks: ticks,
       quantityLots: lots)
-    if order.timeInForce == .goodTillCancel { placed.append((dot, order.account)) }
+    order.postOnly = generator.chance(1, of: 16)
+    if generator.chance(1, of: 8) { order.selfTradePrevention = SelfTradePrevention.allCases[generator.pick(1...4)] }
+    if generator.chance(3, of: 4) {
+      // Some ids come again, and some are too old or from the future.
+      if generator.chance(15, of: 16) { ids += 1 }
+      order.clientOrderID = Self.id(ids)
+      let times = [stamp.milliseconds - 599_501, stamp.milliseconds - 599_500, stamp.milliseconds + 501]
+      order.clientTimeMilliseconds = generator.chance(1, of: 32) ? times[generator.pick(0...2)] : stamp.milliseconds
+    }
+    if order.timeInForce == .goodTillCancel { placed.append((dot, order.account, order.clientOrderID)) }
     if placed.count > 64 { placed.removeFirst() }
     return order
+  }
+
+  /// An integer, or a text of any length.
+  private static func id(_ number: UInt64) -> ClientOrderID {
+    ClientOrderID(String(repeating: "x", count: number % 2 == 0 ? 0 : Int(number % 31)) + "\(number)")!
   }
 }

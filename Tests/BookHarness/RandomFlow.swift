@@ -70,6 +70,9 @@ struct RandomFlow {
       defined.append(dot)
       return .instrument(Instrument(symbol: Symbol(defined.count % 2 == 1 ? "BTC-USD" : "ETH-USD")!))
     }
+    if profile.idLimits > 0, happens(profile.idLimits) {
+      return .rememberIDs(atMost: [0, 1, 2, 3, 5, 8, 20, 10_000_000, 10_000_001][generator.pick(0...8)])
+    }
     var share = generator.below(100)
     func takes(_ weight: UInt64) -> Bool {
       if share < weight { return true }

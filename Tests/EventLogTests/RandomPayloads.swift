@@ -134,7 +134,7 @@ struct RandomPayloads {
     switch kind {
     case .instrument: .instrument(instrument())
     case .transfer: .transfer(transfer())
-    case .change: .change(change())
+    case .change: generator.chance(1, of: 8) ? .rememberIDs(atMost: number()) : .change(change())
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
     case .tick: .tick
     case .cancel: .cancel(Cancel(account: account(), target: target(), targetStamp: stamp()))

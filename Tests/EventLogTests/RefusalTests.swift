@@ -19,12 +19,19 @@ struct RefusalTests {
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
     for kind in UInt8.min...15 where PayloadKind(rawValue: kind) == nil {
-      for flags in UInt8.min...15 {
+      // Kind 13 without flags sets the limit of client order ids.
+      for flags in UInt8.min...15 where kind != 13 || flags != 0 {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])
             == .unknown(field: "payload kind", value: UInt64(kind)))
       }
     }
+  }
+
+  @Test func theLimitOfClientOrderIDsIsKind13() throws {
+    let bytes: [UInt8] = [1, 0, 1, 1, 9, 0xD0, 0xE8, 0x07]
+    let (header, entries) = try decode(bytes).get()
+    #expect(entries.map(\.payload) == [.command(.rememberIDs(atMost: 1_000))] && encode(header, entries) == bytes)
   }
 
   @Test func everyUnknownVersionAsksForAnUpgrade() {

@@ -204,6 +204,10 @@ def read_tick(reader: Reader, state: State, flags: int) -> str:
     return "tick"
 
 
+def read_remember_ids(reader: Reader, state: State, flags: int) -> str:
+    return f"remember-ids max={reader.varint('ids at most')}"
+
+
 def read_instrument(reader, state, flags):
     out = f"instrument symbol={read_symbol(reader)}"
     for name in ("tick", "lot"):
@@ -323,7 +327,7 @@ def read_checkpoint(reader, state, flags):
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 0),
-    10: (read_cancel_after, 0), 11: (read_tick, 0),
+    10: (read_cancel_after, 0), 11: (read_tick, 0), 13: (read_remember_ids, 0),
 }
 
 

@@ -156,7 +156,7 @@ extension Oracle {
   }
 
   private var idsNode: Hash256 {
-    let window = taken.suffix(idsMax).drop { $0.second + 600 < second }
+    let window = taken.dropFirst(idsSet?.forgotten ?? 0).suffix(idsMax).drop { $0.second + 600 < second }
     // Taken in the order of their keys, those of a second stand together.
     var seconds: [ArraySlice<Taken>] = []
     var rest = window
@@ -185,6 +185,10 @@ extension Oracle {
           node.put(record.name)
         })
       node.writer.write(bucket.hash)
+    }
+    if let idsSet {
+      node.writer.writeFixed(UInt64(idsMax))
+      node.writer.writeFixed(idsSet.second)
     }
     return node.hash
   }

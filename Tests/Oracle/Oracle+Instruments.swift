@@ -24,6 +24,7 @@ extension Oracle {
   }
 
   mutating func apply(_ change: InstrumentChange, _ dot: Dot) {
+    if let count = change.clientOrderIDsMax { return rememberIDs(atMost: count, dot) }
     guard let book = book(change.instrument) else { return reject(dot, .unknownInstrument) }
     if books[book].status == .delisted { return reject(dot, .notTrading) }
     if var funding = books[book].instrument.funding {
@@ -38,6 +39,14 @@ extension Oracle {
     books[book].status = change.status ?? books[book].status
     events.append(.done(entry: dot))
     if change.status == .delisted { cancel(open.filter { $0.instrument == change.instrument }, .delisted) }
+  }
+
+  private mutating func rememberIDs(atMost count: UInt64, _ dot: Dot) {
+    if count < 1 || count > 10_000_000 { return reject(dot, .invalidQuantity) }
+    idsSet = (second, max(idsSet?.forgotten ?? 0, taken.count - idsMax))
+    idsMax = Int(count)
+    stones = stones.suffix(idsMax)
+    events.append(.done(entry: dot))
   }
 
   func book(_ instrument: Dot) -> Int? { books.firstIndex { $0.dot == instrument } }

@@ -30,6 +30,7 @@ extension Oracle {
     let first = Int128(order.firstStamp(at: stamp).milliseconds)
     let since = max(0, min(first, order.clientOrderID.isNone ? first : Int128(order.clientTimeMilliseconds)) - 500)
     if order.voidAge == 1 << 40 - 1 || since + 600_000 < stamp.milliseconds { return true }
+    if let idsSet, idsSet.second >= since / 1000 { return true }
     if taken.count >= idsMax, let oldest = taken.suffix(idsMax).first, oldest.second >= since / 1000 { return true }
     return 2 * stones.count >= idsMax && stones.first.map { $0.second >= since / 1000 } ?? false
   }

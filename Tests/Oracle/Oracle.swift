@@ -47,6 +47,8 @@ package struct Oracle: Sendable {
 
   /// How many client order ids are remembered for the window.
   var idsMax: Int
+  /// When an entry set that last, and how many of `taken` had no room then.
+  var idsSet: (second: UInt64, forgotten: Int)?
   package internal(set) var books: [Book] = []
   /// In the order in which they were taken.
   var taken: [Taken] = []
@@ -118,7 +120,7 @@ package struct Oracle: Sendable {
   }
 
   func isRecent(_ index: Int) -> Bool {
-    taken[index].second + 600 >= second && taken.count - index <= idsMax
+    taken[index].second + 600 >= second && taken.count - index <= idsMax && index >= idsSet?.forgotten ?? 0
   }
 
   /// - Returns: why the order cannot have its names, and which order has one of them.

@@ -45,6 +45,23 @@ import Testing
     }
   }
 
+  @Test func textsAreReadAsThePlainRuleSays() {
+    var generator = SeededGenerator(seed: 1)
+    var texts = [
+      "0", "00", "01", "+1", "-1", "1 ", "18446744073709551615", "18446744073709551616", "/", ":", "\0", "é",
+    ]
+    for count in 1...37 {
+      for letters in [Array("0123456789"), Array("09az-")] {
+        texts.append(String((0..<count).map { _ in letters[generator.pick(0...letters.count - 1)] }))
+      }
+    }
+    for text in texts {
+      let id = ClientOrderID(text)
+      #expect(id?.description == (text.utf8.count > 36 ? nil : text))
+      #expect(id?.integer == UInt64(text).flatMap { "\($0)" == text ? $0 : nil }, "\(text)")
+    }
+  }
+
   /// Records leave memory when nothing can bring them back.
   @Test func forgottenRecordsAreDeleted() {
     var engine = MatchingEngine(clientOrderIDsMax: 10)

@@ -67,6 +67,8 @@ import Testing
     var entries = 0
     /// Entries by the kind of their newest undo record.
     var records: [UndoKind: Int] = [:]
+    /// Likewise, of orders with client order ids.
+    var named: [UndoKind: Int] = [:]
     /// How often the window of prices was found elsewhere.
     var windows = 0
   }
@@ -90,7 +92,11 @@ import Testing
       tape.removeAll()
       engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       tally.entries += 1
-      tally.records[engine.undoLog[engine.undoMark - 1].kind, default: 0] += 1
+      let newest = engine.undoLog[engine.undoMark - 1]
+      tally.records[newest.kind, default: 0] += 1
+      if [.placed, .cancelled, .replaced].contains(newest.kind), engine.orders[newest.slot].clientRecord != noSlot {
+        tally.named[newest.kind, default: 0] += 1
+      }
       if engine.ladder[0].base != base { tally.windows += 1 }
       base = engine.ladder[0].base
       let expected = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
@@ -117,6 +123,7 @@ import Testing
     // Only the short way leaves these records.
     for (kind, share) in [(UndoKind.placed, 4), (.cancelled, 12), (.replaced, 40)] {
       #expect(tally.records[kind, default: 0] * share > tally.entries, "\(kind): \(tally)")
+      #expect(tally.named[kind, default: 0] * 2 > tally.records[kind, default: 0], "\(kind): \(tally)")
     }
     #expect(tally.windows > 0, "\(tally)")
   }

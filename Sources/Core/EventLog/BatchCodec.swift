@@ -58,12 +58,12 @@ public struct BatchBuilder: Sendable {
   /// As above, of an entry with this payload.
   public mutating func append(_ command: Command, stamp: Stamp) {
     let dot = Dot(origin: origin, sequence: nextSequence)
-    guard let packed = PackedEntry(usual: command, at: dot, stamp: stamp) else {
+    guard let packed = PackedEntry(whole: command, at: dot, stamp: stamp) else {
       return appendOther(.command(command.canonical), stamp)
     }
     let gap = advance(to: stamp)
     entries.append(packed)
-    withUnsafePointer(to: packed) { body.write(gap: gap, order: $0, &context.command) }
+    withUnsafePointer(to: packed) { body.write(gap: gap, packed: $0, &context.command) }
   }
 
   /// As above, of an entry with this payload.
@@ -80,7 +80,7 @@ public struct BatchBuilder: Sendable {
     let gap = advance(to: stamp)
     if gap > 0 { body.writeVarint(gap) }
     entries.append(payload, at: dot, stamp)
-    entries.writeLast(to: &body, &context)
+    body.write(payload: payload, &context)
   }
 
   /// - Returns: how much later it is than the entry's before; 0 if there is none.
@@ -138,11 +138,11 @@ extension ByteCursor {
 }
 
 extension ByteWriter {
-  /// The stamp's distance from the one before, unless it is the first, and an order that is packed whole.
-  fileprivate mutating func write(gap: UInt64, order: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
+  /// The stamp's distance from the one before, unless it is the first, and a command that is packed whole.
+  fileprivate mutating func write(gap: UInt64, packed: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
     write(atMost: 10 + ByteCursor.orderBytesMax) { out in
       if gap > 0 { out.writeVarint(gap) }
-      out.write(order: order, &context)
+      out.write(packed: packed, &context)
     }
   }
 
@@ -238,10 +238,25 @@ extension ByteReader {
     let header = try readBatchHeader()
     // No entry is shorter than a byte: a count cannot make this reserve for more entries than could be there.
     guard header.count <= remaining else { throw .truncated(field: "batch entries") }
-    var entries = EntryList(reserving: header.count)
-    var context = PayloadContext()
-    var stamp = header.firstStamp
-    for index in 0..<header.count {
+    var packed = ContiguousArray(repeating: PackedEntry.blank, count: header.count)
+    var others: ContiguousArray<Payload> = []
+    let attestations = try packed.withUnsafeMutableBufferPointer { (packed) throws(CodecError) in
+      try readEntries(header, into: packed, &others)
+    }
+    try expectEnd()
+    guard packed[header.count - 1].entryStamp.second == header.firstStamp.second else {
+      throw .invalid(field: "batch stamps (two seconds)")
+    }
+    return (header, EntryList(packed: packed, others: others, attestations: attestations))
+  }
+
+  /// - Returns: how many are no commands.
+  private mutating func readEntries(
+    _ header: BatchHeader, into packed: UnsafeMutableBufferPointer<PackedEntry>,
+    _ others: inout ContiguousArray<Payload>
+  ) throws(CodecError) -> Int {
+    var (context, stamp, attestations) = (PayloadContext(), header.firstStamp, 0)
+    for index in packed.indices {
       if index > 0 {
         let delta = try readVarint("stamp delta")
         let (next, overflow) = stamp.value.addingReportingOverflow(delta)
@@ -250,16 +265,16 @@ extension ByteReader {
       }
       let dot = Dot(origin: header.origin, sequence: header.firstSequence &+ UInt64(index))
       let head = try readByte("payload kind")
-      if let packed = try readPackedOrder(head: head, &context.command, at: dot, stamp: stamp) {
-        entries.append(packed)
-      } else if head == PayloadKind.fill.rawValue << 4 {
-        entries.append(PackedEntry(try readFill(&context), at: dot, stamp: stamp))
+      if try readPacked(head: head, into: &packed[index], &context.command, at: dot, stamp: stamp) { continue }
+      if head == PayloadKind.fill.rawValue << 4 {
+        packed[index] = PackedEntry(try readFill(&context), at: dot, stamp: stamp)
+        attestations += 1
       } else {
-        entries.append(try readPayload(head: head, &context), at: dot, stamp)
+        packed[index] = PackedEntry(otherAt: dot, stamp: stamp, place: others.count)
+        others.append(try readPayload(head: head, &context))
+        if head == PayloadKind.checkpoint.rawValue << 4 { attestations += 1 }
       }
     }
-    try expectEnd()
-    guard stamp.second == header.firstStamp.second else { throw .invalid(field: "batch stamps (two seconds)") }
-    return (header, entries)
+    return attestations
   }
 }

@@ -140,12 +140,11 @@ extension ByteWriter {
   ) {
     write(atMost: EntryStart.bytesMax + max(ByteCursor.orderBytesMax, ByteCursor.fillBytesMax)) { out in
       out.write(start)
-      if entry.pointee.isOrder {
-        out.write(order: entry, &context.command)
-      } else if entry.pointee.isFill {
+      if entry.pointee.isFill {
         out.write(FillAttestation(entry), &context)
+      } else {
+        out.write(packed: entry, &context.command)
       }
     }
-    if !entry.pointee.isOrder, !entry.pointee.isFill { write(packed: entry, &context.command) }
   }
 }

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The entries of a batch, packed: one cache line each, where an `Entry` takes two and a half.
+/// The entries of a batch, packed.
 ///
 /// The most common entries are applied and written in packed form, and become an `Entry` only on request. Payloads that
 /// do not fit are stored in a second array.
@@ -14,6 +14,10 @@ public struct EntryList: RandomAccessCollection, Sendable {
   public init(reserving count: Int = 0) {
     packed = []
     packed.reserveCapacity(count)
+  }
+
+  init(packed: ContiguousArray<PackedEntry>, others: ContiguousArray<Payload>, attestations: Int) {
+    (self.packed, self.others, self.attestations) = (packed, others, attestations)
   }
 
   /// Entries as they stand in a log, the first at this sequence.
@@ -48,11 +52,7 @@ public struct EntryList: RandomAccessCollection, Sendable {
     }
   }
 
-  private func payload(of entry: PackedEntry) -> Payload {
-    if let place = entry.otherPlace { return others[place] }
-    if let command = entry.command { return .command(command) }
-    return .fill(withUnsafePointer(to: entry) { FillAttestation($0) })
-  }
+  private func payload(of entry: PackedEntry) -> Payload { entry.otherPlace.map { others[$0] } ?? Payload(entry) }
 
   mutating func reserve(_ count: Int) { packed.reserveCapacity(count) }
 
@@ -63,30 +63,23 @@ public struct EntryList: RandomAccessCollection, Sendable {
   }
 
   mutating func append(_ payload: Payload, at dot: Dot, _ stamp: Stamp) {
-    switch payload {
-    case .command(let command):
-      if let entry = PackedEntry(whole: command, at: dot, stamp: stamp) { return append(entry) }
-    case .fill(let fill):
-      return append(PackedEntry(fill, at: dot, stamp: stamp))
-    case .checkpoint: attestations += 1
-    }
+    if let entry = PackedEntry(payload, at: dot, stamp: stamp) { return append(entry) }
+    if case .checkpoint = payload { attestations += 1 }
     packed.append(PackedEntry(otherAt: dot, stamp: stamp, place: others.count))
     others.append(payload)
-  }
-
-  func writeLast(to writer: inout ByteWriter, _ context: inout PayloadContext) {
-    let last = packed[packed.count - 1]
-    if last.otherPlace != nil || last.isFill {
-      writer.write(payload: payload(of: last), &context)
-    } else {
-      withUnsafePointer(to: last) { writer.write(packed: $0, &context.command) }
-    }
   }
 }
 
 extension EntryList: Equatable {
   /// The same stamps and payloads; where they stand in a log is not looked at.
   public static func == (left: EntryList, right: EntryList) -> Bool { left.elementsEqual(right) }
+}
+
+extension Payload {
+  /// - Precondition: the entry is packed whole.
+  init(_ packed: PackedEntry) {
+    self = packed.command.map { .command($0) } ?? .fill(withUnsafePointer(to: packed) { FillAttestation($0) })
+  }
 }
 
 extension FillAttestation {
@@ -98,6 +91,15 @@ extension FillAttestation {
 }
 
 extension PackedEntry {
+  /// Nil for a payload that does not fit.
+  init?(_ payload: Payload, at dot: Dot, stamp: Stamp) {
+    switch payload {
+    case .command(let command): self.init(whole: command, at: dot, stamp: stamp)
+    case .fill(let fill): self.init(fill, at: dot, stamp: stamp)
+    case .checkpoint: return nil
+    }
+  }
+
   @inline(__always) init(_ fill: FillAttestation, at dot: Dot, stamp: Stamp) {
     self.init(
       fillOf: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, at: dot,

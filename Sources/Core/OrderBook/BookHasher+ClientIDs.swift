@@ -19,7 +19,7 @@ extension BookHasher {
     var count: UInt32 = 0
     var isClosed = false
     while ordinal < ids.total {
-      let record = ids.record(at: ordinal)
+      let record = ids.record(passing: ordinal)
       if ids[record].second != second {
         isClosed = true
         break
@@ -63,6 +63,10 @@ extension BookHasher {
     input.put(ids.total - start)
     input.put(UInt32(buckets.count))
     for hash in buckets { input.put(hash) }
+    if let since = ids.limit.setSecond {
+      input.put(ids.limit.recordsMax)
+      input.put(since)
+    }
     return input.hash(with: sha)
   }
 

@@ -4,7 +4,10 @@ import Primitives
 ///
 /// A cancel-all leaves a record too (`ClientOrderID(cancelAllIn:)`), with its stamp in place of a fingerprint.
 struct ClientIDRecord {
+  /// None once the record is deleted.
   var id = ClientOrderID.none
+  /// Cleared when the record has left the window for good.
+  var isInWindow = true
   var sequence: UInt64 = 0
   var origin: UInt32 = 0
   /// Order slots that name this record, removed ones included until their removal is settled.
@@ -16,30 +19,37 @@ struct ClientIDRecord {
   var second: UInt64 = 0
   /// Place among all records ever made, from 0.
   var ordinal: UInt64 = 0
-  var chain: UInt32 = noSlot
   /// The record of the order's first name, which its slot names; none if this is it, or if that is gone.
   var head: UInt32 = noSlot
   /// A first name links to the newest other name, and each other name to the next older one.
   var nextName: UInt32 = noSlot
-  /// Cleared when the record has left the window for good.
-  var isInWindow = true
 
   var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
 }
 
-/// The names of orders by (account, name), newest first, and in order of acceptance.
+/// The names of orders by (account, name), and in order of acceptance.
 ///
 /// Most orders have one name here or none; further ones hang on the first. A name is remembered if and only if its
-/// order rests, or its record is in the window: its second is at most 600 before the clock's, and fewer than
-/// `Limits.clientOrderIDsMax` records are newer. The window is computed, never carried out: what has left it is deleted
-/// only when that can no longer be undone.
+/// order rests, or its record is in the window: its second is at most 600 before the clock's, and `limit` has room for
+/// it. The window is computed, never carried out: what has left it is deleted only when that can no longer be undone.
 struct ClientIDIndex: ~Copyable {
-  static let windowSeconds = Limits.clientOrderIDWindowMilliseconds / 1000
+  static var windowSeconds: UInt64 { 600 }
+  /// A walk along the ring asks for the record that comes this much later.
+  private static var lookahead: UInt64 { 16 }
+  /// One `trim` deletes at most this many records more than have come since the last, so that no turn takes long.
+  private static var trimmedExtraMax: UInt64 { 16_384 }
+
+  /// Where a name is in the table, or belongs. Good until the index changes.
+  struct Place {
+    let hash: UInt32
+    let cell: Int
+    /// The newest record of the name, remembered or not; or none.
+    let record: UInt32
+  }
 
   private var records = Pool<ClientIDRecord>(capacity: 64)
-  private(set) var chains = Slab<UInt32>(capacity: 64)
-  private(set) var mask = 63
-  private(set) var indexed = 0
+  /// Has the newest record of each name.
+  private(set) var table = NameTable()
   /// Slots of the records `first..<total`, by ordinal: a ring.
   private var ring = Slab<UInt32>(capacity: 64)
   /// Ordinal of the oldest record in the ring, and the number of records ever made.
@@ -49,10 +59,12 @@ struct ClientIDIndex: ~Copyable {
   private(set) var dotNames = 0
   /// Records with an ordinal below this are as they were at the last `bookHash`.
   var unchangedBelow: UInt64 = 0
-  /// How many records are remembered for the window; `Limits.clientOrderIDsMax` but in tests.
-  let recordsMax: UInt64
+  var limit: ClientIDLimit
 
-  init(recordsMax: Int = Limits.clientOrderIDsMax) { self.recordsMax = UInt64(recordsMax) }
+  init(recordsMax: Int = Limits.clientOrderIDsMax) {
+    precondition(Self.windowSeconds * 1_000 == Limits.clientOrderIDWindowMilliseconds, "there is one window")
+    limit = ClientIDLimit(recordsMax: UInt64(recordsMax))
+  }
 
   @inline(__always) subscript(record: UInt32) -> ClientIDRecord {
     unsafeAddress { UnsafePointer(records.address(record)) }
@@ -61,48 +73,64 @@ struct ClientIDIndex: ~Copyable {
   /// Records from here on have never been used.
   var recordsEnd: UInt32 { records.end }
 
+  /// Records in memory.
+  var count: Int { records.count }
+
   /// - Precondition: `first <= ordinal && ordinal < total`.
-  func record(at ordinal: UInt64) -> UInt32 {
+  @inline(__always) func record(at ordinal: UInt64) -> UInt32 {
     precondition(ordinal >= first && ordinal < total, "no such record")
-    return ring[Int(ordinal & UInt64(ring.capacity - 1))]
+    return ring[ringPlace(ordinal)]
+  }
+
+  /// As `record(at:)`, for a walk along the ring. Neighbours there are none in memory, so it asks for a later one.
+  @inline(__always) func record(passing ordinal: UInt64) -> UInt32 {
+    records.prefetch(ring[ringPlace(ordinal &+ Self.lookahead)])
+    return record(at: ordinal)
+  }
+
+  @inline(__always) private func ringPlace(_ ordinal: UInt64) -> Int {
+    Int(truncatingIfNeeded: ordinal) & (ring.capacity &- 1)
   }
 
   /// Is the record in the window when the clock shows `second`?
   @inline(__always) func isInWindow(_ record: UInt32, at second: UInt64) -> Bool {
-    records[record].second &+ Self.windowSeconds >= second && total &- records[record].ordinal <= recordsMax
+    records[record].second &+ Self.windowSeconds >= second && records[record].ordinal >= limit.oldest(of: total)
   }
 
   /// Ordinal of the first record in the window when the clock shows `second`.
   /// - Complexity: O(log records).
   func windowStart(at second: UInt64) -> UInt64 {
-    let oldest = max(first, total - min(total, recordsMax))
+    let oldest = max(first, limit.oldest(of: total))
     return (oldest..<total).firstInOrder { records[record(at: $0)].second + Self.windowSeconds >= second }
   }
 
-  /// The newest record of (account, id), remembered or not; or none.
-  /// - Complexity: O(1) expected.
-  @inline(__always) func find(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
-    var record = chains[chain(account, id)]
-    while record != noSlot {
-      if records[record].id == id && records[record].account == account { return record }
-      record = records[record].chain
-    }
-    return noSlot
+  @inline(__always) static func hash(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
+    UInt32(truncatingIfNeeded: id.mixed(with: account) &>> 32)
   }
 
-  /// Takes a name. It hides older records of the same name.
-  /// - Parameter head: the record of the order's first name, or none if this is it.
-  mutating func add(
-    _ name: ClientOrderID, _ dot: Dot, account: UInt64, fingerprint: UInt64, second: UInt64, head: UInt32
+  @inline(__always) func prefetch(_ record: UInt32) { records.prefetch(record) }
+
+  /// - Complexity: O(1) expected.
+  @inline(__always) func find(_ account: UInt64, _ id: ClientOrderID) -> Place {
+    let hash = Self.hash(account, id)
+    let cell = table.place(of: hash) { records[$0].id.isSame(as: id) && records[$0].account == account }
+    return Place(hash: hash, cell: cell, record: table[cell].record)
+  }
+
+  /// Takes a name. It hides the older record of the same name, which stays hidden unless this one is rolled back.
+  /// - Parameters:
+  ///   - place: of the name.
+  ///   - head: the record of the order's first name, or none if this is it.
+  @inline(__always) mutating func add(
+    _ name: ClientOrderID, at place: Place, _ dot: Dot, account: UInt64, fingerprint: UInt64, second: UInt64,
+    head: UInt32
   ) -> UInt32 {
     let record = enter(name, dot, account, fingerprint, second, ordinal: total)
-    let chain = chain(account, name)
-    records[record].chain = chains[chain]
-    chains[chain] = record
+    table.put(NameTable.Cell(hash: place.hash, record: record), at: place.cell)
     if head != noSlot { hang(record, on: head, after: head) }
-    if total - first == UInt64(ring.capacity) { widenRing() }
-    ring[Int(total & UInt64(ring.capacity - 1))] = record
-    total += 1
+    if total &- first == UInt64(truncatingIfNeeded: ring.capacity) { widenRing() }
+    ring[ringPlace(total)] = record
+    total &+= 1
     return record
   }
 
@@ -113,25 +141,13 @@ struct ClientIDIndex: ~Copyable {
     _ name: ClientOrderID, _ dot: Dot, account: UInt64, fingerprint: UInt64, second: UInt64, ordinal: UInt64
   ) -> UInt32 {
     precondition(ordinal < first, "the record is in the window")
+    let place = find(account, name)
+    if place.record != noSlot, records[place.record].ordinal == ordinal { return noSlot }
     let record = enter(name, dot, account, fingerprint, second, ordinal: ordinal)
     records[record].isInWindow = false
-    // Newer records of the same name are here already, and still hide it.
-    let chain = chain(account, name)
-    var newer = noSlot
-    var place = chains[chain]
-    while place != noSlot {
-      if records[place].id == name, records[place].account == account {
-        if records[place].ordinal == ordinal { return noSlot }
-        if records[place].ordinal > ordinal { newer = place }
-      }
-      place = records[place].chain
-    }
-    if newer == noSlot {
-      records[record].chain = chains[chain]
-      chains[chain] = record
-    } else {
-      records[record].chain = records[newer].chain
-      records[newer].chain = record
+    // A newer record of the same name may be here already, and still hides it.
+    if place.record == noSlot || records[place.record].ordinal < ordinal {
+      table.put(NameTable.Cell(hash: place.hash, record: record), at: place.cell)
     }
     return record
   }
@@ -149,22 +165,25 @@ struct ClientIDIndex: ~Copyable {
     precondition(total == 0, "names were taken")
     first = ordinal
     total = ordinal
+    limit.floor = ordinal
   }
 
-  private mutating func enter(
+  @inline(__always) private mutating func enter(
     _ name: ClientOrderID, _ dot: Dot, _ account: UInt64, _ fingerprint: UInt64, _ second: UInt64, ordinal: UInt64
   ) -> UInt32 {
-    // Half full at most: a new id mostly finds an empty chain and touches no other record.
-    if indexed * 2 > mask { widenChains() }
     if name.namesDot { dotNames += 1 }
-    indexed += 1
-    return records.insert(
-      ClientIDRecord(
-        id: name, sequence: dot.sequence, origin: dot.origin.value, account: account, fingerprint: fingerprint,
-        second: second, ordinal: ordinal))
+    let record = records.allocate()
+    records[record] = ClientIDRecord(
+      id: name, sequence: dot.sequence, origin: dot.origin.value, account: account, fingerprint: fingerprint,
+      second: second, ordinal: ordinal)
+    // For the next names.
+    records.prefetch(records.upcoming)
+    return record
   }
 
-  mutating func removeNewest() {
+  /// - Parameter hidden: the record that it has hidden, or none. If that was deleted since, its slot is still free:
+  ///   whatever took it is newer, and was rolled back before.
+  mutating func removeNewest(revealing hidden: UInt32) {
     precondition(total > first, "no client order id to roll back")
     let newest = record(at: total - 1)
     precondition(records[newest].references == 0, "the record is in use")
@@ -173,6 +192,9 @@ struct ClientIDIndex: ~Copyable {
     total -= 1
     unchangedBelow = min(unchangedBelow, total)
     delete(newest)
+    guard hidden != noSlot, !records[hidden].id.isNone else { return }
+    let place = find(records[hidden].account, records[hidden].id)
+    table.put(NameTable.Cell(hash: place.hash, record: hidden), at: place.cell)
   }
 
   @inline(__always) mutating func retain(_ record: UInt32) { records[record].references += 1 }
@@ -209,19 +231,26 @@ struct ClientIDIndex: ~Copyable {
   }
 
   private mutating func delete(_ record: UInt32) {
-    if records[record].id.namesDot { dotNames -= 1 }
-    unlink(record)
+    let value = records.address(record)
+    if value.pointee.id.namesDot { dotNames -= 1 }
+    let place = table.place(of: Self.hash(value.pointee.account, value.pointee.id)) { $0 == record }
+    if table[place].record != noSlot { table.remove(at: place) }
+    value.pointee.id = .none
     records.remove(record)
   }
 
   /// Deletes what left the window before anything that may still be undone.
   /// - Parameters:
-  ///   - second: the clock's, settled.
+  ///   - second: the clock's, settled; likewise `limit`.
   ///   - settled: number of records that cannot be rolled back.
-  mutating func trim(second: UInt64, settled: UInt64) {
-    while first < settled {
-      let oldest = record(at: first)
-      if records[oldest].second + Self.windowSeconds >= second && settled - first <= recordsMax { return }
+  ///   - newly: how many of them are new since the last call.
+  mutating func trim(second: UInt64, limit: ClientIDLimit, settled: UInt64, newly: UInt64) {
+    let (end, kept) = (min(settled, first + newly + Self.trimmedExtraMax), limit.oldest(of: settled))
+    while first < end {
+      let oldest = record(passing: first)
+      if first >= kept && records[oldest].second + Self.windowSeconds >= second { return }
+      let soon = ring[ringPlace(first &+ Self.lookahead / 2)]
+      table.prefetch(Self.hash(records[soon].account, records[soon].id))
       first += 1
       // The first name of a name that is not the first is older: it has gone, or its order keeps both.
       if records[oldest].references == 0 && records[oldest].head == noSlot {
@@ -230,46 +259,6 @@ struct ClientIDIndex: ~Copyable {
         records[oldest].isInWindow = false
       }
     }
-  }
-
-  @inline(__always) func chain(_ account: UInt64, _ id: ClientOrderID) -> Int {
-    Int(truncatingIfNeeded: id.mixed(with: account)) & mask
-  }
-
-  private mutating func unlink(_ record: UInt32) {
-    let chain = chain(records[record].account, records[record].id)
-    indexed -= 1
-    if chains[chain] == record {
-      chains[chain] = records[record].chain
-      return
-    }
-    var newer = chains[chain]
-    while records[newer].chain != record {
-      newer = records[newer].chain
-      precondition(newer != noSlot, "the record is not in its chain")
-    }
-    records[newer].chain = records[record].chain
-  }
-
-  /// Splits every chain in two, each in the order it had: newer records stay before older ones.
-  @inline(never) private mutating func widenChains() {
-    let half = mask + 1
-    var wider = Slab<UInt32>(capacity: half * 2)
-    mask = half * 2 - 1
-    for index in 0..<half {
-      var tails = (noSlot, noSlot)
-      var record = chains[index]
-      while record != noSlot {
-        let next = records[record].chain
-        records[record].chain = noSlot
-        let target = chain(records[record].account, records[record].id)
-        let tail = target == index ? tails.0 : tails.1
-        if tail == noSlot { wider[target] = record } else { records[tail].chain = record }
-        if target == index { tails.0 = record } else { tails.1 = record }
-        record = next
-      }
-    }
-    chains = wider
   }
 
   @inline(never) private mutating func widenRing() {
@@ -281,6 +270,12 @@ struct ClientIDIndex: ~Copyable {
 }
 
 extension ClientOrderID {
+  /// As `==`, without a branch for each word.
+  @inline(__always) func isSame(as other: ClientOrderID) -> Bool {
+    let words = (word0 ^ other.word0) | (word1 ^ other.word1) | (word2 ^ other.word2) | (word3 ^ other.word3)
+    return words | UInt64(tail ^ other.tail) | UInt64(length ^ other.length) == 0 && kind == other.kind
+  }
+
   /// A mix of the id and `value`; equal ids give equal mixes. Never leaves the process.
   @inline(__always) func mixed(with value: UInt64) -> UInt64 {
     let golden: UInt64 = 0x9E37_79B9_7F4A_7C15
@@ -299,20 +294,30 @@ extension Order {
   /// Mix of every field but the client's time: two orders with one id and one fingerprint are the same order, sent
   /// twice. Part of format 1, because an order that rests commits to it. An account can only deceive itself with it.
   var fingerprint: UInt64 {
-    var bits: UInt64 = 0
-    func take(_ value: UInt64) { bits = mixed(bits &* 0x9E37_79B9_7F4A_7C15 &+ value &+ 1) }
+    var print = Fingerprint(instrument, account.value, OrderFlags(self), priceTicks, quantityLots)
+    if stopPriceTicks | displayLots != 0 || expiry != .zero {
+      print.take(UInt64(bitPattern: stopPriceTicks))
+      print.take(UInt64(bitPattern: displayLots))
+      print.take(expiry.value)
+    }
+    if quoteValue != 0 { print.take(UInt64(bitPattern: quoteValue)) }
+    return print.bits
+  }
+}
+
+/// An order's fingerprint in the making.
+struct Fingerprint {
+  private(set) var bits: UInt64 = 0
+
+  /// Takes the fields that every order has.
+  @inline(__always) init(_ instrument: Dot, _ account: UInt64, _ flags: OrderFlags, _ ticks: Int64, _ lots: Int64) {
     take(instrument.sequence)
     take(UInt64(instrument.origin.value))
-    take(account.value)
-    take(UInt64(OrderFlags(self).bits & 511))
-    take(UInt64(bitPattern: priceTicks))
-    take(UInt64(bitPattern: quantityLots))
-    if stopPriceTicks | displayLots != 0 || expiry != .zero {
-      take(UInt64(bitPattern: stopPriceTicks))
-      take(UInt64(bitPattern: displayLots))
-      take(expiry.value)
-    }
-    if quoteValue != 0 { take(UInt64(bitPattern: quoteValue)) }
-    return bits
+    take(account)
+    take(UInt64(flags.bits & OrderFlags.ofEveryOrder))
+    take(UInt64(bitPattern: ticks))
+    take(UInt64(bitPattern: lots))
   }
+
+  @inline(__always) mutating func take(_ value: UInt64) { bits = mixed(bits &* 0x9E37_79B9_7F4A_7C15 &+ value &+ 1) }
 }

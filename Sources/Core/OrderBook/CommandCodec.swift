@@ -29,20 +29,32 @@ public struct CommandContext: Sendable {
   public var clientTimeMilliseconds: UInt64 = 0
   public var target = Dot.none
   public init() {}
+}
 
-  /// A limit order, immediate or cancel, with no other property; one that rests has shape 0.
-  static var immediateShape: UInt16 { UInt16(TimeInForce.immediateOrCancel.rawValue) << 2 }
+extension PayloadKind {
+  /// The first byte of `Command.rememberIDs`. Its kind is no case, since other programs switch over those.
+  static var rememberIDsHead: UInt8 { 13 << 4 }
 }
 
 extension Order {
   /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age, quote value:
   /// what two orders of one client usually share.
   @usableFromInline var shape: UInt16 {
-    let low =
-      UInt16(type.rawValue) | UInt16(timeInForce.rawValue) << 2 | UInt16(selfTradePrevention.rawValue) << 4
-      | (postOnly ? 1 << 7 : 0)
-    return low | UInt16(clientOrderID.kind.rawValue) << 8 | (displayLots != 0 ? 1 << 10 : 0)
+    OrderFlags(self).shape | UInt16(clientOrderID.kind.rawValue) << 8 | (displayLots != 0 ? 1 << 10 : 0)
       | (firstWord == 0 ? 0 : voidAge == 0 ? 1 << 11 : 3 << 11) | (quoteValue != 0 ? 1 << 13 : 0)
+  }
+}
+
+extension OrderFlags {
+  /// The low byte of an order's shape.
+  @inline(__always) var shape: UInt16 {
+    UInt16(truncatingIfNeeded: bits &>> 4 & 3 | bits & 12 | bits &>> 2 & 0x70 | (bits & 2) &<< 6)
+  }
+
+  /// - Parameter head: the order's first byte, which has its side.
+  @inline(__always) init(shape: UInt16, head: UInt8) {
+    let shape = UInt32(shape)
+    bits = UInt32(head & 1) | (shape & 3) &<< 4 | shape & 12 | (shape & 0x70) &<< 2 | shape &>> 6 & 2
   }
 }
 
@@ -52,7 +64,8 @@ extension Command {
   /// A writer MUST continue with this form after logging a command, or its book differs from all others.
   public var canonical: Command {
     switch self {
-    case .instrument, .transfer, .change, .cancelAfter, .tick: return self
+    case .instrument, .transfer, .cancelAfter, .tick: return self
+    case .change(let change): return change.clientOrderIDsMax.map { .rememberIDs(atMost: $0) } ?? self
     case .order(var order):
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
@@ -78,43 +91,6 @@ extension OrderReference {
   fileprivate var canonical: OrderReference { self == .client(.none) ? .dot(.none) : self }
 }
 
-extension ByteCursor {
-  /// The maximum size of an order that is packed whole: head, shape, instrument, account, price and quantity.
-  public static var orderBytesMax: Int { 48 }
-
-  /// Writes an order that is packed whole, as `ByteWriter.write(command:_:)` does.
-  /// - Precondition: it is one, and there is room for `orderBytesMax`.
-  public mutating func write(order entry: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
-    writeStart(
-      entry.pointee.side, entry.pointee.kind == .limit ? 0 : CommandContext.immediateShape, entry.pointee.namedDot,
-      AccountID(entry.pointee.account), entry.pointee.priceTicks, entry.pointee.lots, &context)
-  }
-
-  @inline(__always) fileprivate mutating func writeStart(
-    _ side: Side, _ shape: UInt16, _ instrument: Dot, _ account: AccountID, _ priceTicks: Int64,
-    _ quantityLots: Int64, _ context: inout CommandContext
-  ) {
-    let sameInstrument = instrument == context.instrument
-    let sameAccount = account == context.account
-    let sameShape = shape == context.shape
-    write(
-      PayloadKind.order.rawValue << 4 | side.rawValue | (sameInstrument ? 2 : 0) | (sameAccount ? 4 : 0)
-        | (sameShape ? 8 : 0))
-    if !sameShape { writeFixed(shape) }
-    if !sameInstrument {
-      writeVarint(UInt64(instrument.origin.value))
-      writeVarint(instrument.sequence)
-    }
-    if !sameAccount { writeVarint(account.value) }
-    writeSigned(priceTicks &- context.priceTicks)
-    writeSigned(quantityLots)
-    context.instrument = instrument
-    context.account = account
-    context.shape = shape
-    context.priceTicks = priceTicks
-  }
-}
-
 extension ByteWriter {
   /// Writes `command.canonical`.
   public mutating func write(command: Command, _ context: inout CommandContext) {
@@ -124,22 +100,15 @@ extension ByteWriter {
       write(instrument)
       instrument.funding?.write(to: &self)
     case .transfer(let transfer): writeKind(PayloadKind.transfer.rawValue << 4, transfer)
-    case .change(let change): writeKind(PayloadKind.change.rawValue << 4, change)
+    case .change(let change):
+      guard let count = change.clientOrderIDsMax else { return writeKind(PayloadKind.change.rawValue << 4, change) }
+      write(PayloadKind.rememberIDsHead)
+      writeVarint(count)
     case .cancelAfter(let after): writeKind(PayloadKind.cancelAfter.rawValue << 4, after)
     case .tick: write(PayloadKind.tick.rawValue << 4)
     case .order(let order): write(order, &context)
-    case .cancel(let cancel):
-      write(.cancel, cancel.target, cancel.targetStamp, cancel.account, &context)
-    case .amend(let amend):
-      write(.amend, amend.target, amend.targetStamp, amend.account, &context)
-      write(
-        (amend.priceTicks != nil ? 1 : 0) | (amend.quantityLots != nil ? 2 : 0)
-          | (amend.quantityLots != nil && amend.quantityMeaning == .open ? 4 : 0) | (amend.forfeitsPriority ? 8 : 0))
-      if let price = amend.priceTicks {
-        writeSigned(price &- context.priceTicks)
-        context.priceTicks = price
-      }
-      if let quantity = amend.quantityLots { writeSigned(quantity) }
+    case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
+    case .amend(let amend): write(PackedEntry(amend, .none, .zero), &context)
     case .cancelAll(let all):
       let sameAccount = all.account == context.account
       let flags: UInt8 = (all.firstStamp != .zero ? 1 : 0) | (all.instrument.isNone ? 2 : 0) | (sameAccount ? 4 : 0)
@@ -163,78 +132,36 @@ extension ByteWriter {
   /// Writes what is packed whole, as `write(command:_:)` does.
   /// - Precondition: it is a command.
   public mutating func write(packed entry: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
-    if entry.pointee.isOrder {
-      write(atMost: ByteCursor.orderBytesMax) { $0.write(order: entry, &context) }
-    } else if entry.pointee.kind == .cancel {
-      let cancel = entry.pointee.cancel
-      write(.cancel, cancel.target, cancel.targetStamp, cancel.account, &context)
-    } else {
-      write(command: .amend(entry.pointee.amend), &context)
-    }
+    write(atMost: ByteCursor.orderBytesMax) { $0.write(packed: entry, &context) }
+  }
+
+  private mutating func write(_ entry: PackedEntry, _ context: inout CommandContext) {
+    withUnsafePointer(to: entry) { write(packed: $0, &context) }
   }
 
   private mutating func write(_ order: Order, _ context: inout CommandContext) {
-    write(atMost: ByteCursor.orderBytesMax) { out in
+    write(atMost: 2 * ByteCursor.orderBytesMax) { out in
       out.writeStart(
         order.side, order.shape, order.instrument, order.account, order.priceTicks, order.quantityLots, &context)
+      if order.type == .stop || order.type == .stopLimit { out.writeSigned(order.stopPriceTicks &- order.priceTicks) }
+      if order.displayLots != 0 { out.writeSigned(order.displayLots) }
+      if order.quoteValue != 0 { out.writeSigned(order.quoteValue) }
+      if order.timeInForce == .goodTillDate { out.writeVarint(order.expiry.value) }
+      out.write(order.clientOrderID, madeAt: order.clientTimeMilliseconds, &context)
+      guard order.firstWord != 0 else { return }
+      out.write(target: order.firstDot, &context)
+      if order.voidAge != 0 { out.writeVarint(order.voidAge) }
     }
-    if order.type == .stop || order.type == .stopLimit { writeSigned(order.stopPriceTicks &- order.priceTicks) }
-    if order.displayLots != 0 { writeSigned(order.displayLots) }
-    if order.quoteValue != 0 { writeSigned(order.quoteValue) }
-    if order.timeInForce == .goodTillDate { writeVarint(order.expiry.value) }
-    write(order.clientOrderID, &context)
-    if !order.clientOrderID.isNone {
-      writeSigned(Int64(bitPattern: order.clientTimeMilliseconds &- context.clientTimeMilliseconds))
-      context.clientTimeMilliseconds = order.clientTimeMilliseconds
-    }
-    if order.firstWord != 0 {
-      write(order.firstDot.origin)
-      writeSigned(Int64(bitPattern: order.firstDot.sequence &- context.target.sequence))
-      context.target = order.firstDot
-      if order.voidAge != 0 { writeVarint(order.voidAge) }
-    }
-  }
-
-  /// The id itself; its kind is written elsewhere.
-  private mutating func write(_ id: ClientOrderID, _ context: inout CommandContext) {
-    switch id.kind {
-    case .none: break
-    case .integer:
-      let integer = id.integer ?? 0
-      writeSigned(Int64(bitPattern: integer &- context.clientInteger))
-      context.clientInteger = integer
-    case .text: writePrefixed(id.utf8)
-    }
-  }
-
-  private mutating func write(
-    _ kind: PayloadKind, _ target: OrderReference, _ targetStamp: Stamp, _ account: AccountID,
-    _ context: inout CommandContext
-  ) {
-    let sameAccount = account == context.account
-    let target = target.canonical
-    var head = kind.rawValue << 4 | (targetStamp != .zero ? 2 : 0) | (sameAccount ? 4 : 0)
-    if case .client = target { head |= 1 }
-    write(head)
-    if !sameAccount { writeVarint(account.value) }
-    context.account = account
-    switch target {
-    case .dot(let dot):
-      write(dot.origin)
-      writeSigned(Int64(bitPattern: dot.sequence &- context.target.sequence))
-      context.target = dot
-    case .client(let id):
-      write(id.kind.rawValue)
-      write(id, &context)
-    }
-    if targetStamp != .zero { writeVarint(targetStamp.value) }
   }
 }
 
 extension ByteReader {
   /// Reads the payload whose first byte was `head`; nil if it is of a kind that only the log has.
   public mutating func readCommand(head: UInt8, _ context: inout CommandContext) throws(CodecError) -> Command? {
+    var packed = PackedEntry.blank
+    if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.command }
     guard let kind = PayloadKind(rawValue: head >> 4) else {
+      if head == PayloadKind.rememberIDsHead { return .rememberIDs(atMost: try readVarint("ids at most")) }
       throw .unknown(field: "payload kind", value: UInt64(head >> 4))
     }
     switch kind {
@@ -250,10 +177,7 @@ extension ByteReader {
       guard head & 15 == 0 else { throw .invalid(field: "command flags") }
       return .tick
     case .order: return .order(try readOrder(head, &context))
-    case .cancel:
-      let (target, stamp) = try readTarget(head, &context)
-      return .cancel(Cancel(account: context.account, target: target, targetStamp: stamp))
-    case .amend: return .amend(try readAmend(head, &context))
+    case .cancel, .amend: preconditionFailure("these are always packed")
     case .cancelAll: return .cancelAll(try readCancelAll(head, &context))
     case .fill, .checkpoint: return nil
     }
@@ -280,7 +204,7 @@ extension ByteReader {
     return all
   }
 
-  private mutating func readAccount(same: Bool, _ context: inout CommandContext) throws(CodecError) {
+  @inline(__always) mutating func readAccount(same: Bool, _ context: inout CommandContext) throws(CodecError) {
     if same { return }
     let account = AccountID(try readVarint("account"))
     guard account != context.account else { throw .invalid(field: "account") }
@@ -298,8 +222,10 @@ extension ByteReader {
   }
 
   package mutating func readClientOrderID() throws(CodecError) -> ClientOrderID {
-    let utf8 = try readPrefixed("client order id", max: Limits.clientOrderIDBytesMax)
-    guard let id = ClientOrderID(utf8: utf8) else { throw .invalid(field: "client order id") }
+    let count = Int(try readVarint("client order id", max: UInt64(Limits.clientOrderIDBytesMax)))
+    guard let id = ClientOrderID(bytes: try readRaw(count, "client order id")) else {
+      throw .invalid(field: "client order id")
+    }
     return id
   }
 
@@ -310,23 +236,7 @@ extension ByteReader {
     return increment
   }
 
-  /// Reads an order that is packed whole, whose first byte was `head`; nil, and nothing is read, if it is another
-  /// payload.
-  @inline(__always) public mutating func readPackedOrder(
-    head: UInt8, _ context: inout CommandContext, at dot: Dot, stamp: Stamp
-  ) throws(CodecError) -> PackedEntry? {
-    guard head >> 4 == PayloadKind.order.rawValue,
-      (head & 8 != 0 ? context.shape : nextTwo ?? UInt16.max) & ~CommandContext.immediateShape == 0
-    else { return nil }
-    try readShape(head, &context)
-    try readPlace(head, &context)
-    return PackedEntry(
-      orderIn: context.instrument, account: context.account, side: head & 1 == 0 ? .buy : .sell,
-      isImmediate: context.shape != 0, priceTicks: context.priceTicks, quantityLots: try readSigned("quantity"),
-      at: dot, stamp: stamp)
-  }
-
-  @inline(__always) private mutating func readShape(
+  @inline(__always) mutating func readShape(
     _ head: UInt8, _ context: inout CommandContext
   ) throws(CodecError) {
     if head & 8 != 0 { return }
@@ -335,7 +245,7 @@ extension ByteReader {
     context.shape = shape
   }
 
-  @inline(__always) private mutating func readPlace(
+  @inline(__always) mutating func readPlace(
     _ head: UInt8, _ context: inout CommandContext
   ) throws(CodecError) {
     if head & 2 == 0 {
@@ -372,11 +282,7 @@ extension ByteReader {
     }
     if timeInForce == .goodTillDate { order.expiry = Stamp(try readVarint("expiry")) }
     order.clientOrderID = try readClientOrderID(idKind, &context)
-    if idKind != .none {
-      let delta = UInt64(bitPattern: try readSigned("client time"))
-      context.clientTimeMilliseconds &+= delta
-      order.clientTimeMilliseconds = context.clientTimeMilliseconds
-    }
+    if idKind != .none { order.clientTimeMilliseconds = try readClientTime(&context) }
     if shape & (1 << 11) != 0 { order.firstDot = try readFirstDot(&context) }
     if shape & (1 << 12) != 0 {
       let age = try readVarint("void age")
@@ -387,14 +293,26 @@ extension ByteReader {
   }
 
   private mutating func readFirstDot(_ context: inout CommandContext) throws(CodecError) -> Dot {
-    let origin = try readOrigin("first dot")
-    let sequence = context.target.sequence &+ UInt64(bitPattern: try readSigned("first dot"))
+    let dot = try readTarget("first dot", &context)
+    guard Order.mayBeFirst(dot) else { throw .invalid(field: "first dot") }
+    return dot
+  }
+
+  @inline(__always) mutating func readTarget(
+    _ field: StaticName, _ context: inout CommandContext
+  ) throws(CodecError) -> Dot {
+    let origin = try readOrigin(field)
+    let sequence = context.target.sequence &+ UInt64(bitPattern: try readSigned(field))
     context.target = Dot(origin: origin, sequence: sequence)
-    guard Order.mayBeFirst(context.target) else { throw .invalid(field: "first dot") }
     return context.target
   }
 
-  private mutating func readClientOrderID(
+  @inline(__always) mutating func readClientTime(_ context: inout CommandContext) throws(CodecError) -> UInt64 {
+    context.clientTimeMilliseconds &+= UInt64(bitPattern: try readSigned("client time"))
+    return context.clientTimeMilliseconds
+  }
+
+  @inline(__always) mutating func readClientOrderID(
     _ kind: ClientOrderID.Kind, _ context: inout CommandContext
   ) throws(CodecError) -> ClientOrderID {
     switch kind {
@@ -406,51 +324,9 @@ extension ByteReader {
     }
   }
 
-  mutating func readTextID() throws(CodecError) -> ClientOrderID {
-    let utf8 = try readPrefixed("client order id", max: Limits.clientOrderIDBytesMax)
-    guard let id = ClientOrderID(utf8: utf8), id.kind == .text else { throw .invalid(field: "client order id") }
+  @inline(never) mutating func readTextID() throws(CodecError) -> ClientOrderID {
+    let id = try readClientOrderID()
+    guard id.kind == .text else { throw .invalid(field: "client order id") }
     return id
-  }
-
-  private mutating func readTarget(
-    _ head: UInt8, _ context: inout CommandContext
-  ) throws(CodecError) -> (OrderReference, Stamp) {
-    guard head & 8 == 0 else { throw .invalid(field: "target flags") }
-    try readAccount(same: head & 4 != 0, &context)
-    let target: OrderReference
-    if head & 1 != 0 {
-      guard let kind = ClientOrderID.Kind(rawValue: try readByte("client order id kind")), kind != .none else {
-        throw .invalid(field: "client order id kind")
-      }
-      target = .client(try readClientOrderID(kind, &context))
-    } else {
-      let origin = try readOrigin("target")
-      let sequence = context.target.sequence &+ UInt64(bitPattern: try readSigned("target"))
-      context.target = Dot(origin: origin, sequence: sequence)
-      target = .dot(context.target)
-    }
-    var stamp = Stamp.zero
-    if head & 2 != 0 {
-      stamp = Stamp(try readVarint("target stamp"))
-      guard stamp != .zero else { throw .invalid(field: "target stamp") }
-    }
-    return (target, stamp)
-  }
-
-  private mutating func readAmend(_ head: UInt8, _ context: inout CommandContext) throws(CodecError) -> Amend {
-    let (target, stamp) = try readTarget(head, &context)
-    let flags = try readByte("amend flags")
-    guard flags >> 4 == 0, flags & 0b0110 != 0b0100 else { throw .invalid(field: "amend flags") }
-    var price: Int64?
-    if flags & 1 != 0 {
-      let value = context.priceTicks &+ (try readSigned("price"))
-      context.priceTicks = value
-      price = value
-    }
-    var quantity: Int64?
-    if flags & 2 != 0 { quantity = try readSigned("quantity") }
-    return Amend(
-      account: context.account, target: target, targetStamp: stamp, priceTicks: price, quantityLots: quantity,
-      quantityMeaning: flags & 4 != 0 ? .open : .total, forfeitsPriority: flags & 8 != 0)
   }
 }

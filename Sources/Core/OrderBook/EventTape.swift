@@ -12,7 +12,7 @@ public struct EventTape: ~Copyable {
   public internal(set) var start: UInt64 = 0
 
   /// Words of the longest that is written at once: a fill, or an order's amending and resting.
-  @inline(__always) private static var longest: Int { 10 }
+  @inline(__always) fileprivate static var longest: Int { 10 }
 
   public init() {
     capacity = 4096
@@ -40,32 +40,36 @@ public struct EventTape: ~Copyable {
 
   /// - Precondition: `hasRoom`, before this event or the one ahead of it.
   @inline(__always) mutating func put(_ event: OrderEvent) {
-    let at = words + used
+    used &+= Self.put(event, at: words + used)
+  }
+
+  /// - Returns: the number of words.
+  @inline(__always) fileprivate static func put(_ event: OrderEvent, at: UnsafeMutablePointer<UInt64>) -> Int {
     switch event {
-    case .accepted(let order): used &+= Self.put(at, .accepted, order)
-    case .waiting(let order, let open): used &+= Self.put(at, .waiting, order, open)
-    case .triggered(let order): used &+= Self.put(at, .triggered, order)
-    case .rested(let order, let open): used &+= Self.put(at, .rested, order, open)
-    case .refreshed(let order, let visible): used &+= Self.put(at, .refreshed, order, visible)
-    case .cancelled(let order, let reason, let open): used &+= Self.put(at, .cancelled, order, open, reason.rawValue)
-    case .expired(let order, let open): used &+= Self.put(at, .expired, order, open)
-    case .instrumentDefined(let entry): used &+= Self.put(at, .instrumentDefined, entry)
-    case .sized(let order, let lots): used &+= Self.put(at, .sized, order, lots)
-    case .done(let entry): used &+= Self.put(at, .done, entry)
+    case .accepted(let order): return put(at, .accepted, order)
+    case .waiting(let order, let open): return put(at, .waiting, order, open)
+    case .triggered(let order): return put(at, .triggered, order)
+    case .rested(let order, let open): return put(at, .rested, order, open)
+    case .refreshed(let order, let visible): return put(at, .refreshed, order, visible)
+    case .cancelled(let order, let reason, let open): return put(at, .cancelled, order, open, reason.rawValue)
+    case .expired(let order, let open): return put(at, .expired, order, open)
+    case .instrumentDefined(let entry): return put(at, .instrumentDefined, entry)
+    case .sized(let order, let lots): return put(at, .sized, order, lots)
+    case .done(let entry): return put(at, .done, entry)
     case .reduced(let order, let lots, let open):
       at[3] = UInt64(bitPattern: open)
-      used &+= Self.put(at, .reduced, order, lots) &+ 1
+      return put(at, .reduced, order, lots) &+ 1
     case .rejected(let entry, let reason, let order):
       at[2] = order.sequence
       at[3] = UInt64(order.origin.value)
-      used &+= Self.put(at, .rejected, entry, reason.rawValue) &+ 2
+      return put(at, .rejected, entry, reason.rawValue) &+ 2
     case .amended(let order, let by, let price, let open, let reduced):
       at[2] = by.sequence
       at[3] = UInt64(by.origin.value)
       at[4] = UInt64(bitPattern: price)
       at[5] = UInt64(bitPattern: open)
       at[6] = UInt64(bitPattern: reduced)
-      used &+= Self.put(at, .amended, order) &+ 5
+      return put(at, .amended, order) &+ 5
     case .filled(let fill):
       at[2] = fill.taker.sequence
       at[3] = UInt64(fill.taker.origin.value) | UInt64(fill.instrument.origin.value) &<< 32
@@ -75,7 +79,7 @@ public struct EventTape: ~Copyable {
       at[7] = UInt64(bitPattern: fill.makerOpenLots)
       at[8] = UInt64(bitPattern: fill.takerOpenLots)
       at[9] = UInt64(fill.fees.maker.billionths) | UInt64(fill.fees.taker.billionths) &<< 32
-      used &+= Self.put(at, .filled, fill.maker, fill.takerSide.rawValue) &+ 8
+      return put(at, .filled, fill.maker, fill.takerSide.rawValue) &+ 8
     }
   }
 
@@ -154,6 +158,16 @@ public struct EventTape: ~Copyable {
   }
 }
 
+extension OrderEvent {
+  /// Appends its words, as a tape has them.
+  package func append(to words: inout ContiguousArray<UInt64>) {
+    withUnsafeTemporaryAllocation(of: UInt64.self, capacity: EventTape.longest) { room in
+      guard let start = room.baseAddress else { return }
+      words.append(contentsOf: room[..<EventTape.put(self, at: start)])
+    }
+  }
+}
+
 public enum EntryOutcome: UInt8, Sendable {
   /// The order rests, or is cancelled: what the entry asked for.
   case plain = 0
@@ -189,6 +203,50 @@ public struct EventRun: Sequence, IteratorProtocol {
     end = words + count
   }
 
+  /// - Parameter words: those of whole events.
+  @inlinable package init(_ words: UnsafeBufferPointer<UInt64>) {
+    guard let start = words.baseAddress else { preconditionFailure("an array lies somewhere") }
+    self.init(start, count: words.count)
+  }
+
+  /// The events that are left, as they are packed.
+  @inlinable package var words: UnsafeBufferPointer<UInt64> { UnsafeBufferPointer(start: next_, count: end - next_) }
+
+  /// The order or entry of the event that begins at a word; none at the end. For look-ahead.
+  @inlinable @inline(__always) package func subject(atWord word: Int) -> Dot {
+    word >= 0 && word &+ 1 < end - next_ ? Self.subject(next_ + word) : .none
+  }
+
+  /// Takes the next events, which have this many words.
+  @inlinable @inline(__always) package mutating func take(words count: Int) -> EventRun {
+    precondition(count >= 0 && count <= end - next_, "no such events")
+    defer { next_ += count }
+    return EventRun(next_, count: count)
+  }
+
+  /// Takes the next event if it is `accepted`. Like the next two, it spares the caller an `OrderEvent` in memory.
+  @inlinable @inline(__always) package mutating func nextAccepted() -> Dot? { next(.accepted).map(Self.subject) }
+
+  @inlinable @inline(__always) package mutating func nextRested() -> (order: Dot, openLots: Int64)? {
+    next(.rested).map { (Self.subject($0), Int64(bitPattern: $0[2])) }
+  }
+
+  @inlinable @inline(__always) package mutating func nextCancelled() -> (
+    order: Dot, reason: CancelReason, openLots: Int64
+  )? {
+    guard let at = next(.cancelled) else { return nil }
+    let reason = Self.known(CancelReason(rawValue: UInt8(truncatingIfNeeded: at[0] &>> 8)))
+    return (Self.subject(at), reason, Int64(bitPattern: at[2]))
+  }
+
+  @inlinable @inline(__always) mutating func next(_ kind: EventKind) -> UnsafePointer<UInt64>? {
+    guard next_ < end, UInt8(truncatingIfNeeded: next_[0]) == kind.rawValue else { return nil }
+    defer { next_ += Self.length(of: kind.rawValue) }
+    return next_
+  }
+
+  @inlinable @inline(__always) static func subject(_ at: UnsafePointer<UInt64>) -> Dot { dot(at[1], at[0] &>> 32) }
+
   @inlinable public mutating func next() -> OrderEvent? {
     guard next_ < end else { return nil }
     let at = next_
@@ -197,7 +255,7 @@ public struct EventRun: Sequence, IteratorProtocol {
     }
     next_ = at + Self.length(of: kind.rawValue)
     let detail = UInt8(truncatingIfNeeded: at[0] &>> 8)
-    let dot = Dot(origin: OriginIndex(UInt32(truncatingIfNeeded: at[0] &>> 32)), sequence: at[1])
+    let dot = Self.subject(at)
     func lots(_ word: Int) -> Int64 { Int64(bitPattern: at[word]) }
     return switch kind {
     case .accepted: .accepted(order: dot)
@@ -234,7 +292,7 @@ public struct EventRun: Sequence, IteratorProtocol {
       precondition(kind <= 13, "the tape is damaged")
       next_ = at + Self.length(of: kind)
       guard kind == EventKind.filled.rawValue else { continue }
-      let dot = Dot(origin: OriginIndex(UInt32(truncatingIfNeeded: at[0] &>> 32)), sequence: at[1])
+      let dot = Self.subject(at)
       return Self.fill(at, maker: dot, UInt8(truncatingIfNeeded: at[0] &>> 8))
     }
     return nil

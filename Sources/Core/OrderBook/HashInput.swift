@@ -31,7 +31,7 @@ struct HashInput: ~Copyable {
 
   /// Kind, length and bytes of a client order id: 1 byte if it is none, 9 if an integer, else 2 and its text; or a dot
   /// that is a name, 13.
-  mutating func put(_ id: ClientOrderID) {
+  @inline(__always) mutating func put(_ id: ClientOrderID) {
     if id.holdsDot {
       put(id.namesDot ? HashTag.dotName : HashTag.cancelAllName)
       return put(id.namedDot)
@@ -43,7 +43,10 @@ struct HashInput: ~Copyable {
     case .text:
       put(id.length)
       let start = count
-      for word in [id.word0, id.word1, id.word2, id.word3] { put(word) }
+      put(id.word0)
+      put(id.word1)
+      put(id.word2)
+      put(id.word3)
       put(id.tail)
       count = start + Int(id.length)
     }

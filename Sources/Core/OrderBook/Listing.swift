@@ -42,6 +42,9 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var makerFee: FeeRate?
   public var takerFee: FeeRate?
   public var minNotional: Amount?
+  /// Makes it a change of the whole exchange, whose other fields count for nothing: `Command.rememberIDs`. It stands
+  /// here because other programs switch over the cases of `Command`. The type's own bytes leave it out.
+  package var clientOrderIDsMax: UInt64?
 
   public init(
     instrument: Dot, status: InstrumentStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,

@@ -34,25 +34,7 @@ extension MatchingEngine {
     return dot.sequence <= index.applied(dot.origin) ? .refused(.notOpen, dot) : .unknown(dot)
   }
 
-  @inline(__always) mutating func applyCancel(_ cancel: Cancel, _ dot: Dot, _ tape: inout EventTape) {
-    if case .dot(let target) = cancel.target {
-      let cell = index.cell(of: target)
-      let slot = cell < 0 ? noSlot : index.slot(in: cell)
-      if slot != noSlot {
-        let order = orders.address(slot)
-        if order.pointee.account == cancel.account.value {
-          let open = order.pointee.openLots
-          remove(slot, indexedAt: cell)
-          tape.append(.cancelled(order: target, reason: .requested, openLots: open))
-          return
-        }
-      }
-    }
-    applyOtherCancel(cancel, dot, &tape)
-  }
-
-  /// A cancel by client order id, or of an order that is not open or is another's.
-  @inline(never) private mutating func applyOtherCancel(_ cancel: Cancel, _ dot: Dot, _ tape: inout EventTape) {
+  @inline(never) mutating func applyCancel(_ cancel: Cancel, _ dot: Dot, _ tape: inout EventTape) {
     switch resolve(cancel.target, cancel.account.value) {
     case .resting(let slot): self.cancel(slot, .requested, &tape)
     case .refused(let reason, let order): tape.refuse(dot, reason, order)
@@ -109,7 +91,7 @@ extension MatchingEngine {
       if tombstones.find(stone.account, id) != noSlot { return }
       stone.id = id
     }
-    if tombstones.count >= Int(ids.recordsMax) { lift(tombstones.oldest) }
+    if tombstones.count >= Int(ids.limit.recordsMax) { lift(tombstones.oldest) }
     undoLog.push(UndoRecord(.tombstoneLaid, slot: tombstones.lay(stone)))
   }
 

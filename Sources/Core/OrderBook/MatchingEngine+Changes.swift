@@ -56,7 +56,10 @@ extension MatchingEngine {
 
   /// Takes an order out of its level, or a stop from those that wait. It keeps slot and links until that is settled.
   @inline(never) mutating func remove(_ slot: UInt32) {
-    remove(slot, indexedAt: index.cell(of: orders.address(slot).pointee.dot))
+    let order = orders.address(slot)
+    let hasExtras = order.pointee.clientRecord | order.pointee.terms != noSlot
+    unlink(slot, indexedAt: index.cell(of: order.pointee.dot))
+    undoLog.push(UndoRecord(.removed, slot: slot, hasExtras: hasExtras))
   }
 
   /// - Precondition: the order is in the book.
@@ -67,14 +70,6 @@ extension MatchingEngine {
     let (dot, open) = (orders[slot].dot, orders[slot].openLots)
     remove(slot)
     tape.append(.cancelled(order: dot, reason: reason, openLots: open))
-  }
-
-  /// As `remove`, for one that was just found.
-  @inline(__always) mutating func remove(_ slot: UInt32, indexedAt cell: Int) {
-    let order = orders.address(slot)
-    let hasExtras = order.pointee.clientRecord | order.pointee.terms != noSlot
-    unlink(slot, indexedAt: cell)
-    undoLog.push(UndoRecord(.removed, slot: slot, hasExtras: hasExtras))
   }
 
   @inline(__always) private mutating func unlink(_ slot: UInt32, indexedAt cell: Int) {

@@ -35,6 +35,7 @@ extension MatchingEngine {
   }
 
   @inline(never) mutating func applyChange(_ change: InstrumentChange, _ dot: Dot, _ tape: inout EventTape) {
+    if let count = change.clientOrderIDsMax { return applyLimit(count, dot, &tape) }
     guard let book = books.search(change.instrument) else { return tape.refuse(dot, .unknownInstrument) }
     var listing = books[book].listing
     guard listing.status != .delisted else { return tape.refuse(dot, .notTrading) }

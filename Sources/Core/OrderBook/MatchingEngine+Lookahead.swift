@@ -28,13 +28,41 @@ extension MatchingEngine {
   /// As above, of entries that lie one after another.
   /// - Parameter count: `lookaheadRun` at most.
   @inline(never) public mutating func prepare(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
+    prepareNames(entries, count)
     if books.recentHasRules, books.recentBook < books.count { prepareBalances(entries, count) }
     guard restingOrders > Self.ordersInCaches else { return }
-    for place in 0..<count {
-      let cell = index.likelyCell(of: entries[place].target)
-      awaited[place] = cell
-      index.prefetch(cell)
+    for place in 0..<count { awaitCell(of: entries[place].target, at: place) }
+    prepareOrders(count)
+    for place in 0..<count { prepareNeighbours(entries + place) }
+  }
+
+  /// Asks for the cells of all client order ids, and for the orders that cancels and amends name by them. This pays in
+  /// a small book too: the remembered ids keep pushing it out of the caches.
+  @inline(__always) private mutating func prepareNames(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
+    var targets = 0
+    for place in 0..<count where !entries[place].name.isNone {
+      let hash = ClientIDIndex.hash(entries[place].account, entries[place].name)
+      ids.table.prefetch(hash)
+      awaited[targets] = Int(hash)
+      targets &+= entries[place].isOrder ? 0 : 1
     }
+    for place in 0..<targets {
+      let record = ids.table.likelyRecord(UInt32(truncatingIfNeeded: awaited[place]))
+      awaited[place] = Int(record)
+      ids.prefetch(record)
+    }
+    for place in 0..<targets { awaitCell(of: ids[UInt32(truncatingIfNeeded: awaited[place])].dot, at: place) }
+    prepareOrders(targets)
+  }
+
+  @inline(__always) private mutating func awaitCell(of dot: Dot, at place: Int) {
+    let cell = index.likelyCell(of: dot)
+    awaited[place] = cell
+    index.prefetch(cell)
+  }
+
+  /// Asks for the orders of the first cells in `awaited`, then for their levels and neighbours.
+  @inline(__always) private mutating func prepareOrders(_ count: Int) {
     for place in 0..<count {
       let slot = index.slot(in: awaited[place])
       awaited[place] = Int(slot)
@@ -46,7 +74,6 @@ extension MatchingEngine {
       orders.prefetch(order.pointee.previous)
       orders.prefetch(order.pointee.next)
     }
-    for place in 0..<count { prepareNeighbours(entries + place) }
   }
 
   /// Asks for the balances that would back the entries, if they are orders in the recent book.
@@ -61,9 +88,7 @@ extension MatchingEngine {
 
   /// Asks for what a new order will stand behind.
   @inline(__always) private mutating func prepareNeighbours(_ entry: UnsafePointer<PackedEntry>) {
-    guard entry.pointee.kind.rawValue <= PackedEntry.Kind.immediate.rawValue, books.recentBook < books.count else {
-      return
-    }
+    guard entry.pointee.isOrder, books.recentBook < books.count else { return }
     let level = ladder.findNear(ladder.rows.address(books.recentBook), entry.pointee.priceTicks)
     orders.prefetch(ladder.pages.address(level).pointee.tail)
   }

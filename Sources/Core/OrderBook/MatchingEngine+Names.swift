@@ -30,7 +30,7 @@ extension MatchingEngine {
       tape.refuse(dot, .invalidExpiry)
       return noSlot
     }
-    if hasID, let reason = untimely(order, stamp) {
+    if hasID, let reason = untimely(order.clientTimeMilliseconds, stamp) {
       tape.refuse(dot, reason)
       return noSlot
     }
@@ -45,24 +45,24 @@ extension MatchingEngine {
 
   /// An id is taken only if no order of that id can have been taken before and forgotten for its age since: a client's
   /// time is at most `ahead` after its entry's stamp, so the refusal starts that much before the forgetting.
-  /// (Forgetting because of `Limits.clientOrderIDsMax` is not covered.)
-  private func untimely(_ order: Order, _ stamp: Stamp) -> RejectReason? {
-    let ahead = Limits.stampAheadMillisecondsMax
-    if order.clientTimeMilliseconds > stamp.milliseconds + ahead { return .clientTimeAhead }
-    let oldest = stamp.milliseconds + ahead - min(bounds.windowMilliseconds, stamp.milliseconds)
-    return order.clientTimeMilliseconds < oldest ? .stale : nil
+  /// (Forgetting for lack of room is not covered.)
+  @inline(__always) func untimely(_ clientTimeMilliseconds: UInt64, _ stamp: Stamp) -> RejectReason? {
+    let latest = stamp.milliseconds &+ bounds.aheadMillisecondsMax
+    if clientTimeMilliseconds > latest { return .clientTimeAhead }
+    return clientTimeMilliseconds < latest &- min(bounds.windowMilliseconds, stamp.milliseconds) ? .stale : nil
   }
 
   mutating func addName(
     _ name: ClientOrderID, _ dot: Dot, _ account: UInt64, _ fingerprint: UInt64, of head: UInt32
   ) -> UInt32 {
-    let record = ids.add(name, dot, account: account, fingerprint: fingerprint, second: second, head: head)
-    undoLog.push(UndoRecord(.identified, slot: record))
+    let place = ids.find(account, name)
+    let record = ids.add(name, at: place, dot, account: account, fingerprint: fingerprint, second: second, head: head)
+    undoLog.push(UndoRecord(.identified, slot: record, old: UInt64(place.record)))
     return record
   }
 
   @inline(__always) func remembered(_ account: UInt64, _ name: ClientOrderID) -> UInt32? {
-    let record = ids.find(account, name)
+    let record = ids.find(account, name).record
     if record == noSlot { return nil }
     if ids.isInWindow(record, at: second) || index.slot(of: ids[record].dot) != noSlot { return record }
     return nil
@@ -110,8 +110,7 @@ extension MatchingEngine {
 
   /// A dot is one more name of a record's order, unless it is somebody's name already.
   ///
-  /// A record that hid one which is remembered would let the older one come back once it is forgotten itself: at a
-  /// replica that has settled so far, and at no other.
+  /// No record may hide one that is remembered: an open order would lose its name.
   private mutating func alias(_ dot: Dot, _ record: UInt32) {
     let value = ids[record]
     if remembered(value.account, dot) != nil { return }
@@ -167,9 +166,9 @@ extension MatchingEngine {
   // MARK: Backwards
 
   /// The newest name was never taken.
-  mutating func undoName(_ record: UInt32) {
+  mutating func undoName(_ record: UInt32, hiding hidden: UInt32) {
     let dot = ids[record].dot
-    ids.removeNewest()
+    ids.removeNewest(revealing: hidden)
     touch(dot)
   }
 

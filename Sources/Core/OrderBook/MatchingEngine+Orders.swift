@@ -2,65 +2,7 @@ import Primitives
 
 extension MatchingEngine {
   /// Takes a new order: checks, trades, rests or waits.
-  @inline(__always) mutating func place(
-    _ order: Order, _ dot: Dot, _ stamp: Stamp, _ isEntombed: Bool, _ tape: inout EventTape
-  ) {
-    if order.isPlain && !isEntombed && tombstones.count == 0 {
-      placePlain(order, dot, stamp, &tape)
-    } else {
-      placeSpecial(order, dot, stamp, isEntombed, &tape)
-    }
-  }
-
-  /// A limit order that no cancel waits for, good till cancelled, immediate or cancel, or fill or kill.
-  @inline(__always) private mutating func placePlain(
-    _ order: Order, _ dot: Dot, _ stamp: Stamp, _ tape: inout EventTape
-  ) {
-    guard let book = books.find(order.instrument) else { return tape.refuse(dot, .unknownInstrument) }
-    let notional = order.priceTicks.multipliedFullWidth(by: order.quantityLots)
-    guard UInt64(bitPattern: order.quantityLots &- 1) < UInt64(bitPattern: bounds.quantityLotsMax),
-      UInt64(bitPattern: order.priceTicks &- 1) < UInt64(bitPattern: bounds.priceTicksMax),
-      notional.high < 1 << 32
-    else { return tape.refuse(dot, order.flaw(bounds) ?? .notionalOverflow) }
-    var record = noSlot
-    if !order.clientOrderID.isNone {
-      record = takeNames(order, dot, stamp, false, &tape)
-      if record == noSlot { return }
-    }
-    var balance = noSlot
-    if books.recentHasRules {
-      switch admit(book, order.account.value, order.side, order.priceTicks, order.quantityLots) {
-      case .granted(let slot, _): balance = slot
-      case .refused(let reason): return tape.refuse(dot, reason)
-      }
-    }
-    if order.timeInForce == .goodTillCancel && !crosses(book, order.side, order.priceTicks) {
-      let slot = put(
-        dot, account: order.account.value, book: book, ticks: order.priceTicks, openLots: order.quantityLots,
-        filledLots: 0, flags: OrderFlags(bits: UInt32(order.side.rawValue)), clientRecord: record, balance: balance)
-      index.set(dot, to: slot)
-      undoLog.push(UndoRecord(.inserted, slot: slot))
-      tape.append(.accepted(order: dot))
-      tape.append(.rested(order: dot, openLots: order.quantityLots))
-      return
-    }
-    enterPlain(order, dot, book, record, balance, &tape)
-  }
-
-  @inline(never) mutating func enterPlain(
-    _ order: Order, _ dot: Dot, _ book: UInt32, _ record: UInt32, _ balance: UInt32, _ tape: inout EventTape
-  ) {
-    tape.append(.accepted(order: dot))
-    var incoming = Incoming(
-      dot: dot, account: order.account.value, openLots: order.quantityLots, limitTicks: order.priceTicks, book: book,
-      clientRecord: record,
-      flags: OrderFlags(bits: UInt32(order.side.rawValue) | UInt32(order.timeInForce.rawValue) &<< 2),
-      balance: balance)
-    enter(&incoming, order.timeInForce, &tape)
-    if triggered.count != 0 { enterTriggered(&tape) }
-  }
-
-  @inline(never) private mutating func placeSpecial(
+  @inline(never) mutating func place(
     _ order: Order, _ dot: Dot, _ stamp: Stamp, _ isEntombed: Bool, _ tape: inout EventTape
   ) {
     guard let book = books.find(order.instrument) else { return tape.refuse(dot, .unknownInstrument) }
@@ -135,19 +77,6 @@ extension MatchingEngine {
 }
 
 extension Order {
-  /// Nothing but a limit, a price and a quantity, and perhaps a client order id.
-  @inline(__always) var isPlain: Bool {
-    let marks = type.rawValue | selfTradePrevention.rawValue | (postOnly ? 1 : 0) | timeInForce.rawValue / 3
-    return UInt64(marks) | UInt64(bitPattern: stopPriceTicks | lotsOrValue) | expiry.value | firstWord == 0
-  }
-
-  /// Plain, without a client order id, and not fill or kill.
-  @inline(__always) var isUsual: Bool {
-    let marks = type.rawValue | selfTradePrevention.rawValue | (postOnly ? 1 : 0) | timeInForce.rawValue &>> 1
-    let rest = UInt64(bitPattern: stopPriceTicks | lotsOrValue) | expiry.value | firstWord
-    return UInt64(marks | clientOrderID.kind.rawValue) | rest == 0
-  }
-
   /// Worst price the order may trade at.
   @inline(__always) var limitTicks: Int64 {
     if type == .market || type == .stop { return side == .buy ? Incoming.anyAsk : Incoming.anyBid }

@@ -5,7 +5,7 @@ extension MatchingEngine {
   ///
   /// The undo log starts empty: nothing that the state holds can be rolled back. Every structure is checked against
   /// every other before this returns, so bytes that were made up are refused as well as damaged ones.
-  /// - Parameter clientOrderIDsMax: as in `init`; a state with another one is refused.
+  /// - Parameter clientOrderIDsMax: as in `init`; a state with another one is refused, unless an entry has set that.
   /// - Throws: `CodecError`.
   /// - Complexity: O(bytes).
   public init(
@@ -17,15 +17,23 @@ extension MatchingEngine {
 
   /// - Precondition: nothing was applied.
   mutating func read(_ reader: inout ByteReader) throws(CodecError) {
-    let version = try reader.readByte("book version")
+    let found = try reader.readByte("book version")
+    let hasSetLimit = found > EngineFormat.versionWithMoney
+    let version = found - (hasSetLimit ? EngineFormat.withSetLimit : 0)
     let withMoney = version == EngineFormat.versionWithMoney
     guard withMoney || version == EngineFormat.version else {
-      throw .unknown(field: "book version", value: UInt64(version))
+      throw .unknown(field: "book version", value: UInt64(found))
     }
     let stamp = Stamp(try reader.readVarint("newest stamp"))
     lastKey = OrderKey(stamp: stamp, origin: try reader.readPlace())
     setClock(try reader.readVarint("clock", max: stamp.second))
-    guard try reader.readVarint("ids at most") == ids.recordsMax else { throw .invalid(field: "ids at most") }
+    let idsMax = try reader.readVarint("ids at most")
+    guard hasSetLimit ? RememberedIDs.limits.contains(idsMax) : idsMax == ids.limit.recordsMax else {
+      throw .invalid(field: "ids at most")
+    }
+    if hasSetLimit {
+      ids.limit = ClientIDLimit(recordsMax: idsMax, setSecond: try reader.readVarint("ids set at", max: second))
+    }
     let origins = try reader.readVarint("origins", max: UInt64(Limits.originsMax))
     for origin in 0..<origins {
       let applied = try reader.readVarint("applied", max: EngineFormat.sequenceMax)
@@ -53,7 +61,7 @@ extension MatchingEngine {
 
   private mutating func readNames(_ reader: inout ByteReader) throws(CodecError) {
     let total = try reader.readVarint("ids", max: EngineFormat.sequenceMax)
-    let count = try reader.readVarint("ids in the window", max: min(total, ids.recordsMax))
+    let count = try reader.readVarint("ids in the window", max: min(total, ids.limit.recordsMax))
     ids.begin(at: total - count)
     var at: UInt64 = 0
     for place in 0..<count {
@@ -65,7 +73,8 @@ extension MatchingEngine {
       let dot = try readAppliedDot(&reader)
       let name = try reader.readName()
       guard !name.isNone else { throw .invalid(field: "name") }
-      _ = ids.add(name, dot, account: account, fingerprint: fingerprint, second: at, head: noSlot)
+      _ = ids.add(
+        name, at: ids.find(account, name), dot, account: account, fingerprint: fingerprint, second: at, head: noSlot)
     }
   }
 
@@ -80,7 +89,7 @@ extension MatchingEngine {
   }
 
   private mutating func readTombstones(_ reader: inout ByteReader) throws(CodecError) {
-    let count = try reader.readVarint("tombstones", max: ids.recordsMax)
+    let count = try reader.readVarint("tombstones", max: ids.limit.recordsMax)
     var at: UInt64 = 0
     for place in 0..<count {
       let step = try reader.readVarint("second of a tombstone", max: second - at)
@@ -255,8 +264,9 @@ extension MatchingEngine {
       return record
     }
     let at = try reader.readVarint("second of a name", max: second)
-    // A name must be in the window unless it is too old or beyond the window's capacity.
-    guard at + ClientIDIndex.windowSeconds < second || age > ids.recordsMax else {
+    // A name must be in the window unless it is too old or beyond the window's capacity, now or earlier.
+    let isFromOtherLimit = ids.limit.setSecond.map { at <= $0 } ?? false
+    guard at + ClientIDIndex.windowSeconds < second || age > ids.limit.recordsMax || isFromOtherLimit else {
       throw .invalid(field: "second of a name")
     }
     let name = try reader.readName()

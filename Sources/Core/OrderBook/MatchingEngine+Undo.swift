@@ -38,7 +38,6 @@ extension MatchingEngine {
   /// Settles what there is to some records besides an order's slot.
   @inline(never) private mutating func settleOthers(through mark: UInt64) {
     let recordsBefore = settledRecords
-    let secondBefore = settledSecond
     for position in undoLog.start..<mark {
       let record = undoLog[position]
       if record.tag & UndoRecord.extras != 0 { releaseExtras(of: record.slot) }
@@ -48,14 +47,15 @@ extension MatchingEngine {
       case .tombstoneLifted: tombstones.release(record.slot)
       case .relisted: formerListings.remove(record.slot)
       case .disarmed: deadlines.release(record.slot)
+      case .limited: formerLimits.removeFirst()
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed:
         break
       }
     }
-    if settledRecords != recordsBefore || settledSecond != secondBefore {
-      ids.trim(second: settledSecond, settled: settledRecords)
-    }
+    ids.trim(
+      second: settledSecond, limit: formerLimits.first ?? ids.limit, settled: settledRecords,
+      newly: settledRecords - recordsBefore)
   }
 
   @inline(__always) private mutating func undo(_ record: UndoRecord) {
@@ -81,7 +81,7 @@ extension MatchingEngine {
       books[record.slot].lastTradeTicks = Int64(bitPattern: record.old)
       books[record.slot].isDirty = true
     case .clock: setClock(record.old)
-    case .identified: undoName(record.slot)
+    case .identified: undoName(record.slot, hiding: UInt32(record.old))
     case .tombstoneLaid: tombstones.unlay(record.slot)
     case .tombstoneLifted: tombstones.restore(record.slot)
     case .defined: undoDefinition(record.slot)
@@ -96,6 +96,7 @@ extension MatchingEngine {
       deadlines.leave(record.slot)
       deadlines.release(record.slot)
     case .disarmed: deadlines.enter(record.slot)
+    case .limited: ids.limit = formerLimits.removeLast()
     }
   }
 

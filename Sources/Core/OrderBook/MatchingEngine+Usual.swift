@@ -2,11 +2,11 @@ import Primitives
 
 /// The fast path for most entries: it applies an entry completely or not at all.
 ///
-/// Nearly all that a market sends are limit orders that rest, immediate ones that meet nobody, cancels of such orders
-/// by their dots, and replaces. Each function here first asks, reading only, whether its entry is of that kind and
-/// everything is in place for it: nothing expires, no clock advances. If so it does all that there is to do, with one
-/// undo record. If not, nothing has changed, and the entry goes the way that every entry can go (`applyUnusual`); both
-/// ways make their changes by the same functions.
+/// Nearly all that a market sends are limit orders, with a new client order id or none, and cancels and replaces of
+/// such orders, by that id or by their dots. Each function here first asks, reading only, whether its entry is of that
+/// kind and everything is in place for it: nothing expires, no clock advances. If so it does all that there is to do,
+/// with few undo records. If not, nothing has changed, and the entry goes the way that every entry can go
+/// (`applyUnusual`); both ways make their changes by the same functions.
 ///
 /// They are public for a caller who knows what the entry is: nobody can predict what a market sends next, so that it is
 /// best asked once.
@@ -14,26 +14,14 @@ extension MatchingEngine {
   /// Quantities below this times any price stay below the limit of price × quantity.
   private static var lotsMax: UInt64 { 1 << 33 }
 
-  /// Applies one entry, which is an order: here, whole, if it trades with nobody.
+  /// Applies one entry, which is an order: here, if it is a limit order that the book accepts.
   @inline(never) public mutating func apply(
     order entry: UnsafePointer<PackedEntry>, into tape: inout EventTape
   ) -> EntryOutcome {
-    books.recentHasRules ? applyAdmitting(entry, &tape) : apply(order: entry, hasRules: false, &tape)
-  }
-
-  @inline(never) private mutating func applyAdmitting(
-    _ entry: UnsafePointer<PackedEntry>, _ tape: inout EventTape
-  ) -> EntryOutcome {
-    apply(order: entry, hasRules: true, &tape)
-  }
-
-  /// - Parameter hasRules: a constant, so that books without money pay nothing for it.
-  @inline(__always) private mutating func apply(
-    order entry: UnsafePointer<PackedEntry>, hasRules: Bool, _ tape: inout EventTape
-  ) -> EntryOutcome {
+    guard books.find(entry.pointee.namedDot) != nil else { return applyUnusual(entry, &tape) }
     let ticks = entry.pointee.priceTicks
     let lots = entry.pointee.lots
-    let side = entry.pointee.side
+    let flags = entry.pointee.flags
     // First of all the level is asked for: no cache may hold it, and what follows can be done meanwhile. Nothing reads
     // it before the end: a processor that waits for one value soon has no room for more work.
     let book = ladder.rows.address(books.recentBook)
@@ -41,57 +29,79 @@ extension MatchingEngine {
     let place = ladder.pages.address(level)
     ladder.pages.prefetch(level)
     ladder.pages.prefetchMarks(of: level)
-    guard isQuiet(entry, tape), books.isRecent(entry.pointee.namedDot), isPlausible(ticks, lots),
+    guard isQuiet(entry, tape), isPlausible(ticks, lots), flags.bits & OrderFlags.uncommon == 0,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
+    let mayRest =
+      flags.bits & OrderFlags.immediateOrCancel == 0 && !PriceLadder.reaches(book, flags.side.opposite, ticks)
+    if flags.isPostOnly, !mayRest { return applyUnusual(entry, &tape) }
     var (balance, units): (UInt32, UInt128) = (noSlot, 0)
-    if hasRules {
-      guard case .granted(let slot, let cost) = admit(books.recentBook, entry.pointee.account, side, ticks, lots) else {
-        return applyUnusual(entry, &tape)
-      }
+    if books.recentHasRules {
+      guard case .granted(let slot, let cost) = admit(books.recentBook, entry.pointee.account, flags.side, ticks, lots)
+      else { return applyUnusual(entry, &tape) }
       (balance, units) = (slot, cost)
     }
-    if PriceLadder.reaches(book, side.opposite, ticks) { return trade(entry, row, balance, &tape) }
-    if entry.pointee.kind == .immediate {
-      row.pointee.applied = entry.pointee.sequence
-      finishUsually(.applied, noSlot, entry)
-      tape.put(.accepted(order: entry.pointee.dot))
-      tape.put(.cancelled(order: entry.pointee.dot, reason: .immediateOrCancel, openLots: lots))
-      return .more
-    }
-    let slot = orders.nextInPlace
-    guard level != noSlot, slot != noSlot, row.pointee.leaf != noSlot else {
-      return applyUnusual(entry, &tape)
+    var record = noSlot
+    if !entry.pointee.name.isNone {
+      record = takeNewName(entry)
+      if record == noSlot { return applyUnusual(entry, &tape) }
     }
 
     row.pointee.applied = entry.pointee.sequence
+    let slot = orders.nextInPlace
+    guard mayRest, level != noSlot, slot != noSlot, row.pointee.leaf != noSlot else {
+      return enter(entry, record, balance, &tape)
+    }
     index.setInPlace(row, entry.pointee.sequence, to: slot)
     let order = orders.allocate(inPlace: slot)
     order.pointee = OrderSlot(
-      openLots: entry.pointee.lots, sequence: entry.pointee.sequence, account: entry.pointee.account,
-      packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), OrderFlags(entry.pointee.side)), level: level,
+      openLots: lots, sequence: entry.pointee.sequence, account: entry.pointee.account,
+      packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), flags), level: level, clientRecord: record,
       balance: balance)
+    if record != noSlot { ids.retain(record) }
     if balance != noSlot { ledger.lock(balance, units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account) }
     restingOrders &+= 1
     finishUsually(.placed, slot, entry)
     tape.put(.accepted(order: entry.pointee.dot))
-    tape.put(.rested(order: entry.pointee.dot, openLots: entry.pointee.lots))
+    tape.put(.rested(order: entry.pointee.dot, openLots: lots))
     // Last, as the level may still be on its way.
-    ladder.appendNear(slot, order, entry.pointee.side, orders, book, place, ticks: entry.pointee.priceTicks)
+    ladder.appendNear(slot, order, flags.side, orders, book, place, ticks: ticks)
     return .plain
   }
 
-  /// Applies one entry, which is such an order, but trades: what was asked about it need not be asked again.
-  @inline(never) private mutating func trade(
-    _ entry: UnsafePointer<PackedEntry>, _ row: UnsafeMutablePointer<DotIndex.Row>, _ balance: UInt32,
-    _ tape: inout EventTape
+  /// Takes an order's client order id if it is new and timely, and no cancel waits for it.
+  /// - Returns: its record; none if nothing has changed.
+  @inline(never) private mutating func takeNewName(_ entry: UnsafePointer<PackedEntry>) -> UInt32 {
+    let account = entry.pointee.account
+    let place = ids.find(account, entry.pointee.name)
+    guard place.record == noSlot, untimely(entry.pointee.time, entry.pointee.entryStamp) == nil,
+      tombstones.count == 0 || tombstones.find(account, entry.pointee.name) == noSlot
+    else { return noSlot }
+    let fingerprint = Fingerprint(
+      entry.pointee.namedDot, account, entry.pointee.flags, entry.pointee.priceTicks, entry.pointee.lots)
+    let record = ids.add(
+      entry.pointee.name, at: place, entry.pointee.dot, account: account, fingerprint: fingerprint.bits, second: second,
+      head: noSlot)
+    undoLog.put(UndoRecord(.identified, slot: record))
+    return record
+  }
+
+  /// Goes on with an accepted order that may trade, or whose place in the book has to be made.
+  @inline(never) private mutating func enter(
+    _ entry: UnsafePointer<PackedEntry>, _ record: UInt32, _ balance: UInt32, _ tape: inout EventTape
   ) -> EntryOutcome {
-    row.pointee.applied = entry.pointee.sequence
+    let start = tape.end
     finishUsually(.applied, noSlot, entry)
-    enterPlain(entry.pointee.order, entry.pointee.dot, books.recentBook, noSlot, balance, &tape)
+    tape.put(.accepted(order: entry.pointee.dot))
+    var incoming = Incoming(
+      dot: entry.pointee.dot, account: entry.pointee.account, openLots: entry.pointee.lots,
+      limitTicks: entry.pointee.priceTicks, book: books.recentBook, clientRecord: record, flags: entry.pointee.flags,
+      balance: balance)
+    enter(&incoming, entry.pointee.flags.timeInForce, &tape)
+    if triggered.count != 0 { enterTriggered(&tape) }
     finish()
-    return .more
+    return tape.outcome(since: start)
   }
 
   /// Passes over an entry that is nothing to the book.
@@ -109,7 +119,7 @@ extension MatchingEngine {
   @inline(never) public mutating func apply(
     cancel entry: UnsafePointer<PackedEntry>, into tape: inout EventTape
   ) -> EntryOutcome {
-    let target = entry.pointee.namedDot
+    guard let target = target(of: entry) else { return applyUnusual(entry, &tape) }
     let cell = index.cell(of: target)
     if cell < 0 || !isQuiet(entry, tape) { return applyUnusual(entry, &tape) }
     let slot = index.slot(in: cell)
@@ -132,7 +142,7 @@ extension MatchingEngine {
   @inline(never) private mutating func refuse(
     _ entry: UnsafePointer<PackedEntry>, _ target: Dot, _ tape: inout EventTape
   ) -> EntryOutcome {
-    guard target.sequence <= index.applied(target.origin), ids.dotNames == 0,
+    guard target.sequence <= index.applied(target.origin), ids.dotNames == 0 || !entry.pointee.name.isNone,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
     row.pointee.applied = entry.pointee.sequence
@@ -147,7 +157,7 @@ extension MatchingEngine {
     replace entry: UnsafePointer<PackedEntry>, into tape: inout EventTape
   ) -> EntryOutcome {
     let ticks = entry.pointee.priceTicks
-    let target = entry.pointee.namedDot
+    guard entry.pointee.givesBoth, let target = target(of: entry) else { return applyUnusual(entry, &tape) }
     let cell = index.cell(of: target)
     guard cell >= 0, isQuiet(entry, tape), isPlausible(ticks, entry.pointee.lots) else {
       return applyUnusual(entry, &tape)
@@ -184,11 +194,17 @@ extension MatchingEngine {
     return .plain
   }
 
+  /// The dot that a cancel or amend names; nil for a client order id that is not remembered.
+  @inline(__always) private func target(of entry: UnsafePointer<PackedEntry>) -> Dot? {
+    if entry.pointee.name.isNone { return entry.pointee.namedDot }
+    return remembered(entry.pointee.account, entry.pointee.name).map { ids[$0].dot }
+  }
+
   /// Is there nothing to do for an entry but what it says, and room to write it down?
   @inline(__always) private func isQuiet(
     _ entry: UnsafePointer<PackedEntry>, _ tape: borrowing EventTape
   ) -> Bool {
-    entry.pointee.stamp > lastKey.stamp.value && entry.pointee.stamp < quietEnd && undoLog.hasRoom && tape.hasRoom
+    entry.pointee.key > lastKey && entry.pointee.stamp < quietEnd && undoLog.hasRoom && tape.hasRoom
   }
 
   /// May an order have this price and quantity, whatever they are multiplied?

@@ -38,12 +38,14 @@ extension MatchingEngine {
   /// Whether a name or a tombstone from the order's lifetime may be gone, for its age or for lack of room.
   private func mayHaveForgottenCancel(of order: Order, _ stamp: Stamp) -> Bool {
     guard let since = order.cancellableSince(at: stamp) else { return true }
+    // The counts below say nothing of what another limit had no room for.
+    if let set = ids.limit.setSecond, set >= since.second { return true }
     let start = ids.windowStart(at: second)
-    if ids.total > start, ids.total - start == ids.recordsMax, ids[ids.record(at: start)].second >= since.second {
+    if ids.total > start, ids.total - start == ids.limit.recordsMax, ids[ids.record(at: start)].second >= since.second {
       return true
     }
     // The oldest tombstone gives way first. Their number falls again as orders arrive, so half full counts as full.
-    return tombstones.count != 0 && 2 * UInt64(tombstones.count) >= ids.recordsMax
+    return tombstones.count != 0 && 2 * UInt64(tombstones.count) >= ids.limit.recordsMax
       && tombstones[tombstones.oldest].second >= since.second
   }
 

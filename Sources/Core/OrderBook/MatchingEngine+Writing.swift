@@ -10,8 +10,12 @@ enum EngineFormat {
   static let version: UInt8 = 2
   /// With a ledger, and with each book's status and funding. Only a state that needs them has this version.
   static let versionWithMoney: UInt8 = 3
+  /// Added to either version if an operator has set the limit of client order ids.
+  static let withSetLimit: UInt8 = 2
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
+  /// A name with its second, account, fingerprint and dot.
+  static var recordBytesMax: Int { 96 }
   static let namedOriginMax: UInt64 = 1 << 20 - 1
 }
 
@@ -21,11 +25,13 @@ extension MatchingEngine {
   /// - Complexity: O(orders + remembered names + tombstones + transfers), and O(n log n) for n balances.
   public func write(to out: inout PieceWriter) {
     let hasMoney = hasMoney
-    out.open.write(hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version)
+    let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
+    out.open.write(version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0))
     out.open.writeVarint(lastKey.stamp.value)
     out.open.writeVarint(UInt64(lastKey.origin.value))
     out.open.writeVarint(second)
-    out.open.writeVarint(ids.recordsMax)
+    out.open.writeVarint(ids.limit.recordsMax)
+    if let since = ids.limit.setSecond { out.open.writeVarint(since) }
     var origins = index.origins
     while origins > 0, index.applied(OriginIndex(UInt32(origins - 1))) == 0 { origins -= 1 }
     out.open.writeVarint(UInt64(origins))
@@ -58,13 +64,15 @@ extension MatchingEngine {
     out.open.writeVarint(ids.total - start)
     var second: UInt64 = 0
     for ordinal in start..<ids.total {
-      let record = ids[ids.record(at: ordinal)]
-      out.open.writeVarint(record.second - second)
+      let record = ids[ids.record(passing: ordinal)]
+      out.open.write(atMost: EngineFormat.recordBytesMax) { out in
+        out.writeVarint(record.second - second)
+        out.writeVarint(record.account)
+        out.writeFixed(record.fingerprint)
+        out.writeNumbers(of: record.dot)
+        out.write(name: record.id)
+      }
       second = record.second
-      out.open.writeVarint(record.account)
-      out.open.writeFixed(record.fingerprint)
-      out.open.write(record.dot)
-      out.open.write(name: record.id)
       out.cut()
     }
   }
@@ -158,17 +166,23 @@ extension MatchingEngine {
 }
 
 extension ByteWriter {
-  /// A client order id with its kind, or a dot.
   fileprivate mutating func write(name: ClientOrderID) {
+    write(atMost: EngineFormat.recordBytesMax) { $0.write(name: name) }
+  }
+}
+
+extension ByteCursor {
+  /// A client order id with its kind, or a dot.
+  @inline(__always) fileprivate mutating func write(name: ClientOrderID) {
     if name.holdsDot {
       write(name.namesDot ? HashTag.dotName : HashTag.cancelAllName)
-      return write(name.namedDot)
+      return writeNumbers(of: name.namedDot)
     }
     write(name.kind.rawValue)
     switch name.kind {
     case .none: break
-    case .integer: writeVarint(name.integer ?? 0)
-    case .text: writePrefixed(name.utf8)
+    case .integer: writeVarint(name.word0)
+    case .text: write(text: name)
     }
   }
 }

@@ -49,7 +49,7 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   let bounds = Bounds()
-  /// Entries stamped before this find no order to expire, no deadline, no clock to advance and no tombstone.
+  /// Entries stamped before this find no order to expire, no deadline, no clock to advance and no tombstone of a dot.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -62,6 +62,8 @@ public struct MatchingEngine: ~Copyable {
   var deadlines = Deadlines()
   /// Listings from before the changes that may still be undone.
   var formerListings = Pool<Listing>(capacity: 1)
+  /// Likewise limits of client order ids, oldest first.
+  var formerLimits: ContiguousArray<ClientIDLimit> = []
   /// Scratch space for listing an account's orders.
   var owned = SlabList<UInt32>(capacity: 64)
 
@@ -70,7 +72,8 @@ public struct MatchingEngine: ~Copyable {
   /// An empty book.
   /// - Parameters:
   ///   - origins: how many origins are expected; grows as needed.
-  ///   - clientOrderIDsMax: how many client order ids are remembered for the window. Every replica must use the same.
+  ///   - clientOrderIDsMax: how many client order ids are remembered for the window, until an entry sets that. Every
+  ///     replica must use the same.
   public init(origins: Int = 16, clientOrderIDsMax: Int = Limits.clientOrderIDsMax) {
     orders = OrderStore(capacity: 1024)
     index = DotIndex(origins: origins)
@@ -90,7 +93,7 @@ public struct MatchingEngine: ~Copyable {
   ///   its limit), with self-trade prevention also O(orders of its account). No allocation once the slabs have grown,
   ///   unless a trade triggers dozens of stops.
   public mutating func apply(_ command: Command?, at dot: Dot, stamp: Stamp, into tape: inout EventTape) {
-    let entry = PackedEntry(command, at: dot, stamp: stamp, other: 0, nearTicks: 0)
+    let entry = PackedEntry(command, at: dot, stamp: stamp, other: 0)
     if entry.kind == .other {
       _ = applyAny(command, dot, stamp, &tape)
     } else {
@@ -140,9 +143,9 @@ public struct MatchingEngine: ~Copyable {
     _ entry: UnsafePointer<PackedEntry>, _ tape: inout EventTape
   ) -> EntryOutcome {
     switch entry.pointee.kind {
-    case .limit, .immediate: apply(order: entry, into: &tape)
+    case .order: apply(order: entry, into: &tape)
     case .cancel: apply(cancel: entry, into: &tape)
-    case .replace: apply(replace: entry, into: &tape)
+    case .amend: apply(replace: entry, into: &tape)
     case .fill: passUsually(entry, tape) ?? applyUnusual(entry, &tape)
     case .other: preconditionFailure("what does not fit is kept beside it")
     }
@@ -162,7 +165,7 @@ public struct MatchingEngine: ~Copyable {
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
     var isEntombed = false
-    if tombstones.count != 0 { isEntombed = liftTombstones(of: dot, command) }
+    if tombstones.ofDots != 0 { isEntombed = liftTombstones(of: dot, command) }
     switch command {
     case nil, .tick: break
     case .order(let order): place(order, dot, stamp, isEntombed, &tape)
@@ -209,7 +212,7 @@ public struct MatchingEngine: ~Copyable {
   /// After every entry, and after a rollback.
   @inline(__always) mutating func finish() {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
-    quietEnd = tombstones.count != 0 || isLast ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    quietEnd = tombstones.ofDots != 0 || isLast ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// The orders whose time is up leave, in the order of (expiry, dot).
@@ -249,6 +252,7 @@ struct Bounds {
   let quantityLotsMax = Limits.quantityLotsMax
   let quoteValueMax = Limits.quoteValueMax
   let windowMilliseconds = Limits.clientOrderIDWindowMilliseconds
+  let aheadMillisecondsMax = Limits.stampAheadMillisecondsMax
 }
 
 /// An order on its way through the book. Not copyable, so that it is passed as it lies in memory.

@@ -4,41 +4,47 @@ import Primitives
 ///
 /// `apply` is the only code that turns events into a state. Reports to clients, the open orders in a node's memory and
 /// the rows of its tables all come from it.
-package struct OrderState: Hashable, Sendable {
-  package var dot: Dot
+@usableFromInline package struct OrderState: Hashable, Sendable {
+  @usableFromInline package var dot: Dot
   /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
-  package var stamp: Stamp
+  @usableFromInline package var stamp: Stamp
   /// The entry's order, with price and quantity as last amended or reduced, without client time and age.
-  package var order: Order
-  package var status = OrderStatus.pending
+  @usableFromInline package var order: Order
+  @usableFromInline package var status = OrderStatus.pending
   /// Why it was cancelled, with status `cancelled`.
-  package var cancelReason: CancelReason?
+  @usableFromInline package var cancelReason: CancelReason?
   /// Why it was rejected, with status `rejected`.
-  package var rejectReason: RejectReason?
-  package var openLots: Int64
-  package var filledLots: Int64 = 0
+  @usableFromInline package var rejectReason: RejectReason?
+  @usableFromInline package var openLots: Int64
+  @usableFromInline package var filledLots: Int64 = 0
   /// Lots that were open when the order ended; 0 while it lives. `quantity = open + filled + unfilled`.
-  package var unfilledLots: Int64 = 0
+  @usableFromInline package var unfilledLots: Int64 = 0
   /// Lots that amends and self-trade prevention took away; negative if amends added. Placed quantity = quantity +
   /// reduced.
-  package var reducedLots: Int64 = 0
+  @usableFromInline package var reducedLots: Int64 = 0
   /// Lots that self-trade prevention took since the order was placed, or since an amend last gave its quantity.
-  package var preventedLots: Int64 = 0
+  @usableFromInline package var preventedLots: Int64 = 0
   /// With `repeated` and `duplicateID`, the first order of that client order id; else `none`.
-  package var refersTo = Dot.none
+  @usableFromInline package var refersTo = Dot.none
   /// Stamp of the entry that triggered a stop; zero if none has.
-  package var triggeredStamp = Stamp.zero
+  @usableFromInline package var triggeredStamp = Stamp.zero
   /// The entry that changed the order last, and its stamp.
-  package var changedBy: Dot
-  package var changedStamp: Stamp
+  @usableFromInline package var changedBy: Dot
+  @usableFromInline package var changedStamp: Stamp
 
   /// An order that has been placed. Its events follow.
-  package init(_ order: Order, _ dot: Dot, _ stamp: Stamp) {
+  @inline(__always) package init(_ order: Order, _ dot: Dot, _ stamp: Stamp) {
     (self.dot, self.stamp, self.order) = (dot, stamp, order)
     self.order.clientTimeMilliseconds = 0
     self.order.voidAge = 0
     openLots = order.quantityLots
     (changedBy, changedStamp) = (dot, stamp)
+  }
+
+  /// Becomes the order that an entry places, where it lies.
+  /// - Precondition: `entry.isOrder`.
+  package mutating func place(_ entry: borrowing PackedEntry) {
+    self = OrderState(entry.order, entry.dot, entry.entryStamp)
   }
 
   /// An open order as a book has it at `stamp`.
@@ -63,26 +69,26 @@ package struct OrderState: Hashable, Sendable {
   }
 
   /// The dot by which its client knows it: the first one, if its node had to send it again.
-  package var name: Dot { order.firstDot.isNone ? dot : order.firstDot }
+  @inlinable package var name: Dot { order.firstDot.isNone ? dot : order.firstDot }
   /// Raw value of the reason for its cancel or rejection; 0 for none.
   package var reason: UInt8 { cancelReason?.rawValue ?? rejectReason?.rawValue ?? 0 }
   /// A stop that has not been triggered.
   package var isWaiting: Bool { order.stopPriceTicks != 0 && triggeredStamp == .zero && !status.isTerminal }
 
   /// The entry whose application gave an event.
-  package struct Cause: Sendable {
-    package var entry: Dot
-    package var stamp: Stamp
+  @usableFromInline package struct Cause: Sendable {
+    @usableFromInline package var entry: Dot
+    @usableFromInline package var stamp: Stamp
     /// It is an amend with a quantity.
-    package var givesQuantity: Bool
+    @usableFromInline package var givesQuantity: Bool
 
-    package init(entry: Dot, stamp: Stamp, givesQuantity: Bool = false) {
+    @inlinable package init(entry: Dot, stamp: Stamp, givesQuantity: Bool = false) {
       (self.entry, self.stamp, self.givesQuantity) = (entry, stamp, givesQuantity)
     }
   }
 
   /// - Precondition: this order is among the event's `subjects`.
-  package mutating func apply(_ event: OrderEvent, by cause: Cause) {
+  @inlinable @inline(__always) package mutating func apply(_ event: OrderEvent, by cause: Cause) {
     switch event {
     case .accepted: keepOpen(openLots)
     case .sized(_, let lots): (order.quantityLots, openLots) = (lots, lots)
@@ -122,18 +128,18 @@ package struct OrderState: Hashable, Sendable {
     return true
   }
 
-  private mutating func keepOpen(_ lots: Int64) {
+  @inlinable @inline(__always) mutating func keepOpen(_ lots: Int64) {
     openLots = lots
     status = filledLots > 0 ? .partiallyFilled : .open
   }
 
-  private mutating func resize(openLots lots: Int64, reducedLots less: Int64) {
+  @inlinable @inline(__always) mutating func resize(openLots lots: Int64, reducedLots less: Int64) {
     keepOpen(lots)
     order.quantityLots = filledLots &+ lots
     reducedLots &+= less
   }
 
-  private mutating func end(_ last: OrderStatus, unfilledLots lots: Int64) {
+  @inlinable @inline(__always) mutating func end(_ last: OrderStatus, unfilledLots lots: Int64) {
     (status, unfilledLots, openLots) = (last, lots, 0)
   }
 }
@@ -175,5 +181,5 @@ package struct OwnedFill: Hashable, Sendable {
 
 extension StoredFill {
   /// Price × quantity, in ticks × lots.
-  package var value: UInt128 { UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude) }
+  @inlinable package var value: UInt128 { UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude) }
 }

@@ -40,15 +40,17 @@ struct OrderSlot {
 
 /// Side, type, time-in-force and flags of an order in twelve bits, as the book hash has them.
 struct OrderFlags {
-  static let postOnly: UInt32 = 2
-  static let iceberg: UInt32 = 512
-  static let waits: UInt32 = 1024
+  static var postOnly: UInt32 { 2 }
+  static var immediateOrCancel: UInt32 { 4 }
+  /// One of these is set unless it is a limit order that is good till cancelled, or immediate or cancel.
+  static var uncommon: UInt32 { 8 | 48 }
+  /// Side, post-only, time in force, type and self-trade prevention.
+  static var ofEveryOrder: UInt32 { 511 }
+  static var iceberg: UInt32 { 512 }
+  static var waits: UInt32 { 1024 }
   var bits: UInt32
 
   @inline(__always) init(bits: UInt32) { self.bits = bits }
-
-  /// Describes a plain good-till-cancelled limit order.
-  @inline(__always) init(_ side: Side) { bits = UInt32(side.rawValue) }
 
   @inline(__always) init(_ order: Order) {
     let low = UInt32(order.side.rawValue) | (order.postOnly ? Self.postOnly : 0)
@@ -66,9 +68,9 @@ struct OrderFlags {
     guard let value else { preconditionFailure("the flags of an order are damaged") }
     return value
   }
-  var timeInForce: TimeInForce { Self.known(TimeInForce(rawValue: UInt8(bits &>> 2 & 3))) }
-  var type: OrderType { Self.known(OrderType(rawValue: UInt8(bits &>> 4 & 3))) }
-  var selfTradePrevention: SelfTradePrevention {
+  @inline(__always) var timeInForce: TimeInForce { Self.known(TimeInForce(rawValue: UInt8(bits &>> 2 & 3))) }
+  @inline(__always) var type: OrderType { Self.known(OrderType(rawValue: UInt8(bits &>> 4 & 3))) }
+  @inline(__always) var selfTradePrevention: SelfTradePrevention {
     Self.known(SelfTradePrevention(rawValue: UInt8(bits &>> 6 & 7)))
   }
 }

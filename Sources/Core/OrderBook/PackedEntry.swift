@@ -1,22 +1,19 @@
 import CMemory
 import Primitives
 
-/// An entry of a log as the engine reads it fastest: one cache line.
+/// An entry of a log as the engine, the codec and the hashes read it fastest: plain words, which are used where they
+/// lie.
 ///
-/// Most entries fit in it: a limit order that rests or is immediate, a cancel or a replace of an order by its
+/// Most entries fit in it: every cancel and amend, and every limit or market order that has no date, display or first
 /// dot. Any other data is kept beside it (`EntryBatch`).
 public struct PackedEntry: Sendable {
   @usableFromInline enum Kind: UInt8, Sendable {
-    /// A limit order, good till cancelled.
-    case limit = 0
-    /// A limit order, immediate or cancel.
-    case immediate = 1
-    case cancel = 2
-    /// An amend of price and quantity.
-    case replace = 3
-    case other = 4
+    case order = 0
+    case cancel = 1
+    case amend = 2
+    case other = 3
     /// A fill that a node has published: nothing to the book.
-    case fill = 5
+    case fill = 4
   }
 
   @usableFromInline var stamp: UInt64
@@ -24,21 +21,29 @@ public struct PackedEntry: Sendable {
   /// Sequence of the instrument's definition, or of the order that is to be cancelled or replaced.
   @usableFromInline var named: UInt64
   @usableFromInline var account: UInt64
-  /// Price of an order or a replace. For other kinds, any price that the next entries may be near.
   @usableFromInline var priceTicks: Int64
-  /// Quantity; of a cancel the target's stamp.
   @usableFromInline var lots: Int64
   @usableFromInline var origin: UInt32
   @usableFromInline var namedOrigin: UInt32
-  /// Kind, side and `Trait`s in one word, a byte each: written apart they would take four times as long.
+  /// The kind in the low byte, then an order's `OrderFlags` or an amend's `Trait`s: written apart they would take four
+  /// times as long.
   @usableFromInline var traits: UInt32
   /// For `other`: where it is kept. For a fill: the taker's origin; its sequence is in `account`.
   @usableFromInline var other: UInt32 = 0
+  /// An order's client time; the target stamp of a cancel or amend.
+  @usableFromInline var time: UInt64 = 0
+  /// An order's client order id. A cancel or amend that has one names its order by that, and not by `named`.
+  @usableFromInline var name = ClientOrderID.none
 
-  /// For a replace: the quantity is the open one; it goes to the tail whatever it changes.
+  /// Of an amend, in the order of its flags in the log.
   @usableFromInline enum Trait {
-    @inlinable @inline(__always) static var isOpen: UInt32 { 1 << 16 }
-    @inlinable @inline(__always) static var forfeits: UInt32 { 1 << 24 }
+    @inlinable @inline(__always) static var shift: UInt32 { 24 }
+    @inlinable @inline(__always) static var givesPrice: UInt32 { 1 << shift }
+    @inlinable @inline(__always) static var givesQuantity: UInt32 { 2 << shift }
+    /// The quantity is the open one.
+    @inlinable @inline(__always) static var isOpen: UInt32 { 4 << shift }
+    /// It goes to the tail whatever it changes.
+    @inlinable @inline(__always) static var forfeits: UInt32 { 8 << shift }
   }
 
   // The cast is safe: the value was written as this type.
@@ -46,15 +51,19 @@ public struct PackedEntry: Sendable {
     unsafeBitCast(UInt8(truncatingIfNeeded: traits), to: Kind.self)
   }
   @inlinable @inline(__always) var side: Side { traits & 1 << 8 == 0 ? .buy : .sell }
+  @inline(__always) var flags: OrderFlags { OrderFlags(bits: traits &>> 8 & OrderFlags.ofEveryOrder) }
+  @inline(__always) var givesPrice: Bool { traits & Trait.givesPrice != 0 }
+  @inlinable @inline(__always) var givesQuantity: Bool { traits & Trait.givesQuantity != 0 }
+  @inline(__always) var givesBoth: Bool { givesPrice && givesQuantity }
   @inlinable @inline(__always) var isOpen: Bool { traits & Trait.isOpen != 0 }
   @inlinable @inline(__always) var forfeits: Bool { traits & Trait.forfeits != 0 }
 
   @inlinable @inline(__always) var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
   @inlinable @inline(__always) var namedDot: Dot { Dot(origin: OriginIndex(namedOrigin), sequence: named) }
 
-  /// The order that it cancels or replaces; of anything else its own dot, where there is no order yet.
+  /// The order that it cancels or amends by its dot; of anything else its own dot, where there is no order yet.
   @inline(__always) var target: Dot {
-    let hasTarget = kind == .cancel || kind == .replace
+    let hasTarget = kind == .cancel || kind == .amend
     return Dot(origin: OriginIndex(hasTarget ? namedOrigin : origin), sequence: hasTarget ? named : sequence)
   }
 
@@ -73,6 +82,11 @@ public struct PackedEntry: Sendable {
     self.lots = lots
   }
 
+  /// All zero.
+  @inlinable @inline(__always) package static var blank: PackedEntry {
+    PackedEntry(.order, .none, .zero, .none, AccountID(0), 0, 0)
+  }
+
   /// A limit order with no other property.
   /// - Parameter isImmediate: what does not trade at once is cancelled, instead of resting.
   @inlinable @inline(__always) public init(
@@ -80,18 +94,19 @@ public struct PackedEntry: Sendable {
     quantityLots: Int64, at dot: Dot, stamp: Stamp
   ) {
     self.init(
-      isImmediate ? .immediate : .limit, dot, stamp, instrument, account, priceTicks, quantityLots,
-      traits: UInt32(side.rawValue) &<< 8)
+      .order, dot, stamp, instrument, account, priceTicks, quantityLots,
+      traits: (UInt32(side.rawValue) | (isImmediate ? 4 : 0)) &<< 8)
   }
 
   /// A cancel of an order by its dot.
   /// - Parameters:
   ///   - targetStamp: as `Cancel.targetStamp`.
-  ///   - nearTicks: any price near which the next entries may be.
+  ///   - nearTicks: has no effect.
   @inlinable @inline(__always) public init(
     cancelOf target: Dot, account: AccountID, targetStamp: Stamp, nearTicks: Int64 = 0, at dot: Dot, stamp: Stamp
   ) {
-    self.init(.cancel, dot, stamp, target, account, nearTicks, Int64(bitPattern: targetStamp.value))
+    self.init(.cancel, dot, stamp, target, account, 0, 0)
+    time = targetStamp.value
   }
 
   /// An amend of an order by its dot, which takes it to the tail of the level of a price.
@@ -100,42 +115,24 @@ public struct PackedEntry: Sendable {
     replaceOf target: Dot, account: AccountID, priceTicks: Int64, openLots: Int64, at dot: Dot, stamp: Stamp
   ) {
     self.init(
-      .replace, dot, stamp, target, account, priceTicks, openLots, traits: Trait.isOpen | Trait.forfeits)
+      .amend, dot, stamp, target, account, priceTicks, openLots,
+      traits: Trait.givesPrice | Trait.givesQuantity | Trait.isOpen | Trait.forfeits)
   }
 
   /// Any entry.
-  /// - Parameters:
-  ///   - other: where the command is kept if it does not fit.
-  ///   - nearTicks: any price near which the next entries may be.
-  @inline(__always) init(_ command: Command?, at dot: Dot, stamp: Stamp, other: UInt32, nearTicks: Int64) {
+  /// - Parameter other: where the command is kept if it does not fit.
+  @inline(__always) init(_ command: Command?, at dot: Dot, stamp: Stamp, other: UInt32) {
     switch command {
-    case .some(.order(let order)) where order.isUsual:
-      self.init(usual: order, dot, stamp)
-      return
-    case .some(.cancel(let cancel)):
-      if case .dot(let target) = cancel.target {
-        self.init(
-          cancelOf: target, account: cancel.account, targetStamp: cancel.targetStamp, nearTicks: nearTicks, at: dot,
-          stamp: stamp)
-        return
-      }
-    case .some(.amend(let amend)):
-      if case .dot(let target) = amend.target, let ticks = amend.priceTicks, let lots = amend.quantityLots {
-        let isOpen = amend.quantityMeaning == .open ? Trait.isOpen : 0
-        let forfeits = amend.forfeitsPriority ? Trait.forfeits : 0
-        self.init(.replace, dot, stamp, target, amend.account, ticks, lots, traits: isOpen | forfeits)
-        return
-      }
-    default: break
+    case .some(.order(let order)) where order.fitsPacked: self.init(startOf: order, dot, stamp)
+    case .some(.cancel(let cancel)) where cancel.target.fitsPacked: self.init(cancel, dot, stamp)
+    case .some(.amend(let amend)) where amend.target.fitsPacked: self.init(amend, dot, stamp)
+    default: self.init(otherAt: dot, stamp: stamp, place: Int(other))
     }
-    self.init(.other, dot, stamp, .none, AccountID(0), nearTicks, 0)
-    self.other = other
   }
 
-  /// Packs a command as a log keeps it; nil if that would lose part of the command.
+  /// Packs a command in its canonical form; nil if it does not fit.
   public init?(whole command: Command, at dot: Dot, stamp: Stamp) {
-    if case .amend(let amend) = command, amend.targetStamp != .zero { return nil }
-    self.init(command, at: dot, stamp: stamp, other: 0, nearTicks: 0)
+    self.init(command, at: dot, stamp: stamp, other: 0)
     if kind == .other { return nil }
   }
 
@@ -146,17 +143,40 @@ public struct PackedEntry: Sendable {
     other = taker.origin.value
   }
 
-  /// An order with no other property than most have; nil for any other command.
+  /// As `init(whole:at:stamp:)`, but nil for a command that is no order.
   public init?(usual command: Command, at dot: Dot, stamp: Stamp) {
-    guard case .order(let order) = command, order.isUsual else { return nil }
-    self.init(usual: order, dot, stamp)
+    self.init(whole: command, at: dot, stamp: stamp)
+    if !isOrder { return nil }
   }
 
-  @inline(__always) private init(usual order: Order, _ dot: Dot, _ stamp: Stamp) {
+  /// Takes what fits of an order.
+  @inline(__always) init(startOf order: Order, _ dot: Dot, _ stamp: Stamp) {
     self.init(
-      orderIn: order.instrument, account: order.account, side: order.side,
-      isImmediate: order.timeInForce == .immediateOrCancel, priceTicks: order.priceTicks,
-      quantityLots: order.quantityLots, at: dot, stamp: stamp)
+      .order, dot, stamp, order.instrument, order.account, order.priceTicks, order.quantityLots,
+      traits: (OrderFlags(order).bits & OrderFlags.ofEveryOrder) &<< 8)
+    name = order.clientOrderID
+    time = name.isNone ? 0 : order.clientTimeMilliseconds
+  }
+
+  @inline(__always) init(_ cancel: Cancel, _ dot: Dot, _ stamp: Stamp) {
+    self.init(.cancel, dot, stamp, .none, cancel.account, 0, 0)
+    aim(at: cancel.target, cancel.targetStamp)
+  }
+
+  @inline(__always) init(_ amend: Amend, _ dot: Dot, _ stamp: Stamp) {
+    self.init(.amend, dot, stamp, .none, amend.account, amend.priceTicks ?? 0, amend.quantityLots ?? 0)
+    aim(at: amend.target, amend.targetStamp)
+    if amend.priceTicks != nil { traits |= Trait.givesPrice }
+    if amend.quantityLots != nil { traits |= Trait.givesQuantity | (amend.quantityMeaning == .open ? Trait.isOpen : 0) }
+    if amend.forfeitsPriority { traits |= Trait.forfeits }
+  }
+
+  @inline(__always) private mutating func aim(at target: OrderReference, _ stamp: Stamp) {
+    time = stamp.value
+    switch target {
+    case .dot(let dot): (named, namedOrigin) = (dot.sequence, dot.origin.value)
+    case .client(let id): name = id
+    }
   }
 
   /// An entry that is kept elsewhere.
@@ -173,7 +193,9 @@ public struct PackedEntry: Sendable {
   }
   /// Where it is kept; nil if all that it says is here.
   @inlinable @inline(__always) public var otherPlace: Int? { kind == .other ? Int(other) : nil }
-  @inlinable @inline(__always) public var isOrder: Bool { kind == .limit || kind == .immediate }
+  @inlinable @inline(__always) public var isOrder: Bool { kind == .order }
+  @inlinable @inline(__always) package var accountID: AccountID { AccountID(account) }
+  @inlinable @inline(__always) package var amendsQuantity: Bool { kind == .amend && givesQuantity }
   @inlinable @inline(__always) public var isFill: Bool { kind == .fill }
 
   /// - Precondition: it is a fill.
@@ -184,29 +206,44 @@ public struct PackedEntry: Sendable {
   /// Nil for a fill, and for what is kept elsewhere.
   public var command: Command? {
     switch kind {
-    case .limit, .immediate: .order(order)
+    case .order: .order(order)
     case .cancel: .cancel(cancel)
-    case .replace: .amend(amend)
+    case .amend: .amend(amend)
     case .other, .fill: nil
     }
   }
 
-  var order: Order {
+  @inline(__always) var order: Order {
     Order(
-      instrument: namedDot, account: AccountID(account), side: side,
-      timeInForce: kind == .limit ? .goodTillCancel : .immediateOrCancel, priceTicks: priceTicks, quantityLots: lots)
+      instrument: namedDot, account: AccountID(account), side: side, type: flags.type, timeInForce: flags.timeInForce,
+      priceTicks: priceTicks, quantityLots: lots, selfTradePrevention: flags.selfTradePrevention,
+      postOnly: flags.isPostOnly, clientOrderID: name, clientTimeMilliseconds: time)
   }
 
-  var cancel: Cancel {
-    Cancel(
-      account: AccountID(account), target: .dot(namedDot), targetStamp: Stamp(UInt64(bitPattern: lots)))
+  @inline(__always) private var reference: OrderReference { name.isNone ? .dot(namedDot) : .client(name) }
+
+  @inline(__always) var cancel: Cancel {
+    Cancel(account: AccountID(account), target: reference, targetStamp: Stamp(time))
   }
 
-  var amend: Amend {
+  @inline(__always) var amend: Amend {
     Amend(
-      account: AccountID(account), target: .dot(namedDot), priceTicks: priceTicks, quantityLots: lots,
+      account: AccountID(account), target: reference, targetStamp: Stamp(time),
+      priceTicks: givesPrice ? priceTicks : nil, quantityLots: givesQuantity ? lots : nil,
       quantityMeaning: isOpen ? .open : .total, forfeitsPriority: forfeits)
   }
+}
+
+extension Order {
+  @inline(__always) fileprivate var fitsPacked: Bool {
+    (type == .limit || type == .market) && timeInForce != .goodTillDate
+      && UInt64(bitPattern: stopPriceTicks | lotsOrValue) | expiry.value | firstWord == 0
+  }
+}
+
+extension OrderReference {
+  /// An empty client order id would read as a dot.
+  @inline(__always) fileprivate var fitsPacked: Bool { if case .client(let id) = self { !id.isNone } else { true } }
 }
 
 /// Entries that lie ready to be applied one after another.
@@ -215,7 +252,6 @@ public struct EntryBatch: ~Copyable {
   public let capacity: Int
   @usableFromInline var used = 0
   private var others: ContiguousArray<Command?> = []
-  private var nearTicks: Int64 = 0
 
   @inlinable public var count: Int { used }
 
@@ -238,9 +274,8 @@ public struct EntryBatch: ~Copyable {
 
   /// Adds an entry; nil is one that the book ignores.
   public mutating func append(_ command: Command?, at dot: Dot, stamp: Stamp) {
-    let entry = PackedEntry(command, at: dot, stamp: stamp, other: UInt32(others.count), nearTicks: nearTicks)
+    let entry = PackedEntry(command, at: dot, stamp: stamp, other: UInt32(others.count))
     if entry.kind == .other { others.append(command) }
-    nearTicks = entry.priceTicks
     append(entry)
   }
 

@@ -154,14 +154,27 @@ struct Pool<Element>: ~Copyable {
   /// Good until the next `insert`.
   @inline(__always) func address(_ place: UInt32) -> UnsafeMutablePointer<Element> { places.address(place) }
 
+  /// Asks for all of an element's memory, if it spans at most three cache lines. Any place will do.
+  @inline(__always) func prefetch(_ place: UInt32) {
+    let start = UnsafeRawPointer(places.address(covered: place))
+    rialto_prefetch(start)
+    rialto_prefetch(start + MemoryLayout<Element>.size / 2)
+    rialto_prefetch(start + MemoryLayout<Element>.size - 1)
+  }
+
+  /// A place that will probably be used soon.
+  @inline(__always) var upcoming: UInt32 { free.count >= 4 ? free.newest(covered: 4) : end &+ 4 }
+
+  /// A place, with whatever it held.
+  @inline(__always) mutating func allocate() -> UInt32 {
+    if free.count > 0 { return free.removeLast() }
+    end += 1
+    if Int(end) > places.capacity { places.reserve(Int(end)) }
+    return end - 1
+  }
+
   mutating func insert(_ value: Element) -> UInt32 {
-    var place = end
-    if free.count > 0 {
-      place = free.removeLast()
-    } else {
-      end += 1
-      places.reserve(Int(end))
-    }
+    let place = allocate()
     places[place] = value
     return place
   }

@@ -20,7 +20,7 @@ struct Tombstone {
   @inline(__always) var place: UInt64 { id.isNone ? dot.mix : id.mixed(with: account) }
 }
 
-/// The cancels that wait for their orders, oldest first: at most `Limits.clientOrderIDsMax`, none older than 600 s.
+/// The cancels that wait for their orders, oldest first: as many as `ClientIDLimit` allows, none older than 600 s.
 ///
 /// Unlike a remembered id, a tombstone is removed when it expires or its order arrives. The undo log records each
 /// removal, so a rollback restores exactly the tombstones that were there at that entry.
@@ -31,6 +31,8 @@ struct Tombstones: ~Copyable {
   private(set) var oldest: UInt32 = noSlot
   private(set) var newest: UInt32 = noSlot
   private(set) var count = 0
+  /// Those that wait for a dot: any entry may be the one.
+  private(set) var ofDots = 0
   /// Changed since the last `bookHash`.
   var isDirty = true
 
@@ -50,10 +52,10 @@ struct Tombstones: ~Copyable {
     return noSlot
   }
 
-  func find(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
+  @inline(__always) func find(_ account: UInt64, _ id: ClientOrderID) -> UInt32 {
     var stone = chains[Int(truncatingIfNeeded: id.mixed(with: account)) & mask]
     while stone != noSlot {
-      if stones[stone].id == id && stones[stone].account == account { return stone }
+      if stones[stone].id.isSame(as: id) && stones[stone].account == account { return stone }
       stone = stones[stone].chain
     }
     return noSlot
@@ -88,6 +90,7 @@ struct Tombstones: ~Copyable {
       stones[before].chain = stone.chain
     }
     count -= 1
+    if stone.id.isNone { ofDots -= 1 }
     isDirty = true
   }
 
@@ -106,6 +109,7 @@ struct Tombstones: ~Copyable {
     stones[slot].chain = chains[chain]
     chains[chain] = slot
     count += 1
+    if stone.id.isNone { ofDots += 1 }
     isDirty = true
   }
 

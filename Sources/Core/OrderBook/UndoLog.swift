@@ -10,7 +10,7 @@ enum UndoKind: UInt8 {
   case replaced = 2
   /// The second of the book's clock changed. old: the second before.
   case clock = 3
-  /// A name was taken by the newest record. slot: the record.
+  /// A name was taken by the newest record. slot: the record; old: the record that it hides, or none.
   case identified = 4
   /// A tombstone was consumed or evicted. slot: the tombstone, whose links still name its neighbours.
   case tombstoneLifted = 5
@@ -47,6 +47,8 @@ enum UndoKind: UInt8 {
   /// A cancel-after was set, or taken out. slot: its deadline.
   case armed = 21
   case disarmed = 22
+  /// The limit of client order ids was set. The one before is the newest of the former ones.
+  case limited = 23
 }
 
 /// Sixteen bytes that take one change back.
@@ -76,7 +78,7 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .tombstoneLifted, .relisted, .disarmed: other
+    case .clock, .identified, .tombstoneLifted, .relisted, .disarmed, .limited: other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid, .defined, .shown, .requeued,
       .freeLow, .freeHigh, .transferred, .assetAdded, .armed:
       0
@@ -85,7 +87,7 @@ struct UndoRecord {
 
   @inline(__always) var kind: UndoKind {
     // `init(rawValue:)` is a call with so many kinds. The cast is safe: they are declared in order, without gaps.
-    precondition(tag & 31 <= UndoKind.disarmed.rawValue, "the undo log is damaged")
+    precondition(tag & 31 <= UndoKind.limited.rawValue, "the undo log is damaged")
     return unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 8 }
@@ -109,10 +111,10 @@ struct UndoLog: ~Copyable {
     put(record)
   }
 
-  /// Would `push` leave the ring as large as it is?
-  @inline(__always) var hasRoom: Bool { end != full }
+  /// Is there room for two more records?
+  @inline(__always) var hasRoom: Bool { end &+ 1 < full }
 
-  /// - Precondition: `hasRoom`.
+  /// - Precondition: `hasRoom`, before this record or the one ahead of it.
   @inline(__always) mutating func put(_ record: UndoRecord) {
     ring.address(covered: Int(truncatingIfNeeded: end & mask)).pointee = record
     end &+= 1

@@ -101,26 +101,46 @@ public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
 
   /// - Returns: nil if `utf8` is longer than 36 bytes. Empty means `none`; canonical decimal digits become an integer.
   public init?(utf8: [UInt8]) {
-    guard utf8.count <= Limits.clientOrderIDBytesMax else { return nil }
-    if utf8.isEmpty {
+    guard let id = utf8.withUnsafeBytes({ ClientOrderID(bytes: $0) }) else { return nil }
+    self = id
+  }
+
+  /// As `init(utf8:)`. It allocates nothing: every node reads every id of every log.
+  package init?(bytes: UnsafeRawBufferPointer) {
+    guard bytes.count <= Limits.clientOrderIDBytesMax else { return nil }
+    if bytes.isEmpty {
       self = .none
-      return
-    }
-    if let integer = UInt64(String(decoding: utf8, as: UTF8.self)), Array("\(integer)".utf8) == utf8 {
+    } else if let integer = Self.integer(spelled: bytes) {
       self.init(integer)
-      return
+    } else {
+      self.init(kind: .text)
+      length = UInt8(bytes.count)
+      (word0, word1, word2, word3) = (
+        Self.word(0, bytes), Self.word(1, bytes), Self.word(2, bytes), Self.word(3, bytes)
+      )
+      tail = UInt32(Self.word(4, bytes))
     }
-    self.init(kind: .text)
-    length = UInt8(utf8.count)
-    var padded = utf8
-    padded.append(contentsOf: repeatElement(0, count: Limits.clientOrderIDBytesMax - utf8.count))
-    padded.withUnsafeBytes { raw in
-      word0 = UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: 0, as: UInt64.self))
-      word1 = UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
-      word2 = UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: 16, as: UInt64.self))
-      word3 = UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: 24, as: UInt64.self))
-      tail = UInt32(littleEndian: raw.loadUnaligned(fromByteOffset: 32, as: UInt32.self))
+  }
+
+  /// Eight of the bytes, with zeros after the last one.
+  @inline(__always) private static func word(_ number: Int, _ bytes: UnsafeRawBufferPointer) -> UInt64 {
+    let start = 8 * number
+    if start + 8 <= bytes.count { return bytes.loadUnaligned(fromByteOffset: start, as: UInt64.self).littleEndian }
+    var word: UInt64 = 0
+    for place in start..<max(start, bytes.count) { word |= UInt64(bytes[place]) &<< UInt64(8 &* (place &- start)) }
+    return word
+  }
+
+  /// Nil unless the bytes are the shortest decimal form of a 64-bit integer.
+  private static func integer(spelled bytes: UnsafeRawBufferPointer) -> UInt64? {
+    guard bytes.count == 1 || bytes[0] != UInt8(ascii: "0") else { return nil }
+    var value: UInt64 = 0
+    for byte in bytes {
+      let digit = UInt64(byte &- UInt8(ascii: "0"))
+      guard digit < 10, value <= (UInt64.max - digit) / 10 else { return nil }
+      value = value &* 10 &+ digit
     }
+    return value
   }
 
   public init?(_ text: String) { self.init(utf8: Array(text.utf8)) }

@@ -1,0 +1,67 @@
+import Primitives
+
+/// How many client order ids the window has room for. As many cancels may wait for their orders.
+struct ClientIDLimit {
+  var recordsMax: UInt64
+  /// Records with a lower ordinal are forgotten for good: a higher limit does not bring them back.
+  var floor: UInt64 = 0
+  /// When an operator set it last; nil if none has. Only then is it part of the book hash.
+  var setSecond: UInt64?
+
+  /// The ordinal of the oldest record that there is room for, when `total` have been made.
+  @inline(__always) func oldest(of total: UInt64) -> UInt64 { max(floor, total &- min(total, recordsMax)) }
+}
+
+/// The client order ids that a book remembers, apart from older ones of open orders.
+package struct RememberedIDs: Hashable, Sendable {
+  /// The limits that the book accepts. At the highest one, ids take up to 700 MB of a snapshot.
+  package static let limits: ClosedRange<UInt64> = 1...10_000_000
+
+  package let count: UInt64
+  package let countMax: UInt64
+  /// Every id that is younger than this is remembered: the whole window, unless there was no room.
+  package let seconds: UInt64
+}
+
+extension Command {
+  /// Sets how many client order ids the cluster remembers.
+  package static func rememberIDs(atMost count: UInt64) -> Command {
+    var change = InstrumentChange(instrument: .none)
+    change.clientOrderIDsMax = count
+    return .change(change)
+  }
+
+  /// The number of `rememberIDs`; nil for any other command.
+  package var clientOrderIDsMax: UInt64? {
+    if case .change(let change) = self { change.clientOrderIDsMax } else { nil }
+  }
+}
+
+/// Setting the limit.
+extension MatchingEngine {
+  /// A lower limit forgets the oldest ids and tombstones at once.
+  /// - Complexity: O(tombstones that it forgets).
+  mutating func applyLimit(_ count: UInt64, _ dot: Dot, _ tape: inout EventTape) {
+    guard RememberedIDs.limits.contains(count) else { return tape.refuse(dot, .invalidQuantity) }
+    formerLimits.append(ids.limit)
+    undoLog.push(UndoRecord(.limited, slot: 0))
+    ids.limit = ClientIDLimit(recordsMax: count, floor: ids.limit.oldest(of: ids.total), setSecond: second)
+    while tombstones.count > count { lift(tombstones.oldest) }
+    tape.append(.done(entry: dot))
+  }
+
+  /// Whether an operator has set the limit. Version 0.2.0 can read neither that entry nor such a book.
+  package var hasSetIDLimit: Bool { ids.limit.setSecond != nil }
+
+  /// - Parameter stamp: the present time; an idle book's own clock stands still.
+  /// - Complexity: O(log ids).
+  package func rememberedIDs(asOf stamp: Stamp) -> RememberedIDs {
+    let now = max(second, stamp.second)
+    let (start, limit) = (ids.windowStart(at: now), ids.limit)
+    let isFull = ids.total - start == limit.recordsMax
+    let wasFull = start == limit.floor && limit.setSecond.map { $0 + ClientIDIndex.windowSeconds >= now } ?? false
+    var seconds = ClientIDIndex.windowSeconds
+    if isFull || wasFull, start > 0, start < ids.total { seconds = now - ids[ids.record(at: start)].second }
+    return RememberedIDs(count: ids.total - start, countMax: limit.recordsMax, seconds: seconds)
+  }
+}
