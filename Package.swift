@@ -71,8 +71,8 @@ let package = Package(
     .target(
       name: "Journal", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Journal", swiftSettings: strict),
     .target(
-      name: "Present", dependencies: ["Primitives", "OrderBook", "EventLog", deque], path: "Sources/Core/Present",
-      swiftSettings: strict),
+      name: "Present", dependencies: ["Primitives", "OrderBook", "EventLog", "CMemory", deque],
+      path: "Sources/Core/Present", swiftSettings: strict),
     .target(
       name: "Membership", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Membership",
       swiftSettings: strict),

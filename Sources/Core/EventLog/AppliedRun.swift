@@ -3,25 +3,47 @@ import Primitives
 
 /// Entries in key order, each with what applying it did to the book.
 ///
-/// Two flat arrays rather than an array an entry: final entries pass through here by the million.
+/// Two flat arrays rather than an array an entry: final entries pass through here by the million. Entries and events
+/// stay packed as in their batch and on their tape, and are unpacked for the reader who asks.
 public struct AppliedRun: Sendable {
+  /// A payload that does not fit a `PackedEntry`.
+  @usableFromInline final class Other: Sendable {
+    let payload: Payload
+    init(_ payload: Payload) { self.payload = payload }
+  }
+
   public struct Item: Hashable, Sendable {
-    public var dot: Dot
-    public var entry: Entry
-    /// End of this entry's events in `events`; they start where the item before ends.
+    @usableFromInline package let packed: PackedEntry
+    let other: Other?
+    /// End of the words of this entry's events; they start where the item before ends.
     public var eventsEnd: Int
+
+    /// - Parameter entry: in canonical form, as every entry of a log is.
     public init(dot: Dot, entry: Entry, eventsEnd: Int) {
-      self.dot = dot
-      self.entry = entry
+      let whole = PackedEntry(entry.payload, at: dot, stamp: entry.stamp)
+      packed = whole ?? PackedEntry(otherAt: dot, stamp: entry.stamp, place: 0)
+      other = whole == nil ? Other(entry.payload) : nil
       self.eventsEnd = eventsEnd
     }
-    public var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
 
-    package var cause: OrderState.Cause {
-      var cause = OrderState.Cause(entry: dot, stamp: entry.stamp)
-      if case .command(.amend(let amend)) = entry.payload { cause.givesQuantity = amend.quantityLots != nil }
-      return cause
+    @inline(__always) fileprivate init(_ packed: PackedEntry, _ other: Other?, eventsEnd: Int) {
+      (self.packed, self.other, self.eventsEnd) = (packed, other, eventsEnd)
     }
+
+    @inlinable public var dot: Dot { packed.entryDot }
+    @inlinable public var key: OrderKey { packed.key }
+    public var entry: Entry { Entry(stamp: packed.entryStamp, payload: other?.payload ?? Payload(packed)) }
+
+    /// Every amend of a log is packed.
+    @inlinable package var cause: OrderState.Cause {
+      OrderState.Cause(entry: dot, stamp: packed.entryStamp, givesQuantity: packed.amendsQuantity)
+    }
+
+    public static func == (left: Item, right: Item) -> Bool {
+      left.dot == right.dot && left.entry == right.entry && left.eventsEnd == right.eventsEnd
+    }
+
+    public func hash(into hasher: inout Hasher) { hasher.combine(dot) }
   }
 
   /// Marks a run that starts before the end of the previous one.
@@ -39,28 +61,52 @@ public struct AppliedRun: Sendable {
   /// If set, discard what earlier runs reported above its stamp: this run and the following ones replace it.
   public var rewind: Rewind?
   public private(set) var items: ContiguousArray<Item> = []
-  public private(set) var events: ContiguousArray<OrderEvent> = []
+  @usableFromInline var words: ContiguousArray<UInt64> = []
 
   public init() {}
 
   public var isEmpty: Bool { items.isEmpty }
   public var lastKey: OrderKey? { items.last?.key }
 
+  /// The events of all items.
+  public var events: ContiguousArray<OrderEvent> { withEvents(of: items.indices) { ContiguousArray($0) } }
+
   public mutating func append(dot: Dot, entry: Entry, events more: some Sequence<OrderEvent>) {
-    events.append(contentsOf: more)
-    items.append(Item(dot: dot, entry: entry, eventsEnd: events.count))
+    for event in more { event.append(to: &words) }
+    items.append(Item(dot: dot, entry: entry, eventsEnd: words.count))
   }
 
-  /// The same for every final entry of a replica. A generic function is not specialized for callers in other modules.
-  package mutating func append(dot: Dot, entry: Entry, tape: EventRun) {
-    for event in tape { events.append(event) }
-    items.append(Item(dot: dot, entry: entry, eventsEnd: events.count))
+  /// The same for every final entry of a replica, which is copied as it lies in its batch.
+  package mutating func append(_ entries: borrowing EntryList, at place: Int, tape: EventRun) {
+    words.append(contentsOf: tape.words)
+    let other = entries.packed[place].otherPlace.map { Other(entries.others[$0]) }
+    items.append(Item(entries.packed[place], other, eventsEnd: words.count))
   }
 
   /// The events of the item at `index`, in the order in which they happened.
-  public func events(at index: Int) -> ArraySlice<OrderEvent> {
-    let start = index == 0 ? 0 : items[index - 1].eventsEnd
-    return events[start..<items[index].eventsEnd]
+  public func events(at index: Int) -> ArraySlice<OrderEvent> { withEvents(of: index..<index + 1) { Array($0)[...] } }
+
+  /// The events of some items where they lie, for use within `body`.
+  @inlinable @inline(__always) package func withEvents<Value, Failure>(
+    of places: Range<Int>, _ body: (EventRun) throws(Failure) -> Value
+  ) throws(Failure) -> Value {
+    let (start, end) = (eventsStart(places.lowerBound), eventsStart(places.upperBound))
+    return try words.withUnsafeBufferPointer { (words) throws(Failure) in
+      try body(EventRun(UnsafeBufferPointer(rebasing: words[start..<end])))
+    }
+  }
+
+  @inlinable @inline(__always) func eventsStart(_ index: Int) -> Int { index == 0 ? 0 : items[index - 1].eventsEnd }
+
+  /// Visits the fills with the stamps of their entries.
+  package func forEachFill(_ visit: (Fill, Stamp) -> Void) {
+    withEvents(of: items.indices) { all in
+      var (events, place) = (all, 0)
+      while let fill = events.nextFill() {
+        while items[place].eventsEnd < words.count - events.words.count { place += 1 }
+        visit(fill, items[place].packed.entryStamp)
+      }
+    }
   }
 
   public func dropFirst(_ count: Int) -> AppliedRun {
@@ -74,15 +120,19 @@ public struct AppliedRun: Sendable {
   /// Leaves out the first event of an item that is like this, if there is one.
   /// - Complexity: O(events after it).
   public mutating func removeEvent(at index: Int, where isMeant: (OrderEvent) -> Bool) {
-    let start = index == 0 ? 0 : items[index - 1].eventsEnd
-    guard let place = events[start..<items[index].eventsEnd].firstIndex(where: isMeant) else { return }
+    var events = events(at: index)
+    guard let place = events.firstIndex(where: isMeant) else { return }
     events.remove(at: place)
-    for later in index..<items.count { items[later].eventsEnd -= 1 }
+    var kept: ContiguousArray<UInt64> = []
+    for event in events { event.append(to: &kept) }
+    let replaced = eventsStart(index)..<items[index].eventsEnd
+    words.replaceSubrange(replaced, with: kept)
+    for later in index..<items.count { items[later].eventsEnd -= replaced.count - kept.count }
   }
 
   public mutating func removeAll() {
     rewind = nil
     items.removeAll(keepingCapacity: true)
-    events.removeAll(keepingCapacity: true)
+    words.removeAll(keepingCapacity: true)
   }
 }

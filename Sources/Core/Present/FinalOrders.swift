@@ -11,6 +11,11 @@ package struct FinalOrder: Hashable, Sendable {
 
   package init(_ state: OrderState) { self.state = state }
 
+  @inline(__always) fileprivate mutating func place(_ entry: borrowing PackedEntry) {
+    state.place(entry)
+    (filledValue, fillCount) = (0, 0)
+  }
+
   package mutating func count(_ fill: StoredFill) {
     filledValue += fill.value
     fillCount += 1
@@ -19,9 +24,10 @@ package struct FinalOrder: Hashable, Sendable {
 
 /// Every open order, and those that ended last, by dot and by account.
 struct FinalOrders: Sendable {
-  struct Record {
-    var order: FinalOrder
-    /// Number of the final entry that changed it last.
+  /// What is needed to find and to forget an order. An order takes five cache lines, and half of one has this.
+  struct Link {
+    fileprivate let key: UInt64
+    /// Number of the final entry that changed the order last.
     var changedEntry: UInt64
     let owner: UInt32
     /// The owner's orders form a list, in the order of their last change.
@@ -41,7 +47,12 @@ struct FinalOrders: Sendable {
     fileprivate var newest = noSlot
   }
 
-  var records: ContiguousArray<Record> = []
+  /// Forgetting an order asks for the memory of the one that ended this much later.
+  private static var lookahead: Int { 8 }
+
+  /// By slot, as is `links`.
+  var records: ContiguousArray<FinalOrder> = []
+  private(set) var links: ContiguousArray<Link> = []
   var owners: ContiguousArray<Owner> = []
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()
@@ -72,9 +83,9 @@ struct FinalOrders: Sendable {
   func slots(of owner: Int, changedAfter entry: UInt64? = nil) -> [Int] {
     var found: [Int] = []
     var slot = owners[owner].newest
-    while slot != noSlot, entry.map({ records[Int(slot)].changedEntry > $0 }) ?? true {
+    while slot != noSlot, entry.map({ links[Int(slot)].changedEntry > $0 }) ?? true {
       found.append(Int(slot))
-      slot = records[Int(slot)].older
+      slot = links[Int(slot)].older
     }
     return found
   }
@@ -86,27 +97,53 @@ struct FinalOrders: Sendable {
     dot.sequence >> 48 == 0 && dot.origin.value >> 16 == 0 ? byDot[dot.key] : nil
   }
 
+  /// Asks for the place of one order in the index, and for another order, whose place was asked for before.
+  @inline(__always) mutating func prefetch(cellOf later: Dot, orderOf sooner: Dot) {
+    byDot.prefetch(later.key)
+    let slot = byDot.likelySlot(sooner.key)
+    records.prefetch(slot)
+    links.prefetch(slot)
+  }
+
   /// - Returns: its slot.
-  @inline(__always) mutating func add(_ order: FinalOrder, owner: Int, changedEntry: UInt64) -> Int {
-    let record = Record(order: order, changedEntry: changedEntry, owner: UInt32(owner))
-    var slot = records.count
-    if let reused = free.popLast() {
-      slot = Int(reused)
-      records[slot] = record
-    } else {
-      records.append(record)
-    }
-    byDot.set(order.state.dot.key, to: slot)
-    link(slot)
+  mutating func add(_ order: FinalOrder, owner: Int, changedEntry: UInt64) -> Int {
+    let slot = makeSlot(for: order.state.dot, owner: owner, changedEntry: changedEntry)
+    records[slot] = order
     return slot
+  }
+
+  /// As above, of the order that an entry places.
+  @inline(__always) mutating func add(_ entry: borrowing PackedEntry, owner: Int, changedEntry: UInt64) -> Int {
+    let slot = makeSlot(for: entry.entryDot, owner: owner, changedEntry: changedEntry)
+    records[slot].place(entry)
+    return slot
+  }
+
+  @inline(__always) private mutating func makeSlot(for dot: Dot, owner: Int, changedEntry: UInt64) -> Int {
+    let slot = Int(free.popLast() ?? grow())
+    byDot.set(dot.key, to: slot)
+    withLists { links, owners in
+      links[slot] = Link(key: dot.key, changedEntry: changedEntry, owner: UInt32(truncatingIfNeeded: owner))
+      Self.link(slot, links, owners)
+    }
+    return slot
+  }
+
+  @inline(never) private mutating func grow() -> UInt32 {
+    records.append(FinalOrder(OrderState(blank: .none, openLots: 0, filledLots: 0)))
+    links.append(Link(key: 0, changedEntry: 0, owner: 0))
+    return UInt32(records.count - 1)
   }
 
   /// The final entry of this number has changed the order.
   @inline(__always) mutating func touch(_ slot: Int, entry: UInt64) {
-    guard records[slot].changedEntry != entry else { return }
-    records[slot].changedEntry = entry
-    unlink(slot)
-    link(slot)
+    guard links[slot].changedEntry != entry else { return }
+    withLists { links, owners in
+      links[slot].changedEntry = entry
+      if links[slot].newer == noSlot { return }
+      Self.unlink(slot, links, owners)
+      Self.link(slot, links, owners)
+    }
   }
 
   /// The order has just ended.
@@ -116,7 +153,8 @@ struct FinalOrders: Sendable {
   @inline(__always) mutating func trim(to bounds: PresentState.Bounds) {
     while ended.count > bounds.endedOrdersNow {
       let slot = ended.removeFirst()
-      let owner = records[Int(slot)].owner
+      if ended.count > Self.lookahead { prefetch(Int(ended[Self.lookahead]), Int(ended[Self.lookahead / 2])) }
+      let owner = links[Int(slot)].owner
       if owners[Int(owner)].isFollowed { spare(slot, of: owner, atMost: bounds.ofFollowed) } else { forget(Int(slot)) }
     }
   }
@@ -127,26 +165,47 @@ struct FinalOrders: Sendable {
     forget(Int(oldest))
   }
 
-  private mutating func forget(_ slot: Int) {
-    let owner = Int(records[slot].owner)
-    owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, records[slot].changedEntry)
-    unlink(slot)
-    byDot.remove(records[slot].order.state.dot.key)
-    free.append(UInt32(slot))
+  /// Asks for a slot that a new order will get, and for what forgetting an earlier one will change. Mutating, so
+  /// that the arrays are not retained for the call.
+  @inline(__always) private mutating func prefetch(_ later: Int, _ sooner: Int) {
+    records.prefetch(later)
+    links.prefetch(later)
+    links.prefetch(Int(links[sooner].newer))
+    byDot.prefetch(links[sooner].key)
   }
 
-  @inline(__always) private mutating func link(_ slot: Int) {
-    let owner = Int(records[slot].owner)
+  @inline(__always) private mutating func forget(_ slot: Int) {
+    withLists { links, owners in
+      let owner = Int(links[slot].owner)
+      owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, links[slot].changedEntry)
+      Self.unlink(slot, links, owners)
+    }
+    byDot.remove(links[slot].key)
+    free.append(UInt32(truncatingIfNeeded: slot))
+  }
+
+  // MARK: The owners' lists
+
+  private typealias Links = UnsafeMutableBufferPointer<Link>
+  private typealias Owners = UnsafeMutableBufferPointer<Owner>
+
+  /// For several writes: an array would ask before each whether it is shared.
+  @inline(__always) private mutating func withLists(_ body: (Links, Owners) -> Void) {
+    links.withUnsafeMutableBufferPointer { links in owners.withUnsafeMutableBufferPointer { body(links, $0) } }
+  }
+
+  @inline(__always) private static func link(_ slot: Int, _ links: Links, _ owners: Owners) {
+    let owner = Int(links[slot].owner)
     let newest = owners[owner].newest
-    (records[slot].older, records[slot].newer) = (newest, noSlot)
-    if newest != noSlot { records[Int(newest)].newer = UInt32(slot) }
-    owners[owner].newest = UInt32(slot)
+    (links[slot].older, links[slot].newer) = (newest, noSlot)
+    if newest != noSlot { links[Int(newest)].newer = UInt32(truncatingIfNeeded: slot) }
+    owners[owner].newest = UInt32(truncatingIfNeeded: slot)
   }
 
-  @inline(__always) private mutating func unlink(_ slot: Int) {
-    let (older, newer) = (records[slot].older, records[slot].newer)
-    if older != noSlot { records[Int(older)].newer = newer }
-    if newer != noSlot { records[Int(newer)].older = older } else { owners[Int(records[slot].owner)].newest = older }
+  @inline(__always) private static func unlink(_ slot: Int, _ links: Links, _ owners: Owners) {
+    let (older, newer) = (links[slot].older, links[slot].newer)
+    if older != noSlot { links[Int(older)].newer = newer }
+    if newer != noSlot { links[Int(newer)].older = older } else { owners[Int(links[slot].owner)].newest = older }
   }
 }
 

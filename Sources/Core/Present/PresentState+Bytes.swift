@@ -102,11 +102,11 @@ extension PresentState {
   private func write(owner slot: Int, to out: inout ByteWriter) {
     let owner = orders.owners[slot]
     let slots = orders.slots(of: slot)
-    func hasEnded(_ slot: Int) -> Bool { orders.records[slot].order.state.status.isTerminal }
+    func hasEnded(_ slot: Int) -> Bool { orders.records[slot].state.status.isTerminal }
     out.writeVarint(owner.account.value)
     out.writeOptional(owner.firstStamp) { $0.writeVarint($1.value) }
     out.writeVarint(
-      max(owner.forgottenEntry, slots.first(where: hasEnded).map { orders.records[$0].changedEntry } ?? 0))
+      max(owner.forgottenEntry, slots.first(where: hasEnded).map { orders.links[$0].changedEntry } ?? 0))
     out.write(owner.lastFill)
     out.writeList(holdings.of(slot)) { out, holding in
       out.write(holding.instrument)
@@ -115,8 +115,8 @@ extension PresentState {
       }
     }
     out.writeList(slots.reversed().filter { !hasEnded($0) }) { out, slot in
-      out.writeVarint(orders.records[slot].changedEntry)
-      out.write(open: orders.records[slot].order)
+      out.writeVarint(orders.links[slot].changedEntry)
+      out.write(open: orders.records[slot])
     }
   }
 

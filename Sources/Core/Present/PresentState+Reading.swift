@@ -10,17 +10,17 @@ extension PresentState {
   // MARK: Orders
 
   /// An order that is open or has just ended.
-  package func order(_ dot: Dot) -> FinalOrder? { orders.slot(of: dot).map { orders.records[$0].order } }
+  package func order(_ dot: Dot) -> FinalOrder? { orders.slot(of: dot).map { orders.records[$0] } }
 
   /// The oldest first.
   /// - Complexity: O(n log n) for the n orders of the account that are in memory.
   package func openOrders(of account: AccountID) -> [FinalOrder] {
     guard let owner = orders.owner(account) else { return [] }
     // The orders themselves are large.
-    let open = orders.slots(of: owner).filter { !orders.records[$0].order.state.status.isTerminal }.map {
-      (stamp: orders.records[$0].order.state.stamp, dot: orders.records[$0].order.state.dot, slot: $0)
+    let open = orders.slots(of: owner).filter { !orders.records[$0].state.status.isTerminal }.map {
+      (stamp: orders.records[$0].state.stamp, dot: orders.records[$0].state.dot, slot: $0)
     }
-    return open.sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }.map { orders.records[$0.slot].order }
+    return open.sorted { ($0.stamp, $0.dot) < ($1.stamp, $1.dot) }.map { orders.records[$0.slot] }
   }
 
   /// The account's orders in memory that changed after the first `entries` final entries, the last change first.
@@ -29,7 +29,7 @@ extension PresentState {
   ) -> [FinalOrder] {
     guard let owner = orders.owner(account) else { return [] }
     return orders.slots(of: owner, changedAfter: entries).compactMap {
-      isMeant(orders.records[$0].order.state) ? orders.records[$0].order : nil
+      isMeant(orders.records[$0].state) ? orders.records[$0] : nil
     }
   }
 

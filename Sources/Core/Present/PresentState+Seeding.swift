@@ -37,7 +37,7 @@ extension PresentState {
   package mutating func replay(_ trade: OwnedFill) {
     record(trade, maker: orders.makeOwner(trade.maker.account), taker: orders.makeOwner(trade.taker.account))
     for dot in [trade.fill.maker, trade.fill.taker] {
-      if let slot = orders.slot(of: dot) { orders.records[slot].order.count(trade.fill) }
+      if let slot = orders.slot(of: dot) { orders.records[slot].count(trade.fill) }
     }
   }
 

@@ -40,7 +40,7 @@ package struct PresentState: Sendable {
   private var marketIndex = SlotIndex()
   /// Trades that all markets hold.
   var fillsKept = 0
-  /// By followed account.
+  /// By followed account; it has every one.
   var followedFills: [AccountID: RecentFills] = [:]
 
   /// Before the first entry.
@@ -84,58 +84,108 @@ package struct PresentState: Sendable {
   package mutating func take(_ run: AppliedRun) -> News {
     var news = News()
     run.items.withUnsafeBufferPointer { items in
-      run.events.withUnsafeBufferPointer { events in
-        var start = 0
+      guard let first = items.baseAddress else { return }
+      run.withEvents(of: items.indices) { all in
+        var (rest, start) = (all, 0)
         for place in items.indices {
-          let end = items[place].eventsEnd
-          defer { start = end }
-          guard items[place].key > position else { continue }
-          position = items[place].key
-          entries += 1
-          news.entryStart = news.changes.count
-          begin(items[place], &news)
-          guard start < end else { continue }
-          let cause = items[place].cause
-          for event in start..<end { take(events[event], of: items[place], cause, &news) }
-          orders.trim(to: bounds)
+          let item = first + place
+          if place + Self.lookahead < items.count {
+            orders.prefetch(
+              cellOf: all.subject(atWord: item[Self.lookahead].eventsEnd),
+              orderOf: all.subject(atWord: item[Self.lookahead / 2].eventsEnd))
+          }
+          let events = rest.take(words: item.pointee.eventsEnd - start)
+          start = item.pointee.eventsEnd
+          if item.pointee.key > position { take(item, events, &news) }
         }
       }
     }
     return news
   }
 
-  /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
-  @inline(__always) private mutating func begin(_ item: borrowing AppliedRun.Item, _ news: inout News) {
-    guard case .command(let command) = item.entry.payload else { return }
-    var author: Int?
-    if case .order(let order) = command {
-      let owner = orders.makeOwner(order.account)
-      if orders.owners[owner].firstStamp == nil { orders.owners[owner].firstStamp = item.entry.stamp }
-      _ = orders.add(FinalOrder(OrderState(order, item.dot, item.entry.stamp)), owner: owner, changedEntry: entries)
-      author = owner
-    } else if !followedFills.isEmpty {
-      if case .transfer = command { return }
-      author = command.account.flatMap { orders.owner($0) }
+  /// While an entry is taken, the order of the one this much later is asked for.
+  private static var lookahead: Int { 8 }
+
+  /// An item is large, and is read where it lies.
+  private typealias Item = UnsafePointer<AppliedRun.Item>
+
+  @inline(__always) private mutating func take(_ item: Item, _ events: EventRun, _ news: inout News) {
+    position = item.pointee.key
+    entries += 1
+    news.entryStart = news.changes.count
+    var placed: Int?
+    if item.pointee.packed.isOrder {
+      let owner = notePlacing(by: item.pointee.packed.accountID)
+      placed = orders.add(item.pointee.packed, owner: owner, changedEntry: entries)
+    } else if item.pointee.packed.otherPlace != nil {
+      placed = placeOther(item)
     }
-    if let author, orders.owners[author].isFollowed { _ = change(of: author, by: item.cause, &news) }
+    if !followedFills.isEmpty { tellAuthor(of: item, &news) }
+    guard !events.words.isEmpty else { return }
+    let cause = item.pointee.cause
+    var events = events
+    if let placed, let dot = events.nextAccepted() {
+      take(.accepted(order: dot), of: dot == cause.entry ? placed : orders.slot(of: dot), cause, &news)
+    }
+    while true {
+      if let (dot, lots) = events.nextRested() {
+        take(.rested(order: dot, openLots: lots), of: dot == cause.entry ? placed : orders.slot(of: dot), cause, &news)
+      } else if let (dot, reason, lots) = events.nextCancelled() {
+        take(.cancelled(order: dot, reason: reason, openLots: lots), of: orders.slot(of: dot), cause, &news)
+      } else if !events.words.isEmpty, let event = events.next() {
+        take(event, by: item, cause, &news)
+      } else {
+        return orders.trim(to: bounds)
+      }
+    }
   }
 
+  /// The entry at hand places an order of this account.
+  /// - Returns: the account's slot.
+  @inline(__always) private mutating func notePlacing(by account: AccountID) -> Int {
+    let owner = orders.makeOwner(account)
+    if orders.owners[owner].firstStamp == nil { orders.owners[owner].firstStamp = position.stamp }
+    return owner
+  }
+
+  /// - Returns: the slot of the entry's order, if it has one.
+  @inline(never) private mutating func placeOther(_ item: Item) -> Int? {
+    guard case .command(.order(let order)) = item.pointee.entry.payload else { return nil }
+    let state = OrderState(order, item.pointee.dot, position.stamp)
+    return orders.add(FinalOrder(state), owner: notePlacing(by: order.account), changedEntry: entries)
+  }
+
+  /// Takes an event that concerns one order.
   @inline(__always) private mutating func take(
-    _ event: OrderEvent, of item: borrowing AppliedRun.Item, _ cause: OrderState.Cause, _ news: inout News
+    _ event: @autoclosure () -> OrderEvent, of slot: Int?, _ cause: OrderState.Cause, _ news: inout News
+  ) {
+    if let slot, update(slot, by: event(), cause) { tell(event(), of: slot, cause, trade: nil, &news) }
+  }
+
+  /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
+  @inline(never) private mutating func tellAuthor(of item: Item, _ news: inout News) {
+    guard let author = item.pointee.trader.flatMap({ orders.owner($0) }), orders.owners[author].isFollowed else {
+      return
+    }
+    _ = change(of: author, by: item.pointee.cause, &news)
+  }
+
+  /// Takes any event.
+  @inline(never) private mutating func take(
+    _ event: OrderEvent, by item: Item, _ cause: OrderState.Cause, _ news: inout News
   ) {
     switch event {
     case .filled(let fill): take(fill, event, cause, &news)
     case .instrumentDefined(let dot):
-      guard case .command(.instrument(let instrument)) = item.entry.payload else { return }
+      guard case .command(.instrument(let instrument)) = item.pointee.entry.payload else { return }
       define(dot, instrument.symbol, isFunded: instrument.funding != nil)
       news.changesListings = true
-    case .done: conclude(item, rejection: nil, &news)
+    case .done: conclude(item.pointee, rejection: nil, &news)
     case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
-      conclude(item, rejection: (reason, other), &news)
+      conclude(item.pointee, rejection: (reason, other), &news)
     case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .amended, .rejected,
       .sized:
-      guard let dot = event.subjects.first, let slot = orders.slot(of: dot) else { return }
-      apply(event, to: slot, cause, trade: nil, &news)
+      take(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
     }
   }
 
@@ -166,27 +216,30 @@ package struct PresentState: Sendable {
     // Only tables that have lost rows give a present without an order that trades.
     guard let maker = orders.slot(of: fill.maker), let taker = orders.slot(of: fill.taker) else { return distrust() }
     let trade = OwnedFill(stored, maker: owner(of: maker), taker: owner(of: taker))
-    record(trade, maker: Int(orders.records[maker].owner), taker: Int(orders.records[taker].owner))
-    orders.records[maker].order.count(stored)
-    apply(event, to: maker, cause, trade: trade, &news)
-    orders.records[taker].order.count(stored)
-    apply(event, to: taker, cause, trade: trade, &news)
+    record(trade, maker: Int(orders.links[maker].owner), taker: Int(orders.links[taker].owner))
+    orders.records[maker].count(stored)
+    if update(maker, by: event, cause) { tell(event, of: maker, cause, trade: trade, &news) }
+    orders.records[taker].count(stored)
+    if update(taker, by: event, cause) { tell(event, of: taker, cause, trade: trade, &news) }
   }
 
-  @inline(__always) private mutating func apply(
-    _ event: OrderEvent, to slot: Int, _ cause: OrderState.Cause, trade: @autoclosure () -> OwnedFill?,
-    _ news: inout News
-  ) {
-    guard !orders.records[slot].order.state.status.isTerminal else { return }
-    orders.records[slot].order.state.apply(event, by: cause)
+  /// - Returns: whether the order has changed, and its account is followed.
+  @inline(__always) private mutating func update(_ slot: Int, by event: OrderEvent, _ cause: OrderState.Cause) -> Bool {
+    guard !orders.records[slot].state.status.isTerminal else { return false }
+    orders.records[slot].state.apply(event, by: cause)
     orders.touch(slot, entry: entries)
-    if orders.records[slot].order.state.status.isTerminal { orders.retire(slot) }
-    let owner = Int(orders.records[slot].owner)
-    guard orders.owners[owner].isFollowed else { return }
-    var order = orders.records[slot].order
+    if orders.records[slot].state.status.isTerminal { orders.retire(slot) }
+    return !followedFills.isEmpty && orders.owners[Int(orders.links[slot].owner)].isFollowed
+  }
+
+  @inline(never) private mutating func tell(
+    _ event: OrderEvent, of slot: Int, _ cause: OrderState.Cause, trade: OwnedFill?, _ news: inout News
+  ) {
+    let owner = Int(orders.links[slot].owner)
+    var order = orders.records[slot]
     order.state.refersTo = name(of: order.state.refersTo)
     let place = change(of: owner, by: cause, &news)
-    news.changes[place].steps.append(Change.Step(event: event, order: order, trade: trade()))
+    news.changes[place].steps.append(Change.Step(event: event, order: order, trade: trade))
   }
 
   /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.
@@ -199,10 +252,10 @@ package struct PresentState: Sendable {
 
   @inline(__always) private func owner(of slot: Int) -> OwnedFill.Owner {
     OwnedFill.Owner(
-      account: orders.records[slot].order.state.order.account, order: orders.records[slot].order.state.name)
+      account: orders.records[slot].state.order.account, order: orders.records[slot].state.name)
   }
 
-  private func name(of dot: Dot) -> Dot { orders.slot(of: dot).map { orders.records[$0].order.state.name } ?? dot }
+  private func name(of dot: Dot) -> Dot { orders.slot(of: dot).map { orders.records[$0].state.name } ?? dot }
 
   // MARK: Markets
 
@@ -263,5 +316,15 @@ package struct PresentState: Sendable {
     let last = orders.owner(account).map { orders.owners[$0].lastFill } ?? TradeMark()
     guard let beginning, beginning.number > last.number else { return last }
     return beginning
+  }
+}
+
+extension AppliedRun.Item {
+  /// The account whose orders the entry is about; nil for a transfer, and for an entry of no account.
+  @inline(__always) fileprivate var trader: AccountID? {
+    if packed.otherPlace == nil { return packed.isFill ? nil : packed.accountID }
+    guard case .command(let command) = entry.payload else { return nil }
+    if case .transfer = command { return nil }
+    return command.account
   }
 }

@@ -1,15 +1,21 @@
+import CMemory
+
 /// A slot that names nothing.
-let noSlot = UInt32.max
+@inline(__always) var noSlot: UInt32 { .max }
 
 /// Finds a slot by a 64-bit key. Every final order passes through it several times, and a `Dictionary` would spend most
 /// of that time hashing.
 ///
-/// Open addressing with linear probing, at most half full. It is never iterated.
+/// Open addressing with linear probing, at most a quarter full while it is small, and half full later. It is never
+/// iterated.
 struct SlotIndex: Sendable {
   private struct Cell {
     var key: UInt64 = 0
     var slot = noSlot
   }
+
+  /// Up to so many cells, short searches are worth more than the memory.
+  private static var sparseCellsMax: Int { 1 << 15 }
 
   private var cells = ContiguousArray(repeating: Cell(), count: 16)
   private var count = 0
@@ -33,8 +39,16 @@ struct SlotIndex: Sendable {
     return slot == noSlot ? nil : Int(slot)
   }
 
+  @inline(__always) func prefetch(_ key: UInt64) { cells.prefetch(home(key)) }
+
+  /// The slot of a key that is in its own cell, else 0: for look-ahead, without a branch.
+  @inline(__always) func likelySlot(_ key: UInt64) -> Int {
+    let cell = cells[home(key)]
+    return Int(cell.slot) & (cell.key == key ? -1 : 0)
+  }
+
   @inline(__always) mutating func set(_ key: UInt64, to slot: Int) {
-    if 2 * (count + 1) > cells.count { grow() }
+    if (cells.count < Self.sparseCellsMax ? 4 : 2) * (count + 1) > cells.count { grow() }
     let place = place(of: key)
     if cells[place].slot == noSlot { count += 1 }
     cells[place] = Cell(key: key, slot: UInt32(slot))
@@ -61,5 +75,15 @@ struct SlotIndex: Sendable {
     let old = cells
     cells = ContiguousArray(repeating: Cell(), count: 2 * old.count)
     for cell in old where cell.slot != noSlot { cells[place(of: cell.key)] = cell }
+  }
+}
+
+extension ContiguousArray {
+  /// Asks for an element's cache lines. Any index will do: what lies outside is not read.
+  @inline(__always) func prefetch(_ index: Int) {
+    let start = withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) } &+ index &* MemoryLayout<Element>.stride
+    for line in 0..<(MemoryLayout<Element>.size + 63) / 64 {
+      rialto_prefetch(UnsafeRawPointer(bitPattern: start &+ 64 &* line))
+    }
   }
 }

@@ -391,8 +391,7 @@ struct OrderedLog: ~Copyable {
   mutating func keepFinal(_ final: FinalEntries, at index: Int) {
     guard keepsFinalRun else { return }
     for (offset, place) in final.places.enumerated() {
-      finalRun.append(
-        dot: tail[index + offset].dot, entry: final.batch.entries[place], tape: events(ofTail: index + offset))
+      finalRun.append(final.batch.entries, at: place, tape: events(ofTail: index + offset))
     }
   }
 

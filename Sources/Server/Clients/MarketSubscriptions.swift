@@ -67,11 +67,7 @@ final class MarketSubscriptions {
 
   func collect(_ run: AppliedRun) {
     guard subscriptions.contains(where: { $0.content.contains(.trades) }) else { return }
-    for index in run.items.indices {
-      for event in run.events(at: index) {
-        if case .filled(let fill) = event { trades.append((fill, run.items[index].entry.stamp)) }
-      }
-    }
+    run.forEachFill { trades.append(($0, $1)) }
     if trades.count > Self.tradesMax { trades.removeFirst(trades.count - Self.tradesMax) }
   }
 

@@ -1,0 +1,53 @@
+import EventLog
+import OrderBook
+import Primitives
+import Testing
+
+/// A run keeps entries and events packed. It must give back what plain arrays would.
+@Suite struct PackedRunTests {
+  private static func event(_ random: inout RandomPayloads) -> OrderEvent {
+    let (dot, other, lots, open) = (random.dot(), random.dot(), random.signed(), random.signed())
+    let fill = Fill(
+      instrument: random.dot(), maker: dot, taker: other, takerSide: .sell, priceTicks: random.signed(),
+      quantityLots: lots, makerOpenLots: open, takerOpenLots: random.signed())
+    let events: [OrderEvent] = [
+      .accepted(order: dot), .waiting(order: dot, openLots: open), .triggered(order: dot),
+      .rested(order: dot, openLots: open), .refreshed(order: dot, visibleLots: lots), .filled(fill), .filled(fill),
+      .cancelled(order: dot, reason: .selfTrade, openLots: open), .expired(order: dot, openLots: open),
+      .reduced(order: dot, lots: lots, openLots: open),
+      .amended(order: dot, by: other, priceTicks: random.signed(), openLots: open, reducedLots: lots),
+      .rejected(entry: dot, reason: .notOpen, order: other), .instrumentDefined(entry: dot),
+      .sized(order: dot, quantityLots: lots), .done(entry: dot),
+    ]
+    return events[random.generator.pick(0...events.count - 1)]
+  }
+
+  @Test(arguments: UInt64(1)...40) func givesBackWhatItTook(seed: UInt64) {
+    var random = RandomPayloads(seed: seed)
+    let builder = random.builder()
+    let entries = Array(builder.entries)
+    var events = entries.map { _ in (0..<random.generator.below(4)).map { _ in Self.event(&random) } }
+    var (run, copy) = (AppliedRun(), AppliedRun())
+    for place in entries.indices {
+      var tape = EventTape()
+      for event in events[place] { tape.append(event) }
+      run.append(builder.entries, at: place, tape: tape.run(from: tape.start, to: tape.end))
+      let dot = Dot(origin: builder.origin, sequence: builder.firstSequence + UInt64(place))
+      copy.append(dot: dot, entry: entries[place], events: events[place])
+    }
+    #expect(run.items.map(\.entry) == entries && run.items == copy.items && run.events == copy.events)
+
+    let place = random.generator.pick(0...entries.count - 1)
+    if let last = events[place].last, let first = events[place].firstIndex(of: last) {
+      run.removeEvent(at: place) { $0 == last }
+      events[place].remove(at: first)
+    }
+    #expect(entries.indices.map { Array(run.events(at: $0)) } == events)
+    var (found, expected): ([StoredFill], [StoredFill]) = ([], [])
+    run.forEachFill { found.append(StoredFill($0, number: 0, stamp: $1)) }
+    for (entry, events) in zip(entries, events) {
+      for case .filled(let fill) in events { expected.append(StoredFill(fill, number: 0, stamp: entry.stamp)) }
+    }
+    #expect(found == expected)
+  }
+}
