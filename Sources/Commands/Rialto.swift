@@ -27,7 +27,7 @@ package struct Rialto: AsyncParsableCommand {
         subcommands: [
           KeyCommand.self, GenesisCommand.self, NodeCommand.self, GatewayCommand.self, StatusCommand.self,
           TopCommand.self, AccountCommand.self, InviteCommand.self, LeaveCommand.self, ExpelCommand.self,
-          BackupCommand.self, RestoreCommand.self, ExportCommand.self,
+          BackupCommand.self, RestoreCommand.self, ExportCommand.self, ClientIDsCommand.self,
         ]),
       CommandGroup(
         name: "Troubleshooting",

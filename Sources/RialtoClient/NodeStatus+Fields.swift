@@ -95,7 +95,7 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
-    ] + writerFields + moneyFields + historyFields
+    ] + writerFields + moneyFields + historyFields + clientOrderIDFields
   }
 
   /// An earlier version tells none of these, and follows rules 1.
@@ -140,6 +140,20 @@ extension NodeStatus {
       Row(
         "history_wanted", history.wantsHistory, gauge: "rialto_history_wanted",
         "Whether the node asks other members for history that it lacks."),
+    ]
+  }
+
+  private var clientOrderIDFields: [StatusField] {
+    [
+      Row(
+        "client_order_ids", history.clientOrderIDs, gauge: "rialto_client_order_ids",
+        "Client order ids that are remembered."),
+      Row(
+        "client_order_ids_max", history.clientOrderIDsMax, gauge: "rialto_client_order_ids_max",
+        "Client order ids that fit."),
+      Row(
+        "client_order_id_seconds", history.clientOrderIDSeconds, gauge: "rialto_client_order_id_memory_seconds",
+        "How long a client order id is remembered: 600, or less if there was no room."),
     ]
   }
 

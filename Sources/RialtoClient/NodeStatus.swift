@@ -164,6 +164,12 @@ extension NodeStatus {
     public var assets: Int?
     /// How many accounts have a cancel-after running.
     public var cancelAfters: Int?
+    /// How many client order ids the book remembers, apart from older ones of open orders, and how many it has room
+    /// for. Nil from an earlier version, as is the next.
+    public var clientOrderIDs: UInt64?
+    public var clientOrderIDsMax: UInt64?
+    /// How long an id is remembered now: 600, or less if there was no room.
+    public var clientOrderIDSeconds: UInt64?
   }
 
   /// The cluster as it sees it.

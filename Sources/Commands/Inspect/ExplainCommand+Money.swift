@@ -24,6 +24,8 @@ extension ExplainCommand.Lifecycle {
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
     case .order: return ["not final yet: nothing is in the tables"]
+    case .change(let change) where change.clientOrderIDsMax != nil:
+      return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter:
       return ["not in the tables: it is not final yet, or older than the snapshot that they began with"]
     case .cancel, .amend, .cancelAll, .tick: return ["not an order, so the tables have no status for it"]

@@ -313,6 +313,7 @@ private struct LogPrinter {
   }
 
   private func members(_ change: InstrumentChange) -> KeyValuePairs<String, (any JSONMember)?> {
+    if let count = change.clientOrderIDsMax { return ["client_order_ids_max": count] }
     let status: String? = change.status.map { EntryText.word($0) }
     return [
       "symbol": text.symbol(change.instrument), "status": status, "maker_fee": change.makerFee?.description,

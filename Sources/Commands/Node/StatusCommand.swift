@@ -148,7 +148,14 @@ private struct Survey {
     // The view is of no use then, and neither is advice to wait.
     guard lostDisks == nil, replacement == nil else { return faults + exposure }
     return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
-      + restoreAdvice + found.compactMap(\.status.historyRemark)
+      + restoreAdvice + found.compactMap(\.status.historyRemark) + shortMemory
+  }
+
+  /// All nodes remember the same ids, so one line says it.
+  private var shortMemory: [String] {
+    guard let ids = found.compactMap({ ClientIDMemory($0.status) }).min(by: { $0.seconds < $1.seconds }), ids.isShort
+    else { return [] }
+    return [ids.line + "; see `rialto client-ids --help`"]
   }
 
   private var faults: [String] {

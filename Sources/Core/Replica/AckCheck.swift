@@ -37,7 +37,7 @@ extension Replica {
     let acks = view.writers.map {
       Dot(origin: $0, sequence: max(acked?[$0] ?? 0, orderedLog[$0].acked.sequence))
     }
-    return Recall(rules: configuration.rulesMax, view: view.number, acks: acks.filter { $0.sequence > 0 })
+    return Recall(rules: configuration.programVersion, view: view.number, acks: acks.filter { $0.sequence > 0 })
   }
 
   /// Lets this member vote once a majority has answered, and its disk has what they recall. Repairs fetch the rest.

@@ -64,8 +64,11 @@ extension Replica {
     guard orderedLog.tentative + UInt64(own.openCount + count) <= UInt64(configuration.tentativeEntriesMax) else {
       return refuse(.tailFull)
     }
-    if !mayLogMoney, !submission.commands.allSatisfy(\.isOfFirstRules) {
-      return refuse(view.rules == .first ? .olderProgram : .notReady)
+    if !submission.commands.allSatisfy(\.isOfFirstRules) {
+      guard mayLogMoney else { return refuse(view.rules == .first ? .olderProgram : .notReady) }
+      guard !submission.commands.contains(where: { $0.clientOrderIDsMax != nil }) || mayLogIDLimit else {
+        return refuse(.olderProgram)
+      }
     }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }

@@ -96,11 +96,12 @@ struct PeerDirectory: Sendable {
     return true
   }
 
-  /// True once for a link of before that time whose peer knows only the first rules.
-  mutating func takeOlderProgram(_ index: PeerIndex, linkedBefore time: UInt64) -> Bool {
-    guard let peer = peer(index), peer.rules == .first, !peer.isReported, peer.linkedMicroseconds < time else {
-      return false
-    }
+  /// True once for a peer whose program is too old. One that knows only the first rules cannot say so, and may just be
+  /// slow: its link must be of before `time`.
+  mutating func takeOlderProgram(_ index: PeerIndex, than needed: Rules, linkedBefore time: UInt64) -> Bool {
+    guard let peer = peer(index), let rules = peer.rules, rules < needed, !peer.isReported,
+      rules > .first || peer.linkedMicroseconds < time
+    else { return false }
     peers[index.int]?.isReported = true
     return true
   }

@@ -15,20 +15,26 @@ extension Replica {
   /// The newest rules that a peer's program knows; nil while it has said nothing.
   public func rules(of peer: PeerIndex) -> Rules? { peers.rules(of: peer) }
 
+  /// The version that a peer's program needs to follow this cluster.
+  public var rulesNeeded: Rules { orderedLog.engine.hasSetIDLimit ? .idLimit : view.rules }
+
+  /// Whether every member is linked, and every linked node can read `Command.rememberIDs`.
+  public var mayLogIDLimit: Bool {
+    view.rules >= .writers && view.members.allSatisfy { $0 == me || peer(of: $0) != nil }
+      && gossip.connectedPeers.allSatisfy { peers.rules(of: $0) ?? .first >= .idLimit }
+  }
+
   // MARK: Versions
 
   /// Tells a peer this node's version, until it answers.
   mutating func tellVersion(to peer: PeerIndex) {
     let micros = now.monotonicMicroseconds
-    guard configuration.rulesMax > .first,
-      peers.isVersionDue(peer, nowMicroseconds: micros, pause: Self.versionMicroseconds)
-    else { return }
-    send(.version(configuration.rulesMax), to: peer)
-    if view.rules > .first,
-      peers.takeOlderProgram(peer, linkedBefore: micros - min(micros, Self.olderProgramMicroseconds))
-    {
-      notify(.olderProgram(peer))
+    guard configuration.rulesMax > .first else { return }
+    if peers.isVersionDue(peer, nowMicroseconds: micros, pause: Self.versionMicroseconds) {
+      send(.version(configuration.programVersion), to: peer)
     }
+    let linkedBefore = micros - min(micros, Self.olderProgramMicroseconds)
+    if peers.takeOlderProgram(peer, than: rulesNeeded, linkedBefore: linkedBefore) { notify(.olderProgram(peer)) }
   }
 
   mutating func receive(version rules: Rules, from peer: PeerIndex) {

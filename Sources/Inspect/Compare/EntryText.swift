@@ -141,6 +141,7 @@ public struct EntryText: Sendable {
   public static func word(_ status: InstrumentStatus) -> String { status == .cancelOnly ? "cancel-only" : "\(status)" }
 
   private func describe(_ change: InstrumentChange) -> String {
+    if let count = change.clientOrderIDsMax { return "remember at most \(count.grouped) client order ids" }
     let parts: [String?] = [
       change.status.map(Self.word), change.makerFee.map { "maker fee \($0)" },
       change.takerFee.map { "taker fee \($0)" },

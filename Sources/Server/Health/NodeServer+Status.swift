@@ -130,6 +130,10 @@ extension NodeServer {
     if replica.healthState.serves {
       let counts = replica.withBook { (transfers: $0.transferCount, assets: $0.assets.count, timers: $0.deadlineCount) }
       (status.transfers, status.assets, status.cancelAfters) = (counts.transfers, counts.assets, counts.timers)
+      let ids = replica.withBook { $0.rememberedIDs(asOf: Stamp(milliseconds: time)) }
+      (status.clientOrderIDs, status.clientOrderIDsMax, status.clientOrderIDSeconds) = (
+        ids.count, ids.countMax, ids.seconds
+      )
     }
     status.obstacle = status.obstacle ?? memory.refusal?.text
     blameDisk(&status)
@@ -160,19 +164,19 @@ extension NodeServer {
       WriterChange(member: names([$0.origin])[0], writes: $0.writes, view: $0.view, at: $0.at)
     }
     status.rules = inner.rules.rawValue
-    if inner.rules < configuration.rulesMax { status.upgradeAwaits = nodesToUpgrade }
+    if inner.rules < configuration.rulesMax { status.upgradeAwaits = nodesToUpgrade(to: configuration.rulesMax) }
     status.origins = replica.viewValue.origins.count
     status.originsMax = replica.viewValue.originsMax
   }
 
   /// The voters that are away, and the linked nodes that have an older program.
-  private var nodesToUpgrade: [String] {
+  func nodesToUpgrade(to rules: Rules) -> [String] {
     let linked = links.all.compactMap { replica.origin(of: $0.peer) }
     let tieBreaker = roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
     let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
       $0 != replica.member && !linked.contains($0)
     }
-    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < configuration.rulesMax }
+    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }
     return Set(names(away) + older.map { name(of: $0) }).sorted()
   }
 

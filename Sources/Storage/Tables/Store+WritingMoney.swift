@@ -57,6 +57,7 @@ extension Store {
       if let from = transfer.from { changes[from, transfer.asset].total &-= transfer.amount.units }
       if let to = transfer.to { changes[to, transfer.asset].total &+= transfer.amount.units }
     case .change(let change):
+      guard change.clientOrderIDsMax == nil else { return }
       try database.run(
         """
         INSERT OR REPLACE INTO instrument_changes (dot, stamp, instrument, status, maker_rate, taker_rate, min_notional)

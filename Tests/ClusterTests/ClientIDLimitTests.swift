@@ -1,0 +1,38 @@
+import OrderBook
+import RialtoClient
+import Testing
+
+@Suite(.endsIfItHangs) struct ClientIDLimitTests {
+  @Test func theLimitOutlivesItsEntryARestartAndAJoin() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
+      var client = try await cluster.connect("n1")
+      let instrument = try await client.openMarket()
+      func order(_ id: UInt64) async throws -> Command {
+        .order(
+          Order(
+            instrument: instrument, account: AccountID(1), side: .buy, timeInForce: .immediateOrCancel, priceTicks: 10,
+            quantityLots: 100, clientOrderID: ClientOrderID(id),
+            clientTimeMilliseconds: try await client.status().clockMilliseconds ?? 0))
+      }
+      for id in 1...UInt64(5) { try await client.settled(order(id)) }
+      let entry = try await client.done(.rememberIDs(atMost: 3)).dot
+      try await eventually("the entry is in no log") {
+        try await client.accepted(.cancelAll(CancelAll(account: AccountID(1), instrument: Dot("9-9")!)))
+        try await Task.sleep(for: .milliseconds(100))
+        return try await client.status().logBase[safely: entry.origin] >= entry.sequence
+      }
+      try await cluster.stop("n1")
+      try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0)
+      try await expectWriters(cluster, ["n1", "n2"])
+      client = try await cluster.connect("n2")
+
+      let status = try await client.status()
+      #expect(status.clientOrderIDs == 3 && status.clientOrderIDsMax == 3 && status.clientOrderIDSeconds ?? 600 < 600)
+      #expect(try await client.execute(order(3)).rejection == .repeated)
+      #expect(try await client.execute(order(2)).rejection == nil)
+      _ = try await [client, try await cluster.connect("n1")].expectAgreement()
+    }
+  }
+}
