@@ -34,6 +34,12 @@ public struct AppliedRun: Sendable {
     @inlinable public var key: OrderKey { packed.key }
     public var entry: Entry { Entry(stamp: packed.entryStamp, payload: other?.payload ?? Payload(packed)) }
 
+    /// The order that it places. Most other entries are not unpacked for this.
+    package var order: Order? {
+      guard packed.isOrder || other != nil, case .command(.order(let order)) = entry.payload else { return nil }
+      return order
+    }
+
     /// Every amend of a log is packed.
     @inlinable package var cause: OrderState.Cause {
       OrderState.Cause(entry: dot, stamp: packed.entryStamp, givesQuantity: packed.amendsQuantity)

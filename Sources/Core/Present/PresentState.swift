@@ -150,7 +150,7 @@ package struct PresentState: Sendable {
 
   /// - Returns: the slot of the entry's order, if it has one.
   @inline(never) private mutating func placeOther(_ item: Item) -> Int? {
-    guard case .command(.order(let order)) = item.pointee.entry.payload else { return nil }
+    guard let order = item.pointee.order else { return nil }
     let state = OrderState(order, item.pointee.dot, position.stamp)
     return orders.add(FinalOrder(state), owner: notePlacing(by: order.account), changedEntry: entries)
   }

@@ -30,7 +30,11 @@ struct AuditTally {
     fills.reserveCapacity(count / 2)
     places = DotPlaces(expecting: count / 2)
     for part in parts {
-      for index in part.items { try take(part.run.items[index], part.run.events(at: index), stored) }
+      for index in part.items {
+        try part.run.withEvents(of: index..<index + 1) { (events) throws(StoreError) in
+          try take(part.run.items[index], events, stored)
+        }
+      }
     }
   }
 
@@ -38,11 +42,11 @@ struct AuditTally {
   func account(of order: Dot) -> AccountID? { places[order].map { orders[$0].state.order.account } }
 
   private mutating func take(
-    _ item: AppliedRun.Item, _ events: ArraySlice<OrderEvent>, _ stored: StoredOrder
+    _ item: AppliedRun.Item, _ events: EventRun, _ stored: StoredOrder
   ) throws(StoreError) {
     let cause = item.cause
     var isOrder = false
-    if case .command(.order(let order)) = item.entry.payload {
+    if let order = item.order {
       isOrder = true
       placed += 1
       places.set(orders.count, for: cause.entry)
