@@ -28,8 +28,9 @@ package enum LoadFlow: String, CaseIterable, Sendable {
 /// Frames of operations that are encoded before the load begins, and are sent round and round.
 ///
 /// A frame encodes each id and time as the difference from the one before. So only its operations up to the first order
-/// are encoded when it is sent, with the time of day and the ids of that round. A market's round ends with cancels for
-/// all that is open, so every round finds the same book.
+/// are encoded when it is sent, with the time of day and the ids of that round. A market's round ends with a cancel-all
+/// for each account. Frames overtake each other, so some orders stay that the flow believes filled, and they would
+/// add up.
 struct LoadTape {
   struct Frame {
     /// The index into `accounts`.
@@ -113,10 +114,7 @@ struct LoadTape {
       let trader = turns.nextTurn(of: perFrame, into: &operations)
       record(operations, of: trader)
     }
-    for trader in accounts.indices {
-      let cancels = turns.closingTurn(of: trader)
-      if !cancels.isEmpty { record(cancels, of: trader) }
-    }
+    for trader in accounts.indices { record([FlowOperation(.cancelAll, id: 0)], of: trader) }
   }
 
   private mutating func record(_ operations: [FlowOperation], of connection: Int) {

@@ -41,11 +41,6 @@ package struct TraderTurns {
     return trader
   }
 
-  /// Cancels for all open orders of a trader. After those of all traders the book is empty.
-  package func closingTurn(of trader: Int) -> [FlowOperation] {
-    placed[trader].filter(flow.market.isOpen).map(flow.cancel)
-  }
-
   private mutating func add(_ operation: FlowOperation, of trader: Int, to operations: inout [FlowOperation]) {
     operations.append(operation)
     guard operation.kind.isOrder else { return }

@@ -40,6 +40,7 @@ struct LoadTapeTests {
       for command in commands {
         if command.account != tape.accounts[frame.connection] { wrong += 1 }
         if case .cancel = command { cancels += 1 }
+        if case .cancelAll = command { cancels += 1 }
         if case .order(let order) = command,
           order.clientTimeMilliseconds != time || !ids.insert(order.clientOrderID).inserted
         {
@@ -53,7 +54,10 @@ struct LoadTapeTests {
         for case .filled in events.events { fills[fills.count - 1] += 1 }
       }
       if commands.count != frame.count || cancels != frame.cancels { wrong += 1 }
-      if engine.restingOrders == 0, sequence > UInt64(6_400 * fills.count) { fills.append(0) }
+      if sequence == UInt64(1 + (6_400 + tape.accounts.count) * fills.count) {
+        #expect(engine.restingOrders == 0)
+        fills.append(0)
+      }
     }
     #expect(wrong == 0)
     #expect(fills[0] > 100 && fills == [fills[0], fills[0], fills[0], 0])

@@ -30,7 +30,6 @@ struct TraderTurnsTests {
       }
     }
     #expect(foreign == 0 && (42...46).contains(cancels / 640))
-    #expect((0..<1_000).allSatisfy { trader in turns.closingTurn(of: trader).allSatisfy { owners[$0.id] == trader } })
   }
 }
 

@@ -28,8 +28,8 @@ extension BenchCommand {
                    needs some ten GB of disk, and runs only with --long or --only
 
         A whole run with --before takes about twenty minutes; --quick takes about five and gives rougher figures. \
-        Keep the machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an earlier run; \
-        it copies the pictures that commands drew themselves from that directory.
+        Keep the machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an \
+        earlier run; it copies the pictures that commands drew themselves from that directory.
 
         Fields of --json:
           good, seed, quick, command, machine, report
