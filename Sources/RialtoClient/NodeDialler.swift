@@ -73,7 +73,9 @@ struct NodeDialler: Sendable {
     let bootstrap = ClientBootstrap(group: group)
       .connectTimeout(.milliseconds(timeouts.connectMilliseconds))
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256 * 1024))
+      .channelOption(
+        .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 4_096, initial: 4_096, maximum: 256 * 1024)
+      )
       .channelOption(.writeBufferWaterMark, value: .init(low: 256 * 1024, high: 1024 * 1024))
     do {
       return try await bootstrap.connect(host: address.host, port: Int(address.port)) { channel in

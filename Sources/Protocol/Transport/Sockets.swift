@@ -3,9 +3,10 @@ import NIOCore
 import NIOPosix
 import Primitives
 
-/// Opens sockets the way Rialto wants them: no Nagle, large fixed reads, a bounded queue of unsent bytes.
+/// Opens sockets the way Rialto wants them: no Nagle, reads that grow with the traffic, a bounded queue of unsent bytes.
 public enum Sockets {
-  static let receiveBytes = 256 * 1024
+  /// A connection keeps its buffer, so a thousand quiet clients must not each have the largest one.
+  private static let reads = AdaptiveRecvByteBufferAllocator(minimum: 4 * 1024, initial: 4 * 1024, maximum: 256 * 1024)
   /// After a connection that could not be accepted. Without a rest the event loop would try again at once, for ever.
   static let acceptRestMilliseconds: Int64 = 100
 
@@ -35,7 +36,7 @@ public enum Sockets {
       .serverChannelOption(.backlog, value: 256)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: receiveBytes))
+      .childChannelOption(.recvAllocator, value: reads)
       .childChannelOption(.allowRemoteHalfClosure, value: false)
       .childChannelOption(
         .writeBufferWaterMark,
@@ -62,7 +63,7 @@ public enum Sockets {
     ClientBootstrap(group: group)
       .connectTimeout(.milliseconds(timeoutMilliseconds))
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: receiveBytes))
+      .channelOption(.recvAllocator, value: reads)
       .channelOption(
         .writeBufferWaterMark,
         value: .init(low: Limits.peerQueueBytesMax / 4, high: Limits.peerQueueBytesMax)
