@@ -166,5 +166,5 @@ import Testing
 }
 
 extension [UInt64] {
-  fileprivate subscript(safely origin: OriginIndex) -> UInt64 { origin.int < count ? self[origin.int] : 0 }
+  subscript(safely origin: OriginIndex) -> UInt64 { origin.int < count ? self[origin.int] : 0 }
 }

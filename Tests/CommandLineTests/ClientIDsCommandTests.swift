@@ -21,9 +21,10 @@ struct ClientIDsCommandTests {
       }
       let set = try await Self.run("client-ids --max 1000 --json", cluster).json()
       #expect(set["client_order_ids_max"] as? Int == 1_000 && set["client_order_id_seconds"] as? Int == 600)
-      #expect(try await Self.run("log", cluster).output.contains("remember at most 1,000 client order ids"))
+      let node = try cluster.address("n1")
+      #expect(try await Self.run("log \(node)", cluster).output.contains("remember at most 1,000 client order ids"))
 
-      try await Self.run("flow random --count 4000", cluster)
+      try await Self.run("flow random --count 4000 --to \(node)", cluster)
       #expect(try await Self.run("status", cluster).output.contains("not ten minutes (1,000 of at most 1,000)"))
     }
   }
