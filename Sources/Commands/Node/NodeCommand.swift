@@ -88,7 +88,7 @@ struct NodeCommand: AsyncParsableCommand {
       While orders keep coming, milliseconds to collect them for one batch. Less answers sooner and takes more \
       processor time; 0 sends each at once.
       """)
-  var gatherMilliseconds: UInt64 = 5
+  var gatherMilliseconds: UInt64 = 6
   @Option(name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.")
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
   @Option(help: "Time for one full check of the book in memory against its hashes.")

@@ -41,7 +41,7 @@ public struct NodeConfiguration: Sendable {
   /// When writers are dropped, and silent members removed.
   public var writers = WriterConfiguration()
   /// While orders keep coming, the time from one of this node's batches to the next; 0 sends each order at once.
-  public var gatherMicroseconds: UInt64 = 5_000
+  public var gatherMicroseconds: UInt64 = 6_000
   /// The newest rules that this node follows. Tests lower it to stand in for an earlier version.
   package var rulesMax = Rules.newest
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.
