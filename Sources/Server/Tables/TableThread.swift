@@ -36,6 +36,8 @@ final class TableThread: @unchecked Sendable {
 
   /// A node that is told to stop leaves more to its next start.
   private static let partsAtTheEnd = 8
+  /// On full processors the event loop goes first. With a much lower priority, other programs could starve the tables.
+  private static let niceness: Int32 = 5
 
   typealias Chore = @Sendable (Store) throws(StoreError) -> Void
 
@@ -172,6 +174,8 @@ final class TableThread: @unchecked Sendable {
   }
 
   private func run() {
+    // On Linux this affects only the calling thread.
+    _ = nice(Self.niceness)
     condition.lock()
     defer { condition.unlock() }
     while !isEnding {
