@@ -1,3 +1,4 @@
+import CMemory
 import Primitives
 
 /// Looking ahead in a batch: asking for memory before the entry that needs it is applied.
@@ -28,6 +29,10 @@ extension MatchingEngine {
   /// As above, of entries that lie one after another.
   /// - Parameter count: `lookaheadRun` at most.
   @inline(never) public mutating func prepare(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
+    // The next run probably follows, and its batch has left the caches while it waited for its turn.
+    for offset in stride(from: 0, to: count * MemoryLayout<PackedEntry>.stride, by: 64) {
+      rialto_prefetch(UnsafeRawPointer(entries + count) + offset)
+    }
     prepareNames(entries, count)
     if books.recentHasRules, books.recentBook < books.count { prepareBalances(entries, count) }
     guard restingOrders > Self.ordersInCaches else { return }
@@ -84,6 +89,16 @@ extension MatchingEngine {
       ledger.prefetch(cell: cell)
     }
     for place in 0..<count { ledger.prefetchBalance(in: awaited[place]) }
+  }
+
+  /// Asks for the order that a later undo record lets go, and for the name of a sooner one. Under load they have left
+  /// the caches by the time they are final.
+  @inline(__always) mutating func prepareSettling(after position: UInt64) {
+    let (later, sooner) = (
+      undoLog[position &+ UInt64(Self.lookaheadRun)], undoLog[position &+ UInt64(Self.lookaheadRun / 2)]
+    )
+    orders.prefetch(later.slot &* later.releasedOrders)
+    ids.prefetch(orders[sooner.slot &* sooner.releasedOrders].clientRecord)
   }
 
   /// Asks for what a new order will stand behind.

@@ -39,6 +39,7 @@ extension MatchingEngine {
   @inline(never) private mutating func settleOthers(through mark: UInt64) {
     let recordsBefore = settledRecords
     for position in undoLog.start..<mark {
+      prepareSettling(after: position)
       let record = undoLog[position]
       if record.tag & UndoRecord.extras != 0 { releaseExtras(of: record.slot) }
       switch record.kind {

@@ -87,7 +87,7 @@ extension MatchingEngine {
     return record
   }
 
-  /// Goes on with an accepted order that may trade, or whose place in the book has to be made.
+  /// Continues with an accepted order that may trade, or whose place in the book has to be made.
   @inline(never) private mutating func enter(
     _ entry: UnsafePointer<PackedEntry>, _ record: UInt32, _ balance: UInt32, _ tape: inout EventTape
   ) -> EntryOutcome {

@@ -1,3 +1,4 @@
+import CMemory
 import EventLog
 import OrderBook
 import Primitives
@@ -89,7 +90,9 @@ package struct PresentState: Sendable {
         var (rest, start) = (all, 0)
         for place in items.indices {
           let item = first + place
+          run.items.prefetch(place + 3 * Self.lookahead)
           if place + Self.lookahead < items.count {
+            rialto_prefetch(all.words.baseAddress?.advanced(by: start + Self.lookaheadWords))
             orders.prefetch(
               cellOf: all.subject(atWord: item[Self.lookahead].eventsEnd),
               orderOf: all.subject(atWord: item[Self.lookahead / 2].eventsEnd))
@@ -105,6 +108,7 @@ package struct PresentState: Sendable {
 
   /// While an entry is taken, the order of the one this much later is asked for.
   private static var lookahead: Int { 8 }
+  private static var lookaheadWords: Int { 128 }
 
   /// An item is large, and is read where it lies.
   private typealias Item = UnsafePointer<AppliedRun.Item>
