@@ -15,7 +15,8 @@ import Testing
             quantityLots: 100, clientOrderID: ClientOrderID(id),
             clientTimeMilliseconds: try await client.status().clockMilliseconds ?? 0))
       }
-      for id in 1...UInt64(5) { try await client.settled(order(id)) }
+      var first: [Dot] = []
+      for id in 1...UInt64(5) { first.append(try await client.settled(order(id)).dot) }
       let entry = try await client.done(.rememberIDs(atMost: 3)).dot
       try await eventually("the entry is in no log") {
         try await client.accepted(.cancelAll(CancelAll(account: AccountID(1), instrument: Dot("9-9")!)))
@@ -25,13 +26,18 @@ import Testing
       try await cluster.stop("n1")
       try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0)
-      try await expectWriters(cluster, ["n1", "n2"])
+      // Its connections end when it reloads.
+      try await eventually("n2 takes orders") { (try? await cluster.connect("n2").status().ready) == true }
+      try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])
+      #expect(cluster.log.contains("starting from snapshot"))
       client = try await cluster.connect("n2")
 
       let status = try await client.status()
       #expect(status.clientOrderIDs == 3 && status.clientOrderIDsMax == 3 && status.clientOrderIDSeconds ?? 600 < 600)
-      #expect(try await client.execute(order(3)).rejection == .repeated)
-      #expect(try await client.execute(order(2)).rejection == nil)
+      let (kept, forgotten) = (try await client.settled(order(5)).dot, try await client.settled(order(2)).dot)
+      // A repeat is one more name of the first order.
+      #expect(try await client.order(kept, is: .cancelled).dot == first[4])
+      #expect(try await client.order(forgotten, is: .cancelled).dot == forgotten)
       _ = try await [client, try await cluster.connect("n1")].expectAgreement()
     }
   }

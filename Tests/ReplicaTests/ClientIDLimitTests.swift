@@ -18,9 +18,12 @@ import Testing
     #expect(cluster.nodes[0].refused == [.olderProgram])
 
     cluster.give(.linkDown(cluster.peer(2)), to: 0)
+    cluster.cut = [2]
+    cluster.run(milliseconds: 3_000)
     cluster.submit([.rememberIDs(atMost: 5_000)], to: 0)
     #expect(cluster.nodes[0].refused == [.olderProgram, .olderProgram])
 
+    cluster.cut = []
     cluster.programsWithoutIDLimit = []
     cluster.restart(2)
     cluster.run(milliseconds: 3_000)
@@ -36,5 +39,8 @@ import Testing
     cluster.restart(2)
     cluster.run(milliseconds: 500)
     #expect(cluster.nodes[0].notices.contains(.olderProgram(cluster.peer(2))) == isSet)
+    // This network closes no link: the node goes unheard all the same.
+    cluster.run(milliseconds: 3_000)
+    #expect(cluster.nodes[0].replica.status.writers.contains(cluster.origin(2)) != isSet)
   }
 }

@@ -44,6 +44,11 @@ extension Replica {
     if hasRetiredLogs { tellVector(to: peer) }
   }
 
+  /// Whether a peer could read this cluster's views, but not its log. It must not join before its link is closed.
+  func cannotFollow(_ peer: PeerIndex) -> Bool {
+    peers.rules(of: peer).map { $0 > .first && $0 < rulesNeeded } ?? false
+  }
+
   /// A heartbeat has come. A newer program would have named its version before.
   mutating func assumeFirstRules(of peer: PeerIndex) {
     guard peers.rules(of: peer) == nil else { return }
