@@ -67,13 +67,15 @@ extension NodeServer {
 
   private func stepReplica(now: NIODeadline) {
     tables.anticipate(replica)
+    // A deadline that is over needs no turn any more. The others are set again below.
+    if orders.commitWaitsUntil(now: now) == nil, timer.laterDeadline != orders.gathersUntil(now: now) {
+      timer.cancelLaterTurn()
+    }
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
       if sessions[submission.session] == nil { submission.wantsReports = false }
       runtime.input(.submit(submission))
     }
-    let awaitsBatches = awaitsBatches()
-    if !awaitsBatches, orders.waitingCommands == 0 { timer.cancelLaterTurn() }
-    runtime.endTurn(mayWrite: !awaitsBatches)
+    runtime.endTurn(mayWrite: !awaitsBatches())
   }
 
   /// Whether the next commit waits for the batches of peers. Only authors that send their own are known by their link.

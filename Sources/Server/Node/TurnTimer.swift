@@ -17,12 +17,19 @@ final class TurnTimer {
   func requestTurn() -> Bool { !exchange(&isTurnScheduled, with: true) }
   func beginTurn() { isTurnScheduled = false }
 
-  /// Sets a later turn, in place of the one that is set.
+  /// Makes sure of a turn by this time. An earlier one sets its own successor.
   func scheduleTurn(at deadline: NIODeadline, _ body: @escaping () -> Void) {
-    guard laterTurn?.deadline != deadline else { return }
+    guard deadline < laterTurn?.deadline ?? .distantFuture else { return }
     cancelLaterTurn()
-    laterTurn = (deadline, loop.assumeIsolated().scheduleTask(deadline: deadline, body))
+    let task = loop.assumeIsolated().scheduleTask(deadline: deadline) { [self] in
+      // A task that is already due cannot be cancelled, and must not forget its successor.
+      if laterTurn?.deadline == deadline { laterTurn = nil }
+      body()
+    }
+    laterTurn = (deadline, task)
   }
+
+  var laterDeadline: NIODeadline? { laterTurn?.deadline }
 
   func cancelLaterTurn() { laterTurn.take()?.task.cancel() }
 
