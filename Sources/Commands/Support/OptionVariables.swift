@@ -29,8 +29,8 @@ struct OptionVariables {
   ]
   /// Options that mean the same in a node and in other commands.
   private static let common = ["json", "log-level", "cluster-secret"]
-  /// Options that mean something else in each command that has them.
-  private static let ambiguous = ["from", "out", "force"]
+  /// Options whose name says too little without their command.
+  private static let ambiguous = ["from", "out", "force", "max"]
   /// Options that exclude each other, within one command or, with nil, in all. One on the command line turns off the
   /// other's variable.
   private static let rivals: [(command: String?, options: [String])] = [
