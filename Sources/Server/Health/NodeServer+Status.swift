@@ -176,8 +176,11 @@ extension NodeServer {
     let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
       $0 != replica.member && !linked.contains($0)
     }
-    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }
-    return Set(names(away) + older.map { name(of: $0) }).sorted()
+    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }.map { peer in
+      guard replica.origin(of: peer) == nil, let link = links[peer] else { return name(of: peer) }
+      return "\(name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
+    }
+    return Set(names(away) + older).sorted()
   }
 
   /// The missing nodes that `peers` does not show as such. A node that is no member need not be linked to every
