@@ -81,6 +81,8 @@ extension Runtime {
         guard contents.bases == snapshot.bases else { throw .invalid(field: "bases") }
         usable = snapshot
       } catch {
+        // Its hash is right, so a newer program wrote it. Dropping it could cost a compacted log everything.
+        if case .unknown = error { throw error }
         host.noticed(.snapshotDamaged(number: info.number, reason: "\(error)"))
         try disk.drop(info)
       }

@@ -83,6 +83,34 @@ import Testing
     }
   }
 
+  @Test func aSnapshotOfALaterVersionStopsTheStartAndStays() async throws {
+    try await withCluster(1, salt: 8) { cluster in
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await tradeUntilCompacted(cluster, try await cluster.defineInstrument(), ["n1"])
+      try await cluster.stop("n1")
+      func stored() throws -> [Snapshot] {
+        let store = try Store.openReadOnly(directory: cluster.directory("n1"))
+        defer { store.close() }
+        return try store.snapshots.map { try store.snapshot($0) }
+      }
+      let before = try stored()
+      let newest = try #require(before.last)
+      try #require(newest.pieces.count == 1)
+      var bytes = newest.bytes
+      // The book's version follows the tag and the cluster.
+      bytes["rialto.snapshot.1".utf8.count + Hash256.byteCount] = 99
+      try change(
+        cluster.directory("n1") + "/" + Store.fileName,
+        """
+        UPDATE snapshot_pieces SET bytes = x'\(bytes.hex)' WHERE number = \(newest.info.number);
+        UPDATE snapshots SET hash = x'\(SHA256().hash(bytes))' WHERE number = \(newest.info.number)
+        """)
+      let error = await #expect(throws: (any Error).self) { try await cluster.start("n1") }
+      #expect(error.map { "\($0)" }?.contains("upgrade this node") == true, "\(String(describing: error))")
+      #expect(try stored().count == before.count)
+    }
+  }
+
   @Test func aRestartReadsTheTailAndSurvivesADamagedSnapshot() async throws {
     try await withCluster(1, salt: 8) { cluster in
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
