@@ -31,6 +31,8 @@ public final class Store {
   static let journalFormat = 9
   /// Replaces both for good once the file holds an entry of money, or old rows were dropped from its tables.
   static let moneyFormat = 10
+  /// Replaces all of them for good once an operator has set the limit of client order ids.
+  static let idLimitFormat = 11
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.

@@ -28,7 +28,7 @@ import Testing
       entries: 7, historyBegins: Stamp(2), notes: ["a note"])
     var encoder = BackupEncoder()
     let pieces: [BackupPiece] = [
-      .begin(cluster: .zero, node: NodeID(.zero), hasMoney: true), .accounts([1]), .table("t", columns: ["c"]),
+      .begin(cluster: .zero, node: NodeID(.zero), mark: .money), .accounts([1]), .table("t", columns: ["c"]),
       .rows([5]), .rows([6]), .end(summary),
     ]
     for piece in pieces { try encoder.add(piece) }

@@ -158,20 +158,22 @@ import Testing
     }
   }
 
-  @Test func theMarkOfMoneyOutlivesJournalAndSalvage() throws {
+  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11")])
+  func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
     try store.writeAudit(Self.market().whole)
     let before = try store.auditDump()
-    try store.markMoney()
+    try store.raiseMark(to: mark)
+    try store.raiseMark(to: .money)
     _ = try store.beginJournal(reserves: false)
-    #expect(try store.database.setting("user_version") == "10")
+    #expect(try store.database.setting("user_version") == version)
     try store.endJournal()
-    #expect(try store.database.setting("user_version") == "10")
+    #expect(try store.database.setting("user_version") == version)
     store.close()
     _ = try Store.salvage(directory: directory.path, identity: .ours) { _, _ in }
     let salvaged = try directory.open()
-    #expect(try salvaged.database.setting("user_version") == "10")
+    #expect(try salvaged.database.setting("user_version") == version)
     #expect(try salvaged.auditDump() == before)
   }
 }

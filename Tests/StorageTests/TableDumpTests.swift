@@ -38,7 +38,7 @@ import Testing
   @Test func everyValueComesBackWithItsTypeAndUsersTablesStayBehind() throws {
     let (source, target) = (try TemporaryDirectory(), try TemporaryDirectory())
     let (parts, rows) = try parts(in: source.path, rows: 6_000)
-    let loader = try TableLoader(directory: target.path, identity: Self.identity, hasMoney: true)
+    let loader = try TableLoader(directory: target.path, identity: Self.identity, mark: .idLimit)
     for part in parts { try loader.add(part) }
     #expect(throws: StoreError.self) { try Store.openReadOnly(directory: target.path) }
     try loader.finish(isSecure: true) { _, _ in }
@@ -47,7 +47,7 @@ import Testing
       try Store.openReadOnly(directory: target.path), try Store.openReadOnly(directory: source.path)
     )
     #expect(try contents(copy) == rows && rows.count == 6_000)
-    #expect(try copy.isMarkedForMoney() && Store.isMarkedSecure(directory: target.path))
+    #expect(try copy.mark() == .idLimit && Store.isMarkedSecure(directory: target.path))
     let names = "SELECT name FROM sqlite_master WHERE name <> 'mine' ORDER BY name"
     #expect(try copy.database.rows(names) { $0.string(0) } == original.database.rows(names) { $0.string(0) })
     #expect(try !StoreSchema.hasTable("mine", copy.database))
@@ -55,7 +55,7 @@ import Testing
 
   @Test func aTableOrColumnOfANewerVersionIsRefused() throws {
     let target = try TemporaryDirectory()
-    let loader = try TableLoader(directory: target.path, identity: Self.identity, hasMoney: false)
+    let loader = try TableLoader(directory: target.path, identity: Self.identity, mark: .plain)
     #expect(throws: CodecError.self) { try loader.add(.rows([5])) }
     for (name, columns) in [
       ("later", ["a"]), ("fills", ["number", "later"]), ("fills", []), ("fills; --", ["number"]),
@@ -71,7 +71,7 @@ import Testing
       parts.firstIndex { if case .table(let table) = $0 { table.name == "rejections" } else { false } })
     let bytes: [UInt8] = if case .rows(let bytes) = parts[place + 1] { bytes } else { [] }
     try #require(!bytes.isEmpty)
-    let loader = try TableLoader(directory: target.path, identity: Self.identity, hasMoney: false)
+    let loader = try TableLoader(directory: target.path, identity: Self.identity, mark: .plain)
     var generator = SeededGenerator(seed: 6)
     var refused = 0
     for _ in 0..<500 {

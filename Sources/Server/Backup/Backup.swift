@@ -55,9 +55,9 @@ package enum Backup {
       while let bytes = try next() {
         try decoder.feed(bytes) { piece in
           switch piece {
-          case .begin(let cluster, let node, let hasMoney):
+          case .begin(let cluster, let node, let mark):
             let identity = StoreIdentity(cluster: cluster, node: node)
-            loader = try TableLoader(directory: directory, identity: identity, hasMoney: hasMoney)
+            loader = try TableLoader(directory: directory, identity: identity, mark: mark)
           case .accounts(let bytes): try SecretFile.replace(directory + "/" + SharedKeyFile.name, bytes: bytes)
           case .table(let name, let columns): try loader?.add(.table(TableShape(name: name, columns: columns)))
           case .rows(let bytes): try loader?.add(.rows(bytes))

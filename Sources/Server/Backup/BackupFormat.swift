@@ -1,4 +1,5 @@
 import Primitives
+import Storage
 
 /// Why a backup cannot be made or used. The text says what to do.
 package struct BackupError: Error, Equatable, CustomStringConvertible {
@@ -13,7 +14,7 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
 
 /// One piece of a backup. The first is `begin`, the last `end`. Source: `docs/internals/backup.md`.
 package enum BackupPiece: Equatable {
-  case begin(cluster: Hash256, node: NodeID, hasMoney: Bool)
+  case begin(cluster: Hash256, node: NodeID, mark: FileMark)
   /// The file `accounts`.
   case accounts([UInt8])
   /// The rows that follow belong to this table.
@@ -29,11 +30,11 @@ package enum BackupPiece: Equatable {
 
   fileprivate func write(to writer: inout ByteWriter) throws {
     switch self {
-    case .begin(let cluster, let node, let hasMoney):
+    case .begin(let cluster, let node, let mark):
       writer.write(1 as UInt8)
       writer.write(cluster)
       writer.write(node.hash)
-      writer.write(hasMoney)
+      writer.write(mark.rawValue)
     case .accounts(let bytes):
       writer.write(2 as UInt8)
       writer.write(bytes)
@@ -55,7 +56,7 @@ package enum BackupPiece: Equatable {
     switch try reader.readByte("kind") {
     case 1:
       self = try .begin(
-        cluster: reader.readHash("cluster"), node: NodeID(reader.readHash("node")), hasMoney: reader.readFlag("money"))
+        cluster: reader.readHash("cluster"), node: NodeID(reader.readHash("node")), mark: reader.readCase("mark"))
     case 2: self = .accounts(try reader.readBytes(reader.remaining, "accounts"))
     case 3:
       let name = try reader.readText("table", max: Self.nameBytesMax)

@@ -98,7 +98,7 @@ package final class BackupSource {
     switch stage {
     case .new:
       let identity = store.identity
-      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, hasMoney: store.isMarkedForMoney()))
+      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, mark: store.mark()))
       if let accounts { try encoder.add(.accounts([UInt8](accounts))) }
       stage = .dumping(try TableDump(store, logThrough: summary.isCut ? logEnd : nil))
     case .dumping(let dump):

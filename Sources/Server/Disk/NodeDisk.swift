@@ -39,7 +39,8 @@ package final class NodeDisk {
   let syncer = JournalSyncer()
   /// A present that waits until the journal has its entries.
   private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
-  private var moneyMark = MoneyMark()
+  /// The mark that the journal's batches need, and the one that the file is known to have.
+  private var marks = (needed: FileMark.plain, set: FileMark.plain)
   private var isCutting: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   private var present: () -> PresentState = { PresentState() }
@@ -323,12 +324,7 @@ extension NodeDisk: Disk {
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
-    if moneyMark.isDue(before: write.batches) {
-      // Borrowing the store waits for the run that is being written, so look first.
-      moneyMark.isSet =
-        (try? store.isMarkedForMoney()) == true
-        || ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.markMoney() } != nil
-    }
+    markFile(before: write.batches)
     do throws(StoreError) {
       syncer.begin(try journal.begin(commit))
     } catch {
@@ -336,6 +332,19 @@ extension NodeDisk: Disk {
       return .failed
     }
     return finishCommit(waiting: syncer.patienceMilliseconds)
+  }
+
+  /// No commit waits for another program's lock: the mark then follows with a later one.
+  private func markFile(before batches: [Batch]) {
+    let needed = max(marks.needed, FileMark(batches))
+    marks.needed = needed
+    guard marks.set < needed else { return }
+    // Borrowing the store waits for the run that is being written, so look first.
+    if (try? store.mark()) ?? .plain >= needed
+      || ifUnlocked("cannot write the log", { (store) throws(StoreError) in try store.raiseMark(to: needed) }) != nil
+    {
+      marks.set = needed
+    }
   }
 
   package func base(of origin: OriginIndex) -> LogBase? { store.base(of: origin) }
@@ -435,7 +444,9 @@ extension NodeDisk: Disk {
     records: [(key: String, value: [UInt8])]
   ) -> Bool {
     let (seed, checkpoints) = (contents.auditSeed, contents.checkpoints)
+    let mark: FileMark = contents.engine.hasSetIDLimit ? .idLimit : .plain
     return attempt { store -> Void in
+      try store.raiseMark(to: mark)
       thread.forgetAudit()
       try store.install(snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints)
     } != nil

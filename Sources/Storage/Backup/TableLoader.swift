@@ -19,19 +19,19 @@ package final class TableLoader {
   private var current: (insert: BulkInsert, columns: Int)?
 
   /// - Parameter directory: exists, and has no node's file.
-  package init(directory: String, identity: StoreIdentity, hasMoney: Bool) throws(StoreError) {
+  package init(directory: String, identity: StoreIdentity, mark: FileMark) throws(StoreError) {
     (self.directory, self.identity) = (directory, identity)
     let path = directory + "/" + Store.fileName
     guard access(path, F_OK) != 0 else { throw .notWritable(path: path, reason: "it exists already") }
     unlink(path + ".partial")
     known = try TableShape.ofNewFile()
     database = try SQLiteConnection(path + ".partial", flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
-    indexes = try Self.begin(database, identity: identity, hasMoney: hasMoney)
+    indexes = try Self.begin(database, identity: identity, mark: mark)
   }
 
   /// Makes the tables without their indexes, and begins the one transaction.
   private static func begin(
-    _ database: SQLiteConnection, identity: StoreIdentity, hasMoney: Bool
+    _ database: SQLiteConnection, identity: StoreIdentity, mark: FileMark
   ) throws(StoreError) -> [(name: String, sql: String)] {
     try StoreSchema.check(database, identity: identity)
     // Nothing is ever rolled back: a file that fails is discarded.
@@ -44,7 +44,7 @@ package final class TableLoader {
     }
     try database.run("BEGIN")
     for index in indexes { try database.execute("DROP INDEX \(index.name)") }
-    if hasMoney { try database.execute("PRAGMA user_version = \(Store.moneyFormat)") }
+    if let format = mark.format { try database.execute("PRAGMA user_version = \(format)") }
     return indexes
   }
 

@@ -24,7 +24,7 @@ extension Store {
     let commit = JournalCommit(batches: batches, ends: ends, records: records, checkpoints: checkpoints)
     if commit.isEmpty { return }
     try commit.checkFollows { heads[$0]?.sequence ?? 0 }
-    if !batches.allSatisfy(\.entries.isOfFirstRules) { try markMoney() }
+    try raiseMark(to: FileMark(batches))
     try write { try insert([commit]) }
     try inserted([commit])
   }

@@ -109,7 +109,7 @@ extension Store {
     try checkOwner()
     // A power cut before the end leaves the old file in its place.
     try database.execute("PRAGMA synchronous = OFF")
-    if (try? database.integer("PRAGMA damaged.user_version")) == Int64(Self.moneyFormat) { try markMoney() }
+    try raiseMark(to: FileMark(format: try? database.integer("PRAGMA damaged.user_version")))
     salvage.areRecordsDamaged = try !copyRecords()
     try copyLog(&salvage)
     try copySnapshots(&salvage)

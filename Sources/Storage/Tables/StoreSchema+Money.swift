@@ -82,20 +82,3 @@ extension StoreSchema {
 
   private static let instrumentColumns = "dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp"
 }
-
-extension Store {
-  /// Gives the file a format that programs without money refuse, for good. They would take its batches for damage.
-  /// - Throws: `locked` if another program is writing; `io` stops all writing.
-  package func markMoney() throws(StoreError) {
-    if try !isMarkedForMoney() { try write { try setFormat(Self.moneyFormat) } }
-  }
-
-  /// - Precondition: in a transaction.
-  func setFormat(_ format: Int) throws(StoreError) {
-    if try !isMarkedForMoney() { try database.execute("PRAGMA user_version = \(format)") }
-  }
-
-  package func isMarkedForMoney() throws(StoreError) -> Bool {
-    try database.integer("PRAGMA user_version") == Int64(Self.moneyFormat)
-  }
-}

@@ -14,7 +14,7 @@ enum BackupChecks {
     case 1?:
       // No fuzzer would find a checksum, so the encoder adds it.
       guard let piece = try? bytes.withReader(BackupPiece.init(from:)) else { return false }
-      let begin = BackupPiece.begin(cluster: .zero, node: NodeID(.zero), hasMoney: false)
+      let begin = BackupPiece.begin(cluster: .zero, node: NodeID(.zero), mark: .plain)
       let pieces = if case .begin = piece { [piece] } else { [begin, piece] }
       var encoder = BackupEncoder()
       for piece in pieces { try? encoder.add(piece) }
