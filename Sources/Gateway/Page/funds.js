@@ -57,7 +57,8 @@ function drawTransferForm() {
 
   const assets = facts?.rialto.ledgerAssets ?? [];
   showList(byId("assets"), assets, String, asset => new Option(asset));
-  if (!transferForm.asset.value && !transferForm.asset.wasSuggested && market.instrument?.funded) {
+  const isUntouched = !transferForm.asset.value && document.activeElement !== transferForm.asset;
+  if (isUntouched && !transferForm.asset.wasSuggested && market.instrument?.funded) {
     Object.assign(transferForm.asset, { value: market.instrument.quote, wasSuggested: true });
   }
 }
