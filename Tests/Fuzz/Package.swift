@@ -33,7 +33,7 @@ let package = Package(
     decoder("Flow", ["Primitives", "OrderBook"], path: "Rialto/Flow"),
     decoder("EventLog", ["Primitives", "OrderBook"]),
     decoder("Journal", ["Primitives", "EventLog"]),
-    decoder("Present", ["Primitives", "OrderBook", "EventLog", deque]),
+    decoder("Present", ["Primitives", "OrderBook", "EventLog", "CMemory", deque]),
     decoder("Membership", ["Primitives", "EventLog"]),
     decoder("Gossip", ["Primitives", "EventLog", "Membership"]),
     decoder("Wire", ["Primitives", "CTLS", nioCore], path: "Rialto/Protocol/Wire"),

@@ -1,0 +1,47 @@
+import EventLog
+import OrderBook
+
+extension FileMark {
+  /// The value of `user_version`; nil if the journal decides it.
+  var format: Int? {
+    switch self {
+    case .plain: nil
+    case .money: Store.moneyFormat
+    case .idLimit: Store.idLimitFormat
+    }
+  }
+
+  init(format: Int64?) { self = [.money, .idLimit].first { $0.format.map(Int64.init) == format } ?? .plain }
+
+  /// The mark that a file needs before it takes these batches.
+  package init(_ batches: [Batch]) {
+    self = .plain
+    for entries in batches.lazy.map(\.entries) where !entries.isOfFirstRules {
+      let setsLimit = entries.withPacked { packed, count in
+        (0..<count).contains { place in
+          guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
+            return false
+          }
+          return command.clientOrderIDsMax != nil
+        }
+      }
+      self = max(self, setsLimit ? .idLimit : .money)
+    }
+  }
+}
+
+extension Store {
+  package func mark() throws(StoreError) -> FileMark { FileMark(format: try database.integer("PRAGMA user_version")) }
+
+  /// Does nothing if the file has this mark or a higher one.
+  /// - Throws: `locked` if another program is writing; `io` stops all writing.
+  package func raiseMark(to wanted: FileMark) throws(StoreError) {
+    if let format = wanted.format, try mark() < wanted { try write { try setFormat(format) } }
+  }
+
+  /// Never lowers a mark.
+  /// - Precondition: in a transaction.
+  func setFormat(_ format: Int) throws(StoreError) {
+    if try mark().format ?? 0 < format { try database.execute("PRAGMA user_version = \(format)") }
+  }
+}
