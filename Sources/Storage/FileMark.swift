@@ -1,5 +1,5 @@
-/// What a file holds that earlier programs would take for damage. The mark is the file's format, so they refuse to open
-/// it. It only ever rises. The raw values are part of backups.
+/// Marks a file whose contents earlier programs would take for damage. The mark is the file's format, so they refuse to
+/// open it. It only ever rises. The raw values are part of backups.
 package enum FileMark: UInt8, Comparable, Sendable {
   case plain
   /// An entry of money, or tables from which old rows were dropped.

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What a market sends most: limit orders, cancels and replaces, by dot or client order id, close upon each other, of
+/// A market's usual commands: limit orders, cancels and replaces, by dot or client order id, close upon each other, of
 /// three origins, near a price that wanders and now and then jumps far away.
 ///
 /// Nearly all of it can go the short way of the engine (`MatchingEngine+Usual.swift`), which a `RandomFlow` hardly ever

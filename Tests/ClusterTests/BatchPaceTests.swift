@@ -12,7 +12,7 @@ private struct PacedNode {
   private var waiting: [Int] = []
   private var busyUntil = 0
   private(set) var batches = 0
-  /// Of each order, from its arrival to its batch.
+  /// The time from each order's arrival to its batch.
   private(set) var waits: [Int] = []
 
   init(intervalMicroseconds: Int64 = 4_000) { pace = BatchPace(interval: .microseconds(intervalMicroseconds)) }

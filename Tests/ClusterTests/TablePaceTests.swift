@@ -71,7 +71,7 @@ import Testing
   @Test func littleIsLeft() throws {
     let before = try #require(times("cpu  1000 0 500 8000 500 0 0 0 0 0"))
     #expect(before.idle == 8_500 && before.all == 10_000)
-    // Of 100 ticks 29 idle, or 15.
+    // 29 of 100 ticks are idle, or 15.
     let roomy = try #require(times("cpu  1050 0 521 8020 509 0 0 0 0 0"))
     let crowded = try #require(times("cpu  1050 0 535 8010 505 0 0 0 0 0"))
     #expect(roomy.spare(since: before) == .milliseconds(90) && crowded.spare(since: before) == .milliseconds(-50))

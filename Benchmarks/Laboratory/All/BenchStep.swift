@@ -5,7 +5,7 @@ struct BenchStep: Hashable, Sendable {
 
   /// Steps that are repeated have their round after a slash.
   var name: String
-  /// What `--only` calls it, together with its other rounds and sides.
+  /// Its name for `--only`, shared with its other rounds and sides.
   var group: String
   /// After `rialto`; files are relative to the report.
   var arguments: [String]

@@ -1,4 +1,4 @@
-/// What the nodes showed during a load, looked at once a second.
+/// The nodes' figures during a load, sampled once a second.
 struct ReplicateSamples: Sendable {
   /// Each value is the highest of all nodes.
   struct Sample: Hashable, Sendable {

@@ -66,7 +66,7 @@ struct ClientIDsCommand: AsyncParsableCommand {
   }
 }
 
-/// What a node's status says of its client order ids.
+/// The client order ids in a node's status.
 struct ClientIDMemory {
   let count: UInt64
   let countMax: UInt64

@@ -35,7 +35,7 @@ public struct PackedEntry: Sendable {
   /// An order's client order id. A cancel or amend that has one names its order by that, and not by `named`.
   @usableFromInline var name = ClientOrderID.none
 
-  /// Of an amend, in the order of its flags in the log.
+  /// An amend's flags, in their order in the log.
   @usableFromInline enum Trait {
     @inlinable @inline(__always) static var shift: UInt32 { 24 }
     @inlinable @inline(__always) static var givesPrice: UInt32 { 1 << shift }

@@ -24,7 +24,7 @@ package struct FinalOrder: Hashable, Sendable {
 
 /// Every open order, and those that ended last, by dot and by account.
 struct FinalOrders: Sendable {
-  /// What is needed to find and to forget an order. An order takes five cache lines, and half of one has this.
+  /// The fields that find and forget an order. They take half a cache line; the whole order takes five.
   struct Link {
     fileprivate let key: UInt64
     /// Number of the final entry that changed the order last.

@@ -45,7 +45,7 @@ struct TablePace {
   private var final: (at: NIODeadline, entries: UInt64)?
   /// The final entries of the last `rateMicroseconds`.
   private var recentEntries = 0.0
-  /// Of the last two long runs. One may have done rare work, such as loading a snapshot.
+  /// The cost of an entry in the last two long runs. One may have done rare work, such as loading a snapshot.
   private var entryNanoseconds = (usualEntryNanoseconds, usualEntryNanoseconds)
   /// The time from the start of one run to the next.
   private(set) var interval = intervalMin

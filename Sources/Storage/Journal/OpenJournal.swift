@@ -31,7 +31,7 @@ package final class OpenJournal {
   package private(set) var tables: StoreProgress
   /// The commit that was read last: its batches are asked for one after the other.
   private var cached: (number: UInt64, commit: JournalCommit)?
-  /// Of frames, without the zeros that fill their last pages.
+  /// Counts frames without the zeros that fill their last pages.
   package private(set) var writtenBytes: UInt64 = 0
   /// The newest commit that has ended a log; 0 if none has.
   package private(set) var lastCut: UInt64 = 0
