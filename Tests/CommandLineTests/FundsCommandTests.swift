@@ -5,17 +5,8 @@ import Testing
 /// The commands that handle money, against nodes of their own.
 @Suite("Funds commands", .endsIfItHangs)
 struct FundsCommandTests {
-  /// Without `--to`: the command finds the cluster itself.
-  @discardableResult
-  private static func run(_ line: String, _ cluster: BackgroundCluster, code: Int32 = 0) async throws -> CommandOutcome
-  {
-    let run = try await shell("RIALTO_CLUSTER=\"$1\" \"$0\" \(line)", [cluster.path])
-    #expect(run.code == code, "\(line): \(run)")
-    return run
-  }
-
   private static func balances(_ account: Int, _ cluster: BackgroundCluster) async throws -> [String] {
-    let shown = try await run("funds show --account \(account) --json", cluster).json()
+    let shown = try await cluster.command("funds show --account \(account) --json").json()
     return (shown["balances"] as? [[String: Any]] ?? []).map(text)
   }
 
@@ -26,18 +17,18 @@ struct FundsCommandTests {
   @Test func anIDCountsOnce() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
       let deposit = "funds deposit 1000 USD --account 7 --id d1"
-      #expect(try await Self.run(deposit + " --json", cluster).json()["repeated"] as? Bool == false)
-      #expect(try await Self.run(deposit, cluster).output.contains("a repeat"))
-      let other = try await Self.run("funds withdraw 5 USD --account 7 --id d1", cluster, code: 1)
+      #expect(try await cluster.command(deposit + " --json").json()["repeated"] as? Bool == false)
+      #expect(try await cluster.command(deposit).output.contains("a repeat"))
+      let other = try await cluster.command("funds withdraw 5 USD --account 7 --id d1", code: 1)
       #expect(other.errors.contains("belongs to another transfer: deposit of 1000 USD to account 7"))
-      let poor = try await Self.run("funds withdraw 1000.5 USD --account 7 --id w1", cluster, code: 1)
+      let poor = try await cluster.command("funds withdraw 1000.5 USD --account 7 --id w1", code: 1)
       #expect(poor.errors.contains("enough free money") && poor.errors.contains("a new --id"))
-      try await Self.run("funds transfer 0.25 usd --account 7 --to-account 8 --id d1", cluster)
+      try await cluster.command("funds transfer 0.25 usd --account 7 --to-account 8 --id d1")
       #expect(try await Self.balances(7, cluster) == ["USD 999.75 0"])
-      let history = try await Self.run("funds history --account 7 --json", cluster).json()
+      let history = try await cluster.command("funds history --account 7 --json").json()
       let states = (history["transfers"] as? [[String: Any]] ?? []).map { $0["state"] as? String }
       #expect(states == ["done", "rejected", "done"])
-      try await Self.run("funds history --account 7 --id none", cluster, code: 1)
+      try await cluster.command("funds history --account 7 --id none", code: 1)
     }
   }
 
@@ -45,10 +36,10 @@ struct FundsCommandTests {
     try await BackgroundCluster.with(nodes: 2) { cluster in
       #expect(try await cluster.run("pause", "n2").code == 0)
       let deposit = "funds deposit 1 USD --account 7 --id d1"
-      let late = try await Self.run(deposit + " --timeout 100ms --json", cluster, code: 1)
+      let late = try await cluster.command(deposit + " --timeout 100ms --json", code: 1)
       #expect(try late.json()["state"] as? String == "unknown" && late.errors.contains("the same --id d1"), "\(late)")
       #expect(try await cluster.run("resume", "n2").code == 0)
-      try await Self.run(deposit, cluster)
+      try await cluster.command(deposit)
       #expect(try await Self.balances(7, cluster) == ["USD 1 0"])
     }
   }
@@ -56,15 +47,15 @@ struct FundsCommandTests {
   @Test func tradesOfARedefinedSymbolKeepTheirOwnDecimals() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
       for (tick, price) in [("0.01", "1.25"), ("0.5", "2.5"), ("1", "3")] {
-        if tick != "0.01" { try await Self.run("instrument set A-B --status delisted", cluster) }
+        if tick != "0.01" { try await cluster.command("instrument set A-B --status delisted") }
         for line in [
           "instrument define A-B --tick \(tick) --lot 1", "order place sell 1 --price \(price) --account 8",
           "order place buy 1 --price \(price) --account 7 --wait-final 10s",
-        ] { try await Self.run(line, cluster) }
+        ] { try await cluster.command(line) }
       }
-      let trades = try await Self.run("trades --json", cluster).json()["trades"] as? [[String: Any]]
+      let trades = try await cluster.command("trades --json").json()["trades"] as? [[String: Any]]
       #expect(trades?.map { $0["price"] as? String } == ["3", "2.5", "1.25"])
-      let absent = try await Self.run("explain 0-999 --account 7", cluster, code: 1)
+      let absent = try await cluster.command("explain 0-999 --account 7", code: 1)
       #expect(absent.errors.contains("status and fills"), "\(absent)")
     }
   }
@@ -75,27 +66,27 @@ struct FundsCommandTests {
         "instrument define BTC-USD --funded --maker-fee 0.001 --taker-fee 0.002 --min-notional 5",
         "funds deposit 1000 USD --account 7 --id d1", "funds deposit 1 BTC --account 8 --id d2",
         "order place sell 1 --price 1000 --account 8 --client-id mine",
-      ] { try await Self.run(line, cluster) }
+      ] { try await cluster.command(line) }
       let buy = "order place buy 500 --market --in-quote --account 7 --wait-final 10s"
-      let bought = try await Self.run(buy + " --json", cluster).json()
+      let bought = try await cluster.command(buy + " --json").json()
       #expect(bought["filled"] as? String == "0.50000000" && bought["fee"] as? String == "0.001", "\(bought)")
-      try await Self.run("instrument set BTC-USD --maker-fee 0.5 --status cancel-only", cluster)
-      #expect(try await Self.run(buy, cluster, code: 1).errors.contains("cancel-only"))
+      try await cluster.command("instrument set BTC-USD --maker-fee 0.5 --status cancel-only")
+      #expect(try await cluster.command(buy, code: 1).errors.contains("cancel-only"))
       #expect(try await Self.balances(8, cluster) == ["BTC 0 0.5", "USD 499.5 0"])
       // A list has no fills, so it cannot tell the fee.
-      let open = try await Self.run("order show --account 8 --json", cluster).json()["orders"] as? [[String: Any]]
+      let open = try await cluster.command("order show --account 8 --json").json()["orders"] as? [[String: Any]]
       #expect(open?.first?["fee"] is NSNull)
-      #expect(try await Self.run("funds audit --json", cluster).json()["conserved"] as? Bool == true)
+      #expect(try await cluster.command("funds audit --json").json()["conserved"] as? Bool == true)
 
       // Neither a later rate nor a later instrument of the same symbol changes what the order shows.
-      try await Self.run("instrument set BTC-USD --status delisted", cluster)
-      let coarse = try await Self.run("instrument define BTC-USD --funded --lot 1 --taker-fee 0.001", cluster)
+      try await cluster.command("instrument set BTC-USD --status delisted")
+      let coarse = try await cluster.command("instrument define BTC-USD --funded --lot 1 --taker-fee 0.001")
       #expect(coarse.errors.contains("below 1000 BTC pays more"), "\(coarse)")
-      let shown = try await Self.run("order show --client-id mine --account 8 --json", cluster).json()
+      let shown = try await cluster.command("order show --client-id mine --account 8 --json").json()
       #expect(shown["fee"] as? String == "0.5" && shown["filled"] as? String == "0.50000000", "\(shown)")
 
-      try await Self.run("order place buy 1 --price 10 --account 7", cluster)
-      try await Self.run("order cancel-after 1ms --account 7 --wait-final 10s", cluster)
+      try await cluster.command("order place buy 1 --price 10 --account 7")
+      try await cluster.command("order cancel-after 1ms --account 7 --wait-final 10s")
       try await eventually("the order is cancelled") {
         try await Self.balances(7, cluster) == ["BTC 0.499 0", "USD 500 0"]
       }

@@ -18,6 +18,14 @@ public struct BackgroundCluster: Sendable {
   /// Runs a command of `rialto cluster` to its end.
   public func run(_ arguments: String...) async throws -> CommandOutcome { try await start(arguments).outcome() }
 
+  /// Runs any command of `rialto` and expects its exit code. It gets no `--to`, and so finds the cluster itself.
+  @discardableResult
+  public func command(_ line: String, code: Int32 = 0) async throws -> CommandOutcome {
+    let run = try await shell("RIALTO_CLUSTER=\"$1\" \"$0\" \(line)", [path])
+    #expect(run.code == code, "\(line): \(run)")
+    return run
+  }
+
   /// Where a node listens.
   public func address(_ name: String) throws -> Address {
     let file = try String(contentsOfFile: "\(path)/\(name)/running.json", encoding: .utf8)
