@@ -1,9 +1,37 @@
+import Dispatch
 import OrderBook
 import RialtoClient
 import Storage
 import Testing
 
+@testable import Server
+
 @Suite(.endsIfItHangs) struct ClientIDLimitTests {
+  @Test func settingTheLimitDoesNotWaitForTheTables() async throws {
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start("n1")
+      _ = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      let (began, release) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+      func mark() throws -> FileMark { try Store.openReadOnly(directory: cluster.directory("n1")).mark() }
+      func hasBegun() -> Bool { began.wait(timeout: .now()) == .success }
+      let longRun: TableThread.Chore = { _ in
+        began.signal()
+        release.wait()
+      }
+      do {
+        defer { release.signal() }
+        try await eventually("the thread takes work") {
+          try await server.loop.submit { server.disk.offerUpkeep(longRun) }.get()
+        }
+        try await eventually("the thread is busy") { hasBegun() }
+        try await client.done(.rememberIDs(atMost: 3))
+        #expect(try mark() == .plain)
+      }
+      try await eventually("the file is marked") { try mark() == .idLimit }
+    }
+  }
+
   @Test func theLimitOutlivesItsEntryARestartAndAJoin() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)

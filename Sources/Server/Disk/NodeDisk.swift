@@ -39,8 +39,8 @@ package final class NodeDisk {
   let syncer = JournalSyncer()
   /// A present that waits until the journal has its entries.
   private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
-  /// The mark that the journal's batches need, and the one that the file is known to have.
-  private var marks = (needed: FileMark.plain, set: FileMark.plain)
+  /// The highest mark that was asked for.
+  private var mark = FileMark.plain
   private var isCutting: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   private var present: () -> PresentState = { PresentState() }
@@ -82,6 +82,7 @@ package final class NodeDisk {
     _ = finishCommit(waiting: nil)
     closeStores(waiting: nil)
     (journal, reader, thread) = try Self.begin(try make(), configuration)
+    thread.require(mark)
     poll()
   }
 
@@ -217,6 +218,17 @@ package final class NodeDisk {
     }
   }
 
+  /// Marks the file at once if that needs no wait. Otherwise the thread does, before it files more: peers would drop
+  /// a node whose loop waits for a long run, or for another program's lock.
+  func raiseMark(to wanted: FileMark) {
+    guard wanted > mark else { return }
+    mark = wanted
+    thread.require(wanted)
+    poll()
+    guard !report.isAwake else { return }
+    _ = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.raiseMark(to: wanted) }
+  }
+
   /// Whether the tables have every commit, and no other program holds the write lock.
   func isUnlocked() -> Bool {
     finishCommit(waiting: 0) == .durable && isFiled && report.lock == nil
@@ -324,7 +336,7 @@ extension NodeDisk: Disk {
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
-    markFile(before: write.batches)
+    raiseMark(to: FileMark(write.batches))
     do throws(StoreError) {
       syncer.begin(try journal.begin(commit))
     } catch {
@@ -332,19 +344,6 @@ extension NodeDisk: Disk {
       return .failed
     }
     return finishCommit(waiting: syncer.patienceMilliseconds)
-  }
-
-  /// No commit waits for another program's lock: the mark then follows with a later one.
-  private func markFile(before batches: [Batch]) {
-    let needed = max(marks.needed, FileMark(batches))
-    marks.needed = needed
-    guard marks.set < needed else { return }
-    // Borrowing the store waits for the run that is being written, so look first.
-    if (try? store.mark()) ?? .plain >= needed
-      || ifUnlocked("cannot write the log", { (store) throws(StoreError) in try store.raiseMark(to: needed) }) != nil
-    {
-      marks.set = needed
-    }
   }
 
   package func base(of origin: OriginIndex) -> LogBase? { store.base(of: origin) }

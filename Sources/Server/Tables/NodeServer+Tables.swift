@@ -87,6 +87,8 @@ extension NodeServer {
     guard phase.isServing else { return }
     let now = NIODeadline.now()
     tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
+    // A crash may have come between the entry and the mark.
+    if replica.rulesNeeded == .idLimit { disk.raiseMark(to: .idLimit) }
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)

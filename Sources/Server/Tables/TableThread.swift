@@ -49,6 +49,7 @@ final class TableThread: @unchecked Sendable {
   private let condition = NSCondition()
   private var report: Report
   private var commits: [JournalPlace] = []
+  private var mark = FileMark.plain
   private var chore: Chore?
   private var audit = Audit()
   private var onProgress: (@Sendable () -> Void)?
@@ -77,6 +78,9 @@ final class TableThread: @unchecked Sendable {
 
   /// It is durable in the journal.
   func add(_ commit: JournalPlace) { condition.withLock { commits.append(commit) } }
+
+  /// The file gets this mark before any more is filed.
+  func require(_ mark: FileMark) { condition.withLock { self.mark = mark } }
 
   /// From its next step on, the thread's reports have the hash of all trades.
   func keepTradesHash() { condition.withLock { keepsTradesHash = true } }
@@ -155,7 +159,12 @@ final class TableThread: @unchecked Sendable {
   /// - Precondition: on the thread, or while the store is borrowed.
   @discardableResult
   func file(parts: Int = .max) throws(StoreError) -> Bool {
-    var (left, chore) = condition.withLock { (commits.count, self.chore) }
+    var left = 0
+    let (mark, chore) = condition.withLock {
+      left = commits.count
+      return (self.mark, self.chore)
+    }
+    try store.raiseMark(to: mark)
     for _ in 0..<parts {
       guard left > 0 else { break }
       let places = condition.withLock { Array(commits.prefix(left).prefix(bytes: Store.filedBytesMax)) }
