@@ -151,7 +151,7 @@ let package = Package(
       dependencies: [
         "Primitives", "OrderBook", "EventLog", "Membership", "Gossip", "Journal", "Replica", "Runtime", "Oracle", heap,
       ],
-      path: "Benchmarks/Simulator", swiftSettings: strict),
+      swiftSettings: strict),
     // Figures come from here.
     .target(
       name: "Pipeline",
