@@ -1,4 +1,4 @@
-/// An update for a connection that follows its account's orders. It travels in an `inspection` answer to the
+/// An update for a connection that follows its account's orders. It travels in a `record` answer to the
 /// subscription.
 ///
 /// ```
@@ -136,7 +136,7 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Trades of all instruments as they become final, in bytes of an `inspection` answer to a subscription to the tape:
+/// Trades of all instruments as they become final, in bytes of a `record` answer to a subscription to the tape:
 /// `number of the last trade up to here · list of StoredFill`. The first one has no trades.
 public struct TapeUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
   /// Numbers are consecutive, from one update to the next, too.

@@ -135,7 +135,7 @@ final class ClientHandler: ChannelInboundHandler {
           phase = .handshake(handshake)
           perform(actions, context)
         case .ready(let session):
-          try session.receive(try NodeMessage.decode(frame), nowMilliseconds: Self.now())
+          try session.receive(try Response.decode(frame), nowMilliseconds: Self.now())
         case .ended: return
         }
       }

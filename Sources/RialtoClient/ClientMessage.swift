@@ -1,215 +1,137 @@
-/// The native protocol between a client and a node, format 1.
-///
-/// A TCP connection; `Wire.Handshake` first, in which the client names its account; then frames (`Wire.Frame`), of at
-/// most `Limits.clientFrameBytesMax` bytes of type and body either way. Integers are varints (LEB128, shortest form)
-/// unless said otherwise, "signed" ones zigzag first, fixed ones (`u8`, `u64`) little-endian; a dot is its origin, then
-/// its sequence, and none is `0 0`; text is a length and UTF-8; a symbol is a text; a list is a count and its elements.
-/// Every message has exactly one encoding, and a receiver refuses any other.
-///
-/// The client numbers its requests. Numbers start where the client likes, ascend over the connection, and are never
-/// used twice; submissions, queries and subscriptions share one sequence. Answers may come in any order. The client
-/// library leaves at most `Limits.clientRequestsInFlightMax` requests unanswered; a node does not count them.
-///
-/// | type | direction | message | answered by |
-/// |---|---|---|---|
-/// | `0x20` | to node | `SubmitRequest` | `0x40` accepted or `0x41` refused for every command |
-/// | `0x21` | to node | `ClientQuery` | `0x43` answer or `0x41` refused |
-/// | `0x22` | to node | `SubscribeRequest` | `0x43` answer (subscribed) or `0x41`; then `0x44`, `0x45` |
-/// | `0x23` | to node | unsubscribe: `request number of the subscription` | nothing; what is under way may still come |
-/// | `0x24` | to node | ping: `nonce u64` | `0x46` pong with the same nonce, after all market changes up to then |
-/// | `0x25` | to node | own updates: `u8`, 1 on (as it is at first), 0 off | nothing |
-/// | `0x40` | to client | `AcceptedRun` list | |
-/// | `0x41` | to client | `RefusedRun` | |
-/// | `0x42` | to client | `OrderUpdate` list | |
-/// | `0x43` | to client | `ClientAnswer` | |
-/// | `0x44` | to client | `MarketSnapshot` | |
-/// | `0x45` | to client | `MarketChange` | |
-/// | `0x46` | to client | pong: `nonce u64` | |
-/// | `0x47` | to client | goodbye: `reason text`, at most `Limits.reasonBytesMax` bytes; then the node closes | |
-///
-/// A message that cannot be decoded ends the connection with a goodbye that says what is wrong with it; one that can,
-/// but asks what the node will not do, is refused by its number.
-public enum ClientFrame: UInt8, Sendable, CaseIterable {
-  case submit = 0x20
-  case query = 0x21
-  case subscribe = 0x22
-  case unsubscribe = 0x23
-  case ping = 0x24
-  case ownUpdates = 0x25
-  case accepted = 0x40
-  case refused = 0x41
-  case updates = 0x42
-  case answer = 0x43
-  case marketSnapshot = 0x44
-  case marketChange = 0x45
-  case pong = 0x46
-  case goodbye = 0x47
-}
-
-/// Bounds of this protocol that follow from `Limits.clientFrameBytesMax`: a message at its bound fits one frame.
-public enum ClientLimits {
-  /// Levels of one side in a book answer or a market snapshot; 28 bytes each at worst, since prices are finite.
-  public static let levelsPerSideMax = 4_096
-  /// Changed levels in one market change.
-  public static let levelChangesMax = 4_096
-  /// Trades in one answer or market change; at most 80 bytes each.
-  public static let tradesMax = 1_024
-  /// Orders in one page of open orders; at most 170 bytes each.
-  public static let ordersPerPageMax = 1_024
-  /// Fills in one order's detail, and new fills in one update; at most 34 bytes each.
-  public static let fillsMax = 4_096
-  /// Updates in one frame.
-  public static let updatesMax = 4_096
-  /// A frame of updates is closed once it is longer than this.
-  public static let updatesFrameBytesTarget = 64 * 1024
-  /// How long a read may wait for a stamp.
-  public static let waitMillisecondsMax: UInt64 = 60_000
-  /// Batches in one answer; and their bytes, with what is about them.
-  public static let batchesMax = 1_024
-  public static let batchBytesTarget = Limits.clientFrameBytesMax - 4_096
-  /// JSON text of a status or a list of peers.
-  public static let jsonBytesMax = Limits.clientFrameBytesMax - 64
-  /// Bytes of a question about a node's history, and of the answer.
-  public static let questionBytesMax = 1_024
-  public static let inspectionBytesMax = Limits.clientFrameBytesMax - 64
-
-  // The client library's own
-  /// Updates that wait for a reader of `RialtoClient.updates`; the oldest are dropped beyond it, and counted.
-  public static let updatesBufferedMax = 65_536
-  /// Market events that wait for a reader of one subscription; beyond it they give way to a fresh snapshot.
-  public static let marketEventsBufferedMax = 4_096
-  /// Resubscriptions in a row without one change delivered, before a subscription fails.
-  public static let recoveriesInARowMax = 8
-  /// Submissions, queries and commands that wait for room in flight.
-  public static let commandsWaitingMax = 1_048_576
-  /// Addresses of one host name that a client tries.
-  public static let addressesPerNameMax = 32
-  /// Trades or transfers that a stream fetches from history after a reconnect; beyond it the stream fails.
-  public static let missedRowsMax = 262_144
-}
+// The native protocol between a client and a node. docs/internals/wire.md lists its frames and its rules.
+//
+// In the layouts, an integer is a varint unless it is called `u8` or `u64`. A dot is its origin, then its sequence, and
+// none is `0 0`. A text or a symbol is a length and UTF-8. A list is a count and its elements.
 
 /// A message from a client to a node.
-public enum ClientRequest: Equatable, Sendable {
+///
+/// The client numbers its requests. Numbers start where the client likes, ascend over the connection, and are never
+/// used twice. Answers may come in any order. A new kind of frame MUST begin with a request number, so that a node
+/// which does not know it can refuse it.
+package enum Request: Equatable, Sendable {
+  package enum Kind: UInt8 {
+    case features = 0x05
+    case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates
+  }
+
+  /// Only as the first frame after the handshake.
+  case features(Features)
   case submit(SubmitRequest)
-  case query(request: UInt64, ClientQuery)
+  case query(request: UInt64, Query)
   case subscribe(SubscribeRequest)
+  /// Messages that are under way may still arrive.
   case unsubscribe(subscription: UInt64)
+  /// The pong comes after all market changes up to then.
   case ping(nonce: UInt64)
+  /// They are on at first.
   case ownUpdates(Bool)
 
-  public var frame: ClientFrame {
-    switch self {
-    case .submit: .submit
-    case .query: .query
-    case .subscribe: .subscribe
-    case .unsubscribe: .unsubscribe
-    case .ping: .ping
-    case .ownUpdates: .ownUpdates
-    }
-  }
-
   /// Appends the whole frame.
-  public func write(to writer: inout ByteWriter) {
-    writer.writeFrame(type: frame.rawValue) { writer in
-      switch self {
-      case .submit(let submit): submit.write(to: &writer)
-      case .query(let request, let query): writer.writeFields(request, query)
-      case .subscribe(let subscribe): subscribe.write(to: &writer)
-      case .unsubscribe(let subscription): writer.writeVarint(subscription)
-      case .ping(let nonce): writer.writeFixed(nonce)
-      case .ownUpdates(let isOn): writer.write(isOn)
-      }
+  package func write(to writer: inout ByteWriter) {
+    func frame(_ kind: Kind, _ body: (inout ByteWriter) -> Void) { writer.writeFrame(type: kind.rawValue, body) }
+    switch self {
+    case .features(let features): frame(.features) { features.write(to: &$0) }
+    case .submit(let submit): frame(.submit) { submit.write(to: &$0) }
+    case .query(let request, let query): frame(.query) { $0.writeFields(request, query) }
+    case .subscribe(let subscribe): frame(.subscribe) { subscribe.write(to: &$0) }
+    case .unsubscribe(let subscription): frame(.unsubscribe) { $0.writeVarint(subscription) }
+    case .ping(let nonce): frame(.ping) { $0.writeFixed(nonce) }
+    case .ownUpdates(let isOn): frame(.ownUpdates) { $0.write(isOn) }
     }
   }
 
-  /// Reads the body of a frame of type `type`.
-  /// - Throws: `CodecError`; `unknown` for a type that a client may not send.
-  public static func decode(type: UInt8, body: UnsafeRawBufferPointer) throws(CodecError) -> ClientRequest {
-    try body.decode { (reader) throws(CodecError) in try read(type, &reader) }
-  }
-
-  public static func decode(_ frame: Frame) throws(CodecError) -> ClientRequest {
+  package static func decode(_ frame: Frame) throws(CodecError) -> Request {
     try frame.decode { (reader) throws(CodecError) in try read(frame.type, &reader) }
   }
 
-  private static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> ClientRequest {
-    switch ClientFrame(rawValue: type) {
+  package static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> Request {
+    switch Kind(rawValue: type) {
+    case .features: .features(try reader.readField())
     case .submit: .submit(try SubmitRequest(&reader))
-    case .query: .query(request: try reader.readVarint("request number"), try ClientQuery(from: &reader))
+    case .query: .query(request: try reader.readVarint("request number"), try Query(from: &reader))
     case .subscribe: .subscribe(try SubscribeRequest(from: &reader))
     case .unsubscribe: .unsubscribe(subscription: try reader.readVarint("subscription"))
     case .ping: .ping(nonce: try reader.readFixed("nonce"))
     case .ownUpdates: .ownUpdates(try reader.readFlag("own updates"))
-    case .accepted, .refused, .updates, .answer, .marketSnapshot, .marketChange, .pong, .goodbye, nil:
-      throw .unknown(field: "request type", value: UInt64(type))
+    case nil: throw .unknown(field: "request type", value: UInt64(type))
     }
+  }
+
+  /// Refuses a frame that failed to decode at a kind, flag or value which a later program may know.
+  /// - Returns: nil if the frame is broken, or has no request number.
+  package static func refusal(type: UInt8, body: UnsafeRawBufferPointer, _ error: CodecError) -> RefusedRun? {
+    switch (error, Kind(rawValue: type)) {
+    case (.truncated, _), (.trailing, _), (_, .unsubscribe), (_, .ping), (_, .ownUpdates): return nil
+    default: break
+    }
+    var (reader, count) = (ByteReader(body), 1)
+    guard (0x20...0x3f).contains(type), let first = try? reader.readVarint("request number") else { return nil }
+    if type == Kind.submit.rawValue {
+      guard (try? reader.readVarint("after-stamp")) != nil else { return nil }
+      count = (try? reader.readCount("command count", max: Limits.requestsPerFrameMax)) ?? 0
+    }
+    guard count > 0, first <= .max - UInt64(count) else { return nil }
+    return RefusedRun(firstRequest: first, count: count, refusal: RequestRefusal(unsupported: error))
+  }
+}
+
+extension RequestRefusal {
+  package init(unsupported error: CodecError) {
+    self.init(.unsupported, "this version does not support the request: \(error)")
   }
 }
 
 /// A message from a node to a client.
-public enum NodeMessage: Equatable, Sendable {
+package enum Response: Equatable, Sendable {
+  package enum Kind: UInt8 {
+    case accepted = 0x40, refused, updates, answer, marketSnapshot, marketChange, pong, goodbye
+  }
+
   case accepted([AcceptedRun])
   case refused(RefusedRun)
   case updates([OrderUpdate])
-  case answer(request: UInt64, ClientAnswer)
+  case answer(request: UInt64, QueryAnswer)
   case marketSnapshot(MarketSnapshot)
   case marketChange(MarketChange)
   case pong(nonce: UInt64)
-  /// At most `Limits.reasonBytesMax` bytes; longer text is cut.
+  /// The node closes after it. At most `Limits.reasonBytesMax` bytes; longer text is cut.
   case goodbye(String)
-
-  public var frame: ClientFrame {
-    switch self {
-    case .accepted: .accepted
-    case .refused: .refused
-    case .updates: .updates
-    case .answer: .answer
-    case .marketSnapshot: .marketSnapshot
-    case .marketChange: .marketChange
-    case .pong: .pong
-    case .goodbye: .goodbye
-    }
-  }
+  /// A frame of a later program. A client skips it.
+  case unknown(type: UInt8, [UInt8])
 
   /// Appends the whole frame.
   /// - Precondition: lists are within `ClientLimits`; for updates, see `ByteWriter.write(updates:)`, which cuts them.
-  public func write(to writer: inout ByteWriter) {
-    writer.writeFrame(type: frame.rawValue) { writer in
-      switch self {
-      case .accepted(let runs): writer.writeList(runs) { $1.write(to: &$0) }
-      case .refused(let run): run.write(to: &writer)
-      case .updates(let updates): writer.writeList(updates) { $1.write(to: &$0) }
-      case .answer(let request, let answer): writer.writeFields(request, answer)
-      case .marketSnapshot(let snapshot): snapshot.write(to: &writer)
-      case .marketChange(let change): change.write(to: &writer)
-      case .pong(let nonce): writer.writeFixed(nonce)
-      case .goodbye(let text): writer.writeText(text.clipped(utf8Max: Limits.reasonBytesMax))
-      }
+  package func write(to writer: inout ByteWriter) {
+    func frame(_ kind: Kind, _ body: (inout ByteWriter) -> Void) { writer.writeFrame(type: kind.rawValue, body) }
+    switch self {
+    case .accepted(let runs): frame(.accepted) { $0.writeList(runs) { $1.write(to: &$0) } }
+    case .refused(let run): frame(.refused) { run.write(to: &$0) }
+    case .updates(let updates): frame(.updates) { $0.writeList(updates) { $1.write(to: &$0) } }
+    case .answer(let request, let answer): frame(.answer) { $0.writeFields(request, answer) }
+    case .marketSnapshot(let snapshot): frame(.marketSnapshot) { snapshot.write(to: &$0) }
+    case .marketChange(let change): frame(.marketChange) { change.write(to: &$0) }
+    case .pong(let nonce): frame(.pong) { $0.writeFixed(nonce) }
+    case .goodbye(let text): frame(.goodbye) { $0.writeText(text.clipped(utf8Max: Limits.reasonBytesMax)) }
+    case .unknown(let type, let body): writer.writeFrame(type: type) { $0.write(body) }
     }
   }
 
-  /// Reads the body of a frame of type `type`.
-  /// - Throws: `CodecError`; `unknown` for a type that a node may not send.
-  public static func decode(type: UInt8, body: UnsafeRawBufferPointer) throws(CodecError) -> NodeMessage {
-    try body.decode { (reader) throws(CodecError) in try read(type, &reader) }
-  }
-
-  public static func decode(_ frame: Frame) throws(CodecError) -> NodeMessage {
+  package static func decode(_ frame: Frame) throws(CodecError) -> Response {
     try frame.decode { (reader) throws(CodecError) in try read(frame.type, &reader) }
   }
 
-  private static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> NodeMessage {
-    switch ClientFrame(rawValue: type) {
+  package static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> Response {
+    switch Kind(rawValue: type) {
     case .accepted: .accepted(try reader.readList("accepted runs", max: Limits.requestsPerFrameMax, AcceptedRun.init))
     case .refused: .refused(try RefusedRun(from: &reader))
     case .updates: .updates(try reader.readList("updates", max: ClientLimits.updatesMax, OrderUpdate.init))
-    case .answer: .answer(request: try reader.readVarint("request number"), try ClientAnswer(from: &reader))
+    case .answer: .answer(request: try reader.readVarint("request number"), try QueryAnswer(from: &reader))
     case .marketSnapshot: .marketSnapshot(try MarketSnapshot(from: &reader))
     case .marketChange: .marketChange(try MarketChange(from: &reader))
     case .pong: .pong(nonce: try reader.readFixed("nonce"))
     case .goodbye: .goodbye(try reader.readText("goodbye", max: Limits.reasonBytesMax))
-    case .submit, .query, .subscribe, .unsubscribe, .ping, .ownUpdates, nil:
-      throw .unknown(field: "message type", value: UInt64(type))
+    case nil where (0x40...0x5f).contains(type): .unknown(type: type, try reader.readBytes(reader.remaining, "body"))
+    case nil: throw .unknown(field: "message type", value: UInt64(type))
     }
   }
 }

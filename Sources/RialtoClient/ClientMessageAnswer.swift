@@ -1,4 +1,4 @@
-/// The answer to a `ClientQuery` or `SubscribeRequest`. Frame `0x43`, node to client:
+/// The answer to a `Query` or `SubscribeRequest`. Frame `0x43`, node to client:
 ///
 /// ```
 /// request number · kind u8 · body
@@ -16,11 +16,11 @@
 /// | 7 | list of (dot · symbol · tick mantissa · tick scale u8 · lot mantissa · lot scale u8), ascending by dot |
 /// | 8 | JSON text of a list of `PeerStatus` |
 /// | 10 | stamp up to which everything is final and applied |
-/// | 12 | bytes of an answer of `Inspect` |
+/// | 12 | length · bytes |
 /// | 13 | last sequence that the node has stored · list of `LoggedBatch`, ascending, without a gap |
 /// | 14 | JSON text of a list of `NodeFinding`, oldest first |
 /// | 15 | what a fault has done, as text of at most `ClientLimits.jsonBytesMax` bytes |
-public enum ClientAnswer: Equatable, Sendable, ByteCodable {
+package enum QueryAnswer: Equatable, Sendable, ByteMessage {
   case book(BookAnswer)
   case order(OrderDetail)
   /// Fills are not told in a list, only how many there are (`fillsOmitted`).
@@ -32,13 +32,15 @@ public enum ClientAnswer: Equatable, Sendable, ByteCodable {
   case subscribed
   case finality(Stamp)
   case done
-  /// At most `ClientLimits.inspectionBytesMax`.
-  case inspection([UInt8])
+  /// A value whose type follows from the request, in at most `ClientLimits.inspectionBytesMax` bytes.
+  case record([UInt8])
   case log([LoggedBatch], held: UInt64)
   case findings(json: String)
   case damaged(String)
+  /// An answer of a later program. A subscription skips it; a call that waits for it fails.
+  case unknown(kind: UInt8, [UInt8])
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .book(let book): writer.writeKind(1, book)
     case .order(let detail):
@@ -63,7 +65,7 @@ public enum ClientAnswer: Equatable, Sendable, ByteCodable {
     case .subscribed: writer.write(9)
     case .finality(let stamp): writer.writeKind(10, stamp)
     case .done: writer.write(11)
-    case .inspection(let answer):
+    case .record(let answer):
       writer.write(12)
       writer.writePrefixed(answer)
     case .log(let batches, let held):
@@ -71,10 +73,11 @@ public enum ClientAnswer: Equatable, Sendable, ByteCodable {
       writer.writeKind(13, held, batches)
     case .findings(let json): writer.writeKind(14, json)
     case .damaged(let text): writer.writeKind(15, text)
+    case .unknown(let kind, let body): writer.write([kind] + body)
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("answer kind")
     switch kind {
     case 1: self = .book(try reader.readField())
@@ -96,13 +99,13 @@ public enum ClientAnswer: Equatable, Sendable, ByteCodable {
     case 9: self = .subscribed
     case 10: self = .finality(try reader.readField())
     case 11: self = .done
-    case 12: self = .inspection(try reader.readPrefixed("inspection", max: ClientLimits.inspectionBytesMax))
+    case 12: self = .record(try reader.readPrefixed("inspection", max: ClientLimits.inspectionBytesMax))
     case 13:
       let held = try reader.readVarint("sequence held", max: UInt64.max >> 1)
       self = .log(try reader.readList("batches", max: ClientLimits.batchesMax), held: held)
     case 14: self = .findings(json: try reader.readText("findings", max: ClientLimits.jsonBytesMax))
     case 15: self = .damaged(try reader.readText("damage", max: ClientLimits.jsonBytesMax))
-    default: throw .unknown(field: "answer kind", value: UInt64(kind))
+    default: self = .unknown(kind: kind, try reader.readBytes(reader.remaining, "answer"))
     }
   }
 }

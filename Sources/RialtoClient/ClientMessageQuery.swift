@@ -46,18 +46,13 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 8 | peers | | 8 |
 /// | 10 | the stamp up to which everything is final | `ReadLevel` | 10 |
 /// | 11 | a fault, of a demo cluster's node | `InjectedFault` | 11; 15 if there is something to tell |
-/// | 12 | something about its history, to compare it with another one's | bytes of a question of `Inspect` | 12 |
-/// | 12 | what is final of the account, or has been traded | bytes of a `HistoryQuestion` | 12 |
-/// | 12 | listings, balances or transfers | bytes of a `MoneyQuestion` | 12 |
-/// | 12 | the node to leave its cluster; it ends when it has | the byte 0 | 11 |
-/// | 12 | damage to neighbours in its log, of a demo cluster's node | `LogFault` | 15 |
-/// | 12 | a slow disk, of a demo cluster's node | `SyncFault` | 11 |
+/// | 12 | the cases from `briefStatus` to `members` | see `enveloped` | 12, unless the case names another |
 /// | 13 | stored batches of one origin's log | origin, from, through: sequences, from 1 … through | 13 |
 /// | 14 | what the node has found to be wrong | | 14 |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
-public enum ClientQuery: Hashable, Sendable, ByteCodable {
+package enum Query: Equatable, Sendable, ByteMessage {
   case book(Symbol, depth: Int, ReadLevel)
   case order(OrderReference, ReadLevel)
   case openOrders(after: Dot, ReadLevel)
@@ -67,30 +62,50 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
   case peers
   case finality(ReadLevel)
   case fault(InjectedFault)
-  /// At most `ClientLimits.questionBytesMax`.
-  case inspect([UInt8])
   /// Whole batches, as many as fit into a frame; the first is the one that holds `from`, or begins after it.
   case log(OriginIndex, from: UInt64, through: UInt64)
   case findings
+  /// The status without the hash of the trades. Answered by `status`.
+  case briefStatus
+  case history(HistoryQuestion)
+  case money(MoneyQuestion)
+  case present(PresentQuestion)
+  /// The node leaves its cluster, and then exits. Answered by `done`.
+  case leave
+  /// Answered by `damaged`.
+  case damage(LogFault)
+  /// Each sync of a demo cluster's node takes this much longer; 0 ends that. Answered by `done`.
+  case slowSyncs(milliseconds: UInt64)
+  /// This connection's withdrawals were paid out before a restore.
+  case paidOut
+  /// Slice 0 begins a new backup.
+  case backup(slice: UInt64)
+  /// Asks a node that has no cluster yet for its signed `Candidate`.
+  case candidate
+  // The library lacks the types of these five: `Question`, `OlderHistoryQuestion`, `ExportQuestion`, `KeyRequest` and
+  // `MemberRequest`. Only an admin may send them, and the node decodes them after that check.
+  case comparison([UInt8])
+  case olderHistory([UInt8])
+  case export([UInt8])
+  case keys([UInt8])
+  case members([UInt8])
+  /// Of kind 12, with fields that this program cannot read.
+  case unreadable([UInt8], CodecError)
 
-  /// Makes the node leave its cluster.
-  ///
-  /// It is not a case of its own, so that programs that switch over all queries still compile; no question about a
-  /// history begins with 0.
-  public static let leave = ClientQuery.inspect([0])
+  package static let syncDelayMillisecondsMax: UInt64 = 60_000
 
   /// Nil for questions that have none.
-  public var level: ReadLevel? {
+  package var level: ReadLevel? {
     switch self {
     case .book(_, _, let level), .order(_, let level), .openOrders(_, let level), .trades(_, _, let level),
       .finality(let level):
       level
-    case .inspect(let bytes): TunnelledProtocol(of: bytes) == .money ? (try? MoneyQuestion(bytes: bytes))?.level : nil
-    case .status, .instruments, .peers, .fault, .log, .findings: nil
+    case .money(let question): question.level
+    default: nil
     }
   }
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .book(let symbol, let depth, let level): writer.writeKind(1, symbol, depth, level)
     case .order(.dot(let dot), let level): writer.writeKind(2, dot, level)
@@ -102,13 +117,15 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
     case .peers: writer.write(8)
     case .finality(let level): writer.writeKind(10, level)
     case .fault(let fault): writer.writeKind(11, fault)
-    case .inspect(let question): writer.writeKind(12, question)
     case .log(let origin, let from, let through): writer.writeKind(13, origin, from, through)
     case .findings: writer.write(14)
+    case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
+      .comparison, .olderHistory, .export, .keys, .members, .unreadable:
+      writer.writeKind(12, enveloped ?? [])
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readByte("query kind") {
     case 1:
       self = try .book(
@@ -126,7 +143,7 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
     case 8: self = .peers
     case 10: self = .finality(try reader.readField())
     case 11: self = .fault(try reader.readField())
-    case 12: self = .inspect(try reader.readPrefixed("question", max: ClientLimits.questionBytesMax))
+    case 12: self = Query(enveloped: try reader.readPrefixed("question", max: ClientLimits.questionBytesMax))
     case 13:
       let origin = try reader.readPlace()
       let from = try reader.readVarint("first sequence", in: 1...UInt64.max >> 1)
@@ -145,21 +162,19 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
 /// Refused with `unknownSymbol` or `tooMany`.
 ///
 /// All bits but `levels` and `trades` stand alone and without a symbol. Each is answered by a `subscribed` answer:
-/// `ownRejections` then by `OrderUpdate`s, the others by `inspection` answers to the same request number.
+/// `ownRejections` then by `OrderUpdate`s, the others by `record` answers to the same request number.
 public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
   public struct Content: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
     public static let levels = Content(rawValue: 1)
     public static let trades = Content(rawValue: 2)
-    /// Everything final that becomes of the account's orders, through whatever node they came: see `AccountUpdate`. A
-    /// node of an earlier version refuses it.
+    /// Everything final that becomes of the account's orders, through whatever node they came: see `AccountUpdate`.
     public static let accountOrders = Content(rawValue: 4)
     /// Reports only the final rejections of the commands that this connection submits from now on with its own updates
-    /// off. Only for nodes whose `NodeStatus.tellsRejections` says so; others end the connection.
+    /// off. Needs `NodeStatus.tellsRejections`.
     public static let ownRejections = Content(rawValue: 8)
-    /// All trades as they become final, with their numbers: see `TapeUpdate`. Only for nodes whose
-    /// `NodeStatus.tellsAccounts` says so; others end the connection.
+    /// All trades as they become final, with their numbers: see `TapeUpdate`. Needs `NodeStatus.tellsAccounts`.
     public static let tape = Content(rawValue: 16)
     /// The account's final balances and transfers: see `FundsUpdate`. Only for nodes that keep money, as is the next.
     public static let funds = Content(rawValue: 32)

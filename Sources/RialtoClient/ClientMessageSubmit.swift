@@ -79,7 +79,7 @@ struct SubmitFrameBuilder {
   }
 
   func write(to writer: inout ByteWriter) {
-    writer.writeFrame(type: ClientFrame.submit.rawValue) { writer in
+    writer.writeFrame(type: Request.Kind.submit.rawValue) { writer in
       writer.writeVarint(firstRequest)
       writer.writeVarint(after.value)
       writer.writeVarint(UInt64(count))

@@ -103,7 +103,7 @@ extension ByteWriter {
     var count = 0
     func close(_ writer: inout ByteWriter) {
       guard count > 0 else { return }
-      writer.writeFrame(type: ClientFrame.updates.rawValue) { writer in
+      writer.writeFrame(type: Response.Kind.updates.rawValue) { writer in
         writer.writeVarint(UInt64(count))
         writer.write(body.bytes)
       }

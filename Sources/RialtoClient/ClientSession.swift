@@ -7,7 +7,7 @@ final class ClientSession {
   /// A question that waits for its answer.
   private struct Question {
     let deadlineMilliseconds: UInt64
-    let answer: (Result<ClientAnswer, ClientError>) -> Void
+    let answer: (Result<QueryAnswer, ClientError>) -> Void
   }
 
   private final class Subscription {
@@ -36,7 +36,7 @@ final class ClientSession {
 
   private enum Waiting {
     case batch(SubmitBatch)
-    case question(ClientQuery, Question)
+    case question(Query, Question)
 
     var deadlineMilliseconds: UInt64 {
       switch self {
@@ -101,7 +101,7 @@ final class ClientSession {
     return nextRequest
   }
 
-  private func write(_ request: ClientRequest) { request.write(to: &output) }
+  private func write(_ request: Request) { request.write(to: &output) }
 }
 
 // MARK: - Calls
@@ -226,7 +226,7 @@ extension ClientSession {
 
 extension ClientSession {
   /// - Throws: what ends the connection.
-  func receive(_ message: NodeMessage, nowMilliseconds now: UInt64) throws(ClientError) {
+  func receive(_ message: Response, nowMilliseconds now: UInt64) throws(ClientError) {
     lastHeardMilliseconds = now
     switch message {
     case .accepted(let runs):
@@ -250,7 +250,7 @@ extension ClientSession {
       try checkAnswered(number, 1)
       if let question = questions.removeValue(forKey: number) {
         question.answer(.success(answer))
-      } else if case .inspection(let bytes) = answer {
+      } else if case .record(let bytes) = answer {
         feeds[number]?.tell(.success(bytes))
       }
     case .marketSnapshot(let snapshot):
@@ -265,6 +265,7 @@ extension ClientSession {
       if !subscription.mailbox.put(.change(change)) { rest(subscription) }
     case .pong(let nonce): pings.removeValue(forKey: nonce)?.answer(.success(.done))
     case .goodbye(let text): throw .goodbye(text)
+    case .unknown: break
     }
   }
 

@@ -1,5 +1,4 @@
-/// A question about what is final, of this account or of everybody, in the bytes of an `inspect` query:
-/// `255 · kind u8 · fields`.
+/// A question about what is final, of this account or of everybody: `255 · kind u8 · fields`.
 ///
 /// | kind | asks | fields |
 /// |---|---|---|
@@ -10,9 +9,6 @@
 /// | 5 | what the account has traded in all | |
 /// | 6 | the newest checkpoints up to one | its number, varint |
 /// | 7 | orders of the account by time, from a stamp on | instrument · `HistoryWindow` · stamp |
-///
-/// It is not a case of `ClientQuery`, so that programs that switch over all cases still compile. A node of an
-/// earlier version refuses it with `unsupported`.
 public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case order(OrderReference)
   case orders(instrument: Dot, HistoryWindow)
@@ -21,7 +17,7 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case holdings
   case checkpoints(through: UInt64)
 
-  package static let mark = TunnelledProtocol.history.rawValue
+  package static let mark: UInt8 = 255
 
   public func write(to writer: inout ByteWriter) {
     writer.write(Self.mark)
@@ -102,7 +98,7 @@ public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The answer to a `HistoryQuestion`, in the bytes of an `inspection` answer: `kind u8 · body`.
+/// The answer to a `HistoryQuestion`, in the bytes of a `record` answer: `kind u8 · body`.
 package enum HistoryAnswer: Hashable, Sendable, ByteMessage {
   /// With the trades that the order made as it came, at most `HistoryWindow.countMax`; nil if there is none that is
   /// final.

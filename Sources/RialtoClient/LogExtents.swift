@@ -37,7 +37,7 @@ extension RialtoClient {
     var status = try await status()
     while status.vectorHash != nil {
       let count = status.vector.count
-      let page = try LogExtents(received: await inspect(PresentQuestion.logs(from: OriginIndex(UInt32(count))).bytes))
+      let page = try LogExtents(received: await record(.present(.logs(from: OriginIndex(UInt32(count))))))
       status.vector += page.held
       if !page.dropped.isEmpty { status.logBase += repeatElement(0, count: max(0, count - status.logBase.count)) }
       status.logBase += page.dropped

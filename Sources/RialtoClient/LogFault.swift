@@ -1,9 +1,8 @@
 /// Damage to a run of neighbours in the file of a demo cluster's node.
 ///
-/// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`, as the bytes of an `inspect`
-/// query. It is not a case of `InjectedFault`, so that programs that switch over all cases still compile.
+/// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`.
 public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
-  package static let mark = TunnelledProtocol.fault.rawValue
+  package static let mark: UInt8 = 0
 
   public var kind: LogCorruption
   /// So many batches or pages.
@@ -16,8 +15,6 @@ public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
     self.run = run
     self.seed = seed
   }
-
-  package var query: ClientQuery { .inspect(bytes) }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     _ = try field { _ in Self.mark }

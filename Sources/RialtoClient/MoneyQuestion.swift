@@ -1,4 +1,4 @@
-/// A question about the ledger or the listings, in the bytes of an `inspect` query: `251 · kind u8 · fields`.
+/// A question about the ledger or the listings: `kind u8 · fields`.
 ///
 /// | kind | asks | fields |
 /// |---|---|---|
@@ -22,7 +22,6 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   }
 
   package func write(to writer: inout ByteWriter) {
-    writer.write(TunnelledProtocol.money.rawValue)
     switch self {
     case .listings(let after, let level): writer.writeKind(1, after, level)
     case .funds(let account, let after, let level): writer.writeKind(2, account, after, level)
@@ -33,7 +32,6 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   }
 
   package init(from reader: inout ByteReader) throws(CodecError) {
-    guard try reader.readByte("mark") == TunnelledProtocol.money.rawValue else { throw .invalid(field: "mark") }
     switch try reader.readByte("money question") {
     case 1: self = try .listings(after: reader.readEntry("instrument"), reader.readField())
     case 2: self = try .funds(reader.readField(), after: reader.readField(), reader.readField())
@@ -48,7 +46,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   }
 }
 
-/// The answer to a `MoneyQuestion`, in the bytes of an `inspection` answer: `kind u8 · body`.
+/// The answer to a `MoneyQuestion`, in the bytes of a `record` answer: `kind u8 · body`.
 package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
   /// So many listings, balances or assets fit a frame. A shorter list is the last one.
   package static let rowsMax = 1_536

@@ -7,7 +7,8 @@ struct NodeLink: Sendable {
   let welcome: Welcome
   let nodeKey: PublicKey
   let clusterID: Hash256
-  let keepsMoney: Bool
+  /// The node's.
+  let features: Features
   let channel: any Channel
   let outbox: Outbox
   fileprivate let handler: NIOLoopBound<ClientHandler>
@@ -33,6 +34,8 @@ struct NodeDialler: Sendable {
   let group: any EventLoopGroup
   let timeouts: ClientTimeouts
   let credential: Credential?
+  /// The client names them besides `Features.client`.
+  var features: Features = []
 
   /// - Returns: a client that ends with its connection.
   func connect(
@@ -65,7 +68,7 @@ struct NodeDialler: Sendable {
     }
     let link = NodeLink(
       address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID,
-      keepsMoney: established.knowsMoney, channel: opened.channel, outbox: opened.outbox, handler: opened.handler)
+      features: established.features, channel: opened.channel, outbox: opened.outbox, handler: opened.handler)
     return RialtoClient(.direct(link), account: account, updates: updates)
   }
 
@@ -106,8 +109,9 @@ struct NodeDialler: Sendable {
     // The key signs nothing here; the library needs one to check the node's signature with.
     guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
     var handshake = Handshake.client(
-      clusterID: clusterID, account: account.value, name: name, nonce: Hello.newNonce(), signatures: signatures)
+      clusterID: clusterID, account: account.value, name: helloName, nonce: Hello.newNonce(), signatures: signatures)
     handshake.gate = credential
+    handshake.extraFeatures = features
     return handshake
   }
 }

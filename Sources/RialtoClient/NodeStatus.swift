@@ -406,17 +406,17 @@ public struct PeerStatus: Codable, Equatable, Sendable {
   }
 }
 
-extension ClientAnswer {
+extension QueryAnswer {
   /// The answer to a status query.
   /// - Returns: nil if the JSON is longer than `ClientLimits.jsonBytesMax`.
-  public static func status(_ status: NodeStatus) -> ClientAnswer? { json(status).map { .status(json: $0) } }
+  package static func status(_ status: NodeStatus) -> QueryAnswer? { json(status).map { .status(json: $0) } }
 
   /// The answer to a query for peers.
   /// - Returns: nil if the JSON is longer than `ClientLimits.jsonBytesMax`.
-  public static func peers(_ peers: [PeerStatus]) -> ClientAnswer? { json(peers).map { .peers(json: $0) } }
+  package static func peers(_ peers: [PeerStatus]) -> QueryAnswer? { json(peers).map { .peers(json: $0) } }
 
   /// The answer to a query for findings: the newest ones, as far as they fit.
-  public static func findings(_ findings: [NodeFinding]) -> ClientAnswer? {
+  package static func findings(_ findings: [NodeFinding]) -> QueryAnswer? {
     for dropped in findings.indices {
       if let text = json(Array(findings[dropped...])) { return .findings(json: text) }
     }

@@ -5,7 +5,7 @@ import Synchronization
 enum ClientCall: Sendable {
   case submit(commands: [Command], after: Stamp, sink: SubmitBatch.Sink)
   case execute(Command, after: Stamp = .zero, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
-  case query(ClientQuery, Reply<ClientAnswer>)
+  case query(Query, Reply<QueryAnswer>)
   case subscribe(id: UInt64, symbol: Symbol?, content: SubscribeRequest.Content, mailbox: MarketMailbox, Reply<Void>)
   /// The reader of this subscription was too slow, and is back.
   case restart(id: UInt64)

@@ -1,23 +1,19 @@
-/// A question about what a node keeps in memory, in the bytes of an `inspect` query: `253 · kind u8 · fields`.
+/// A question about what a node keeps in memory: `kind u8 · fields`.
 ///
 /// | kind | asks | fields |
 /// |---|---|---|
 /// | 1 | the newest candles of an instrument before a period | instrument · length u8 · period |
 /// | 2 | a piece of the node's whole present | offset; 0 takes a new copy |
 /// | 3 | where logs begin and end, from an origin on | origin |
-///
-/// A node of an earlier version refuses it with `unsupported`.
 package enum PresentQuestion: Hashable, Sendable, ByteMessage {
   case candles(instrument: Dot, CandleLength, before: UInt64)
   case piece(offset: UInt64)
   case logs(from: OriginIndex)
 
-  package static let mark = TunnelledProtocol.present.rawValue
   /// A shorter piece is the last one.
   package static let pieceBytes = 128 * 1024
 
   package func write(to writer: inout ByteWriter) {
-    writer.write(Self.mark)
     switch self {
     case .candles(let instrument, let length, let period): writer.writeKind(1, instrument, length, period)
     case .piece(let offset): writer.writeKind(2, offset)
@@ -26,7 +22,6 @@ package enum PresentQuestion: Hashable, Sendable, ByteMessage {
   }
 
   package init(from reader: inout ByteReader) throws(CodecError) {
-    guard try reader.readByte("mark") == Self.mark else { throw .invalid(field: "mark") }
     switch try reader.readByte("present question") {
     case 1:
       self = try .candles(
@@ -76,7 +71,6 @@ extension RialtoClient {
   package func candles(
     of instrument: Dot, _ length: CandleLength, before period: UInt64
   ) async throws(ClientError) -> CandlePage {
-    try await CandlePage(
-      received: inspect(PresentQuestion.candles(instrument: instrument, length, before: period).bytes))
+    try await CandlePage(received: record(.present(.candles(instrument: instrument, length, before: period))))
   }
 }

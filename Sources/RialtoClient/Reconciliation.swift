@@ -19,7 +19,5 @@ package enum Reconciliation {
 
 extension RialtoClient {
   /// Says that this connection's withdrawals were paid out before a restore, so they need no reconciliation.
-  package func bookPaidOutWithdrawals() async throws(ClientError) {
-    _ = try await inspect([TunnelledProtocol.paidOut.rawValue])
-  }
+  package func bookPaidOutWithdrawals() async throws(ClientError) { _ = try await record(.paidOut) }
 }

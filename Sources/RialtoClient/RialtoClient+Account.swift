@@ -99,7 +99,9 @@ extension RialtoClient {
   private func ask<Value>(
     _ question: HistoryQuestion, _ pick: (HistoryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard let value = pick(try await HistoryAnswer(received: inspect(question.bytes))) else { throw .mismatchedAnswer }
+    guard let value = pick(try await HistoryAnswer(received: record(.history(question)))) else {
+      throw .mismatchedAnswer
+    }
     return value
   }
 }

@@ -175,7 +175,7 @@ extension RialtoClient {
     _ question: MoneyQuestion, _ pick: (MoneyAnswer) -> Value?
   ) async throws(ClientError) -> Value {
     guard keepsMoney else { throw .requestRefused(.keepsNoMoney) }
-    guard let value = pick(try await MoneyAnswer(received: inspect(question.bytes))) else { throw .mismatchedAnswer }
+    guard let value = pick(try await MoneyAnswer(received: record(.money(question)))) else { throw .mismatchedAnswer }
     return value
   }
 
@@ -183,11 +183,4 @@ extension RialtoClient {
     guard all.count <= limit else { throw .protocolViolation("a list of more than \(limit) rows") }
     return page.count < MoneyAnswer.rowsMax
   }
-}
-
-extension RequestRefusal {
-  static let keepsNoMoney = RequestRefusal(
-    .unsupported,
-    "this node's version has no balances, funded instruments, instrument changes, quote orders or cancel-after; "
-      + "upgrade every member to 0.2.0")
 }

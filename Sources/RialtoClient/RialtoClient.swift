@@ -47,7 +47,7 @@ public final class RialtoClient: Sendable {
     case .direct(let direct): (link, outbox) = (direct, direct.outbox)
     case .reconnecting(let router): (link, outbox) = (router.latestLink, router.outbox)
     }
-    (clusterID, keepsMoney) = (link.clusterID, link.keepsMoney)
+    (clusterID, keepsMoney) = (link.clusterID, link.features.contains(.money))
   }
 
   deinit {
@@ -69,6 +69,9 @@ public final class RialtoClient: Sendable {
 
   /// The node's name, origin and clock, from the handshake.
   public var welcome: Welcome { link.welcome }
+
+  /// The features of the node in use.
+  package var features: Features { link.features }
 
   /// The node's key, which it has proved to hold.
   public var nodeKey: PublicKey { link.nodeKey }
@@ -94,10 +97,6 @@ public final class RialtoClient: Sendable {
     try? await link.channel.eventLoop.submit { [route] in route.end() }.get()
     try? await link.channel.closeFuture.get()
   }
-
-  /// The name of a client that moves to another node by itself. A node that is not ready refuses its orders at once,
-  /// whereas it holds those of other clients for a moment.
-  package static let reroutingName = "rerouting gateway"
 }
 
 extension RialtoClient.Route {
@@ -190,7 +189,7 @@ extension RialtoClient {
 extension RialtoClient {
   /// - Parameter pick: what the answer says; nil if it is one to another question.
   private func ask<Value>(
-    _ query: ClientQuery, _ pick: (ClientAnswer) -> Value?
+    _ query: Query, _ pick: (QueryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
     guard let value = pick(try await call { .query(query, $0) }) else { throw .mismatchedAnswer }
     return value
@@ -245,7 +244,7 @@ extension RialtoClient {
   }
 
   public func status() async throws(ClientError) -> NodeStatus {
-    try ClientAnswer.parse(try await ask(.status) { if case .status(let json) = $0 { json } else { nil } })
+    try QueryAnswer.parse(try await ask(.status) { if case .status(let json) = $0 { json } else { nil } })
   }
 
   /// All instruments that are not delisted, at the tentative level, ascending by dot.
@@ -258,7 +257,7 @@ extension RialtoClient {
   }
 
   public func peers() async throws(ClientError) -> [PeerStatus] {
-    try ClientAnswer.parse(try await ask(.peers) { if case .peers(let json) = $0 { json } else { nil } })
+    try QueryAnswer.parse(try await ask(.peers) { if case .peers(let json) = $0 { json } else { nil } })
   }
 
   /// The stamp up to which everything is final at this node, and applied there.
@@ -310,12 +309,12 @@ extension RialtoClient {
   /// - Returns: what exactly was done.
   /// - Throws: `requestRefused` with `notADemo`.
   @discardableResult
-  public func damage(_ fault: LogFault) async throws(ClientError) -> String { try await order(fault.query) }
+  public func damage(_ fault: LogFault) async throws(ClientError) -> String { try await order(.damage(fault)) }
 
   /// Makes each sync of a demo cluster's node take that much longer; 0 ends it.
   /// - Throws: `requestRefused` with `notADemo`.
   package func slowSyncs(milliseconds: UInt64) async throws(ClientError) {
-    _ = try await order(.inspect(SyncFault(milliseconds: milliseconds).bytes))
+    _ = try await order(.slowSyncs(milliseconds: milliseconds))
   }
 
   /// Makes the node leave its cluster: the orders that it accepted become final, the others continue without it, and it
@@ -323,7 +322,7 @@ extension RialtoClient {
   /// - Throws: `requestRefused` if it is the only member, or if no majority lets it go; then it stays a member.
   public func leaveCluster() async throws(ClientError) { _ = try await order(.leave) }
 
-  private func order(_ query: ClientQuery) async throws(ClientError) -> String {
+  private func order(_ query: Query) async throws(ClientError) -> String {
     try await ask(query) {
       switch $0 {
       case .done: ""
@@ -335,26 +334,18 @@ extension RialtoClient {
 
   /// As `status`, but `tradesHash` may be empty. For it a node reads all its trades once, which can take seconds.
   package func briefStatus() async throws(ClientError) -> NodeStatus {
-    do throws(ClientError) {
-      let query = ClientQuery.inspect([TunnelledProtocol.briefStatus.rawValue])
-      return try ClientAnswer.parse(try await ask(query) { if case .status(let json) = $0 { json } else { nil } })
-    } catch .requestRefused {
-      // An earlier version does not know the query.
-      return try await status()
-    }
+    let query: Query = features.contains(.briefStatus) ? .briefStatus : .status
+    return try QueryAnswer.parse(try await ask(query) { if case .status(let json) = $0 { json } else { nil } })
   }
 
   /// The faults that the node has found in itself or in others; oldest first.
   public func findings() async throws(ClientError) -> [NodeFinding] {
-    try ClientAnswer.parse(try await ask(.findings) { if case .findings(let json) = $0 { json } else { nil } })
+    try QueryAnswer.parse(try await ask(.findings) { if case .findings(let json) = $0 { json } else { nil } })
   }
 
-  /// Asks about the node's history, to compare it with another one's.
-  /// - Parameter question: bytes of a question of `Inspect`, at most `ClientLimits.questionBytesMax`.
-  /// - Returns: bytes of the answer.
-  /// - Throws: `requestRefused`, among others.
-  public func inspect(_ question: [UInt8]) async throws(ClientError) -> [UInt8] {
-    try await ask(.inspect(question)) { if case .inspection(let bytes) = $0 { bytes } else { nil } }
+  /// The bytes of the `record` that answers a query.
+  package func record(_ query: Query) async throws(ClientError) -> [UInt8] {
+    try await ask(query) { if case .record(let bytes) = $0 { bytes } else { nil } }
   }
 
   /// Waits for a word from the node.

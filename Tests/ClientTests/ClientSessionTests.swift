@@ -162,7 +162,7 @@ struct ClientSessionTests {
     }
     session.take(calls, nowMilliseconds: 0)
     _ = try sent(session)
-    var runs: [NodeMessage] = []
+    var runs: [Response] = []
     var next = 1
     while next <= total {
       let count = min(random.pick(1...200), total - next + 1)

@@ -43,7 +43,7 @@ struct GoldenMessageTests {
     try check(.request(.query(request: 6, .fault(.corrupt(.skipFill, seed: 300)))), "0700000021060b0206ac02")
     try check(.request(.query(request: 6, .fault(.pause(milliseconds: 300)))), "0600000021060b03ac02")
     let fault = LogFault(.badSector, run: 8, seed: 300)
-    try check(.request(.query(request: 6, fault.query)), "0900000021060c05000408ac02")
+    try check(.request(.query(request: 6, .inspect(fault.bytes))), "0900000021060c05000408ac02")
     #expect(try LogFault(bytes: [0, 4, 8, 0xac, 2]) == fault)
     for wrong in [[0, 6, 8, 1], [0, 4, 0, 1], [0, 4, 8], [0, 4, 8, 1, 1]] as [[UInt8]] {
       #expect(throws: CodecError.self) { try LogFault(bytes: wrong) }

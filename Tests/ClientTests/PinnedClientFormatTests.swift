@@ -54,8 +54,8 @@ struct PinnedClientFormatTests {
       #expect(try decode(bytes(message)) == message)
     }
     let dot = Dot("2-3")!
-    try check(.candles(instrument: dot, .hour, before: 300), \.bytes, PresentQuestion.init(bytes:), "fd01020303ac02")
-    try check(.piece(offset: 300), \.bytes, PresentQuestion.init(bytes:), "fd02ac02")
+    try check(.candles(instrument: dot, .hour, before: 300), \.bytes, PresentQuestion.init(bytes:), "01020303ac02")
+    try check(.piece(offset: 300), \.bytes, PresentQuestion.init(bytes:), "02ac02")
     var window = HistoryWindow(first: 1, since: 2, until: 3, count: 4)
     window.start = Stamp(5)
     try check(.orders(instrument: dot, window), \.bytes, HistoryQuestion.init(bytes:), "ff0702030102030405")

@@ -133,7 +133,8 @@ extension RandomMessages {
     case 11: .fault(.corrupt(flag() ? .bitflipBook : .skipFill, seed: number()))
     case 12: .findings
     case 13: .fault(.pause(milliseconds: number()))
-    case 14: LogFault(flag() ? .dropEntry : .lostPage, run: 1 + Int(random.below(1_000)), seed: number()).query
+    case 14:
+      .inspect(LogFault(flag() ? .dropEntry : .lostPage, run: 1 + Int(random.below(1_000)), seed: number()).bytes)
     default: .peers
     }
   }

@@ -50,7 +50,9 @@ final class StandInNode: Sendable {
       link.send(.pong(nonce: nonce))
       return true
     }
-    guard case .query(let number, .inspect([TunnelledProtocol.briefStatus.rawValue])) = request else { return false }
+    guard case .query(let number, let query) = request, query == .inspect([252]) || query == .status else {
+      return false
+    }
     var status = NodeStatus(
       name: "a", nodeID: "", clusterID: "", origin: 1, view: 1, entries: 0, orders: 0, fills: 0, applied: 0,
       tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],

@@ -69,9 +69,9 @@ import Testing
       let (first, second) = (try await cluster.connect("n1"), try await cluster.connect("n1"))
       try await flow.run(3_000, to: first)
       _ = try await [first].quiet()
-      #expect(try await first.inspect(BackupRequest(slice: 0).bytes).count == BackupSource.sliceBytes)
-      #expect(try await refusalCode { _ = try await first.inspect(BackupRequest(slice: 9).bytes) } == .malformed)
-      #expect(try await refusalCode { _ = try await second.inspect(BackupRequest(slice: 1).bytes) } == .notFound)
+      #expect(try await first.record(.backup(slice: 0)).count == BackupSource.sliceBytes)
+      #expect(try await refusalCode { _ = try await first.record(.backup(slice: 9)) } == .malformed)
+      #expect(try await refusalCode { _ = try await second.record(.backup(slice: 1)) } == .notFound)
       #expect(try await refusalCode { _ = try await second.backup { _ in } } == .busy)
       await first.close()
       try await eventually("the node gives the backup up") { cluster.log.contains("backup abandoned") }

@@ -25,8 +25,8 @@ import Wire
         ("trailing", .frame(type: ClientFrame.ping.rawValue, body: Array(repeating: 7, count: 9)), "1 byte too many"),
         ("cut off", .frame(type: ClientFrame.ping.rawValue, body: [7]), "ends inside"),
         ("no command", .frame(type: ClientFrame.submit.rawValue, body: [1, 0, 0]), "command count"),
-        ("no content", .frame(type: ClientFrame.subscribe.rawValue, body: [1, 0, 0]), "subscription bits"),
-        ("query of no kind", .frame(type: ClientFrame.query.rawValue, body: [1, 99]), "query kind"),
+        ("no request number", .frame(type: 0x3f, body: []), "request type 63"),
+        ("features twice", .frame(type: 5, body: [3]) + .frame(type: 5, body: [3]), "only the first frame"),
         (
           "command cut off", .frame(type: ClientFrame.submit.rawValue, body: Array(submit.bytes[5...].dropLast())),
           "ends inside"
@@ -45,6 +45,30 @@ import Wire
         try await source.ping()
       }
       #expect(try await source.status().entries == 0)
+    }
+  }
+
+  @Test func aRequestOfALaterProgramIsRefusedAndTheConnectionStays() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      #expect(try await cluster.connect("n1").features == .node)
+      let raw = try await cluster.rawClient(to: "n1")
+      raw.send(type: Features.frameType, Features(rawValue: .max).bytes)
+      let cases: [(type: UInt8, body: [UInt8], count: Int, text: String)] = [
+        (0x3f, [1, 9, 9], 1, "request type 63"), (0x21, [2, 99], 1, "query kind 99"),
+        (0x21, [3, 12, 2, 255, 99], 1, "history question 99"), (0x21, [4, 12, 1, 200], 1, "question 200"),
+        (0x22, [5, 0, 128], 1, "subscription bits"), (0x22, [6, 0, 0], 1, "subscription bits"),
+        (0x20, [7, 0, 2, 0x60, 0x60], 2, "command kind"),
+      ]
+      for (type, body, count, text) in cases {
+        raw.send(type: type, body)
+        guard case .frame(let frame) = try await raw.next(), case .refused(let run) = try Response.decode(frame) else {
+          Issue.record("\(text): no refusal")
+          return
+        }
+        #expect(run.firstRequest == UInt64(body[0]) && run.count == count)
+        #expect(run.refusal.code == .unsupported && run.refusal.text.contains(text))
+      }
     }
   }
 

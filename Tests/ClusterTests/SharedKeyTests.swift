@@ -16,7 +16,7 @@ import Wire
     let client = try await cluster.administrator(name)
     return try await eventually("\(name) takes a change of keys") {
       do {
-        return try KeyOutcome(bytes: try await client.inspect(request.bytes))
+        return try KeyOutcome(bytes: try await client.record(.keys(request.bytes)))
       } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
         return nil
       }
@@ -24,7 +24,7 @@ import Wire
   }
 
   private func refusal(of request: KeyRequest, by client: RialtoClient) async -> RequestRefusalCode? {
-    do { _ = try await client.inspect(request.bytes) } catch {
+    do { _ = try await client.record(.keys(request.bytes)) } catch {
       if case .requestRefused(let refusal) = error { return refusal.code }
     }
     return nil

@@ -117,6 +117,7 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
     splitter.append(unwrapInboundIn(data))
     while let frame = try? splitter.next() {
       if isReady {
+        if frame.type == Features.frameType { continue }
         guard let request = try? ClientRequest.decode(frame) else {
           connection.send(.goodbye("what was that?"))
           connection.close()

@@ -27,14 +27,14 @@ struct ClusterKeys {
     let (name, deadline) = (client.welcome.nodeName, ContinuousClock.now + .seconds(Self.readySeconds))
     while true {
       let refusal: RequestRefusal
-      do { return try await client.inspect(request.bytes) } catch {
+      do { return try await client.record(.keys(request.bytes)) } catch {
         guard case .requestRefused(let given) = error else { throw error }
         refusal = given
       }
       if refusal.code == .unsupported {
-        let isOwnText = refusal.text.hasSuffix(KeyRequest.unsupportedEnding)
         throw CommandError(
-          isOwnText ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
+          client.features.contains(.sharedKeys)
+            ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
           advice: "Ask a member that runs with --secure or --cluster-secret, or keep the keys in a file: --keys FILE.")
       }
       guard refusal.code == .notReady else { throw ClientError.requestRefused(refusal) }

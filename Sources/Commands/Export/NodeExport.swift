@@ -129,7 +129,7 @@ final class NodeExport {
   private func nextPage(_ client: RialtoClient, _ name: String) async throws -> ExportPage {
     while true {
       let answer: ExportAnswer
-      do { answer = try ExportAnswer(bytes: try await client.inspect(sink.question.bytes)) } catch {
+      do { answer = try ExportAnswer(bytes: try await client.record(.export(sink.question.bytes))) } catch {
         throw Self.failure(error, at: name)
       }
       if case .page(let page) = answer { return page }

@@ -88,6 +88,6 @@ actor GatewayKeys {
 
 extension RialtoClient {
   func keyChanges(after serial: UInt64, waits: Bool) async throws -> KeyPage {
-    try KeyPage(bytes: try await inspect(KeyRequest.changes(after: serial, waits: waits).bytes))
+    try KeyPage(bytes: try await record(.keys(KeyRequest.changes(after: serial, waits: waits).bytes)))
   }
 }

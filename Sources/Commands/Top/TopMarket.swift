@@ -51,8 +51,7 @@ final class TopMarket: Sendable {
       to: address, account: AccountID(0), name: "top", timeoutMilliseconds: 1_500, requestTimeoutMilliseconds: 1_500,
       credential: try ClientKey.given()?.credential)
     state.withLock { $0 = State(client: client, address: address) }
-    // A node of an earlier version would end the connection.
-    if (try? await client?.status().tellsAccounts) == true {
+    if await client?.nodeHas(.accounts) == true {
       _ = try? await client?.follow(.tape) { [weak self] result in
         if let bytes = try? result.get(), let update = try? TapeUpdate(bytes: bytes) { self?.add(update.trades) }
       }

@@ -8,7 +8,7 @@ import Primitives
 /// ```
 ///
 /// On a plain connection a client proves nothing, so its welcome follows the responder's proof at once. Either side may
-/// end it with a refusal.
+/// end it with a refusal. After the welcome, a node and a client name their `Features`.
 ///
 /// A proof is an Ed25519 signature over
 ///
@@ -45,8 +45,8 @@ public struct Handshake: Sendable {
     public var isInitiator: Bool
     /// The responder's welcome; nil at the responder.
     public var welcome: Welcome?
-    /// Whether the peer can decode the commands, reasons and fields of money.
-    package var knowsMoney = false
+    /// The peer's. A responder knows only those that the hello implies: a client names its own in its next frame.
+    package var features: Features = []
 
     public init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
       self.peer = peer
@@ -70,8 +70,10 @@ public struct Handshake: Sendable {
     case initiatorAwaitsHello
     /// Can transition to: `initiatorAwaitsWelcome`, `closed`.
     case initiatorAwaitsProof(peer: Hello)
-    /// Can transition to: `established`, `closed`.
+    /// Can transition to: `clientAwaitsFeatures`, `established`, `closed`.
     case initiatorAwaitsWelcome(peer: Hello)
+    /// Can transition to: `established`, `closed`.
+    case clientAwaitsFeatures(Established)
     /// Can transition to: `responderAwaitsProof` (a member, or over TLS), `established`, `closed`.
     case responderAwaitsHello
     /// Can transition to: `established`, `closed`.
@@ -91,6 +93,8 @@ public struct Handshake: Sendable {
   package var earlierClusters: [Hash256] = []
   /// Replaces the refusal of a peer that names another cluster.
   package var otherClusterRefusal: Refusal?
+  /// This side names them besides `Features.client` or `Features.node`.
+  package var extraFeatures: Features = []
   private let own: Hello
   private let signatures: any Signatures
   private let admits: @Sendable (PublicKey) -> Bool
@@ -179,6 +183,9 @@ extension Handshake {
   public mutating func receive(type: UInt8, body: UnsafeRawBufferPointer) -> [Action] {
     precondition(state != .idle, "a handshake starts before it receives")
     if state == .closed { return [] }
+    if case .clientAwaitsFeatures(let established) = state, type == Features.frameType {
+      return receiveFeatures(body, established)
+    }
     guard let frame = HandshakeFrame(rawValue: type) else {
       return refuse(.malformed, "frame type \(type) came before the handshake was over")
     }
@@ -198,7 +205,7 @@ extension Handshake {
     case (.initiatorAwaitsWelcome(let peer), .welcome):
       return receiveWelcome(body, from: peer)
     case (.idle, _), (.closed, _), (.established, _), (.initiatorAwaitsHello, _), (.initiatorAwaitsProof, _),
-      (.initiatorAwaitsWelcome, _), (.responderAwaitsHello, _), (.responderAwaitsProof, _):
+      (.initiatorAwaitsWelcome, _), (.responderAwaitsHello, _), (.responderAwaitsProof, _), (.clientAwaitsFeatures, _):
       return refuse(.malformed, "a \(frame) came out of order")
     }
   }
@@ -297,8 +304,9 @@ extension Handshake {
     welcome.write(responder.welcome.body)
     state = .established
     var established = Established(peer: hello.sender, clusterID: own.clusterID, isInitiator: false, welcome: nil)
-    established.knowsMoney = hello.nonce.starts(with: Hello.moneyMark)
-    return [.send(type: HandshakeFrame.welcome.rawValue, body: welcome.bytes), .established(established)]
+    established.features = hello.impliedFeatures
+    return [.send(type: HandshakeFrame.welcome.rawValue, body: welcome.bytes)] + nameFeatures(to: hello)
+      + [.established(established)]
   }
 
   private mutating func receiveWelcome(_ body: UnsafeRawBufferPointer, from peer: Hello) -> [Action] {
@@ -313,10 +321,29 @@ extension Handshake {
     }
     do throws(Refusal) { try gate?.confirm(reply, of: peer, binding: binding) } catch { return refuse(error) }
     guard peer.sender.role == .member else { return refuse(.malformed, "only a node may send a welcome") }
-    state = .established
     var established = Established(
       peer: peer.sender, clusterID: agreedCluster(peer), isInitiator: true, welcome: welcome)
-    established.knowsMoney = peer.nonce.starts(with: Hello.moneyMark)
+    established.features = peer.impliedFeatures
+    let naming = nameFeatures(to: peer)
+    state = naming.isEmpty ? .established : .clientAwaitsFeatures(established)
+    return naming.isEmpty ? [.established(established)] : naming
+  }
+
+  /// Nothing between two nodes, which name their rules on their link.
+  private func nameFeatures(to peer: Hello) -> [Action] {
+    let implied = own.impliedFeatures
+    guard own.sender.role != peer.sender.role, implied.intersection(peer.impliedFeatures).contains(.namesFeatures)
+    else { return [] }
+    let features: Features = [responder == nil ? .client : .node, implied, extraFeatures]
+    return [.send(type: Features.frameType, body: features.bytes)]
+  }
+
+  private mutating func receiveFeatures(_ body: UnsafeRawBufferPointer, _ welcomed: Established) -> [Action] {
+    var established = welcomed
+    do throws(CodecError) { established.features = try body.decode(Features.init(from:)) } catch {
+      return refuse(.malformed, "the features are unreadable: \(error)")
+    }
+    state = .established
     return [.established(established)]
   }
 

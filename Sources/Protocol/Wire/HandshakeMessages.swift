@@ -33,13 +33,6 @@ public struct Hello: Equatable, Sendable {
   public static let magic: [UInt8] = Array("RLTO".utf8)
   public static let formatVersion: UInt16 = 1
   public static let nonceByteCount = 32
-  /// A side that knows money begins its nonce with these bytes. Earlier versions take them for random ones.
-  static let moneyMark: [UInt8] = Array("rialto.2".utf8)
-
-  /// The mark of this version, then 24 bytes that nobody can foretell.
-  package static func newNonce() -> [UInt8] {
-    moneyMark + (moneyMark.count..<nonceByteCount).map { _ in UInt8.random(in: .min ... .max) }
-  }
 
   /// Whom the hello speaks of.
   public enum Sender: Equatable, Sendable {

@@ -53,14 +53,14 @@ struct ConnectionSupervisor: Sendable {
 
   /// Ends with the first node that is ready. A node that hangs delays the choice among the others only briefly.
   private func search(except left: Address?) async -> NodeSearch.Findings {
-    let needsMoney = router.latestLink.keepsMoney
+    let needsMoney = router.latestLink.features.contains(.money)
     let search = NodeSearch(
       addresses, statusMilliseconds: policy.silenceMilliseconds,
       resolve: { await NodeSearch.addresses(of: $0).filter { $0 != left } },
       connect: { address throws(ClientError) in
         let client = try await connect(address)
         guard client.keepsMoney || !needsMoney else {
-          throw .refused(Refusal(.version, "the node at \(address) keeps no money; upgrade it to 0.2.0"))
+          throw .refused(Refusal(.version, "the node at \(address) keeps no money; upgrade it"))
         }
         return client
       })

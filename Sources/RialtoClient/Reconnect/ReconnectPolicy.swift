@@ -69,14 +69,15 @@ extension Command {
   }
 }
 
-extension ClientQuery {
+extension Query {
   /// Whether it is known to change nothing.
   var isRead: Bool {
     switch self {
     case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings: true
-    case .fault: false
-    case .inspect(let bytes):
-      [.comparison, .money, .briefStatus, .present, .history].contains(TunnelledProtocol(of: bytes))
+    case .briefStatus, .history, .money, .present, .comparison: true
+    case .fault, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate, .olderHistory, .export, .keys, .members,
+      .unreadable:
+      false
     }
   }
 }

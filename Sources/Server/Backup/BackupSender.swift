@@ -82,11 +82,11 @@ final class BackupSender {
     return tablesLimit
   }
 
-  func receive(_ request: BackupRequest, _ call: ClientCall) {
+  func receive(slice: UInt64, _ call: ClientCall) {
     if case .ended(let refusal) = stage { return close(call, refusal) }
-    guard request.slice >= nextSlice, request.slice - nextSlice < BackupRequest.windowMax, calls[request.slice] == nil
-    else { return call.refuse(.malformed, "the next slice of this backup is \(nextSlice), not \(request.slice)") }
-    calls[request.slice] = call
+    guard slice >= nextSlice, slice - nextSlice < RialtoClient.backupWindowMax, calls[slice] == nil
+    else { return call.refuse(.malformed, "the next slice of this backup is \(nextSlice), not \(slice)") }
+    calls[slice] = call
     send()
   }
 
@@ -149,7 +149,7 @@ final class BackupSender {
       let bytes = try reader.source?.next()
       return (bytes: bytes, isLast: reader.source?.isAtEnd ?? true, time: Self.threadTime() - started)
     } then: { [self] slice in
-      calls.removeValue(forKey: nextSlice)?.answer(.inspection(slice.bytes ?? []))
+      calls.removeValue(forKey: nextSlice)?.answer(.record(slice.bytes ?? []))
       nextSlice += 1
       byteCount += slice.bytes?.count ?? 0
       lastSent = .now()
@@ -190,6 +190,6 @@ final class BackupSender {
   }
 
   private func close(_ call: ClientCall, _ refusal: RequestRefusal?) {
-    if let refusal { call.refuse(refusal) } else { call.answer(.inspection([])) }
+    if let refusal { call.refuse(refusal) } else { call.answer(.record([])) }
   }
 }

@@ -11,8 +11,8 @@ extension NodeServer {
   /// A shorter write-ahead log never ends a backup.
   private static let walBytesIgnored: UInt64 = 128 << 20
 
-  func answer(_ request: BackupRequest, _ call: ClientCall) {
-    if request.slice == 0 {
+  func sendBackup(slice: UInt64, _ call: ClientCall) {
+    if slice == 0 {
       if let refusal = backupRefusal { return call.refuse(refusal) }
       backup = BackupSender(
         call.session, covering: replica.finalKey.stamp, stored: runtime.storedFinal, configuration, loop: loop
@@ -21,7 +21,7 @@ extension NodeServer {
     guard let backup, backup.session === call.session else {
       return call.refuse(.notFound, "this node has ended the backup; begin again")
     }
-    backup.receive(request, call)
+    backup.receive(slice: slice, call)
   }
 
   private var backupRefusal: RequestRefusal? {

@@ -18,8 +18,9 @@ final class ClientSession {
   let name: String
   /// Nil if it may do everything.
   let key: AccountKey?
-  /// Whether the client can decode the reasons and fields of money.
-  let knowsMoney: Bool
+  /// The client's. They do not change after its first frame.
+  private(set) var features: Features
+  private var hasSpoken = false
   /// Its withdrawals were paid out before a restore.
   var booksPaidOut = false
   private(set) var wantsReports = true
@@ -41,7 +42,7 @@ final class ClientSession {
     (self.id, self.connection, self.account, self.name) = (id, connection, account, name)
     (self.outbox, self.logger) = (outbox, logger)
     key = if case .account(let key)? = connection.authenticator?.principal { key } else { nil }
-    knowsMoney = connection.established?.knowsMoney ?? false
+    features = connection.established?.features ?? []
   }
 
   /// The only account whose money it may see; nil for an admin, and in an open cluster.
@@ -50,6 +51,20 @@ final class ClientSession {
   fileprivate func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
   func subscribeToRejections() { wantsRejections = true }
+
+  /// - Returns: nil if the frame has named the features, was refused, or has ended the connection.
+  func decode(_ frame: Frame) -> Request? {
+    defer { hasSpoken = true }
+    do throws(CodecError) {
+      let request = try Request.decode(frame)
+      guard case .features(let named) = request else { return request }
+      if hasSpoken { drop("protocol error: only the first frame may name features") } else { features = named }
+    } catch {
+      let refusal = frame.body.withUnsafeReadableBytes { Request.refusal(type: frame.type, body: $0, error) }
+      if let refusal { send(.refused(refusal)) } else { drop("protocol error: \(error)") }
+    }
+    return nil
+  }
 
   /// - Returns: false if the request numbers do not ascend.
   func claimNumbers(of submit: SubmitRequest) -> Bool {
@@ -72,7 +87,7 @@ final class ClientSession {
 
   // MARK: Sending
 
-  func send(_ message: NodeMessage) {
+  func send(_ message: Response) {
     guard !isDropped else { return }
     var writer = ByteWriter(reserving: 256)
     message.write(to: &writer)
@@ -89,6 +104,7 @@ final class ClientSession {
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
     var writer = ByteWriter(reserving: 64 * reports.count)
+    let knowsMoney = features.contains(.money)
     writer.write(updates: reports.map { knowsMoney ? $0.update : $0.update.withoutMoney })
     write(writer.bytes)
   }
@@ -109,7 +125,7 @@ final class ClientSession {
     guard !isDropped else { return }
     isDropped = true
     var writer = ByteWriter()
-    NodeMessage.goodbye(reason).write(to: &writer)
+    Response.goodbye(reason).write(to: &writer)
     connection.write(ByteBuffer(bytes: writer.bytes))
     connection.close(reason: reason)
   }
@@ -122,12 +138,12 @@ struct ClientCall {
 
   var isOpen: Bool { !session.isClosed }
 
-  func answer(_ answer: ClientAnswer) { session.send(.answer(request: number, answer)) }
+  func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
   func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
   func refuse(_ code: RequestRefusalCode, _ text: String) { refuse(RequestRefusal(code, text)) }
 
   /// - Parameter answer: nil if it is too long for a frame.
-  func answerIfFits(_ answer: ClientAnswer?) {
+  func answerIfFits(_ answer: QueryAnswer?) {
     if let answer { self.answer(answer) } else { refuse(.tooMany, "the answer is too long for a frame") }
   }
 }

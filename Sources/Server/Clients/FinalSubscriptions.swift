@@ -26,7 +26,7 @@ final class FinalSubscriptions {
     var account: AccountID? { content == .accountOrders || content == .funds ? call.session.account : nil }
 
     func queue(_ updates: [AccountUpdate]) {
-      for update in updates { waiting.append(call.session.knowsMoney ? update : update.withoutMoney) }
+      for update in updates { waiting.append(call.session.features.contains(.money) ? update : update.withoutMoney) }
     }
   }
 
@@ -56,7 +56,7 @@ final class FinalSubscriptions {
     awaitsLedger = awaitsLedger || content == .funds || content == .catalog
     subscriptions.insert(subscription, at: content == .accountOrders ? 0 : subscriptions.count)
     call.answer(.subscribed)
-    if content == .tape { call.answer(.inspection(TapeUpdate(through: state.fills).bytes)) }
+    if content == .tape { call.answer(.record(TapeUpdate(through: state.fills).bytes)) }
     sendWaiting()
   }
 
@@ -110,7 +110,7 @@ final class FinalSubscriptions {
       let bytes = TapeUpdate(through: last.number, trades: Array(fills.prefix(TapeUpdate.tradesMax))).bytes
       fills = fills.dropFirst(TapeUpdate.tradesMax)
       for subscription in subscriptions where subscription.content == .tape {
-        subscription.call.answer(.inspection(bytes))
+        subscription.call.answer(.record(bytes))
       }
     }
   }
@@ -157,7 +157,7 @@ final class FinalSubscriptions {
       while call.isOpen, call.session.connection.queuedBytes < Self.queuedBytesMax,
         let update = subscription.waiting.popFirst()
       {
-        call.answer(.inspection(update.bytes))
+        call.answer(.record(update.bytes))
       }
       // An empty slice would keep its whole buffer alive.
       if subscription.waiting.isEmpty { subscription.waiting = [] }

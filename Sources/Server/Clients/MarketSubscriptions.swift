@@ -110,7 +110,7 @@ final class MarketSubscription {
   }
 
   /// The messages of a round about one instrument: a snapshot the first time, and changes from then on.
-  func messages(of round: MarketRound, _ listing: Listing, _ replica: inout Replica) -> [NodeMessage] {
+  func messages(of round: MarketRound, _ listing: Listing, _ replica: inout Replica) -> [Response] {
     let (dot, symbol, isDelisted) = (listing.dot, listing.instrument.symbol, listing.status == .delisted)
     guard self.symbol == nil || self.symbol == symbol else { return [] }
     guard let last = sent[symbol], last.instrument == dot else {
@@ -141,7 +141,7 @@ final class MarketSubscription {
       }[...] : []
     guard !levels.isEmpty || !fills.isEmpty || round.bookHash != nil && !isDelisted else { return [] }
     var sequence = last.sequence
-    var messages: [NodeMessage] = []
+    var messages: [Response] = []
     repeat {
       let someLevels = levels.prefix(ClientLimits.levelChangesMax)
       let someFills = fills.prefix(ClientLimits.tradesMax)

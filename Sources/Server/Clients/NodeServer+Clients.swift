@@ -19,19 +19,14 @@ extension NodeServer {
 
   func receiveRequest(_ frame: Frame, on connection: Connection) {
     guard let session = sessions[connection], !session.isDropped else { return }
-    let request: ClientRequest
-    do throws(CodecError) {
-      request = try ClientRequest.decode(frame)
-    } catch {
-      session.drop("protocol error: \(error)")
-      return
-    }
+    guard let request = session.decode(frame) else { return scheduleTurn() }
     session.dropIfSlow()
     let waitingBefore = orders.waitingCommands
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
     switch request {
+    case .features: break
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
@@ -77,7 +72,7 @@ extension NodeServer {
   }
 
   /// Whether the request has only added orders that wait for more. If so, a turn is set for them.
-  private func gathers(allOf request: ClientRequest, after waitingBefore: Int) -> Bool {
+  private func gathers(allOf request: Request, after waitingBefore: Int) -> Bool {
     guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.commands.count else {
       return false
     }
@@ -106,7 +101,7 @@ extension NodeServer {
     guard staysMember, !phase.isStopping, replica.healthState.serves, !health.isFetchingLog(replica),
       replica.hearsMajority || orders.isHolding
     else { return orders.takeUnheld(now: now, mayHold: nil) }
-    return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.name != RialtoClient.reroutingName }
+    return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.features.contains(.reroutes) != true }
   }
 
   // MARK: Subscriptions
@@ -151,7 +146,7 @@ extension NodeServer {
 
   private func publish(_ round: MarketRound, to subscription: MarketSubscription) {
     // An older client keeps an instrument's tick and lot as long as its connection, and would show wrong prices.
-    if !subscription.call.session.knowsMoney, let symbol = subscription.redefinedSymbol(in: round) {
+    if !subscription.call.session.features.contains(.money), let symbol = subscription.redefinedSymbol(in: round) {
       return subscription.call.session.drop("\(symbol) was delisted and defined again; reconnect")
     }
     for listing in round.listings {

@@ -64,7 +64,7 @@ package struct ExportMark: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Asks for the rows after a cursor, in the bytes of an `inspect` query. A node keeps nothing between two questions.
+/// Asks for the rows after a cursor. A node keeps nothing between two questions.
 package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   package var table: ExportTable
   package var format: ExportFormat
@@ -79,8 +79,6 @@ package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   }
 
   package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    let first = try field { _ in TunnelledProtocol.export.rawValue }
-    try field.require(first == TunnelledProtocol.export.rawValue, "protocol")
     try self.init(field(\.table), field(\.format), after: field(\.after), allowsIncomplete: field(\.allowsIncomplete))
     mark = try field(\.mark)
   }

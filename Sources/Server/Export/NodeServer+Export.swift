@@ -26,7 +26,7 @@ extension NodeServer {
         answer = .page(page)
       }
       if found == .behind { tables.prioritize() }
-      call.answer(.inspection(answer.bytes))
+      call.answer(.record(answer.bytes))
     }
   }
 

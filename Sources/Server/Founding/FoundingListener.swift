@@ -13,7 +13,6 @@ import Wire
 final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendable {
   /// Under this client name a node asks its peers. Other clients would take this node for a member.
   static let clientName = "node looking for its cluster"
-  static let question = [TunnelledProtocol.founding.rawValue]
   private static let connectionsMax = 256
   private static let connectionSecondsMax: Int64 = 10
 
@@ -90,9 +89,9 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
   // MARK: Connections
 
   func connection(_ connection: Connection, received frame: Frame) {
-    guard case .query(let number, .inspect(Self.question))? = try? ClientRequest.decode(frame) else { return }
+    guard case .query(let number, .candidate)? = try? Request.decode(frame) else { return }
     var writer = ByteWriter()
-    NodeMessage.answer(request: number, .inspection(state.withLock { $0.answer })).write(to: &writer)
+    Response.answer(request: number, .record(state.withLock { $0.answer })).write(to: &writer)
     connection.write(ByteBuffer(bytes: writer.bytes))
     connection.close(reason: "answered")
   }

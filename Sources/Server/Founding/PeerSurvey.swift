@@ -48,7 +48,7 @@ struct PeerSurvey: Sendable {
     do throws(ClientError) {
       let client = try await connect(to: address)
       guard client.clusterID == .zero else { return .running(client.nodeKey, cluster: client.clusterID) }
-      let answer = try await client.inspect(FoundingListener.question)
+      let answer = try await client.record(.candidate)
       guard let candidate = Candidate(signed: answer, key), candidate.member.publicKey == client.nodeKey else {
         return .silent(reason: "its answer is unreadable")
       }

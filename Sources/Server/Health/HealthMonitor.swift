@@ -187,7 +187,7 @@ extension RefusalReason {
     case .olderProgram:
       RequestRefusal(
         .unsupported,
-        "transfers, funded instruments, instrument changes, quote orders and cancel-after need version 0.2.0 on every "
+        "transfers, funded instruments, instrument changes, quote orders and cancel-after need version 0.3.0 on every "
           + "member; `rialto status` names those to upgrade")
     }
   }

@@ -153,7 +153,7 @@ final class HistoryFetcher {
   private func ask(_ question: OlderHistoryQuestion) {
     state = .asking
     queries.ask([attempts[0].peer], as: AccountID(0), milliseconds: Self.answerMilliseconds) { client -> Reply? in
-      let bytes = try await client.inspect(question.bytes)
+      let bytes = try await client.record(.olderHistory(question.bytes))
       switch question {
       case .rows(let request): return .page(request, try HistoryPage(bytes: bytes))
       case .tradesHash(let before, _):

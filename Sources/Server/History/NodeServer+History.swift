@@ -35,7 +35,7 @@ extension NodeServer {
       }
     } then: { bytes in
       guard let bytes else { return call.refuse(.notFound, "this node does not have that history") }
-      call.answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .inspection(bytes) : nil)
+      call.answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
     }
   }
 

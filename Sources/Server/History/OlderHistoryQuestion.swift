@@ -11,7 +11,6 @@ enum OlderHistoryQuestion: Equatable, Sendable {
 
   var bytes: [UInt8] {
     var writer = ByteWriter()
-    writer.write(TunnelledProtocol.olderHistory.rawValue)
     switch self {
     case .rows(let request):
       writer.write(0)
@@ -26,9 +25,6 @@ enum OlderHistoryQuestion: Equatable, Sendable {
 
   init(bytes: [UInt8]) throws(CodecError) {
     self = try bytes.decode { (reader) throws(CodecError) in
-      guard try reader.readByte("protocol") == TunnelledProtocol.olderHistory.rawValue else {
-        throw .invalid(field: "protocol")
-      }
       let kind = try reader.readVarint("question", max: 1)
       let body = try reader.readPrefixed("question", max: ClientLimits.questionBytesMax)
       if kind == 0 { return .rows(try HistoryRequest(bytes: body)) }

@@ -7,7 +7,7 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Dispatches the tunnelled protocols, and serves comparisons and injected faults.
+/// Serves comparisons and injected faults.
 extension NodeServer {
   /// An overview waits for tables that lack at most this many entries.
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000
@@ -15,35 +15,9 @@ extension NodeServer {
   private static let durableChecksMax = 200
   private static let durableCheckMilliseconds: Int64 = 5
 
-  func dispatch(_ bytes: [UInt8], _ call: ClientCall, isFinal: Bool) throws(RequestRefusal) {
-    let request: TunnelledRequest
-    do { request = try TunnelledRequest(bytes: bytes) } catch {
-      throw RequestRefusal(.unsupported, "this version does not support the request: \(error)")
-    }
-    switch request {
-    case .leave: leave(call)
-    case .briefStatus:
-      call.answerIfFits(ClientAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
-    case .paidOut:
-      call.session.booksPaidOut = true
-      call.answer(.inspection([]))
-    case .backup(let request): answer(request, call)
-    case .fault(let fault): call.answer(try inject(fault))
-    case .slowSyncs(let fault): call.answer(try inject(fault))
-    case .export(let question): answer(question, call)
-    case .comparison(let question): answer(question, call)
-    case .present(let question): answer(question, call)
-    case .keys(let request): try answer(request, call)
-    case .members(let request): call.answer(.inspection(try perform(request)))
-    case .history(let question): answer(question, call)
-    case .olderHistory(let question): answer(question, call)
-    case .money(let question): answer(question, call, isFinal: isFinal)
-    }
-  }
-
   // MARK: Comparisons
 
-  private func answer(_ question: Question, _ call: ClientCall) {
+  func answer(_ question: Question, _ call: ClientCall) {
     switch inspector.handle(question, call, &replica) {
     case .answer(let answer): call.send(answer)
     case .wait: break
@@ -148,7 +122,7 @@ extension NodeServer {
     throw RequestRefusal(.busy, "this node is \(replica.healthState): wait until it is sound")
   }
 
-  func inject(_ fault: InjectedFault) throws(RequestRefusal) -> ClientAnswer {
+  func inject(_ fault: InjectedFault) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: false)
     switch fault {
     case .links(let cuts):
@@ -163,7 +137,7 @@ extension NodeServer {
     return .done
   }
 
-  private func corrupt(_ kind: Corruption, seed: UInt64) throws(RequestRefusal) -> ClientAnswer {
+  private func corrupt(_ kind: Corruption, seed: UInt64) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: true)
     switch kind {
     case .bitflipBook:
@@ -192,14 +166,14 @@ extension NodeServer {
     }
   }
 
-  private func inject(_ fault: SyncFault) throws(RequestRefusal) -> ClientAnswer {
+  func slowSyncs(milliseconds: UInt64) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: false)
-    disk.syncer.delayMilliseconds = fault.milliseconds
-    logger.notice("syncs are delayed", metadata: ["ms": "\(fault.milliseconds)"])
+    disk.syncer.delayMilliseconds = milliseconds
+    logger.notice("syncs are delayed", metadata: ["ms": "\(milliseconds)"])
     return .done
   }
 
-  private func inject(_ fault: LogFault) throws(RequestRefusal) -> ClientAnswer {
+  func inject(_ fault: LogFault) throws(RequestRefusal) -> QueryAnswer {
     try checkDemo(needsSoundBook: true)
     let done: String?
     do {
@@ -219,7 +193,7 @@ extension NodeServer {
     return injected(done)
   }
 
-  private func injected(_ damage: String) -> ClientAnswer {
+  private func injected(_ damage: String) -> QueryAnswer {
     logger.warning("fault injected", metadata: ["what": "\(damage)"])
     return .damaged(damage)
   }
@@ -228,6 +202,13 @@ extension NodeServer {
 extension ClientCall {
   fileprivate func send(_ answer: Answer) {
     let bytes = answer.bytes
-    answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .inspection(bytes) : nil)
+    answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
+  }
+}
+
+extension RialtoClient {
+  /// - Throws: `ClientError`; `CodecError` if the answer is unreadable.
+  package func compare(_ question: Question) async throws -> Answer {
+    try Answer(bytes: try await record(.comparison(question.bytes)))
   }
 }

@@ -57,6 +57,6 @@ final class KeyCalls {
       answers.append((change.call, outcome.bytes))
       return true
     }
-    for (call, bytes) in answers where call.isOpen { call.answer(.inspection(bytes)) }
+    for (call, bytes) in answers where call.isOpen { call.answer(.record(bytes)) }
   }
 }

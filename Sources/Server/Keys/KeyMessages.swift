@@ -54,7 +54,7 @@ enum KeyMessage: Hashable, Sendable, ByteMessage {
   }
 }
 
-/// An administrator's or a gateway's request, in the bytes of an `inspect` query: `249 · kind u8 · …`.
+/// An administrator's or a gateway's request: `kind u8 · …`.
 package enum KeyRequest: Hashable, Sendable, ByteMessage {
   /// 1. The node makes key and secret, so a client that has reached a false node gives nothing away.
   case add(label: String, AccountID, AccountKey.Scopes, comment: String, [LimitChange])
@@ -66,11 +66,10 @@ package enum KeyRequest: Hashable, Sendable, ByteMessage {
   /// - Parameter waits: if nothing is new, the node answers at the next change, or after a second.
   case changes(after: UInt64, waits: Bool)
 
-  /// Ends the text with which a node that keeps no keys refuses. Earlier versions give the same code with another text.
+  /// Ends the text with which a node that keeps no keys refuses. Commands of 0.3.0 look for it.
   package static let unsupportedEnding = "only the members of a secure cluster keep account keys"
 
   package func write(to writer: inout ByteWriter) {
-    writer.write(TunnelledProtocol.keys.rawValue)
     switch self {
     case .add(let label, let account, let scopes, let comment, let limits):
       writer.writeKind(1, label, account.value, scopes.rawValue, comment, limits)
@@ -81,7 +80,6 @@ package enum KeyRequest: Hashable, Sendable, ByteMessage {
   }
 
   package init(from reader: inout ByteReader) throws(CodecError) {
-    guard try reader.readByte("mark") == TunnelledProtocol.keys.rawValue else { throw .invalid(field: "mark") }
     let limitsMax = LimitChange.Kind.allCases.count
     switch try reader.readByte("kind") {
     case 1:

@@ -95,7 +95,7 @@ extension NodeServer {
     switch request {
     case .changes(let serial, let waits):
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
-      return call.answer(.inspection(access.policy.shared.page(after: serial).bytes))
+      return call.answer(.record(access.policy.shared.page(after: serial).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits):
       let key = KeyRecord.key(
         AccountKey(label: label, account: owner, scopes: scopes), comment: comment, version: timeOfDay)

@@ -45,7 +45,7 @@ extension NodeServer {
 extension ClientCall {
   fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
     switch result {
-    case .success(let found): answer(.inspection(found.bytes))
+    case .success(let found): answer(.record(found.bytes))
     case .failure(let refusal): refuse(refusal)
     }
   }

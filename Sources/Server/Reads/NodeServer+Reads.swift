@@ -1,4 +1,5 @@
 import EventLog
+import Inspect
 import NIOCore
 import OrderBook
 import Primitives
@@ -10,7 +11,7 @@ import Wire
 /// Answers queries at the level of finality that they ask for.
 extension NodeServer {
   /// Answers at once, or when the awaited stamp is final.
-  func receive(_ query: ClientQuery, _ call: ClientCall) {
+  func receive(_ query: Query, _ call: ClientCall) {
     if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
     if query.readsBook, !query.waits, let fetchingRefusal { return call.refuse(fetchingRefusal) }
     let read = WaitingReads.Read(call: call, query: query)
@@ -57,7 +58,7 @@ extension NodeServer {
     read.call.refuse(.busy, "\(WaitingReads.waitingMax) reads of the final book are already waiting")
   }
 
-  private func answer(_ query: ClientQuery, _ call: ClientCall, isFinal: Bool) {
+  private func answer(_ query: Query, _ call: ClientCall, isFinal: Bool) {
     if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
     let (lookup, level) = (lookup(for: call.session.account), isFinal ? ReadLevel.final : .tentative)
     do {
@@ -76,18 +77,38 @@ extension NodeServer {
         let read = HistoryRead(call: call) { .trades(try await $0.trades(symbol: symbol, count: count, level: level)) }
         serve(read) { try lookup.newestTrades(symbol, count, isFinal: isFinal, replica) }
       case .status:
-        call.answerIfFits(ClientAnswer.status(try status(isOnSameHost: call.session.connection.isOnSameHost)))
-      case .peers: call.answerIfFits(ClientAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
+        call.answerIfFits(QueryAnswer.status(try status(isOnSameHost: call.session.connection.isOnSameHost)))
+      case .peers: call.answerIfFits(QueryAnswer.peers(peers(isOnSameHost: call.session.connection.isOnSameHost)))
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
       case .finality: call.answer(.finality(replica.viewStamp))
       case .findings:
-        call.answerIfFits(ClientAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
+        call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
       case .log(let origin, let from, let through):
         call.answer(try disk.logAnswer(origin, from: from, through: through))
       case .fault(let fault): call.answer(try inject(fault))
-      case .inspect(let bytes): try dispatch(bytes, call, isFinal: isFinal)
+      case .briefStatus:
+        call.answerIfFits(QueryAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
+      case .history(let question): answer(question, call)
+      case .money(let question): answer(question, call, isFinal: isFinal)
+      case .present(let question): answer(question, call)
+      case .leave: leave(call)
+      case .damage(let fault): call.answer(try inject(fault))
+      case .slowSyncs(let milliseconds): call.answer(try slowSyncs(milliseconds: milliseconds))
+      case .paidOut:
+        call.session.booksPaidOut = true
+        call.answer(.record([]))
+      case .backup(let slice): sendBackup(slice: slice, call)
+      case .candidate: call.refuse(.unsupported, "this node has a cluster already")
+      case .comparison(let bytes): answer(try Question(bytes: bytes), call)
+      case .olderHistory(let bytes): answer(try OlderHistoryQuestion(bytes: bytes), call)
+      case .export(let bytes): answer(try ExportQuestion(bytes: bytes), call)
+      case .keys(let bytes): try answer(KeyRequest(bytes: bytes), call)
+      case .members(let bytes): call.answer(.record(try perform(MemberRequest(bytes: bytes))))
+      case .unreadable(_, let error): throw error
       }
+    } catch let error as CodecError {
+      call.refuse(RequestRefusal(unsupported: error))
     } catch {
       call.refuse(RequestRefusal(reading: error))
     }
@@ -104,21 +125,21 @@ extension NodeServer {
 
   func answer(_ question: PresentQuestion, _ call: ClientCall) {
     if case .logs(let first) = question {
-      return call.answer(.inspection(logExtents(from: first, replica.status.vector).bytes))
+      return call.answer(.record(logExtents(from: first, replica.status.vector).bytes))
     }
     if let presentRefusal { return call.refuse(presentRefusal) }
     collectFinal()
     switch question {
     case .logs: break
     case .candles(let instrument, let length, let period):
-      call.answer(.inspection(present.state.candlePage(of: instrument, length, before: period).bytes))
+      call.answer(.record(present.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
       guard present.state.beginning == nil else { return call.refuse(.notFound, "this node's present is incomplete") }
       readInBackground(call, { [state = present.state] _ in state.bytes }) { bytes in
         call.session.hold(present: bytes)
-        call.answer(.inspection(call.session.presentPiece(at: 0)))
+        call.answer(.record(call.session.presentPiece(at: 0)))
       }
-    case .piece(let offset): call.answer(.inspection(call.session.presentPiece(at: offset)))
+    case .piece(let offset): call.answer(.record(call.session.presentPiece(at: offset)))
     }
   }
 
@@ -159,7 +180,7 @@ private struct HistoryRead {
   /// Begins the refusal if no member knows better.
   var missing: String?
   /// Asks another member the same.
-  let forward: @Sendable (RialtoClient) async throws -> ClientAnswer
+  let forward: @Sendable (RialtoClient) async throws -> QueryAnswer
 }
 
 /// A read that memory and tables cannot answer completely waits for the tables, goes to another member, or is refused.
@@ -190,10 +211,10 @@ extension NodeServer {
 
   private func readTables(
     _ read: HistoryRead, _ earliest: Stamp, mayWait: Bool,
-    _ body: @escaping @Sendable (HistoryReader) throws -> ClientAnswer
+    _ body: @escaping @Sendable (HistoryReader) throws -> QueryAnswer
   ) {
     tableReader.restoreChangedRows()
-    readInBackground(read.call) { store -> Result<ClientAnswer, HistoryGap> in
+    readInBackground(read.call) { store -> Result<QueryAnswer, HistoryGap> in
       do {
         return try store.withTables {
           .success(try body(HistoryReader(store: store, beginning: try store.historyBeginning(asking: earliest))))
@@ -241,7 +262,7 @@ extension NodeServer {
   }
 
   /// Sends the answer of the first member that knows it, or else calls `otherwise`.
-  private func forward(_ read: HistoryRead, otherwise: @escaping (PeerQueries.Outcome<ClientAnswer>) -> Void) {
+  private func forward(_ read: HistoryRead, otherwise: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void) {
     let call = read.call
     guard call.session.name != PeerQueries.clientName else { return otherwise(PeerQueries.Outcome()) }
     guard peerQueries.underWay < PeerQueries.queriesMax else {
@@ -266,7 +287,7 @@ extension NodeServer {
 
 extension NodeDisk {
   /// Batches as they are on disk, as many as fit into a frame.
-  fileprivate func logAnswer(_ origin: OriginIndex, from: UInt64, through: UInt64) throws -> ClientAnswer {
+  fileprivate func logAnswer(_ origin: OriginIndex, from: UInt64, through: UInt64) throws -> QueryAnswer {
     if let base = store.base(of: origin)?.head.sequence, from <= base {
       throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
@@ -292,31 +313,28 @@ extension RequestRefusal {
   }
 }
 
-extension ClientQuery {
+extension Query {
   /// Whether it waits for a stamp to become final.
   fileprivate var waits: Bool { if case .atLeast? = level { true } else { false } }
 
-  fileprivate var money: MoneyQuestion? {
-    guard case .inspect(let bytes) = self, TunnelledProtocol(of: bytes) == .money else { return nil }
-    return try? MoneyQuestion(bytes: bytes)
-  }
+  fileprivate var money: MoneyQuestion? { if case .money(let question) = self { question } else { nil } }
 
   /// Whether its final answer costs so much that it waits for the next look at the final book.
   fileprivate func needsLook(hasTentative: Bool) -> Bool {
-    switch money {
-    case .audit?: true
-    case .listings?, .funds?: hasTentative
-    case .transfer?, .transfers?: false
-    case nil: if case .book = self { hasTentative } else { false }
+    switch self {
+    case .money(.audit): true
+    case .book, .money(.listings), .money(.funds): hasTentative
+    default: false
     }
   }
 
   /// Whether the answer depends on the book. Other queries are answered even while the book is wrong.
   fileprivate var readsBook: Bool {
     switch self {
-    case .status, .peers, .fault, .findings, .log: false
-    case .inspect: money != nil
-    case .book, .order, .openOrders, .trades, .instruments, .finality: true
+    case .status, .peers, .fault, .findings, .log, .briefStatus, .history, .present, .leave, .damage, .slowSyncs,
+      .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable:
+      false
+    case .book, .order, .openOrders, .trades, .instruments, .finality, .money: true
     }
   }
 }

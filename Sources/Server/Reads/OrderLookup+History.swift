@@ -93,7 +93,7 @@ extension OrderLookup {
     let recent = RecentPart(present.state.recentFills(of: instrument, for: account), window) {
       $0.fill.instrument == instrument && ($0.maker.account == account || $0.taker.account == account) ? $0 : nil
     }
-    @Sendable func answer(_ trades: [OwnedFill]) -> ClientAnswer {
+    @Sendable func answer(_ trades: [OwnedFill]) -> QueryAnswer {
       HistoryAnswer.accountTrades([AccountTrade](trades, of: account, window)).answer
     }
     if recent.isWhole { return .answer(answer(recent.rows)) }
@@ -133,7 +133,7 @@ extension OrderLookup {
 
   /// - Parameter instrument: none for all; then the window must be the newest trades.
   private func trades(
-    of instrument: Dot, _ window: HistoryWindow, as answer: @escaping @Sendable ([StoredFill]) -> ClientAnswer
+    of instrument: Dot, _ window: HistoryWindow, as answer: @escaping @Sendable ([StoredFill]) -> QueryAnswer
   ) throws -> ReadPlan {
     let recent = RecentPart(
       instrument.isNone ? present.state.recentFills(count: window.count) : present.state.recentFills(of: instrument),
@@ -153,7 +153,7 @@ extension MarketTrade {
 }
 
 extension HistoryAnswer {
-  fileprivate var answer: ClientAnswer { .inspection(bytes) }
+  fileprivate var answer: QueryAnswer { .record(bytes) }
 }
 
 extension Stamp {

@@ -18,11 +18,11 @@ struct FoundOrder {
 
 /// How to answer a read.
 enum ReadPlan {
-  case answer(ClientAnswer)
+  case answer(QueryAnswer)
   /// The answer may lack events from before this node's history. It is sent if no peer has a better one.
-  case askPeers(fallback: ClientAnswer)
+  case askPeers(fallback: QueryAnswer)
   /// Read a list from the tables, on another thread. No row that is asked about is older than `earliest`.
-  case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> ClientAnswer)
+  case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
 }
 
 /// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
@@ -65,7 +65,7 @@ struct OrderLookup {
       ? .askPeers(fallback: .order(detail)) : .answer(.order(detail))
   }
 
-  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> ClientAnswer {
+  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
     let stamp = replica.viewStamp
     var orders: [(state: OrderState, isFinal: Bool)] = []
     if isFinal {

@@ -76,7 +76,7 @@ final class PeerQueries {
     ask(peers, as: AccountID(0), milliseconds: Self.presentMilliseconds) { client -> PresentState? in
       var bytes: [UInt8] = []
       while true {
-        let piece = try await client.inspect(PresentQuestion.piece(offset: UInt64(bytes.count)).bytes)
+        let piece = try await client.record(.present(.piece(offset: UInt64(bytes.count))))
         bytes += piece
         guard bytes.count <= Limits.snapshotBytesMax else { return nil }
         if piece.count < PresentQuestion.pieceBytes { return try PresentState(bytes: bytes) }
@@ -89,12 +89,12 @@ final class PeerQueries {
 
 extension HistoryQuestion {
   /// Asks a peer the same question.
-  func forward(to client: RialtoClient) async throws -> ClientAnswer {
-    let answer = try await client.inspect(bytes)
+  func forward(to client: RialtoClient) async throws -> QueryAnswer {
+    let answer = try await client.record(.history(self))
     // A member of an earlier version answers like this if it also joined from a snapshot.
     if case .order(let order, _) = try HistoryAnswer(bytes: answer), order?.detail.stamp ?? .zero == .zero {
       throw ClientError.requestRefused(RequestRefusal(.notFound, "no such order"))
     }
-    return .inspection(answer)
+    return .record(answer)
   }
 }

@@ -11,7 +11,7 @@ final class WaitingReads {
 
   struct Read {
     let call: ClientCall
-    let query: ClientQuery
+    let query: Query
   }
 
   /// Ascending by stamp.

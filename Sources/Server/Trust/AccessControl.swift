@@ -140,7 +140,7 @@ final class AccessControl {
   // MARK: Requests
 
   /// Refuses a request that the client's key does not allow.
-  func permits(_ request: ClientRequest, _ session: ClientSession) -> Bool {
+  func permits(_ request: Request, _ session: ClientSession) -> Bool {
     guard let key = session.key else { return true }
     let needed = request.scopes(of: key, for: session.account)
     guard let lack = key.lack(of: needed, for: session.account) else { return true }

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-extension ClientRequest {
+extension Request {
   /// The scopes that a key needs. Every key may read the market and the node's state.
   /// - Parameter acting: the account of the connection.
   func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
@@ -10,7 +10,7 @@ extension ClientRequest {
     case .submit(let submit): submit.commands.contains { $0.needsAdmin(for: acting) } ? .admin : .trade
     case .query(_, let query): query.scopes(of: key, for: acting)
     case .subscribe(let subscribe): subscribe.content.isDisjoint(with: [.accountOrders, .funds]) ? [] : .read
-    case .unsubscribe, .ping, .ownUpdates: []
+    case .features, .unsubscribe, .ping, .ownUpdates: []
     }
   }
 
@@ -20,7 +20,7 @@ extension ClientRequest {
     case .submit(let submit): (submit.firstRequest, submit.commands.count)
     case .query(let number, _), .unsubscribe(let number): (number, 1)
     case .subscribe(let subscribe): (subscribe.request, 1)
-    case .ping, .ownUpdates: (0, 1)
+    case .features, .ping, .ownUpdates: (0, 1)
     }
   }
 }
@@ -35,7 +35,7 @@ extension Command {
   }
 }
 
-extension ClientQuery {
+extension Query {
   fileprivate func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
     case .book, .trades, .status, .instruments, .peers, .finality, .findings: []
@@ -44,19 +44,14 @@ extension ClientQuery {
     case .openOrders: .read
     // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
     case .log(_, let from, _): from == .max >> 1 ? [] : .admin
-    case .fault: .admin
-    case .inspect(let bytes):
-      switch try? TunnelledRequest(bytes: bytes) {
-      case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
-      case .money(.listings): []
-      case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)): account == acting ? .read : .admin
-      // A repeated payment ends with a look at the first one.
-      case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
-      case .backup, .export, .keys, .money(.audit), .paidOut: .admin
-      case .olderHistory: .admin
-      case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
-      case .present(.piece), .leave, .fault, .slowSyncs, .comparison, .members, nil: .admin
-      }
+    case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
+    case .money(.listings), .unreadable: []
+    case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)): account == acting ? .read : .admin
+    // A repeated payment ends with a look at the first one.
+    case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
+    case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read
+    case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
+    case .leave, .fault, .damage, .slowSyncs, .comparison, .members: .admin
     }
   }
 }

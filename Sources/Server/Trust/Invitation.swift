@@ -142,7 +142,7 @@ package struct AcceptedInvitation: Hashable, Sendable {
   }
 }
 
-/// An administrator's request to a member, in the bytes of an `inspect` query: `254 · kind u8 · name · …`.
+/// An administrator's request to a member: `kind u8 · name · …`.
 package enum MemberRequest: Hashable, Sendable {
   /// 1: `milliseconds · the ticket's public key`. The answer is an `Introduction`.
   case invite(name: String, milliseconds: UInt64, ticket: PublicKey)
@@ -153,13 +153,11 @@ package enum MemberRequest: Hashable, Sendable {
   /// 4: like 1, and then `the node's public key`. A node asks for its own invitation, an observer for 0 ms.
   case join(name: String, milliseconds: UInt64, ticket: PublicKey, node: PublicKey)
 
-  static let mark = TunnelledProtocol.members.rawValue
   /// Ten years.
   package static let millisecondsMax: UInt64 = 3_650 * 86_400_000
 
   package var bytes: [UInt8] {
     var writer = ByteWriter()
-    writer.write(Self.mark)
     switch self {
     case .invite(let name, let milliseconds, let ticket): writer.writeKind(1, name, milliseconds, ticket)
     case .expel(let name): writer.writeKind(2, name)
@@ -171,7 +169,6 @@ package enum MemberRequest: Hashable, Sendable {
 
   init(bytes: [UInt8]) throws(CodecError) {
     self = try bytes.decode { (reader) throws(CodecError) in
-      _ = try reader.readByte("mark")
       let (kind, name) = (try reader.readByte("kind"), try reader.readText("name", max: Limits.nameBytesMax))
       switch kind {
       case 1 where !name.isEmpty:
@@ -194,6 +191,6 @@ extension RialtoClient {
   /// - Returns: the bytes of the answer.
   @discardableResult
   package func administer(_ request: MemberRequest) async throws(ClientError) -> [UInt8] {
-    try await inspect(request.bytes)
+    try await record(.members(request.bytes))
   }
 }

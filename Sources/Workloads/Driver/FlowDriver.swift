@@ -197,21 +197,7 @@ package final class FlowDriver: Sendable {
 
   private func prepare() async {
     await askForTime()
-    var tellsRejections: [String: Bool] = [:]
-    for lane in lanes {
-      let isAsked: Bool
-      if let known = tellsRejections[lane.name] {
-        isAsked = known
-      } else {
-        isAsked = await Self.tellsRejections(lane.client)
-      }
-      tellsRejections[lane.name] = isAsked
-      await lane.follow(lane.client, isAsked: isAsked)
-    }
-  }
-
-  private static func tellsRejections(_ client: RialtoClient) async -> Bool {
-    (try? await client.status())?.tellsRejections ?? false
+    for lane in lanes { await lane.follow(lane.client, isAsked: await lane.client.nodeHas(.rejections)) }
   }
 
   private func askForTime() async {
@@ -242,7 +228,7 @@ package final class FlowDriver: Sendable {
     while !isFinished.load(ordering: .acquiring) {
       do {
         let client = try await connect()
-        await lane.follow(client, isAsked: await Self.tellsRejections(client))
+        await lane.follow(client, isAsked: await client.nodeHas(.rejections))
         lane.resume(with: client)
         return signal.notify()
       } catch {

@@ -8,7 +8,7 @@ enum AccessChecks {
   @Sendable static func any(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let which = input.first else { return false }
     let bytes = Array(input.dropFirst())
-    if which == TunnelledProtocol.founding.rawValue {
+    if which == 250 {
       return try survives(bytes, { try? Candidate(bytes: $0) }, \.bytes)
     }
     switch which % 5 {

@@ -1,4 +1,5 @@
 import Primitives
+import RialtoClient
 import Storage
 
 @testable import Server
@@ -10,8 +11,8 @@ enum BackupChecks {
     let bytes = Array(input.dropFirst())
     switch input.first {
     case 0?:
-      guard let request = try? BackupRequest(bytes: bytes) else { return false }
-      try expect(request.bytes == bytes, "encodes to other bytes")
+      guard case .backup(let slice) = Query(enveloped: bytes) else { return false }
+      try expect(Query.backup(slice: slice).enveloped == bytes, "encodes to other bytes")
     case 1?:
       // No fuzzer would find a checksum, so the encoder adds it.
       guard let piece = try? bytes.withReader(BackupPiece.init(from:)) else { return false }

@@ -8,12 +8,18 @@ import Wire
 enum ClientChecks {
   @Sendable static func request(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let type = input.first else { return false }
-    let request: ClientRequest
+    let request: Request
     do throws(CodecError) {
       request = try withBytes(of: input.dropFirst()) { (raw) throws(CodecError) in
-        try ClientRequest.decode(type: type, body: raw)
+        try raw.decode { (reader) throws(CodecError) in try Request.read(type, &reader) }
       }
     } catch {
+      if let run = input.dropFirst().withUnsafeBytes({ Request.refusal(type: type, body: $0, error) }) {
+        var writer = ByteWriter()
+        Response.refused(run).write(to: &writer)
+        let isReadable = try message(Array(writer.bytes.dropFirst(Frame.headerByteCount - 1)))
+        try expect(isReadable, "a client cannot read the refusal")
+      }
       return false
     }
     var writer = ByteWriter(reserving: input.count + 4)
@@ -27,10 +33,10 @@ enum ClientChecks {
 
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let type = input.first else { return false }
-    let message: NodeMessage
+    let message: Response
     do throws(CodecError) {
       message = try withBytes(of: input.dropFirst()) { (raw) throws(CodecError) in
-        try NodeMessage.decode(type: type, body: raw)
+        try raw.decode { (reader) throws(CodecError) in try Response.read(type, &reader) }
       }
     } catch {
       return false
@@ -46,7 +52,7 @@ enum ClientChecks {
       }
     case .marketSnapshot(let snapshot): try check(snapshot.sides)
     case .answer(_, .book(let book)): try check(book.sides)
-    case .refused, .updates, .answer, .marketChange, .pong, .goodbye: break
+    case .refused, .updates, .answer, .marketChange, .pong, .goodbye, .unknown: break
     }
     return true
   }
@@ -97,8 +103,10 @@ extension ClientChecks {
     var now: UInt64 = 0
     while isFine, let frame = ShortFrame(from: &rest) {
       now += 100
-      let decoded: Result<NodeMessage, CodecError> = withBytes(of: frame.body) { raw in
-        Result { () throws(CodecError) in try NodeMessage.decode(type: frame.type, body: raw) }
+      let decoded: Result<Response, CodecError> = withBytes(of: frame.body) { raw in
+        Result { () throws(CodecError) in
+          try raw.decode { (reader) throws(CodecError) in try Response.read(frame.type, &reader) }
+        }
       }
       guard case .success(let message) = decoded else { break }
       do throws(ClientError) {

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-// A client that does not know money ends its connection at a reason or a field that it cannot decode. It gets the
+// Serves clients of 0.1.0. Such a client ends its connection at a reason or a field that it cannot decode. It gets the
 // nearest reason that it knows, and none of the newer fields.
 
 extension RejectReason {
@@ -97,14 +97,14 @@ extension HistoryAnswer {
 
 extension ClientCall {
   /// Answers a read of orders or trades in the form that the client knows.
-  /// - Precondition: an `inspection` holds a `HistoryAnswer`.
-  func answer(history answer: ClientAnswer) {
-    guard !session.knowsMoney else { return self.answer(answer) }
+  /// - Precondition: a `record` holds a `HistoryAnswer`.
+  func answer(history answer: QueryAnswer) {
+    guard !session.features.contains(.money) else { return self.answer(answer) }
     switch answer {
     case .order(let detail): self.answer(.order(detail.withoutMoney))
     case .orders(let page, let isTruncated): self.answer(.orders(page.map(\.withoutMoney), isTruncated: isTruncated))
-    case .inspection(let bytes):
-      self.answer(.inspection((try? HistoryAnswer(bytes: bytes))?.withoutMoney.bytes ?? bytes))
+    case .record(let bytes):
+      self.answer(.record((try? HistoryAnswer(bytes: bytes))?.withoutMoney.bytes ?? bytes))
     default: self.answer(answer)
     }
   }

@@ -1,0 +1,38 @@
+import Primitives
+
+/// The abilities of one side of a client's connection. Each side names its own once, right after the handshake.
+///
+/// The frame's body is the bits as a varint. A side ignores the bits that it does not know.
+package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
+  package static let frameType: UInt8 = 0x05
+
+  /// It sends and reads this frame, and keeps the connection at a request or a message that it does not know.
+  package static let namesFeatures = Features(rawValue: 1 << 0)
+  /// It knows the commands, reasons and fields of money.
+  package static let money = Features(rawValue: 1 << 1)
+  /// The client moves to another node by itself. So a node that is not ready refuses its orders at once.
+  package static let reroutes = Features(rawValue: 1 << 2)
+  /// The node can report a connection's final rejections without its other updates.
+  package static let rejections = Features(rawValue: 1 << 3)
+  /// The node serves the history and the final updates of an account, and the tape.
+  package static let accounts = Features(rawValue: 1 << 4)
+  package static let briefStatus = Features(rawValue: 1 << 5)
+  /// The node lists an account's orders from a stamp on.
+  package static let ordersByTime = Features(rawValue: 1 << 6)
+  package static let candles = Features(rawValue: 1 << 7)
+  /// The node knows requests about the cluster's account keys.
+  package static let sharedKeys = Features(rawValue: 1 << 8)
+
+  /// Every client of this program names these.
+  package static let client: Features = [.namesFeatures, .money]
+  /// Every node of this program names these.
+  package static let node: Features = [
+    .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys,
+  ]
+
+  package let rawValue: UInt64
+
+  package init(rawValue: UInt64) { self.rawValue = rawValue }
+  package init(from reader: inout ByteReader) throws(CodecError) { rawValue = try reader.readVarint("features") }
+  package func write(to writer: inout ByteWriter) { writer.writeVarint(rawValue) }
+}

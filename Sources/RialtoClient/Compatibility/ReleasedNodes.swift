@@ -1,0 +1,27 @@
+// Serves nodes of 0.1.0 and 0.3.0.
+
+extension RialtoClient {
+  /// Whether the node has `rejections` or `accounts`. The two releases called 0.1.0 differ in these, and show it only
+  /// in their status.
+  package func nodeHas(_ feature: Features) async -> Bool {
+    guard features.isEmpty, let status = try? await status() else { return features.contains(feature) }
+    let told: Features = [
+      status.tellsRejections == true ? .rejections : [], status.tellsAccounts == true ? .accounts : [],
+    ]
+    return told.contains(feature)
+  }
+
+  package static let reroutingName = Hello.reroutingName
+}
+
+extension NodeDialler {
+  /// The hello leaves before the node's version is known, and 0.3.0 recognises `reroutes` only by the client's name.
+  var helloName: String { features.contains(.reroutes) ? Hello.reroutingName : name }
+}
+
+extension RequestRefusal {
+  static let keepsNoMoney = RequestRefusal(
+    .unsupported,
+    "this node's version has no balances, funded instruments, instrument changes, quote orders or cancel-after; "
+      + "upgrade every member")
+}

@@ -1,0 +1,95 @@
+import TestSupport
+import Testing
+
+@testable import RialtoClient
+
+/// How a client and a node of different versions get along.
+struct FeaturesTests {
+  private struct Meeting {
+    var typesToNode: [UInt8] = []
+    var typesToClient: [UInt8] = []
+    /// As the other side sees them.
+    var client: Features?
+    var node: Features?
+  }
+
+  private static let later = Features(rawValue: 1 << 60)
+
+  /// The nonce of a release, which has no mark or only that of money.
+  private static func nonce(_ mark: String) -> [UInt8] { Array((Array(mark.utf8) + (0..<32)).prefix(32)) }
+
+  private func meet(
+    client: [UInt8] = Hello.newNonce(), node: [UInt8] = Hello.newNonce(), name: String = "c"
+  ) throws
+    -> Meeting
+  {
+    var client = Handshake.client(clusterID: nil, account: 1, name: name, nonce: client, signatures: ScriptedNode.key)
+    var node = Handshake.responder(
+      clusterID: ScriptedNode.clusterID, boot: 1, listenAddress: nil, welcome: ScriptedNode.welcome, nonce: node,
+      signatures: ScriptedNode.key, admits: { _ in true })
+    (client.extraFeatures, node.extraFeatures) = (.reroutes, Self.later)
+    var (meeting, ofClient, ofNode) = (Meeting(), client.start(), node.start())
+    // One round trip.
+    for case .send(let type, let body) in ofClient {
+      ofNode += body.withUnsafeBytes { node.receive(type: type, body: $0) }
+    }
+    for case .send(let type, let body) in ofNode {
+      meeting.typesToClient.append(type)
+      ofClient += body.withUnsafeBytes { client.receive(type: type, body: $0) }
+    }
+    for case .established(let result) in ofNode { meeting.client = result.features }
+    for case .established(let result) in ofClient { meeting.node = result.features }
+    for case .send(let type, let body) in ofClient {
+      meeting.typesToNode.append(type)
+      if type == Request.Kind.features.rawValue { meeting.client = try Features(bytes: body) }
+    }
+    return meeting
+  }
+
+  @Test func bothSidesNameTheirFeaturesWithinTheHandshakesRoundTrip() throws {
+    let meeting = try meet()
+    #expect(meeting.typesToNode == [1, 5] && meeting.typesToClient == [1, 2, 3, 5])
+    #expect(meeting.client == [.client, .reroutes] && meeting.node == [.node, Self.later])
+    #expect(Hello.newNonce().starts(with: "rialto.2".utf8))
+  }
+
+  @Test(arguments: ["", "rialto.2"])
+  func aReleaseGetsNoNewFrameAndIsJudgedByItsHello(_ mark: String) throws {
+    let (oldClient, oldNode) = (try meet(client: Self.nonce(mark)), try meet(node: Self.nonce(mark)))
+    for meeting in [oldClient, oldNode] { #expect(meeting.typesToNode == [1] && meeting.typesToClient == [1, 2, 3]) }
+    #expect(oldClient.client == (mark.isEmpty ? [] : .money))
+    #expect(oldNode.node?.rawValue == (mark.isEmpty ? 0 : 0x1fa))
+    #expect(try meet(client: Self.nonce(mark), name: "rerouting gateway").client?.contains(.reroutes) == true)
+  }
+
+  @Test func queriesKeepTheirReleasedEnvelopes() {
+    let cases: [(Query, [UInt8])] = [
+      (.leave, [0]), (.slowSyncs(milliseconds: 300), [0, 0, 0xac, 2]), (.paidOut, [245]),
+      (.damage(LogFault(.dropEntry, run: 3, seed: 4)), [0, 2, 3, 4]), (.olderHistory([7]), [246, 7]),
+      (.export([7]), [247, 7]), (.backup(slice: 7), [248, 7]), (.keys([7]), [249, 7]), (.candidate, [250]),
+      (.money(.audit(after: nil)), [251, 5, 0]), (.briefStatus, [252]), (.present(.piece(offset: 7)), [253, 2, 7]),
+      (.members([7]), [254, 7]), (.history(.holdings), [255, 5]), (.comparison([1]), [1]),
+      (.unreadable([255, 99], .unknown(field: "history question", value: 99)), [255, 99]),
+    ]
+    for (query, content) in cases {
+      let bytes: [UInt8] = [12, UInt8(content.count)] + content
+      #expect(query.bytes == bytes && (try? Query(bytes: bytes)) == query)
+      #expect((try? ClientQuery(query)) == .inspect(content))
+    }
+  }
+
+  @Test func aClientSkipsFramesAndAnswersThatItDoesNotKnow() async throws {
+    try await withClient(script: { request, connection in
+      connection.send(bytes: .frame(type: 0x5f, body: [1, 2, 3]))
+      if case .query(let number, _) = request { connection.send(bytes: .frame(type: 0x43, body: [UInt8(number), 99])) }
+      guard case .subscribe(let asked) = request else { return }
+      connection.send(.answer(request: asked.request, .subscribed))
+      connection.send(bytes: .frame(type: 0x43, body: [UInt8(asked.request), 99, 1]))
+      connection.send(.answer(request: asked.request, .inspection(TapeUpdate(through: 5).bytes)))
+    }) { client, _ in
+      await #expect(throws: ClientError.mismatchedAnswer) { try await client.status() }
+      var tape = try await client.tape().makeAsyncIterator()
+      #expect(try await tape.next()?.through == 5)
+    }
+  }
+}
