@@ -85,11 +85,11 @@ def check_texts(metrics):
     run("promtool", "check", "rules", str(RULES))
     run("promtool", "test", "rules", str(pathlib.Path(__file__).with_name("alerts.yml")))
     names = set(re.findall(r"^# TYPE (\w+)", metrics, re.MULTILINE))
-    rules, manual = RULES.read_text(), (DOCS / "monitoring.md").read_text()
+    rules, manual = RULES.read_text(), (DOCS / "reference/monitoring.md").read_text()
     assert {name.removesuffix("_bucket") for name in re.findall(r"rialto_\w+", rules)} <= names
     assert rules.count("- alert:") == rules.count("action:") > 0
     unlisted = [name for name in [*names, *re.findall(r"- alert: (\w+)", rules)] if f"`{name}`" not in manual]
-    assert not unlisted, f"docs/monitoring.md lacks {unlisted}"
+    assert not unlisted, f"docs/reference/monitoring.md lacks {unlisted}"
 
 
 def check_flow(prometheus, nodes):

@@ -13,7 +13,9 @@ struct TidyRules {
   static let libraryTargets = ["RialtoClient", "Client", "OrderBook", "Primitives", "Wire"]
   static let fileLinesMax = 600
   static let lineColumnsMax = 120
-  static let manualWordsMax = 22_000
+  /// The pages that a new user reads from start to end. All others may be as long as their subject needs.
+  static let firstPages = ["README.md", "docs/guide.md"]
+  static let firstPageWordsMax = 1_500
 
   /// Bounds that nothing in Sources uses, each with its reason.
   static let unusedLimits: [String: String] = [:]
@@ -64,7 +66,7 @@ struct TidyRules {
 
   // MARK: Text
 
-  /// Invariants are preconditions and errors are typed; what is not done is in the issues, not in the code.
+  /// Invariants are preconditions and errors are typed; the code holds no notes about unfinished work.
   func forbiddenWords() -> [String] {
     let code = /\bfatalError\(|\btry!/
     let anywhere = /\b(?:TODO|FIXME)\b/.wordBoundaryKind(.simple)
@@ -85,11 +87,32 @@ struct TidyRules {
     return (sources + tree.documents).flatMap { Vocabulary.faults(in: $0.text, path: $0.path) }
   }
 
-  /// The manual is the README and the pages directly in `docs`.
-  func manualLength() -> [String] {
-    let manual = tree.documents.filter { !$0.path.hasPrefix("docs/internals/") }
-    let words = manual.reduce(0) { $0 + $1.text.split(whereSeparator: \.isWhitespace).count }
-    return words > Self.manualWordsMax ? ["the manual has \(words) words, \(Self.manualWordsMax) at most"] : []
+  func firstPageLengths() -> [String] {
+    tree.documents.filter { Self.firstPages.contains($0.path) }.compactMap { page in
+      let words = page.text.split(whereSeparator: \.isWhitespace).count
+      return words > Self.firstPageWordsMax ? "\(page.path): \(words) words, \(Self.firstPageWordsMax) at most" : nil
+    }
+  }
+
+  /// Every relative link of a document leads to a file, and its anchor to a heading there. So does every `docs/….md`
+  /// that a comment or message names.
+  func links() -> [String] {
+    let pages = tree.documents.map { MarkdownPage(path: $0.path, text: $0.text) }
+    let anchors = Dictionary(uniqueKeysWithValues: pages.map { ($0.path, $0.anchors) })
+    func resolves(_ target: String) -> Bool {
+      let parts = target.components(separatedBy: "#")
+      if parts.count > 1 { return anchors[parts[0]]?.contains(parts[1]) == true }
+      return anchors[target] != nil || !target.hasPrefix("..") && tree.exists(target)
+    }
+    var links = pages.flatMap(\.links)
+    for file in tree.files(under: "Sources") + tree.files(under: "Benchmarks") {
+      for (index, line) in file.lines.enumerated() where strstr(line, "docs/") != nil {
+        for match in line.matches(of: #/docs/[\w/\-]+\.md(?:#[\w\-]+)?/#) {
+          links.append((place: "\(file.path):\(index + 1)", target: String(match.output)))
+        }
+      }
+    }
+    return links.filter { !resolves($0.target) }.map { "\($0.place): there is no \($0.target)" }
   }
 
   func sizes() -> [String] {

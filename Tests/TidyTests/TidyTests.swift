@@ -9,7 +9,8 @@ struct TidyTests {
     ("pure targets are pure", { $0.purity() }),
     ("no forbidden words", { $0.forbiddenWords() }),
     ("the words of the field", { $0.vocabulary() }),
-    ("the manual is short", { $0.manualLength() }),
+    ("the README and the guide are short", { $0.firstPageLengths() }),
+    ("links resolve", { $0.links() }),
     ("files and lines are short enough", { $0.sizes() }),
     ("every limit is used", { $0.limits() }),
     ("pure targets iterate nothing unordered", { $0.unorderedIteration() }),
@@ -120,15 +121,40 @@ struct TidyMutationTests {
     if let instead { #expect(found.first?.contains(instead) == true) }
   }
 
-  @Test("a long manual is found; internals do not count")
-  func manualLength() {
-    func found(_ path: String) -> Int {
+  @Test("a long README or guide is found; other pages may be long")
+  func firstPageLengths() {
+    func found(_ path: String, extraWords: Int) -> Int {
       var tree = Self.rules("Sources/Node/A.swift", "").tree
-      tree.documents = [("README.md", String(repeating: "word\n", count: TidyRules.manualWordsMax)), (path, "more")]
-      return TidyRules(tree: tree).manualLength().count
+      tree.documents = [(path, String(repeating: "word\n", count: TidyRules.firstPageWordsMax + extraWords))]
+      return TidyRules(tree: tree).firstPageLengths().count
     }
-    #expect(found("docs/guide.md") == 1)
-    #expect(found("docs/internals/wire.md") == 0)
+    #expect(found("README.md", extraWords: 0) == 0)
+    #expect(found("README.md", extraWords: 1) == 1)
+    #expect(found("docs/guide.md", extraWords: 1) == 1)
+    #expect(found("docs/orders.md", extraWords: 1) == 0)
+  }
+
+  @Test(
+    "links to no file or no heading are found",
+    arguments: [
+      ("[a](../b.md)", true), ("[a](b.md)", false), ("![a](gone.png)", false), ("[a](../../../docs/b.md)", false),
+      ("[a](../b.md#a-nodes-cancel-after)", true), ("[a](../b.md#gone)", false), ("[a](../b.md#comment)", false),
+      ("# Own\n[a](#own)", true), ("[a](#twice)", false), ("[a](../b.md#twice-1)", true),
+      ("[a](../b.md#twice-2)", false), ("[a](../b.md), [two\nlines](gone.md)", false), ("[`a`](gone.md)", false),
+      ("[a](https://example.org/gone)", true), ("`list[0](gone)`", true), ("```\n[a](gone.md)\n```", true),
+    ])
+  func links(text: String, isFine: Bool) {
+    var tree = Self.rules("Sources/Node/A.swift", "").tree
+    let other = "# A node's `cancel-after`\n```sh\n# comment\n```\n## Twice\n## Twice"
+    tree.documents = [("docs/reference/a.md", text), ("docs/b.md", other)]
+    #expect(TidyRules(tree: tree).links().isEmpty == isFine, "\(text)")
+  }
+
+  @Test("a page that only the code names is found")
+  func pagesInCode() {
+    var tree = Self.rules("Sources/Node/A.swift", "// See docs/b.md.\nlog(\"see docs/gone.md\")").tree
+    tree.documents = [("docs/b.md", "")]
+    #expect(TidyRules(tree: tree).links() == ["Sources/Node/A.swift:2: there is no docs/gone.md"])
   }
 
   @Test("long lines and files are found")
