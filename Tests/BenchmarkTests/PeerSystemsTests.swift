@@ -76,7 +76,7 @@ struct PeerSystemsTests {
     system.stop()
   }
 
-  @Test("three NATS servers take writes, one and many at a time", .enabled(if: has("nats-server")))
+  @Test("three NATS servers take writes, one and many at a time", .enabled(if: has("nats-server"), "needs nats-server"))
   func nats() async throws {
     let directory = try TemporaryDirectory()
     let system = try NatsCluster(programs: PeerPrograms(), directory: directory.path, sync: .always)
@@ -84,7 +84,7 @@ struct PeerSystemsTests {
     #expect(system.title.contains("sync_interval: always"))
   }
 
-  @Test("three etcd members take writes, one and many at a time", .enabled(if: has("etcd")))
+  @Test("three etcd members take writes, one and many at a time", .enabled(if: has("etcd"), "needs etcd"))
   func etcd() async throws {
     let directory = try TemporaryDirectory()
     try await writes(try EtcdCluster(programs: PeerPrograms(), directory: directory.path))

@@ -70,7 +70,8 @@ import Testing
   }
 
   /// Six million transfers take seconds and 400 MB, so only `RIALTO_LONG=1` runs them.
-  @Test(.enabled(if: ProcessInfo.processInfo.environment["RIALTO_LONG"] != nil)) func transfers() {
+  @Test(.enabled(if: ProcessInfo.processInfo.environment["RIALTO_LONG"] != nil, "runs with RIALTO_LONG=1"))
+  func transfers() {
     var venue = Venue()
     var rejected = venue.deposit(1..<Limits.transfersForPaymentsMax, Asset("USD"))
     // Payments end first, which leaves ids for withdrawals.

@@ -22,7 +22,7 @@ import Testing
 
   static let isRecording = ProcessInfo.processInfo.environment["RIALTO_RECORD"] != nil
 
-  @Test("scenarios and transcripts belong together", .disabled(if: isRecording))
+  @Test("scenarios and transcripts belong together", .disabled(if: isRecording, "transcripts are being recorded"))
   func pairs() throws {
     #expect(Self.names.count >= 14, "the scenarios were not found in \(Self.folder.path)")
     let files = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path)
