@@ -1,34 +1,26 @@
-import Logging
 import NIOCore
 import NIOPosix
 import RialtoClient
 
 /// Speaks HTTP and WebSocket for a node, as a client of it.
 ///
-/// One event loop does everything, and is the actor's executor: what a channel's handler calls with `assumeIsolated`
-/// costs no hop, and work continues on the same thread after an `await` on the node's answer.
+/// It passes calls on to its parts, which do not know it. One event loop is the executor of all of them: a call from
+/// one to another, or from a channel's handler with `assumeIsolated`, stays on the thread, and so does an `await`.
 public actor Gateway {
   let configuration: GatewayConfiguration
   private let group: MultiThreadedEventLoopGroup
   nonisolated let loop: any EventLoop
   nonisolated let executor: LoopExecutor
-  nonisolated let logger: Logger
 
   let chooser: NodeChooser
-  /// Instruments, books, trades and candles.
-  var market: MarketState
-  let accounts: AccountSessions
-  var keys: KeyRing
-  var trust: GatewayTrust
-  var limits: RateLimits
-  var listenKeys = ListenKeys()
-  var events = EventSubscribers()
-  let survey: ClusterSurvey
-  /// Actions of the demo cluster that are running.
-  var demoActions = 0
+  nonisolated let marketData: MarketData
+  nonisolated let trading: Trading
+  nonisolated let access: Access
+  nonisolated let cluster: ClusterReporter
+  let origins: OriginPolicy
   private(set) var listener: HTTPListener?
-  /// Set while the process is near its memory limit.
-  var memoryShortage: String?
+
+  var catalog: MarketCatalog { marketData.catalog }
 
   public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -36,20 +28,15 @@ public actor Gateway {
   package init(reportingOn configuration: GatewayConfiguration) {
     precondition(!configuration.nodes.isEmpty, "a gateway without nodes")
     self.configuration = configuration
-    market = MarketState(node: configuration.nodes[0])
-    logger = configuration.logger
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
     executor = LoopExecutor(loop)
     chooser = NodeChooser(configuration, loop: loop)
-    accounts = AccountSessions(
-      loop, attemptsMax: configuration.isInNode ? NodeChooser.writersMax : configuration.nodes.count)
-    keys = KeyRing(configuration.keys)
-    trust = GatewayTrust(configuration)
-    limits = RateLimits(configuration)
-    // A local cluster names its nodes. Their first addresses would stay as unreachable nodes after a restart.
-    let seeds = configuration.demo == nil || configuration.isInNode ? configuration.nodes : []
-    survey = ClusterSurvey(seeds: seeds, demo: configuration.demo, credential: configuration.credential)
+    marketData = MarketData(configuration, chooser, on: executor)
+    access = Access(configuration, chooser)
+    trading = Trading(configuration, chooser, marketData, access, on: executor)
+    cluster = ClusterReporter(configuration, chooser, marketData, on: executor)
+    origins = OriginPolicy(trusted: configuration.origins, access: access)
   }
 
   /// Listens at once; until a node answers, requests that need one are refused with the reason.
@@ -68,7 +55,10 @@ public actor Gateway {
   private func open() async throws -> Address {
     let (listener, address) = try await HTTPListener.open(configuration.listen, for: self)
     self.listener = listener
-    await startMarket()
+    await marketData.start { [cluster, trading] id in
+      await cluster.survey.keep(to: id)
+      await trading.noteNewNode()
+    }
     return address
   }
 
@@ -82,61 +72,97 @@ public actor Gateway {
   private func close() async {
     await listener?.close()
     listener = nil
-    await stopMarket()
-    await stopEvents()
-    await closeAccounts()
+    await marketData.stop()
+    await cluster.stop()
+    await trading.stop()
+  }
+
+  /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
+  public func setKeys(_ new: [AccountKey]) { setKeys(table: GatewayKeyTable(new)) }
+  package func setKeys(table: GatewayKeyTable) { access.setKeys(table) }
+  package func noteKeysArrived() { access.noteKeysArrived() }
+
+  /// For connections from now on.
+  package func setTLS(_ tls: TLSContext) { access.setTLS(tls) }
+
+  /// A connection to the node that this gateway uses. It ends when the gateway moves to another.
+  package func connectToNode() async throws -> RialtoClient {
+    try await chooser.connect(account: AccountID(0)).client
   }
 
   // MARK: Operations
 
-  /// The checks that come before those of the operation itself.
-  func check(_ call: Call) throws(APIError) {
-    try call.operation.check(call.parameters)
-    if memoryShortage != nil { try refuseForMemory(call.operation) }
+  /// - Throws: 503 and why, if an order could not become final through this gateway.
+  func readiness() async throws(APIError) -> JSON {
+    let obstacle = await chooser.obstacle()
+    guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
+    if let reason = obstacle ?? access.obstacle { throw .notReady(reason) }
+    let client = try await marketData.connectedClient()
+    // Without balances, funds cannot be checked, and every order is refused.
+    do throws(ClientError) {
+      if configuration.checksFunds, !catalog.markets.all.allSatisfy(\.isFunded) { _ = try await client.holdings() }
+    } catch {
+      if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
+    }
+    return JSON.object { $0["ready"] = true }
+  }
+
+  /// Reports maintenance whenever the gateway is not ready for orders.
+  private func systemStatus() async -> JSON {
+    do throws(APIError) {
+      _ = try await readiness()
+      return .raw(#"{"status":0,"msg":"normal"}"#)
+    } catch {
+      return JSON.object { json in
+        json["status"] = 1
+        json["msg"] = "system_maintenance"
+        json.object("rialto") { $0["reason"] = error.message }
+      }
+    }
   }
 
   /// Answers a call, whichever way it came.
   func answer(_ call: Call) async throws(APIError) -> Answer {
-    try check(call)
+    try access.check(call)
     return switch call.operation {
     case .ping: Answer(.raw("{}"))
     case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })
-    case .exchangeInfo: Answer(try await exchangeInfo(call))
-    case .depth: Answer(try await depth(call))
-    case .trades, .historicalTrades: Answer(try await trades(call))
-    case .aggregateTrades: Answer(try await aggregateTrades(call))
-    case .klines, .chartKlines: Answer(try await klines(call))
-    case .averagePrice: Answer(try await averagePrice(call))
-    case .ticker24Hours, .tickerWindow, .tickerTradingDay: Answer(try await tickers(call))
-    case .tickerPrice: Answer(try await priceTicker(call))
-    case .tickerBook: Answer(try await bookTicker(call))
-    case .tradeFee: Answer(try await tradeFees(call))
+    case .exchangeInfo: Answer(try await marketData.exchangeInfo(call, limits: access.limits.json))
+    case .depth: Answer(try await marketData.depth(call))
+    case .trades, .historicalTrades: Answer(try await marketData.trades(call))
+    case .aggregateTrades: Answer(try await marketData.aggregateTrades(call))
+    case .klines, .chartKlines: Answer(try await marketData.klines(call))
+    case .averagePrice: Answer(try await marketData.averagePrice(call))
+    case .ticker24Hours, .tickerWindow, .tickerTradingDay: Answer(try await marketData.tickers(call))
+    case .tickerPrice: Answer(try await marketData.priceTicker(call))
+    case .tickerBook: Answer(try await marketData.bookTicker(call))
+    case .tradeFee: Answer(try await marketData.tradeFees(call))
     case .systemStatus: Answer(await systemStatus())
     // A delisting is never scheduled, and accounts are never frozen.
     case .delistSchedule: Answer(.raw("[]"))
     case .accountStatus: Answer(.raw(#"{"data":"Normal"}"#))
-    case .keyRestrictions: Answer(keyRestrictions(call))
-    case .placeOrder: try await placeOrder(call)
-    case .testOrder: Answer(try await testOrder(call))
-    case .order: Answer(try await order(call))
-    case .cancelOrder: Answer(try await cancelOrder(call))
-    case .openOrders: Answer(try await openOrders(call))
-    case .cancelOpenOrders: Answer(try await cancelOpenOrders(call))
-    case .allOrders: Answer(try await allOrders(call))
-    case .cancelReplace: try await cancelReplace(call)
-    case .amendOrder: Answer(try await amendOrder(call))
-    case .account: Answer(try await account(call))
-    case .accountTrades: Answer(try await accountTrades(call))
-    case .commission: Answer(try await market(call).commissions)
-    case .orderLimit: Answer(try orderLimit(call))
-    case .createListenKey, .renewListenKey, .endListenKey: Answer(try listenKey(call))
-    case .transfer: Answer(try await transfer(call))
-    case .transfers: Answer(try await transfers(call))
-    case .audit: Answer(try await audit(call))
-    case .instruments: Answer(try await instruments())
-    case .defineInstrument: Answer(try await defineInstrument(call))
-    case .changeInstrument: Answer(try await changeInstrument(call))
-    case .cancelAfter: Answer(try await cancelAfter(call))
+    case .keyRestrictions: Answer(access.keyRestrictions(call))
+    case .placeOrder: try await trading.placeOrder(call)
+    case .testOrder: Answer(try await trading.testOrder(call))
+    case .order: Answer(try await trading.order(call))
+    case .cancelOrder: Answer(try await trading.cancelOrder(call))
+    case .openOrders: Answer(try await trading.openOrders(call))
+    case .cancelOpenOrders: Answer(try await trading.cancelOpenOrders(call))
+    case .allOrders: Answer(try await trading.allOrders(call))
+    case .cancelReplace: try await trading.cancelReplace(call)
+    case .amendOrder: Answer(try await trading.amendOrder(call))
+    case .account: Answer(try await trading.account(call))
+    case .accountTrades: Answer(try await trading.accountTrades(call))
+    case .commission: Answer(try await marketData.market(call).commissions)
+    case .orderLimit: Answer(access.limits.json(of: try call.signer()))
+    case .createListenKey, .renewListenKey, .endListenKey: Answer(try access.listenKey(call))
+    case .transfer: Answer(try await trading.transfer(call))
+    case .transfers: Answer(try await trading.transfers(call))
+    case .audit: Answer(try await trading.audit(call))
+    case .instruments: Answer(try await trading.instruments())
+    case .defineInstrument: Answer(try await trading.defineInstrument(call))
+    case .changeInstrument: Answer(try await trading.changeInstrument(call))
+    case .cancelAfter: Answer(try await trading.cancelAfter(call))
     }
   }
 }

@@ -1,11 +1,11 @@
 import NIOCore
 
-/// Runs the gateway, and the tasks that prefer it, on one event loop.
+/// Runs the gateway's actors, and the tasks that prefer it, on one event loop.
 ///
 /// An actor's executor is not enough. A task that waits for a continuation is resumed on its own executor first. Unless
 /// it prefers this one, that is a thread of the global pool: two more changes of thread for each order.
 final class LoopExecutor: SerialExecutor, TaskExecutor {
-  private let loop: any EventLoop
+  let loop: any EventLoop
 
   init(_ loop: any EventLoop) { self.loop = loop }
 
@@ -17,4 +17,9 @@ final class LoopExecutor: SerialExecutor, TaskExecutor {
   }
 
   func checkIsolated() { loop.preconditionInEventLoop() }
+}
+
+/// The clock of the event loop, which never goes back.
+enum Uptime {
+  static var milliseconds: Int64 { Int64(NIODeadline.now().uptimeNanoseconds / 1_000_000) }
 }

@@ -64,7 +64,7 @@ import Testing
       #expect(try await http.ask("DELETE", "order", target, as: Self.account)["status"] == "CANCELED")
       _ = try await gateway.readiness()
       #expect(await gateway.usedNode == (try cluster.address("n1")))
-      let own = try await gateway.nodeStatus()
+      let own = try await gateway.cluster.nodeStatus()
       #expect(own.name == "n3" && own.isWriter == false, "the status is still that of its own node")
 
       // Now a majority of writers needs n3.
@@ -103,9 +103,9 @@ import Testing
 }
 
 extension Gateway {
-  fileprivate var usedNode: Address? { market.client == nil ? nil : market.node }
+  fileprivate var usedNode: Address? { marketData.assumeIsolated { $0.client == nil ? nil : $0.node } }
 
   fileprivate func entries(of account: Int) async throws -> UInt64 {
-    try await session(AccountID(UInt64(account))).counts.entries
+    try await trading.session(AccountID(UInt64(account))).counts.entries
   }
 }

@@ -25,7 +25,7 @@ import Testing
 
     func waitUntilNothingIsFollowed() async throws {
       try await eventually("the gateway ends its subscriptions") {
-        await gateway.endDemand()
+        await gateway.marketData.endDemand()
         return try await subscriptions == 0
       }
     }
@@ -87,9 +87,9 @@ import Testing
         + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
       socket.send(Array(request.utf8))
       _ = try await socket.text(through: "101 Switching Protocols")
-      #expect(await scene.gateway.followsMarketData)
+      #expect(await scene.gateway.marketData.followsMarketData)
 
-      await scene.gateway.endDemand()
+      await scene.gateway.marketData.endDemand()
       try await scene.trade(at: 11)
       #expect(try await !socket.text(through: #""p":"11""#).contains(#""p":"10""#))
       #expect(try await scene.subscriptions == 1)
@@ -99,9 +99,9 @@ import Testing
   }
 }
 
-extension Gateway {
+extension MarketData {
   /// As if nobody had asked for a long time.
   fileprivate func endDemand() {
-    tendMarketData(atMilliseconds: AccountSessions.now() + MarketDemand.lingerMilliseconds)
+    tendMarketData(atMilliseconds: Uptime.milliseconds + MarketDemand.lingerMilliseconds)
   }
 }

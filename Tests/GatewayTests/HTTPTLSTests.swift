@@ -44,3 +44,8 @@ struct HTTPTLSTests {
     }
   }
 }
+
+extension Gateway {
+  fileprivate func certificateFault() -> String? { access.certificateFault() }
+  fileprivate func certificateFault(at seconds: Int) -> String? { access.certificateFault(at: seconds) }
+}

@@ -80,7 +80,7 @@ struct LedgerTests {
   }
 
   @Test func aHaltIsInDoubtUntilItIsFinalOrVoid() throws {
-    var state = MarketState(node: try #require(Address("127.0.0.1:1")))
+    let state = MarketCatalog()
     let (trading, halted) = ([try Self.funded()], [try Self.funded("0-1", .cancelOnly)])
     state.finalListings = trading
     state.take(halted)

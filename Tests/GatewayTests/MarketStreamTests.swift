@@ -90,13 +90,13 @@ struct MarketStreamTests {
 
   @Test func aClosingSocketLeavesAllItsStreams() async throws {
     func subscribeAndClose(_ gateway: isolated Gateway) {
-      gateway.market.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
+      gateway.catalog.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
       let session = StreamSession(ClientAddress(nil), [], isCombined: false)
       let request = #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@depth","gold@trade"],"id":1}"#
       session.take(Array(request.utf8), gateway)
-      let followed = gateway.market.followers.feeds.values.joined().count
+      let followed = gateway.marketData.assumeIsolated { $0.followers.feeds.values.joined().count }
       session.close(gateway)
-      let left = gateway.market.followers.feeds.count
+      let left = gateway.marketData.assumeIsolated { $0.followers.feeds.count }
       #expect(followed == 3 && left == 0)
     }
     try await withLonelyGateway { gateway, _ in await subscribeAndClose(gateway) }

@@ -97,9 +97,9 @@ import Testing
         try await client.request("GET /rialto/v1/events")
         let head = try await client.answer()
         #expect(head.headers["content-type"] == "text/event-stream" && head.headers["content-length"] == nil)
-        #expect(await gateway.streamCount == 1)
+        #expect(await gateway.cluster.streams.count == 1)
       }
-      while await gateway.streamCount > 0 { try await Task.sleep(for: .milliseconds(10)) }
+      while await gateway.cluster.streams.count > 0 { try await Task.sleep(for: .milliseconds(10)) }
       try await HTTPTestClient.connect(to: address) { client in
         try await client.request("GET /rialto/v1/events")
         #expect(try await client.answer().status == 200)
@@ -108,8 +108,4 @@ import Testing
       }
     }
   }
-}
-
-extension Gateway {
-  fileprivate var streamCount: Int { events.streams.count }
 }

@@ -16,7 +16,7 @@ final class AccountSession: @unchecked Sendable {
   private(set) var book = AccountBook()
   /// Stamp of the last entry that is in `book`.
   private(set) var changed = Stamp.zero
-  var lastUsedMilliseconds = AccountSessions.now()
+  var lastUsedMilliseconds = Uptime.milliseconds
 
   /// The node enforces the account's orders a second. This copy predicts its answer.
   var pace = OrderPace()
@@ -49,9 +49,9 @@ final class AccountSession: @unchecked Sendable {
   /// The last entry that was received, and whether more of it follows.
   private var lastEntry = (dot: Dot.none, isTruncated: false)
 
-  private(set) var followers: [AccountSink] = []
+  private(set) var followers: [any AccountFollower] = []
   /// Streams that also receive the tentative states of orders.
-  private(set) var watchers: [EventStream] = []
+  private(set) var watchers: [any OrderWatcher] = []
   /// News that is held back until the instrument of an entry is known.
   var unreported: [AccountNews] = []
   /// The subscription to the account's money. It begins with the first follower, since it costs the node time.
@@ -191,7 +191,7 @@ final class AccountSession: @unchecked Sendable {
     return connection + 1
   }
 
-  private func noteFormerNode() { sessions.stampOfFormerNode = max(sessions.stampOfFormerNode ?? .zero, changed) }
+  private func noteFormerNode() { sessions.trading?.marketData.assumeIsolated { $0.noteFormerNode(at: changed) } }
 
   /// The stamp that the old node must reach: then its entries meet the successor's, and its commands are final or void.
   /// - Returns: nil until the successor has subscribed and the old node has answered all commands.
@@ -286,7 +286,7 @@ final class AccountSession: @unchecked Sendable {
     submission.events = []
     tentative[acceptance.dot] = submission
     if let id = submission.clientOrderID, firstTentative[id] == nil { firstTentative[id] = acceptance.dot }
-    if sessions.isFinalityStopped || submission.deadlineMilliseconds <= AccountSessions.now() {
+    if sessions.isFinalityStopped || submission.deadlineMilliseconds <= Uptime.milliseconds {
       stopWaiting(for: acceptance.dot)
     } else {
       sessions.expire(acceptance.dot, of: self, atMilliseconds: submission.deadlineMilliseconds)
@@ -373,7 +373,7 @@ final class AccountSession: @unchecked Sendable {
       if !watchers.isEmpty, isCutOff || isCorrection || !update.flags.contains(.final),
         let order = self[.dot(update.entry)]?.after(update)
       {
-        sessions.gateway?.assumeIsolated { $0.notifyWatchers(of: self, order, isCorrection: isCorrection) }
+        sessions.trading?.assumeIsolated { $0.notifyWatchers(of: self, order, isCorrection: isCorrection) }
       }
       if isCutOff { removeTentative(update.entry)?.refuse(RejectReason.sealed.apiError) }
     }
@@ -381,29 +381,29 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Followers
 
-  func follow(_ sink: AccountSink) { followers.append(sink) }
+  func follow(_ sink: any AccountFollower) { followers.append(sink) }
 
-  func unfollow(_ sink: AccountSink) {
-    lastUsedMilliseconds = AccountSessions.now()
+  func unfollow(_ sink: any AccountFollower) {
+    lastUsedMilliseconds = Uptime.milliseconds
     followers.removeAll { $0 === sink }
   }
 
   private var isFollowed: Bool { !followers.isEmpty || !watchers.isEmpty }
 
   /// Tentative updates cost the node time, so it sends them only while somebody watches.
-  func watch(_ stream: EventStream) {
+  func watch(_ stream: any OrderWatcher) {
     watchers.append(stream)
     client?.setUpdates(true)
   }
 
-  func unwatch(_ stream: EventStream) {
-    lastUsedMilliseconds = AccountSessions.now()
+  func unwatch(_ stream: any OrderWatcher) {
+    lastUsedMilliseconds = Uptime.milliseconds
     watchers.removeAll { $0 === stream }
     if watchers.isEmpty { client?.setUpdates(false) }
   }
 
   private func notifyFollowers(_ news: AccountNews) {
-    sessions.gateway?.assumeIsolated { $0.publish(news, in: self) }
+    sessions.trading?.assumeIsolated { $0.publish(news, in: self) }
   }
 
   func publish(_ json: JSON) {

@@ -13,11 +13,9 @@ final class AccountSessions: @unchecked Sendable {
   /// Waits that end within the same so many milliseconds share a timer.
   private static let timerMilliseconds: Int64 = 16
 
-  private(set) weak var gateway: Gateway?
+  private(set) weak var trading: Trading?
   /// How often a command or a connection is tried before its client is refused.
   let attemptsMax: Int
-  /// The newest stamp that accounts saw at a node which the gateway is leaving. The market must not show less.
-  var stampOfFormerNode: Stamp?
   private(set) var all: [AccountID: AccountSession] = [:]
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
@@ -33,9 +31,6 @@ final class AccountSessions: @unchecked Sendable {
     self.attemptsMax = attemptsMax
   }
 
-  /// Milliseconds of a clock that never goes back.
-  static func now() -> Int64 { Int64(NIODeadline.now().uptimeNanoseconds / 1_000_000) }
-
   func makeClientOrderID() -> ClientOrderID {
     lastID &+= 1
     return ClientOrderID(lastID)
@@ -50,8 +45,8 @@ final class AccountSessions: @unchecked Sendable {
   // MARK: Sessions
 
   /// - Throws: `unavailable` if there are too many.
-  func add(_ account: AccountID, of gateway: Gateway) throws(APIError) -> AccountSession {
-    self.gateway = gateway
+  func add(_ account: AccountID, of trading: Trading) throws(APIError) -> AccountSession {
+    self.trading = trading
     if all.count >= Self.sessionsMax {
       let idle = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
       guard let idle else { throw .unavailable("Too many accounts are in use.") }
@@ -62,7 +57,7 @@ final class AccountSessions: @unchecked Sendable {
     if ticks == nil {
       let delay = TimeAmount.milliseconds(Self.tickMilliseconds)
       ticks = loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { [self] _ in
-        self.gateway?.assumeIsolated { $0.tickAccounts() }
+        self.trading?.assumeIsolated { $0.tickAccounts() }
       }
     }
     return session
@@ -93,7 +88,7 @@ final class AccountSessions: @unchecked Sendable {
 
   /// - Returns: a session in which a request has waited for long.
   func tick() -> AccountSession? {
-    let now = Self.now()
+    let now = Uptime.milliseconds
     var stuck: AccountSession?
     for session in Array(all.values) {
       if session.tick(now) { stuck = session }

@@ -40,9 +40,9 @@ extension AccountOrder {
   }
 }
 
-extension Gateway {
+extension Trading {
   func amendOrder(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     let (account, parameters) = (try call.signer(), call.parameters)
     let naming = try OrderNaming(parameters)
     let within = try parameters.finalWithin()

@@ -41,9 +41,9 @@ struct CancelReplace {
   }
 }
 
-extension Gateway {
+extension Trading {
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     let (account, parameters) = (try call.signer(), call.parameters)
     let stopsOnFailure = try parameters.word("cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false])
     guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
@@ -54,9 +54,9 @@ extension Gateway {
     if let refusal = order.refusal(in: market) { throw refusal }
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     // The new order counts before the cancel is sent, whatever becomes of it.
-    let count = Result { () throws(APIError) in try limits.countOrder(of: account) }
+    let count = Result { () throws(APIError) in try access.countOrder(of: account) }
     if case .failure(let error) = count, cancelsAtLimit != true { throw error }
-    if cancelsAtLimit != true, let limit = trust.limits[account]?.ordersPerSecond,
+    if cancelsAtLimit != true, let limit = access.accountLimits[account]?.ordersPerSecond,
       let refusal = accounts.all[account]?.pace.refusal(of: account, perSecond: limit, now: .now())
     {
       throw .refused(refusal)

@@ -26,7 +26,7 @@ final class Submission: @unchecked Sendable {
   let symbol: Symbol
   /// The client's name for a cancel, if it gave one.
   let name: String?
-  /// By `AccountSessions.now()`.
+  /// By `Uptime.milliseconds`.
   let deadlineMilliseconds: Int64
   /// The funds that an order reserves until it is final, if funds are checked.
   var hold: Hold = (0, 0)
@@ -49,7 +49,7 @@ final class Submission: @unchecked Sendable {
     self.command = command
     self.symbol = symbol
     self.name = name
-    deadlineMilliseconds = AccountSessions.now() + Int64(withinMilliseconds)
+    deadlineMilliseconds = Uptime.milliseconds + Int64(withinMilliseconds)
     self.waiter = waiter
   }
 

@@ -150,6 +150,7 @@ enum Operation: Int, CaseIterable, Sendable {
   static let byName = Dictionary(uniqueKeysWithValues: allCases.compactMap { one in one.route.name.map { ($0, one) } })
 
   var permission: Permission { Self.routes[rawValue].permission }
+  var placesOrder: Bool { self == .placeOrder || self == .cancelReplace }
 
   /// Refuses parameters that the operation does not take, so that none is silently ignored.
   ///
@@ -177,7 +178,8 @@ struct Call: Sendable {
   var account: AccountKey?
 }
 
-typealias AnswerHandler = @Sendable (isolated Gateway, Result<Answer, APIError>) -> Void
+/// Called on the gateway's event loop.
+typealias AnswerHandler = @Sendable (Result<Answer, APIError>) -> Void
 
 /// An operation's result: JSON text, the same over HTTP and over a socket.
 struct Answer: Sendable {

@@ -15,7 +15,7 @@ struct ServerEvent {
 }
 
 /// An answer that never ends: Server-Sent Events. Belongs to the gateway's event loop.
-final class EventStream: @unchecked Sendable {
+final class EventStream: OrderWatcher, @unchecked Sendable {
   private let channel: any Channel
   let wantsCluster: Bool
   /// Number of the last cluster report that was sent to it.

@@ -31,10 +31,12 @@ enum GatewayFault: Sendable {
   }
 }
 
-extension Gateway {
+extension NodeChooser {
   /// The answer to a request that finds no node.
-  func unreachable(_ reason: String) -> APIError { chooser.fault.map { .notReady($0.text) } ?? .unavailable(reason) }
+  nonisolated func unreachable(_ reason: String) -> APIError {
+    fault.map { .notReady($0.text) } ?? .unavailable(reason)
+  }
 
   /// The error of the liveness probe; nil unless only a restart helps.
-  nonisolated var livenessError: APIError? { chooser.fault == .restored ? .notReady(GatewayFault.restored.text) : nil }
+  nonisolated var livenessError: APIError? { fault == .restored ? .notReady(GatewayFault.restored.text) : nil }
 }

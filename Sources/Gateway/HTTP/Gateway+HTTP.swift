@@ -15,19 +15,6 @@ extension Gateway {
 
   private static let eventsPath = ownPrefix + "events"
 
-  /// Demo keys trade for everybody, so only this machine may reach them.
-  func restrictDemoKeys(listeningOn address: SocketAddress) {
-    guard keys.takesDemoKeys else { return }
-    if address.isLoopback {
-      logger.info("the gateway accepts demo keys: demo-N signs for account N, with the key itself as the secret")
-    } else {
-      keys = KeyRing([])
-      logger.warning(
-        "the gateway refuses signed requests: demo keys work on loopback only. Start it with a key file"
-      )
-    }
-  }
-
   func serve(_ request: HTTPRequest, on connection: HTTPConnection) {
     if request.wantsWebSocket { return serveUpgrade(request, on: connection) }
     let operations = Operation.byPath[request.path]
@@ -38,34 +25,30 @@ extension Gateway {
     let operation = operations?.operation(request.method.rawValue)
     var unit = TimeUnit.millisecond
     do throws(APIError) {
-      try limits.countRequest(of: connection.address)
+      try access.countRequest(of: connection.address)
       guard let operation else { throw operations == nil ? MissingFeature.refusal(of: request.path) : .otherMethod }
       unit = try request.timeUnit()
       let (key, parameters) = try caller(request, operation.permission)
-      try serve(Call(operation: operation, parameters: parameters, account: key), of: request, unit, on: connection)
+      serve(Call(operation: operation, parameters: parameters, account: key), of: request, unit, on: connection)
     } catch {
       finish(request, operation, with: .failure(error), unit, on: connection)
     }
   }
 
-  private func serve(
-    _ call: Call, of request: HTTPRequest, _ unit: TimeUnit, on connection: HTTPConnection
-  ) throws(APIError) {
+  private func serve(_ call: Call, of request: HTTPRequest, _ unit: TimeUnit, on connection: HTTPConnection) {
     let operation = call.operation
-    let tell: AnswerHandler = { gateway, result in
-      gateway.finish(request, operation, with: result, unit, on: connection)
-    }
-    if operation == .placeOrder, try placeOrderDirectly(call, tell: tell) { return }
+    let tell: AnswerHandler = { self.finish(request, operation, with: $0, unit, on: connection) }
+    if operation == .placeOrder, trading.assumeIsolated({ $0.placeOrderDirectly(call, tell: tell) }) { return }
     // The rest asks other nodes and starts processes, which must not hold up the loop.
     let preferred = request.path.hasPrefix("/api/") ? executor : nil
     Task(executorPreference: preferred) { await self.answer(call, tell: tell) }
   }
 
   private func answer(_ call: Call, tell: AnswerHandler) async {
-    do throws(APIError) { tell(self, .success(try await answer(call))) } catch { tell(self, .failure(error)) }
+    do throws(APIError) { tell(.success(try await answer(call))) } catch { tell(.failure(error)) }
   }
 
-  private func finish(
+  private nonisolated func finish(
     _ request: HTTPRequest, _ operation: Operation?, with result: Result<Answer, APIError>, _ unit: TimeUnit,
     on connection: HTTPConnection
   ) {
@@ -75,11 +58,11 @@ extension Gateway {
       response = HTTPResponse(200, answer.json.converted(to: unit))
       if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = String(count) }
     case .failure(let error):
-      note(error, from: connection.address)
+      access.note(error, from: connection.address)
       response = HTTPResponse(error.converted(to: unit))
     }
-    response["X-MBX-USED-WEIGHT-1M"] = String(limits.requests(of: connection.address))
-    allowOrigin(of: request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
+    response["X-MBX-USED-WEIGHT-1M"] = String(access.limits.requests(of: connection.address))
+    origins.allow(request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
     if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
     connection.finish(response)
   }
@@ -97,8 +80,13 @@ extension Gateway {
   private func answerOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) async {
     if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
     let address = connection.address
-    var response =
-      request.method == .OPTIONS ? preflight(request, from: address) : await respondOutsideAPI(request, from: address)
+    var response: HTTPResponse
+    do throws(APIError) {
+      response =
+        request.method == .OPTIONS ? try origins.preflight(request) : await respondOutsideAPI(request, from: address)
+    } catch {
+      response = refusal(error, to: address)
+    }
     if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
     connection.finish(response)
   }
@@ -111,9 +99,9 @@ extension Gateway {
 
   /// Refuses a request that did not become a call. Its path may be unknown, so the weight header is always set.
   func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
-    note(error, from: address)
+    access.note(error, from: address)
     var response = HTTPResponse(error)
-    response["X-MBX-USED-WEIGHT-1M"] = "\(limits.requests(of: address))"
+    response["X-MBX-USED-WEIGHT-1M"] = "\(access.limits.requests(of: address))"
     return response
   }
 
@@ -126,7 +114,7 @@ extension Gateway {
         let path = request.path.dropFirst(Self.ownPrefix.count)
         isSigned = path.hasPrefix("orders/")
         // A load balancer's question is no client's, and must not be refused for its rate.
-        if path != "ready", path != "live" { try limits.countRequest(of: address) }
+        if path != "ready", path != "live" { try access.countRequest(of: address) }
         response = HTTPResponse(200, try await answerOwn(path, request))
       } else if Self.isSocketPath(request.path) {
         throw .noUpgrade
@@ -142,10 +130,10 @@ extension Gateway {
           }
       }
     } catch {
-      note(error, from: address)
+      access.note(error, from: address)
       response = HTTPResponse(error)
     }
-    allowOrigin(of: request, isSigned: isSigned, &response)
+    origins.allow(request, isSigned: isSigned, &response)
     return response
   }
 
@@ -160,14 +148,14 @@ extension Gateway {
     if request.method != .GET { parameters.add(body.pairs) }
     var signer: AccountKey?
     if permission != .anybody {
-      try checkOrigin(of: request, status: 401)
-      try checkProxy(isForOtherHost: request.isForOtherHost)
+      try origins.check(request, status: 401)
+      try access.checkProxy(isForOtherHost: request.isForOtherHost)
       // A browser's `EventSource` sends no headers.
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
-      let key = try self.key(name, for: permission.scopes)
+      let key = try access.key(name, for: permission.scopes)
       if permission != .key {
         let signature = query.signature ?? body.signature
-        try keys.check(signature, of: query.signed + body.signed, by: key)
+        try access.keys.check(signature, of: query.signed + body.signed, by: key)
         parameters.signature = signature
         try parameters.checkTime(now: NodeClock.machineMilliseconds)
       }

@@ -14,8 +14,8 @@ extension Gateway {
     let parts = request.path.split(separator: "/").map(String.init)
     let query = Parameters(Form(request.query).pairs)
     let session: any SocketSession
-    try limits.countRequest(of: connection.address)
-    if let reason = shortageForOrders { throw .unavailable(reason) }
+    try access.countRequest(of: connection.address)
+    if let reason = access.shortageForOrders { throw .unavailable(reason) }
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
@@ -26,7 +26,7 @@ extension Gateway {
       guard names.count <= StreamSession.streamsMax else { throw .invalid("streams") }
       session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
     case "ws-api" where parts == ["ws-api", "v3"]:
-      try checkOrigin(of: request, status: 403)
+      try origins.check(request, status: 403)
       session = CallSession(
         connection.address, returnsLimits: try query.flag("returnRateLimits") ?? true,
         isForOtherHost: request.isForOtherHost)
@@ -34,13 +34,13 @@ extension Gateway {
     }
     let answer = Self.answer(to: try Self.handshakeKey(of: request))
     let unit = try request.timeUnit(ofSocket: query)
-    guard session is StreamSession, !followsMarketData, market.client != nil || market.isMoving else {
+    guard session is StreamSession, marketData.assumeIsolated({ $0.isResting }) else {
       return connection.upgrade(to: session, unit, answer: answer)
     }
     // The client expects every event from the answer on, so the gateway must follow the market first.
     connection.holdForUpgrade()
     Task {
-      try? await synchronizeMarketData()
+      try? await marketData.synchronizeBooks()
       connection.upgrade(to: session, unit, answer: answer)
     }
   }

@@ -121,7 +121,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     case is HTTPParserError: refuse(.unreadable)
     // The decoder complains of all that follows what it could not read.
     case is ByteToMessageDecoderError: break
-    case is TLSError: gateway.assumeIsolated { $0.note(.withoutTLS, from: address) }
+    case is TLSError: gateway.access.note(.withoutTLS, from: address)
     default: context.close(promise: nil)
     }
   }

@@ -55,8 +55,7 @@ final class HTTPListener: @unchecked Sendable {
     let listener = HTTPListener(gateway)
     do {
       let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
-      await gateway.restrictDemoKeys(listeningOn: place)
-      await gateway.checkCertificate()
+      try await gateway.loop.submit { gateway.access.restrictDemoKeys(listeningOn: place) }.get()
       let serverChannel = try await ServerBootstrap(group: gateway.loop)
         .serverChannelOption(.backlog, value: 1_024)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -84,16 +83,14 @@ final class HTTPListener: @unchecked Sendable {
 
   private func start(_ serverChannel: any Channel) {
     self.serverChannel = serverChannel
+    gateway.access.checkCertificate()
     clock = gateway.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in self.check() }
   }
 
   private func check() {
     let now = NIODeadline.now()
-    let bytesMax = gateway.assumeIsolated { gateway in
-      gateway.checkTrust(now)
-      gateway.checkMemory()
-      return gateway.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
-    }
+    gateway.access.tick(now)
+    let bytesMax = gateway.access.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
     var slow: [(bytes: Int, channel: any Channel)] = []
     for (channel, connection) in connections.values {
       connection.check(now)
@@ -110,7 +107,7 @@ final class HTTPListener: @unchecked Sendable {
   private func take(_ channel: any Channel) throws {
     guard connections.count < connectionsMax else { throw GatewayError("too many connections") }
     let connection = HTTPConnection(gateway, self, ClientAddress(channel.remoteAddress))
-    if let tls = gateway.assumeIsolated({ $0.trust.tls }) {
+    if let tls = gateway.access.tls {
       try channel.pipeline.syncOperations.addHandler(TLSHandler(tls))
     }
     try channel.pipeline.syncOperations.addHandlers([connection.decoder, connection])

@@ -1,15 +1,15 @@
 import RialtoClient
 
 /// Candles, as calls and streams have them.
-extension Gateway {
+extension MarketData {
   func klines(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
     guard let interval = CandleInterval(rawValue: try call.parameters.text("interval")) else { throw .interval }
     let grid = CandleGrid(interval, zoneMinutes: try call.parameters.zoneMinutes())
     let window = try call.parameters.window()
-    try await synchronizeMarketData()
+    try await synchronizeBooks()
     // Bounds are those of opening times.
-    let now = market.milliseconds
+    let now = catalog.milliseconds
     var last = grid.period(of: min(now, window.until))
     var first = last - min(last, UInt64(window.count) - 1)
     if window.since > 0 {
@@ -63,14 +63,14 @@ extension Gateway {
   /// Asks the node up to when all trades are final, then tells followers of candles what is new. A candle that is over
   /// must not change any more.
   func publishCandles() async {
-    let isFollowed = market.followers.feeds.values.contains { $0.contains { $0.stream.content.grid != nil } }
-    guard isFollowed, let client = market.client, let status = try? await client.status() else { return }
+    let isFollowed = followers.feeds.values.contains { $0.contains { $0.stream.content.grid != nil } }
+    guard isFollowed, let client, let status = try? await client.status() else { return }
     // After this, the trades that were final then are known here.
     guard (try? await client.ping()) != nil else { return }
-    let now = market.milliseconds
+    let now = catalog.milliseconds
     let settled = status.tentative > 0 ? Stamp(status.finalStamp).milliseconds : now - Self.settlingMilliseconds
-    for (instrument, feeds) in market.followers.feeds {
-      guard let asked = market.markets[instrument] else { continue }
+    for (instrument, feeds) in followers.feeds {
+      guard let asked = catalog.markets[instrument] else { continue }
       for feed in feeds {
         if let grid = feed.stream.content.grid { publish(feed, asked, grid, settled, now) }
       }
@@ -79,7 +79,7 @@ extension Gateway {
 
   /// Tells the candle of now, and those that have ended since one was told.
   private func publish(_ feed: Feed, _ asked: Market, _ grid: CandleGrid, _ settled: UInt64, _ now: UInt64) {
-    let newest = grid.part.opening(of: market.candles[asked.dot]?.newest(grid.part) ?? 0)
+    let newest = grid.part.opening(of: candleBooks[asked.dot]?.newest(grid.part) ?? 0)
     let current = grid.period(of: max(settled, newest))
     guard let candle = knownCandles(of: asked.dot, { $0.rows(grid, current...current, now: now) })?.first else {
       return

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Candles from memory. They begin with the node's candles, and older trades come from its history.
-extension Gateway {
+extension MarketData {
   /// Waits until the older trades that `read` needs have been read.
   ///
   /// The gateway continues to read them after this has timed out, so a later call finds more.
@@ -10,62 +10,62 @@ extension Gateway {
   func readCandles<Value>(
     of asked: Market, until deadline: ContinuousClock.Instant, _ read: (inout CandleBook) -> Value?
   ) async throws(APIError) -> Value {
-    let failures = market.candles[asked.dot]?.failure.count ?? 0
+    let failures = candleBooks[asked.dot]?.failure.count ?? 0
     while true {
       if let value = knownCandles(of: asked.dot, read) { return value }
-      if let failure = market.candles[asked.dot]?.failure, failure.count > failures { throw failure.error }
-      guard .now < deadline, market.connectionTask?.isCancelled == false else { throw .timeout }
-      await withCheckedContinuation { market.candleReaders.append($0) }
+      if let failure = candleBooks[asked.dot]?.failure, failure.count > failures { throw failure.error }
+      guard .now < deadline, isRunning else { throw .timeout }
+      await withCheckedContinuation { candleReaders.append($0) }
     }
   }
 
   /// The same without waiting.
   func knownCandles<Value>(of instrument: Dot, _ read: (inout CandleBook) -> Value?) -> Value? {
-    guard let last = market.tape.last else { return nil }
-    let value = read(&market.candles[instrument, default: CandleBook(after: last)])
-    if value == nil, !market.candlesToFill.contains(instrument) {
-      market.candlesToFill.append(instrument)
-      if market.candlesToFill.count == 1 { Task { await fillCandles() } }
+    guard let last = tape.last else { return nil }
+    let value = read(&candleBooks[instrument, default: CandleBook(after: last)])
+    if value == nil, !candlesToFill.contains(instrument) {
+      candlesToFill.append(instrument)
+      if candlesToFill.count == 1 { Task { await fillCandles() } }
     }
     return value
   }
 
   /// Lets everything that waits for candles look again.
   func wakeCandleReaders() {
-    for reader in exchange(&market.candleReaders, with: []) { reader.resume() }
+    for reader in exchange(&candleReaders, with: []) { reader.resume() }
   }
 
   /// Reads one page for each instrument in turn, with one question at a time, which leaves the node time for others.
   private func fillCandles() async {
-    while let instrument = market.candlesToFill.first, market.connectionTask?.isCancelled == false {
+    while let instrument = candlesToFill.first, isRunning {
       var isMissing = false
       do throws(ClientError) {
         isMissing = try await fillCandles(of: instrument)
       } catch {
         // The next connection may answer.
         isMissing = error.isLostConnection
-        if !isMissing { market.candles[instrument]?.fail(APIError(reading: error)) }
+        if !isMissing { candleBooks[instrument]?.fail(APIError(reading: error)) }
         if isMissing { try? await Task.sleep(for: .milliseconds(Self.roundMilliseconds)) }
       }
-      market.candlesToFill.removeFirst()
-      if isMissing { market.candlesToFill.append(instrument) }
+      candlesToFill.removeFirst()
+      if isMissing { candlesToFill.append(instrument) }
       wakeCandleReaders()
     }
   }
 
   /// - Returns: false if nothing was missing.
   private func fillCandles(of instrument: Dot) async throws(ClientError) -> Bool {
-    let needsSeed = market.candles[instrument]?.needsSeed ?? false
-    let window = market.candles[instrument]?.question()
+    let needsSeed = candleBooks[instrument]?.needsSeed ?? false
+    let window = candleBooks[instrument]?.question()
     guard needsSeed || window != nil else { return false }
-    guard let client = market.client else { throw .closed }
+    guard let client else { throw .closed }
     if needsSeed {
-      market.candles[instrument]?.beginSeed()
+      candleBooks[instrument]?.beginSeed()
       let pages = try await client.keptCandles(of: instrument)
-      market.candles[instrument]?.endSeed(pages)
+      candleBooks[instrument]?.endSeed(pages)
     } else if let window {
       let page = try await client.tradeHistory(of: instrument, window)
-      market.candles[instrument]?.take(page, for: window)
+      candleBooks[instrument]?.take(page, for: window)
     }
     return true
   }

@@ -1,25 +1,22 @@
 import RialtoClient
 
 /// Instruments and their books.
-extension Gateway {
+extension MarketData {
   /// The market that a call's `symbol` names, once instruments are known.
   func market(_ call: Call) async throws(APIError) -> Market { try await market(try call.parameters.text("symbol")) }
 
   /// The market of an instrument, which may have been defined a moment ago.
   func market(of order: AccountOrder) async throws(APIError) -> Market {
-    if market.markets[order.instrumentName] == nil { try await synchronizeMarket(withInstruments: true) }
-    guard let known = market.markets[order.instrumentName] else { throw .symbol }
+    if catalog.markets[order.instrumentName] == nil { try await synchronize(withInstruments: true) }
+    guard let known = catalog.markets[order.instrumentName] else { throw .symbol }
     return known
   }
 
-  /// Nil if only the node can tell what the name stands for.
-  func liveMarket(_ name: String) -> Market? { market.markets[name].flatMap { $0.status == .delisted ? nil : $0 } }
-
   private func market(_ name: String) async throws(APIError) -> Market {
-    if let known = liveMarket(name) { return known }
+    if let known = catalog.liveMarket(name) { return known }
     // It may have been defined a moment ago.
-    try await synchronizeMarket(withInstruments: true)
-    guard let known = market.markets[name] else { throw .symbol }
+    try await synchronize(withInstruments: true)
+    guard let known = catalog.markets[name] else { throw .symbol }
     return known
   }
 
@@ -31,7 +28,7 @@ extension Gateway {
     guard call.parameters["symbol"] != nil else {
       var named = try await markets(call.parameters["symbols"])
       if status == .delisted, call.parameters["symbols"] == nil {
-        named = market.markets.includingDelisted.filter { !market.markets.isReplaced($0.dot) }
+        named = catalog.markets.includingDelisted.filter { !catalog.markets.isReplaced($0.dot) }
       }
       return (status == nil ? named : named.filter { $0.status == status }, false)
     }
@@ -44,8 +41,8 @@ extension Gateway {
   /// - Parameter text: a list of names in JSON; nil for all instruments.
   private func markets(_ text: String?) async throws(APIError) -> [Market] {
     guard let text else {
-      try await synchronizeMarket(withInstruments: true)
-      return market.markets.all
+      try await synchronize(withInstruments: true)
+      return catalog.markets.all
     }
     let list = text.filter { !$0.isWhitespace }
     guard list.count > 4, list.hasPrefix("[\""), list.hasSuffix("\"]") else {
@@ -58,24 +55,34 @@ extension Gateway {
     return named
   }
 
-  func exchangeInfo(_ call: Call) async throws(APIError) -> JSON {
+  func exchangeInfo(_ call: Call, limits: JSON) async throws(APIError) -> JSON {
     let (wantsSpot, showsSets) = (
       try call.parameters.wantsSpot(), try call.parameters.flag("showPermissionSets") ?? true
     )
     let named = try await markets(call).markets
     let asked = wantsSpot ? named : []
     let descriptions =
-      showsSets && asked == market.markets.all
-      ? market.descriptions : asked.map { $0.description(showsPermissionSets: showsSets) }
+      showsSets && asked == catalog.markets.all
+      ? catalog.descriptions : asked.map { $0.description(showsPermissionSets: showsSets) }
     return JSON.object { json in
       json["timezone"] = "UTC"
       json[time: "serverTime"] = NodeClock.machineMilliseconds
-      json.array("rateLimits") {
-        $0.element { limits.writeRequestLimit(count: nil, to: &$0) }
-        $0.element { limits.writeOrderLimit(count: nil, to: &$0) }
-      }
+      json.member("rateLimits", limits)
       json.array("exchangeFilters") { _ in }
       json.array("symbols") { for description in descriptions { $0.element(description) } }
+    }
+  }
+
+  func tradeFees(_ call: Call) async throws(APIError) -> JSON {
+    let (asked, _) = try await markets(call)
+    return JSON.array { json in
+      for one in asked {
+        json.element {
+          $0["symbol"] = one.name
+          $0["makerCommission"] = one.makerFee.description
+          $0["takerCommission"] = one.takerFee.description
+        }
+      }
     }
   }
 
@@ -83,8 +90,8 @@ extension Gateway {
     let asked = try await market(call)
     guard try call.parameters.symbolStatus() ?? asked.status == asked.status else { throw .otherStatus }
     let limit = try call.parameters.limit(default: 100, max: ClientLimits.levelsPerSideMax)
-    try await synchronizeMarketData()
-    return asked.depth(of: market.book(of: asked), limit: limit)
+    try await synchronizeBooks()
+    return asked.depth(of: book(of: asked), limit: limit)
   }
 }
 

@@ -29,58 +29,57 @@ struct MarketFollowers {
   }
 }
 
-extension Gateway {
+extension MarketData {
   static let roundMilliseconds: Int64 = 100
   /// Time for the trades of a second to become final.
   static let settlingMilliseconds: UInt64 = 250
-
-  /// Nil for a name that is no stream, or of no instrument.
-  func stream(_ name: String) -> Stream? { Stream(name, market.markets) }
 
   /// Events begin with the next one after this call: the answer to a subscription is written first.
   func follow(_ stream: Stream, _ sink: any EventSink) {
     // Changes continue from the book as it is. The other streams tell whole states, and begin with the present one.
     var sent: UInt64 = 0
-    if stream.content == .bookChanges, let asked = market.markets[stream.instrument] {
-      sent = market.book(of: asked).update
+    if stream.content == .bookChanges, let asked = catalog.markets[stream.instrument] {
+      sent = book(of: asked).update
     }
     // Just before the present candle, which may have ended by the next round.
     if let grid = stream.content.grid {
-      sent = max(grid.period(of: market.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
+      sent = max(grid.period(of: catalog.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
     }
-    market.followers.add(sink, stream, sent: sent)
+    followers.add(sink, stream, sent: sent)
   }
+
+  func unfollow(_ stream: Stream, _ sink: any EventSink) { followers.remove(sink, stream) }
 
   // MARK: Rounds
 
   /// Tells followers what is due at intervals.
   func notifyFollowers() {
-    let now = market.milliseconds
+    let now = catalog.milliseconds
     let second = (now - Self.settlingMilliseconds) / 1_000
-    let isSecond = second != market.followers.second
-    market.followers.second = second
+    let isSecond = second != followers.second
+    followers.second = second
     finishRow(now)
     // Some of them may have timed out.
     wakeCandleReaders()
-    for (instrument, feeds) in market.followers.feeds {
-      guard let asked = market.markets[instrument] else { continue }
+    for (instrument, feeds) in followers.feeds {
+      guard let asked = catalog.markets[instrument] else { continue }
       for feed in feeds where feed.stream.isFast || isSecond { publish(feed, asked, now) }
     }
     guard isSecond else { return }
-    for feed in market.followers.feeds[.none] ?? [] {
+    for feed in followers.feeds[.none] ?? [] {
       if case .allTickers(let kind) = feed.stream.content { publishAllTickers(kind, to: feed, now) }
     }
     tendMarketData()
     maintainBooks(now)
     renewListings()
     Task { await publishCandles() }
-    if second % 10 == 0 || market.clock.hasDrifted { renewClock() }
+    if second % 10 == 0 || catalog.clock.hasDrifted { renewClock() }
   }
 
   func publish(_ feed: Feed, _ asked: Market, _ now: UInt64, isForced: Bool = false) {
-    let book = market.book(of: asked)
+    let book = book(of: asked)
     // Books go by symbol, so this one may belong to the next instrument, whose ticks and lots may differ.
-    if asked.status == .delisted, !book.isEmpty || market.markets.isReplaced(asked.dot) { return }
+    if asked.status == .delisted, !book.isEmpty || catalog.markets.isReplaced(asked.dot) { return }
     switch feed.stream.content {
     case .bookChanges:
       feed.publish(book.update, isForced: isForced) { sent in [asked.changes(of: book, after: sent, now)] }
@@ -94,20 +93,20 @@ extension Gateway {
   }
 
   private func maintainBooks(_ now: UInt64) {
-    for symbol in Array(market.books.keys) {
-      if market.books[symbol]?.needsMore == true { readDeeperLevels(of: symbol) }
-      if market.books[symbol]?.goneCount != 0 { forgetGoneLevels(of: symbol, now) }
+    for symbol in Array(books.keys) {
+      if books[symbol]?.needsMore == true { readDeeperLevels(of: symbol) }
+      if books[symbol]?.goneCount != 0 { forgetGoneLevels(of: symbol, now) }
     }
   }
 
   private func forgetGoneLevels(of symbol: Symbol, _ now: UInt64) {
-    let asked = market.markets[symbol]
-    let feeds = asked.map { market.followers.feed($0.dot, .bookChanges) } ?? []
-    market.books[symbol]?.forgetGone(through: feeds.map(\.sentMin).min() ?? .max)
-    guard let asked, let rest = market.books[symbol]?.goneCount, rest > LiveBook.goneMax else { return }
+    let asked = catalog.markets[symbol]
+    let feeds = asked.map { followers.feed($0.dot, .bookChanges) } ?? []
+    books[symbol]?.forgetGone(through: feeds.map(\.sentMin).min() ?? .max)
+    guard let asked, let rest = books[symbol]?.goneCount, rest > LiveBook.goneMax else { return }
     // A client that does not read keeps them in memory. Its socket closes when too much waits there.
     for feed in feeds { publish(feed, asked, now, isForced: true) }
-    market.books[symbol]?.forgetGone(through: .max)
+    books[symbol]?.forgetGone(through: .max)
   }
 
   // MARK: Trades
@@ -115,26 +114,26 @@ extension Gateway {
   /// Tells trades of one instrument as they come.
   /// - Parameter mayContinue: the last trades may be the start of a row.
   func publish(_ trades: ArraySlice<StoredFill>, of instrument: Dot, mayContinue: Bool) {
-    guard let feeds = market.followers.feeds[instrument], let asked = market.markets[instrument] else { return }
-    let now = market.milliseconds
+    guard let feeds = followers.feeds[instrument], let asked = catalog.markets[instrument] else { return }
+    let now = catalog.milliseconds
     for feed in feeds where feed.stream.content == .trades {
       for trade in trades { feed.publish(asked.event(trade, now)) }
     }
     guard feeds.contains(where: { $0.stream.content == .aggregateTrades }) else { return }
-    if market.followers.unfinished?.instrument != instrument { finishRow(now) }
-    var rows: [AggregateTrade] = market.followers.unfinished.map { [$0.trades] } ?? []
+    if followers.unfinished?.instrument != instrument { finishRow(now) }
+    var rows: [AggregateTrade] = followers.unfinished.map { [$0.trades] } ?? []
     for trade in trades { rows.add(AggregateTrade(trade)) }
-    market.followers.unfinished = mayContinue ? rows.popLast().map { (instrument, $0) } : nil
+    followers.unfinished = mayContinue ? rows.popLast().map { (instrument, $0) } : nil
     publish(rows, asked, now)
   }
 
   private func finishRow(_ now: UInt64) {
-    guard let (instrument, row) = market.followers.unfinished.take() else { return }
-    if let asked = market.markets[instrument] { publish([row], asked, now) }
+    guard let (instrument, row) = followers.unfinished.take() else { return }
+    if let asked = catalog.markets[instrument] { publish([row], asked, now) }
   }
 
   private func publish(_ rows: [AggregateTrade], _ asked: Market, _ now: UInt64) {
-    for feed in market.followers.feed(asked.dot, .aggregateTrades) {
+    for feed in followers.feed(asked.dot, .aggregateTrades) {
       for row in rows { feed.publish(asked.event(row, now)) }
     }
   }

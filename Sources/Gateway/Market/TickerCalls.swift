@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Tickers.
-extension Gateway {
+extension MarketData {
   /// `ticker/24hr`, `ticker` and `ticker/tradingDay`.
   func tickers(_ call: Call) async throws(APIError) -> JSON {
     let parameters = call.parameters
@@ -13,8 +13,8 @@ extension Gateway {
       }
     let isMini = try parameters.word("type", ["FULL": false, "MINI": true]) ?? false
     let (asked, isOne) = try await markets(call)
-    try await synchronizeMarketData()
-    let now = market.milliseconds
+    try await synchronizeBooks()
+    let now = catalog.milliseconds
     let deadline = ContinuousClock.now + Self.historyTimeout
     // Start reading for all of them before waiting for the first.
     for one in asked { _ = knownCandles(of: one.dot) { $0.summary(span, now: now) } }
@@ -24,7 +24,7 @@ extension Gateway {
       if let head = span.minutesBeyondMemory(now: now) {
         summary.total = try await total(of: one, minutes: head, before: summary.total, until: deadline)
       }
-      let ticker = Ticker(one, span, summary, market.book(of: one), now)
+      let ticker = Ticker(one, span, summary, book(of: one), now)
       tickers.append(ticker.json(isMini: isMini))
     }
     return isOne ? tickers[0] : .array(tickers)
@@ -45,8 +45,8 @@ extension Gateway {
 
   func averagePrice(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
-    try await synchronizeMarketData()
-    let now = market.milliseconds
+    try await synchronizeBooks()
+    let now = catalog.milliseconds
     let total = try await readCandles(of: asked, until: .now + Self.historyTimeout) {
       AveragePrice.total(in: &$0, now: now)
     }
@@ -56,7 +56,7 @@ extension Gateway {
 
   func priceTicker(_ call: Call) async throws(APIError) -> JSON {
     let (asked, isOne) = try await markets(call)
-    try await synchronizeMarketData()
+    try await synchronizeBooks()
     var tickers: [JSON] = []
     for one in asked {
       let last = try await trades(of: one, HistoryWindow(count: 1)).last
@@ -71,9 +71,9 @@ extension Gateway {
 
   func bookTicker(_ call: Call) async throws(APIError) -> JSON {
     let (asked, isOne) = try await markets(call)
-    try await synchronizeMarketData()
+    try await synchronizeBooks()
     let tickers = asked.map { one in
-      let book = market.book(of: one)
+      let book = book(of: one)
       return JSON.object {
         $0["symbol"] = one.name
         one.writeBest(of: book, isEvent: false, to: &$0)

@@ -23,23 +23,23 @@ struct TickerChanges {
 }
 
 /// Streams of tickers and average prices. Each is told once a second, as soon as its candles are in memory.
-extension Gateway {
+extension MarketData {
   func publishTicker(_ kind: Stream.TickerKind, to feed: Feed, _ asked: Market, _ now: UInt64) {
-    let second = market.followers.second
+    let second = followers.second
     guard feed.isBehind(second), let summary = knownCandles(of: asked.dot, { $0.summary(kind.span, now: now) }) else {
       return
     }
-    let ticker = Ticker(asked, kind.span, summary, market.book(of: asked), now)
+    let ticker = Ticker(asked, kind.span, summary, book(of: asked), now)
     feed.publish(second) { _ in [ticker.event(kind)] }
   }
 
   /// A new follower hears of every instrument that has a price, and from then on of those that have changed.
   func publishAllTickers(_ kind: Stream.TickerKind, to feed: Feed, _ now: UInt64) {
-    let second = market.followers.second
+    let second = followers.second
     var tickers: [(ticker: Ticker, changed: UInt64)] = []
-    for asked in market.markets.all {
+    for asked in catalog.markets.all {
       guard let summary = knownCandles(of: asked.dot, { $0.summary(kind.span, now: now) }) else { continue }
-      let book = market.book(of: asked)
+      let book = book(of: asked)
       let showsBook = kind == .full && (summary.total.closeTicks != 0 || book.bids.best ?? book.asks.best != nil)
       let state = TickerChanges.State(total: summary.total, bestUpdate: showsBook ? book.bestUpdate : 0)
       let changed = feed.tickers.note(state, of: asked.dot, second: second)
@@ -52,11 +52,11 @@ extension Gateway {
   }
 
   func publishAveragePrice(to feed: Feed, _ asked: Market, _ now: UInt64) {
-    let second = market.followers.second
+    let second = followers.second
     guard feed.isBehind(second), let total = knownCandles(of: asked.dot, { AveragePrice.total(in: &$0, now: now) })
     else { return }
     // An empty round keeps the feed from asking again within this second.
-    let last = market.trades[asked.dot]?.answer(HistoryWindow(count: 1))
+    let last = recentTrades[asked.dot]?.answer(HistoryWindow(count: 1))
     if last == nil { Task { try await trades(of: asked, HistoryWindow(count: 1)) } }
     feed.publish(second) { _ in last.map { [AveragePrice(asked, total, last: $0.last).event(now)] } ?? [] }
   }

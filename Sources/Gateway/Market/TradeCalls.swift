@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Public trades.
-extension Gateway {
+extension MarketData {
   /// How long a request waits for what is read from history.
   static let historyTimeout = Duration.seconds(5)
 
@@ -9,7 +9,7 @@ extension Gateway {
   func trades(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
     let window = try call.parameters.window(first: "fromId")
-    try await synchronizeMarketData()
+    try await synchronizeBooks()
     let trades = try await trades(of: asked, HistoryWindow(first: window.first, count: window.count))
     return JSON.array { json in for trade in trades { json.element { asked.write(trade, to: &$0) } } }
   }
@@ -18,7 +18,7 @@ extension Gateway {
     let asked = try await market(call)
     let window = try call.parameters.window(first: "fromId")
     if window.first > 0, window.since > 0 { throw .exclusive("fromId", "startTime") }
-    try await synchronizeMarketData()
+    try await synchronizeBooks()
     let rows =
       window.isFromEnd ? try await newestRows(of: asked, window) : try await rows(of: asked, from: window)
     return JSON.array { json in for row in rows { json.element { asked.write(row, to: &$0) } } }
@@ -69,8 +69,8 @@ extension Gateway {
   /// Trades of a window, from memory if all of them are there.
   /// - Throws: -1001 if no node answers, or it lacks some of them.
   func trades(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [StoredFill] {
-    if let known = market.trades[asked.dot]?.answer(window) { return Array(known) }
-    guard let client = market.client else { throw unreachable(market.refusal) }
+    if let known = recentTrades[asked.dot]?.answer(window) { return Array(known) }
+    guard let client else { throw unreachable }
     do throws(ClientError) {
       guard window.isFromEnd, window.until == HistoryWindow.timeMax else {
         return try await client.tradeHistory(of: asked.dot, window)
@@ -94,7 +94,7 @@ extension Gateway {
       asked = count
       newest = try await client.tradeHistory(of: instrument, HistoryWindow(count: asked))
     }
-    market.trades[instrument, default: RecentTrades()].fill(from: newest, asked: asked)
+    recentTrades[instrument, default: RecentTrades()].fill(from: newest, asked: asked)
     return newest.suffix(count)
   }
 }

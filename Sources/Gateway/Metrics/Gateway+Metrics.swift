@@ -6,7 +6,7 @@ import RialtoClient
 extension Gateway {
   /// Answers even if no node does; `rialto_node_up` is 0 then.
   func metrics() async -> HTTPResponse {
-    let status = try? await reportedNode()?.briefStatus()
+    let status = try? await cluster.askNode { try await $0.briefStatus() }
     var metrics = MetricsText()
     metrics.addNode(isUp: status != nil)
     if let status { metrics.add(status) }
@@ -15,14 +15,14 @@ extension Gateway {
       (listener?.answers ?? [:]).sorted { $0.key < $1.key }.map { (["code": "\($0.key)"], "\($0.value)") })
     metrics.refusals(
       "rialto_http_refusals_total", "Requests refused for a missing permission or an exceeded limit.",
-      trust.refusals.totals)
+      access.refusals.totals)
     metrics.gauge("rialto_http_connections", "Open connections for HTTP and WebSocket.", listener?.connectionCount ?? 0)
     metrics.gauge(
       "rialto_certificate_expiry_timestamp_seconds", "When the certificate for HTTPS expires; 0 without one.",
-      trust.tls?.validity?.until ?? 0)
+      access.tls?.validity?.until ?? 0)
     metrics.gauge(
       "rialto_certificate_invalid", "Whether the HTTPS certificate has expired or is not valid yet.",
-      certificateFault() != nil)
+      access.certificateFault() != nil)
     metrics.family(
       "rialto_log_dropped_lines_total", "counter", "Log lines that were dropped because nothing read them in time.",
       [([:], "\(configuration.droppedLogLines())")])

@@ -104,7 +104,7 @@ package final class ProbeServer: Sendable {
       return send(response)
     }
     if isLive {
-      if let error = state.withLock({ $0.gateway })?.livenessError { return send(HTTPResponse(error)) }
+      if let error = state.withLock({ $0.gateway })?.chooser.livenessError { return send(HTTPResponse(error)) }
       return send(HTTPResponse(200, Gateway.liveness))
     }
     let (gateway, reason) = state.withLock { state in
@@ -156,7 +156,7 @@ extension Gateway {
   fileprivate func probeReadiness() async -> HTTPResponse {
     do throws(APIError) {
       if configuration.isInNode {
-        let status = try await askNode { (client) throws(ClientError) in try await client.briefStatus() }
+        let status = try await cluster.askNode { try await $0.briefStatus() }
         if let reason = status.notReadyReason { throw .notReady("\(status.name): \(reason)") }
       }
       if listener != nil { _ = try await readiness() }

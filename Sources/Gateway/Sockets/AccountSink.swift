@@ -2,7 +2,7 @@ import NIOCore
 import OrderBook
 
 /// An account's events on one socket, in the wrapper that its client expects. Belongs to the gateway's event loop.
-final class AccountSink: @unchecked Sendable {
+final class AccountSink: AccountFollower, @unchecked Sendable {
   let account: AccountID
   private let socket: WebSocket
   private let frame: (SocketEvent) -> ByteBuffer
@@ -16,12 +16,12 @@ final class AccountSink: @unchecked Sendable {
   }
 
   func send(_ event: SocketEvent) { if !isEnded { socket.send(frame(event.converted(to: socket.timeUnit))) } }
-  /// The client missed events that no later one replaces, so it has to reconnect and query what it missed.
+  /// The client has to reconnect and query what it missed.
   func lose() { socket.close(.goingAway, "events were missed") }
 
   /// Delivers the events of orders and balances from the moment this returns.
-  func begin(_ gateway: isolated Gateway) async throws(APIError) {
-    let session = try await gateway.sessionForFollower(account)
+  func begin(_ trading: isolated Trading) async throws(APIError) {
+    let session = try await trading.sessionForFollower(account)
     // It may have ended while the node was asked.
     if !isEnded { session.follow(self) }
   }
@@ -29,6 +29,6 @@ final class AccountSink: @unchecked Sendable {
   func end(_ gateway: isolated Gateway) {
     if isEnded { return }
     isEnded = true
-    gateway.accounts.all[account]?.unfollow(self)
+    gateway.trading.assumeIsolated { $0.unfollow(account, self) }
   }
 }

@@ -39,7 +39,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   func close(_ gateway: isolated Gateway) {
     socket = nil
-    gateway.trust.detach(self)
+    gateway.access.detach(self)
     _ = end(gateway) { _ in true }
   }
 
@@ -54,16 +54,16 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
     inFlight += 1
     if inFlight == Self.inFlightMax { socket?.isBusy = true }
-    gateway.serve(request, of: self)
+    Task(executorPreference: gateway.executor) { await self.answer(request, gateway) }
   }
 
-  fileprivate func answer(_ request: JSONValue, _ gateway: isolated Gateway) async {
+  private func answer(_ request: JSONValue, _ gateway: isolated Gateway) async {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
     do throws(APIError) {
       let signed = SignedParameters(request["params"])
       showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
-      try gateway.limits.countRequest(of: address)
+      try gateway.access.countRequest(of: address)
       _ = try signed.parameters.flag("returnRateLimits")
       switch request["params"]?.content {
       case nil, .null, .object: break
@@ -74,17 +74,17 @@ final class CallSession: SocketSession, @unchecked Sendable {
       result = try await answer(
         method.hasPrefix("v3/") ? String(method.dropFirst(3)) : method, signed, &outcome, gateway)
     } catch {
-      gateway.note(error, from: address)
-      (status, result) = (error.status, error.withRetryTime(now: gateway.market.milliseconds).json)
+      gateway.access.note(error, from: address)
+      (status, result) = (error.status, error.withRetryTime(now: gateway.catalog.milliseconds).json)
     }
     answer(
       request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
-      limits: showsLimits ? gateway.rateLimits(of: address, outcome.trader) : nil)
+      limits: showsLimits ? gateway.access.limits.json(of: outcome.trader, address) : nil)
     for id in outcome.ended {
       socket?.send(
         JSON.object {
           $0["subscriptionId"] = id
-          $0.member("event", .event("eventStreamTerminated", at: gateway.market.milliseconds))
+          $0.member("event", .event("eventStreamTerminated", at: gateway.catalog.milliseconds))
         })
     }
     inFlight -= 1
@@ -111,18 +111,18 @@ final class CallSession: SocketSession, @unchecked Sendable {
     switch method {
     case "session.logon":
       let key = try key(signed, for: [], gateway)
-      try gateway.refuseReplay(signed.parameters, of: key.account)
+      try gateway.access.refuseReplay(signed.parameters, of: key.account)
       logon = (key, NodeClock.machineMilliseconds)
-      return status(gateway)
-    case "session.status": return status(gateway)
+      return status
+    case "session.status": return status
     case "session.logout":
       logon = nil
       outcome.ended = end(gateway) { $0.belongsToLogon }
-      return status(gateway)
+      return status
     case "userDataStream.subscribe.signature":
       return try await subscribe(try key(signed, for: .read, gateway), belongsToLogon: false, gateway)
     case "userDataStream.subscribe":
-      return try await subscribe(try gateway.keys.key(logon?.key.key, for: .read), belongsToLogon: true, gateway)
+      return try await subscribe(try gateway.access.keys.key(logon?.key.key, for: .read), belongsToLogon: true, gateway)
     case "userDataStream.unsubscribe":
       let id = try signed.parameters.integer("subscriptionId").map { Int($0) }
       if let id, subscriptions[id] == nil { throw .notSubscribed }
@@ -134,7 +134,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
       var call = Call(operation: operation, parameters: signed.parameters)
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, gateway) }
-      if operation == .placeOrder || operation == .cancelReplace { outcome.trader = call.account?.account }
+      if operation.placesOrder { outcome.trader = call.account?.account }
       return try await gateway.answer(call).json
     }
   }
@@ -144,14 +144,14 @@ final class CallSession: SocketSession, @unchecked Sendable {
     _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ gateway: isolated Gateway
   ) throws(APIError) -> AccountKey {
     let (name, signature) = (signed.parameters["apiKey"], signed.parameters.signature)
-    try gateway.checkProxy(isForOtherHost: isForOtherHost)
-    if let logon, !gateway.keys.isValid(logon.key) { throw .permission }
-    let key = try gateway.key(name ?? logon?.key.key, for: scopes)
+    try gateway.access.checkProxy(isForOtherHost: isForOtherHost)
+    if let logon, !gateway.access.keys.isValid(logon.key) { throw .permission }
+    let key = try gateway.access.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {
-      try gateway.keys.check(signature, of: [signed.payload[...]], by: key)
+      try gateway.access.keys.check(signature, of: [signed.payload[...]], by: key)
     }
     try signed.parameters.checkTime(now: NodeClock.machineMilliseconds)
-    if socket != nil { try gateway.attach(key, to: self) { self.revoke() } }
+    if socket != nil { try gateway.access.attach(key, to: self) { self.revoke() } }
     return key
   }
 
@@ -160,8 +160,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
     socket?.close(.policyViolation, "its key has changed")
   }
 
-  private func status(_ gateway: isolated Gateway) -> JSON {
-    return JSON.object {
+  private var status: JSON {
+    JSON.object {
       $0["apiKey"] = logon?.key.key
       if let logon { $0[time: "authorizedSince"] = logon.since } else { $0["authorizedSince"] = nil }
       $0[time: "connectedSince"] = connectedSince
@@ -190,7 +190,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
     subscriptions[id] = (sink, belongsToLogon)
     do throws(APIError) {
-      try await sink.begin(gateway)
+      try await sink.begin(gateway.trading)
     } catch {
       subscriptions[id] = nil
       throw error
@@ -220,18 +220,5 @@ extension APIError {
       $0[time: "retryAfter"] = now + UInt64(retryAfter) * 1_000
     }
     return error
-  }
-}
-
-extension Gateway {
-  fileprivate func serve(_ request: JSONValue, of session: CallSession) {
-    Task(executorPreference: executor) { await session.answer(request, self) }
-  }
-
-  fileprivate func rateLimits(of address: ClientAddress, _ trader: AccountID?) -> JSON {
-    JSON.array {
-      if let trader { $0.element { limits.writeOrderLimit(count: limits.orders(of: trader), to: &$0) } }
-      $0.element { limits.writeRequestLimit(count: limits.requests(of: address), to: &$0) }
-    }
   }
 }

@@ -40,12 +40,12 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   func open(_ socket: WebSocket, _ gateway: isolated Gateway) {
     self.socket = socket
-    gateway.market.demand.addSocket()
+    gateway.marketData.assumeIsolated { $0.addSocket() }
     follow(exchange(&unknown, with: []), gateway)
   }
 
   func check(_ gateway: isolated Gateway) {
-    var expired = accounts.keys.filter { gateway.listenKeys.owner(of: $0) == nil }
+    var expired = accounts.keys.filter { gateway.access.listenKeys.owner(of: $0) == nil }
     if let labelsUntil, labelsUntil < .now() {
       self.labelsUntil = nil
       if unknown.allSatisfy(Self.isWord), streams.isEmpty, accounts.isEmpty {
@@ -53,35 +53,37 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       }
     }
     expire(expired, gateway)
-    if streams.contains(where: { gateway.market.markets.isReplaced($0.key.instrument) }) {
+    if streams.contains(where: { gateway.catalog.markets.isReplaced($0.key.instrument) }) {
       socket?.close(.goingAway, "an instrument was defined again; reload exchangeInfo")
       return
     }
-    guard !unknown.isEmpty, marketsSeen != gateway.market.markets.includingDelisted.count else { return }
+    guard !unknown.isEmpty, marketsSeen != gateway.catalog.markets.includingDelisted.count else { return }
     follow(exchange(&unknown, with: []), gateway)
   }
 
   func stop(_ notice: JSON) { send(SocketEvent(notice, stream: "!serverShutdown")) }
 
   func close(_ gateway: isolated Gateway) {
-    for stream in streams.keys { gateway.market.followers.remove(self, stream) }
-    gateway.market.demand.removeSocket(atMilliseconds: AccountSessions.now())
-    gateway.trust.detach(self)
+    gateway.marketData.assumeIsolated {
+      for stream in streams.keys { $0.unfollow(stream, self) }
+      $0.removeSocket()
+    }
+    gateway.access.detach(self)
     for sink in accounts.values { sink.end(gateway) }
     accounts = [:]
     socket = nil
   }
 
   private func follow(_ names: some Sequence<String>, _ gateway: isolated Gateway) {
-    marketsSeen = gateway.market.markets.includingDelisted.count
+    marketsSeen = gateway.catalog.markets.includingDelisted.count
     var expired: [String] = []
     for name in names {
-      if let stream = gateway.stream(name) {
+      if let stream = Stream(name, gateway.catalog.markets) {
         if streams[stream] != nil { continue }
         places += 1
         streams[stream] = (name, places)
-        gateway.follow(stream, self)
-      } else if let owner = gateway.listenKeys.owner(of: name) {
+        gateway.marketData.assumeIsolated { $0.follow(stream, self) }
+      } else if let owner = gateway.access.listenKeys.owner(of: name) {
         follow(owner, name, gateway)
       } else if Self.isWord(name), name.utf8.count > Self.labelBytesMax {
         expired.append(name)
@@ -99,7 +101,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private func expire(_ names: [String], _ gateway: isolated Gateway) {
     if names.isEmpty { return }
     for name in names {
-      let event = JSON.event("listenKeyExpired", at: gateway.market.milliseconds) { $0["listenKey"] = name }
+      let event = JSON.event("listenKeyExpired", at: gateway.catalog.milliseconds) { $0["listenKey"] = name }
       send(SocketEvent(event, stream: name))
     }
     unfollow(names, gateway)
@@ -111,16 +113,19 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private func follow(_ owner: AccountKey, _ name: String, _ gateway: isolated Gateway) {
     guard let socket, accounts[name] == nil else { return }
     do throws(APIError) {
-      try gateway.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
+      try gateway.access.attach(owner, to: self) { socket.close(.policyViolation, "its key has changed") }
     } catch {
-      gateway.note(error, from: address)
+      gateway.access.note(error, from: address)
       return socket.close(.unknown(1013), "the account has reached its socket limit")
     }
     let sink = AccountSink(owner.account, socket) { [weak self] event in
       self?.isCombined == true ? event.wrapped(in: name) : event.frame
     }
     accounts[name] = sink
-    gateway.begin(sink, on: socket)
+    Task {
+      // Without the account's events the client has to reconnect.
+      do { try await sink.begin(gateway.trading) } catch { socket.close(.unknown(1013), "try again later") }
+    }
   }
 
   // MARK: Control
@@ -139,7 +144,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       case "SUBSCRIBE":
         names = try Self.names(parameters)
         if let name = names.first(where: Stream.isImpossible) { throw ControlError("no such stream: \(name)") }
-        if let name = names.first(where: { Self.isWord($0) && gateway.listenKeys.owner(of: $0) == nil }) {
+        if let name = names.first(where: { Self.isWord($0) && gateway.access.listenKeys.owner(of: $0) == nil }) {
           throw ControlError("no such stream or listen key: \(name)")
         }
         guard streams.count + accounts.count + unknown.count + names.count <= Self.streamsMax else {
@@ -181,8 +186,8 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     for name in names {
       unknown.remove(name)
       accounts.removeValue(forKey: name)?.end(gateway)
-      if let stream = gateway.stream(name), streams.removeValue(forKey: stream) != nil {
-        gateway.market.followers.remove(self, stream)
+      if let stream = Stream(name, gateway.catalog.markets), streams.removeValue(forKey: stream) != nil {
+        gateway.marketData.assumeIsolated { $0.unfollow(stream, self) }
       }
     }
   }
@@ -205,19 +210,6 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       names.append(name)
     }
     return names
-  }
-}
-
-extension Gateway {
-  /// Closes the socket if the account's events cannot be delivered, so that the client reconnects.
-  fileprivate func begin(_ sink: AccountSink, on socket: WebSocket) {
-    Task {
-      do throws(APIError) {
-        try await sink.begin(self)
-      } catch {
-        socket.close(.unknown(1013), "try again later")
-      }
-    }
   }
 }
 

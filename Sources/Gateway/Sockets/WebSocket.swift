@@ -223,7 +223,7 @@ extension WebSocket: ListenerConnection {
   }
 
   func stop() {
-    session.stop(.event("serverShutdown", at: gateway.assumeIsolated { $0.market.milliseconds }))
+    session.stop(.event("serverShutdown", at: gateway.assumeIsolated { $0.catalog.milliseconds }))
     close(.goingAway)
   }
 }

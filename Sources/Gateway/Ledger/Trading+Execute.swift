@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Commands that concern no single order, and are answered only when they are final.
-extension Gateway {
+extension Trading {
   /// `POST /rialto/v1/cancelAfter`.
   func cancelAfter(_ call: Call) async throws(APIError) -> JSON {
     guard let timeout = try call.parameters.integer("timeout") else { throw .missing("timeout") }
@@ -9,7 +9,7 @@ extension Gateway {
       throw .invalid("timeout", because: "It is above the limit of \(Limits.cancelAfterMillisecondsMax) ms.")
     }
     let account = try call.signer()
-    try refuseReplay(call.parameters, of: account)
+    try access.refuseReplay(call.parameters, of: account)
     let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), as: account)
     if let rejection = outcome.rejection { throw rejection.apiError }
     let start = outcome.acceptance.stamp.milliseconds
@@ -39,8 +39,8 @@ extension Gateway {
         guard error.mayBeTakenElsewhere, attempts < accounts.attemptsMax else { throw APIError(executing: error) }
       }
       await chooser.review()
-      let end = AccountSessions.now() + Self.nodeTimeoutMilliseconds
-      repeat { try? await Task.sleep(for: .milliseconds(10)) } while session.mustMove && AccountSessions.now() < end
+      let end = Uptime.milliseconds + MarketData.nodeTimeoutMilliseconds
+      repeat { try? await Task.sleep(for: .milliseconds(10)) } while session.mustMove && Uptime.milliseconds < end
     }
   }
 }

@@ -1,36 +1,38 @@
 import RialtoClient
 
 /// Placing, cancelling and querying orders.
-extension Gateway {
+extension Trading {
   // MARK: Placing
 
   func placeOrder(_ call: Call) async throws(APIError) -> Answer {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     return try await place(try orderRequest(call, market), market)
   }
 
   /// As `placeOrder` without a task, which would cost as much as the rest. An order needs none if its instrument and
   /// its account's session are at hand, and no credit is checked.
   /// - Parameter tell: called once, on the event loop, if this returns true.
-  /// - Returns: false if the call needs `answer`; then nothing has happened.
-  func placeOrderDirectly(_ call: Call, tell: @escaping AnswerHandler) throws(APIError) -> Bool {
-    guard let market = call.parameters["symbol"].flatMap(liveMarket), !checksCredit(in: market),
-      let session = readySession(try call.signer())
+  /// - Returns: false if the call needs `placeOrder`; then nothing has happened.
+  func placeOrderDirectly(_ call: Call, tell: @escaping AnswerHandler) -> Bool {
+    guard let name = call.parameters["symbol"], let market = catalog.liveMarket(name), !checksCredit(in: market),
+      let account = call.account?.account, let session = readySession(account)
     else { return false }
-    try check(call)
-    let request = try orderRequest(call, market)
-    try checkRoom(for: request.order, in: session)
-    let placement = try admit(request, market, session, counted: nil)
-    let submission = Submission(
-      .order(placement.order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds
-    ) { [self] completion in
-      assumeIsolated { gateway in
-        if let answer = placement.answer(ifTakenBy: completion) { return tell(gateway, .success(answer)) }
+    do throws(APIError) {
+      try access.check(call)
+      let request = try orderRequest(call, market)
+      try checkRoom(for: request.order, in: session)
+      let placement = try admit(request, market, session, counted: nil)
+      let submission = Submission(
+        .order(placement.order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds
+      ) { @Sendable [self] completion in
+        if let answer = placement.answer(ifTakenBy: completion) { return tell(.success(answer)) }
         Task(executorPreference: executor) { await self.conclude(placement, completion, session, tell: tell) }
       }
+      session.send(submission)
+      session.sendEarlyIfMany()
+    } catch {
+      tell(.failure(error))
     }
-    session.send(submission)
-    session.sendEarlyIfMany()
     return true
   }
 
@@ -38,24 +40,24 @@ extension Gateway {
     _ placement: Placement, _ completion: Submission.Completion, _ session: AccountSession, tell: AnswerHandler
   ) async {
     do throws(APIError) {
-      tell(self, .success(try await answer(placement, completion, session)))
+      tell(.success(try await answer(placement, completion, session)))
     } catch {
-      tell(self, .failure(error))
+      tell(.failure(error))
     }
   }
 
   /// Checks an order as far as that needs no book.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     if let refusal = try orderRequest(call, market).refusal(in: market) { throw refusal }
     return try call.parameters.flag("computeCommissionRates") == true ? market.commissionsOfOrder : .raw("{}")
   }
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {
     var request = try OrderRequest(
-      call.parameters, market, account: try call.signer(), nowMilliseconds: self.market.clock.nowMilliseconds)
+      call.parameters, market, account: try call.signer(), nowMilliseconds: catalog.clock.nowMilliseconds)
     // Derive the id from the signature, so that replaying the request at any node cannot place a second order.
-    if request.order.clientOrderID.isNone, let signature = signature(call.parameters) {
+    if request.order.clientOrderID.isNone, let signature = access.signature(call.parameters) {
       request.order.clientOrderID = ClientOrderID(signature.word0 | 1 << 63)
     }
     return request
@@ -64,7 +66,7 @@ extension Gateway {
   /// - Parameter counted: the account's orders in these ten seconds, if this one is among them already.
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
     let (order, checksCredit) = (request.order, checksCredit(in: market))
-    if checksCredit, order.type == .market { try await synchronizeMarketData() }
+    if checksCredit, order.type == .market { try await marketData.synchronizeBooks() }
     let session = checksCredit ? try await sessionWithBalances(order.account) : try await session(order.account)
     try checkRoom(for: order, in: session)
     let hold = checksCredit ? hold(for: order, market, in: session) : (0, 0)
@@ -96,8 +98,8 @@ extension Gateway {
     _ request: OrderRequest, _ market: Market, _ session: AccountSession, counted: Int?
   ) throws(APIError) -> Placement {
     var order = request.order
-    let count = if let counted { counted } else { try limits.countOrder(of: order.account) }
-    if let limit = trust.limits[order.account]?.ordersPerSecond,
+    let count = if let counted { counted } else { try access.countOrder(of: order.account) }
+    if let limit = access.accountLimits[order.account]?.ordersPerSecond,
       session.pace.refusal(of: order.account, perSecond: limit, now: .now()) == nil
     {
       session.pace.count(perSecond: limit, now: .now())
@@ -145,7 +147,7 @@ extension Gateway {
       try await client.finalOrder(.client(id))?.order
     }
     if let ended, ended.detail.rejectReason == nil,
-      ended.detail.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > market.milliseconds
+      ended.detail.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds
     {
       return ended
     }
@@ -178,20 +180,20 @@ extension Gateway {
   // MARK: Queries
 
   func order(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     let naming = try OrderNaming(call.parameters)
     guard let order = try await find(naming.references, of: try call.signer()) else { throw .unknownOrder }
-    let own = self.market.markets.namesake(of: market, with: order)
+    let own = catalog.markets.namesake(of: market, with: order)
     guard naming.fits(order, own) else { throw .unknownOrder }
     return order.json(own)
   }
 
   func openOrders(_ call: Call) async throws(APIError) -> JSON {
-    let only = call.parameters["symbol"] == nil ? nil : try await market(call)
+    let only = call.parameters["symbol"] == nil ? nil : try await marketData.market(call)
     let orders = try await session(try call.signer()).openOrders
     var texts: [JSON] = []
     for order in orders where only.map(order.isIn) ?? true {
-      texts.append(order.json(try await market(of: order)))
+      texts.append(order.json(try await marketData.market(of: order)))
     }
     return .array(texts)
   }
@@ -199,7 +201,7 @@ extension Gateway {
   // MARK: Cancelling
 
   func cancelOrder(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     return try await cancel(try CancelRequest(call.parameters), market, try call.signer())
   }
 
@@ -224,10 +226,10 @@ extension Gateway {
   }
 
   func cancelOpenOrders(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     let within = try call.parameters.finalWithin()
     let account = try call.signer()
-    try refuseReplay(call.parameters, of: account)
+    try access.refuseReplay(call.parameters, of: account)
     let all = CancelAll(account: account, instrument: market.dot)
     let completion = await submit(.cancelAll(all), market, within: within, try await session(account))
     let (entry, wasSentBefore) = try completion.finalEntry()

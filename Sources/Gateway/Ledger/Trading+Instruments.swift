@@ -1,37 +1,37 @@
 import RialtoClient
 
 /// `/rialto/v1/instruments`.
-extension Gateway {
+extension Trading {
   func instruments() async throws(APIError) -> JSON {
-    try await synchronizeMarket(withInstruments: true)
-    return .array(market.markets.includingDelisted.map(\.listing))
+    try await marketData.synchronize(withInstruments: true)
+    return .array(catalog.markets.includingDelisted.map(\.listing))
   }
 
   /// A definition that repeats the instrument's present terms is answered like the first.
   func defineInstrument(_ call: Call) async throws(APIError) -> JSON {
     let instrument = try Instrument(call.parameters)
-    try refuseReplay(call.parameters, of: try call.signer())
+    try access.refuseReplay(call.parameters, of: try call.signer())
     let outcome = try await execute(.instrument(instrument), as: try call.signer())
     if let rejection = outcome.rejection, rejection != .instrumentExists { throw rejection.apiError }
-    try? await synchronizeMarket(withInstruments: true)
+    try? await marketData.synchronize(withInstruments: true)
     guard outcome.rejection != nil else { return try listing(of: outcome.acceptance.dot) }
-    guard let known = market.markets[instrument.symbol], known.instrument == instrument else {
+    guard let known = catalog.markets[instrument.symbol], known.instrument == instrument else {
       throw RejectReason.instrumentExists.apiError
     }
     return known.listing
   }
 
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
-    let change = try InstrumentChange(call.parameters, of: try await market(call).dot)
-    try refuseReplay(call.parameters, of: try call.signer())
+    let change = try InstrumentChange(call.parameters, of: try await marketData.market(call).dot)
+    try access.refuseReplay(call.parameters, of: try call.signer())
     if let rejection = try await execute(.change(change), as: try call.signer()).rejection { throw rejection.apiError }
     // The change has happened, so no error may say that nothing has.
-    do { try await synchronizeMarket(withInstruments: true) } catch { throw .timeout }
+    do { try await marketData.synchronize(withInstruments: true) } catch { throw .timeout }
     return try listing(of: change.instrument)
   }
 
   private func listing(of dot: Dot) throws(APIError) -> JSON {
-    guard let known = market.markets[dot] else { throw .timeout }
+    guard let known = catalog.markets[dot] else { throw .timeout }
     return known.listing
   }
 }

@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Tentative states of orders, for clients that can handle a rollback.
-extension Gateway {
+extension Trading {
   /// `GET /rialto/v1/orders/ID`.
   func bothStates(of id: Substring, _ account: AccountID, _ parameters: Parameters) async throws(APIError) -> JSON {
     let wait = try parameters.integer("wait") ?? 0
@@ -13,7 +13,7 @@ extension Gateway {
     // In this order, the tentative state is never older than the final one.
     let final = try await detail(dot, level, account)
     let tentative = try await detail(dot, .tentative, account)
-    let market = try await self.market(of: order)
+    let market = try await marketData.market(of: order)
     return JSON.object { json in
       json["id"] = dot.description
       for (name, detail): (StaticString, OrderDetail?) in [("final", final), ("tentative", tentative)] {
@@ -53,9 +53,9 @@ extension Gateway {
 
   /// Sends watchers an order's current state.
   func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
-    guard !session.watchers.isEmpty, let market = market.markets[order.instrumentName] else { return }
+    guard !session.watchers.isEmpty, let market = catalog.markets[order.instrumentName] else { return }
     let event = ServerEvent(
-      "order", at: self.market.milliseconds,
+      "order", at: catalog.milliseconds,
       JSON.object { json in
         order.writeState(market, to: &json)
         json["correction"] = isCorrection

@@ -31,7 +31,7 @@ struct ListenKeys {
   }
 
   @discardableResult
-  fileprivate mutating func renew(_ name: String, of owner: AccountKey) -> String {
+  private mutating func renew(_ name: String, of owner: AccountKey) -> String {
     all[name] = (owner, .now() + .minutes(Self.minutes))
     return name
   }
@@ -40,26 +40,24 @@ struct ListenKeys {
     for (name, (owner, _)) in all where !isValid(owner) { remove(name, of: owner) }
   }
 
-  fileprivate mutating func remove(_ name: String, of owner: AccountKey) {
+  private mutating func remove(_ name: String, of owner: AccountKey) {
     all[name] = nil
     if names[owner.key] == name { names[owner.key] = nil }
   }
-}
 
-extension Gateway {
   /// Creates, renews or ends the caller's listen key.
-  func listenKey(_ call: Call) throws(APIError) -> JSON {
+  mutating func answer(_ call: Call) throws(APIError) -> JSON {
     guard let owner = call.account else { throw .noKey }
     if call.operation == .createListenKey {
-      let name = try listenKeys.create(for: owner)
+      let name = try create(for: owner)
       return JSON.object { $0["listenKey"] = name }
     }
     let name = try call.parameters.text("listenKey")
-    guard listenKeys.owner(of: name)?.key == owner.key else { throw .listenKey }
+    guard self.owner(of: name)?.key == owner.key else { throw .listenKey }
     if call.operation == .renewListenKey {
-      listenKeys.renew(name, of: owner)
+      renew(name, of: owner)
     } else {
-      listenKeys.remove(name, of: owner)
+      remove(name, of: owner)
     }
     return .raw("{}")
   }

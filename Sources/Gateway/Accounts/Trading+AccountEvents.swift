@@ -8,7 +8,7 @@ enum AccountNews {
 }
 
 /// Events about an account's orders and balances, sent as they become final.
-extension Gateway {
+extension Trading {
   /// An account's session, once it receives every change of the account's credit and money.
   func sessionForFollower(_ account: AccountID) async throws(APIError) -> AccountSession {
     while true {
@@ -37,12 +37,12 @@ extension Gateway {
 
   private func knowsMarkets(of news: AccountNews) -> Bool {
     guard case .entry(let entry, _) = news else { return true }
-    return entry.events.allSatisfy { market.markets[$0.order.instrumentName] != nil }
+    return entry.events.allSatisfy { catalog.markets[$0.order.instrumentName] != nil }
   }
 
   /// An instrument was defined a moment ago. News queues until it is known here, so that it stays in order.
   private func reportBacklog(in session: AccountSession) async {
-    try? await synchronizeMarket(withInstruments: true)
+    try? await marketData.synchronize(withInstruments: true)
     for news in exchange(&session.unreported, with: []) {
       guard knowsMarkets(of: news) else { return session.loseFollowers() }
       report(news, in: session)
@@ -59,13 +59,13 @@ extension Gateway {
   /// Transfers come first: libraries add their change to a balance, and then overwrite it with the position.
   private func report(_ update: FundsUpdate, in session: AccountSession) {
     guard !session.followers.isEmpty else { return }
-    let now = market.milliseconds
+    let now = catalog.milliseconds
     for record in update.transfers where record.rejection == nil {
-      let decimals = market.assets.decimals(of: record.transfer.asset.description)
+      let decimals = catalog.assets.decimals(of: record.transfer.asset.description)
       session.publish(.balanceUpdate(record, of: session.account, decimals: decimals, sentMilliseconds: now))
     }
     if update.balances.isEmpty { return }
-    let balances = update.balances.map(market.assets.balance)
+    let balances = update.balances.map(catalog.assets.balance)
     session.publish(.position(balances, changed: update.stamp, sentMilliseconds: now))
   }
 
@@ -73,16 +73,16 @@ extension Gateway {
     notifyWatchers(of: session, entry)
     guard !session.followers.isEmpty else { return }
     var assets: [String] = []
-    let now = market.milliseconds
+    let now = catalog.milliseconds
     for event in entry.events where event.order.detail.rejectReason != .repeated {
-      guard let market = market.markets[event.order.instrumentName] else { continue }
+      guard let market = catalog.markets[event.order.instrumentName] else { continue }
       let report = ExecutionReport(
         event: event, stamp: entry.stamp, cancel: cancel, number: accounts.nextReport(), sentMilliseconds: now)
       session.publish(report.json(market))
       if event.kind == .rejected || market.isFunded { continue }
       for asset in [market.base, market.quote] where !assets.contains(asset) { assets.append(asset) }
     }
-    assets.removeAll(where: market.assets.inLedger.contains)
+    assets.removeAll(where: catalog.assets.inLedger.contains)
     if assets.isEmpty { return }
     session.publish(.position(credits(in: session, assets), changed: entry.stamp, sentMilliseconds: now))
   }

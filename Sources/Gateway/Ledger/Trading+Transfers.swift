@@ -3,7 +3,7 @@ import RialtoClient
 /// `/rialto/v1/transfers` and `/rialto/v1/audit`.
 ///
 /// The gateway may do everything at its node, so it has to check the rights of its own clients.
-extension Gateway {
+extension Trading {
   func transfer(_ call: Call) async throws(APIError) -> JSON {
     let transfer = try Transfer(call)
     let outcome = try await execute(as: try call.signer()) { (client) throws(ClientError) in

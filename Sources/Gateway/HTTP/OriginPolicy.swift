@@ -2,12 +2,16 @@ import NIOCore
 import NIOHTTP1
 import RialtoClient
 
-/// Which web pages may read and sign, and which requests may use demo keys.
-extension Gateway {
+/// Which web pages may read and sign.
+struct OriginPolicy {
   private static let exposedHeaders = "Retry-After, Date, X-MBX-USED-WEIGHT-1M, X-MBX-ORDER-COUNT-10S"
 
+  /// Pages of other origins that may sign requests.
+  let trusted: [String]
+  let access: Access
+
   /// Any page may read what is public; only trusted ones may read the answer to what they signed.
-  func allowOrigin(of request: HTTPRequest, isSigned: Bool, _ response: inout HTTPResponse) {
+  func allow(_ request: HTTPRequest, isSigned: Bool, _ response: inout HTTPResponse) {
     let origin = request["Origin"]
     if !isSigned {
       guard request.method == .GET else { return }
@@ -20,8 +24,8 @@ extension Gateway {
     if origin != nil { response["Access-Control-Expose-Headers"] = Self.exposedHeaders }
   }
 
-  func preflight(_ request: HTTPRequest, from address: ClientAddress) -> HTTPResponse {
-    guard let origin = request["Origin"] else { return refusal(.otherMethod, to: address) }
+  func preflight(_ request: HTTPRequest) throws(APIError) -> HTTPResponse {
+    guard let origin = request["Origin"] else { throw .otherMethod }
     var response = HTTPResponse(204, JSON())
     if foreignOrigin(of: request) == nil {
       response["Access-Control-Allow-Origin"] = origin
@@ -30,7 +34,7 @@ extension Gateway {
       // The answer to the request itself says whether this page may read it.
       guard ["GET", "HEAD"].contains(request["Access-Control-Request-Method"]),
         Operation.byPath[request.path]?.operation("GET")?.permission ?? .anybody == .anybody
-      else { return refusal(APIError(405, APIError.otherMethod.code, Self.advice(for: origin)), to: address) }
+      else { throw APIError(405, APIError.otherMethod.code, Self.advice(for: origin)) }
       response["Access-Control-Allow-Origin"] = "*"
       response["Access-Control-Allow-Methods"] = "GET"
     }
@@ -40,18 +44,9 @@ extension Gateway {
   }
 
   /// - Throws: -2015 with this status, if the request comes from a page that may not sign.
-  func checkOrigin(of request: HTTPRequest, status: Int) throws(APIError) {
+  func check(_ request: HTTPRequest, status: Int) throws(APIError) {
     guard let origin = foreignOrigin(of: request) else { return }
     throw APIError(status, APIError.permission.code, Self.advice(for: origin))
-  }
-
-  /// - Throws: -2015 if a proxy would give another machine the demo keys, which trade for every account.
-  func checkProxy(isForOtherHost: Bool) throws(APIError) {
-    guard isForOtherHost, keys.takesDemoKeys else { return }
-    throw APIError(
-      401, APIError.permission.code,
-      "Demo keys work on this machine only, and a proxy has forwarded this request for another one. Start the gateway "
-        + "with --keys.")
   }
 
   private static func advice(for origin: String) -> String {
@@ -63,12 +58,13 @@ extension Gateway {
   private func foreignOrigin(of request: HTTPRequest) -> String? {
     guard let given = request["Origin"] else { return nil }
     let origin = Self.canonical(given)
-    if configuration.origins.contains(where: { Self.canonical($0) == origin }) { return nil }
+    if trusted.contains(where: { Self.canonical($0) == origin }) { return nil }
     guard let host = request["Host"], ["http://", "https://"].contains(where: { Self.canonical($0 + host) == origin })
     else { return given }
     // Another page could point its own name at this machine and pass for ours, and the demo keys are no secret.
     let name = Address(host)?.host ?? host
-    let isOurs = !keys.takesDemoKeys || name == "localhost" || (try? SocketAddress(ipAddress: name, port: 0)) != nil
+    let isOurs =
+      !access.keys.takesDemoKeys || name == "localhost" || (try? SocketAddress(ipAddress: name, port: 0)) != nil
     return isOurs ? nil : given
   }
 
@@ -100,16 +96,6 @@ extension HTTPRequest {
       let text = client.filter { !$0.isWhitespace && $0 != "\"" }
       let host = Address(text)?.host ?? text.filter { $0 != "[" && $0 != "]" }
       return (try? SocketAddress(ipAddress: host, port: 0))?.isLoopback != true
-    }
-  }
-}
-
-extension SocketAddress {
-  var isLoopback: Bool {
-    switch self {
-    case .v4: ipAddress?.hasPrefix("127.") == true
-    case .v6: ipAddress == "::1" || ipAddress?.hasPrefix("::ffff:127.") == true
-    case .unixDomainSocket: true
     }
   }
 }

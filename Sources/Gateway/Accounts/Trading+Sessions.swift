@@ -1,7 +1,7 @@
 import RialtoClient
 
 /// Connections to the node, one for each account.
-extension Gateway {
+extension Trading {
   /// Between two rounds over all nodes.
   private static let pauseMilliseconds: Int64 = 200
   /// How long to keep searching for an unknown order: another node may just have taken it.
@@ -11,7 +11,7 @@ extension Gateway {
   /// An account's session, once it is connected.
   func session(_ account: AccountID) async throws(APIError) -> AccountSession {
     let session = if let known = accounts.all[account] { known } else { try open(account) }
-    session.lastUsedMilliseconds = AccountSessions.now()
+    session.lastUsedMilliseconds = Uptime.milliseconds
     if !session.isReady, let error = await withCheckedContinuation({ session.whenReady($0) }) { throw error }
     return session
   }
@@ -19,7 +19,7 @@ extension Gateway {
   /// The same without waiting; nil unless it is connected.
   func readySession(_ account: AccountID) -> AccountSession? {
     guard let session = accounts.all[account], session.isReady else { return nil }
-    session.lastUsedMilliseconds = AccountSessions.now()
+    session.lastUsedMilliseconds = Uptime.milliseconds
     return session
   }
 
@@ -29,7 +29,7 @@ extension Gateway {
     return session
   }
 
-  func closeAccounts() async {
+  func stop() async {
     let sessions = Array(accounts.all.values)
     for session in sessions {
       accounts.close(session)
@@ -55,7 +55,7 @@ extension Gateway {
       attempts += 1
       if session.isClosed { break }
       if await chooser.review(), attempts % accounts.attemptsMax != 0 { continue }
-      session.resumeReadyWaiters(unreachable("\(error)"))
+      session.resumeReadyWaiters(chooser.unreachable("\(error)"))
       if session.unsent.isEmpty { break }
       try? await Task.sleep(for: .milliseconds(Self.pauseMilliseconds))
     }
@@ -65,7 +65,7 @@ extension Gateway {
   private func connect(_ session: AccountSession, _ connection: Int) async throws(ClientError) -> RialtoClient {
     let (client, _) = try await chooser.connect(account: session.account) {
       session.take($0, connection)
-    } onLeave: { [loop] in
+    } onLeave: { [loop = executor.loop] in
       loop.execute { session.leave(connection) }
     }
     try await client.followRejections()
@@ -146,7 +146,7 @@ extension Gateway {
   }
 
   func tickAccounts() {
-    for session in accounts.all.values where session.expire(market.milliseconds) {
+    for session in accounts.all.values where session.expire(catalog.milliseconds) {
       guard let client = session.client else { continue }
       let connection = session.connection
       Task {
@@ -192,7 +192,7 @@ extension Gateway {
   func find(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
-    let end = AccountSessions.now() + Self.searchMilliseconds
+    let end = Uptime.milliseconds + Self.searchMilliseconds
     while !references.isEmpty {
       let session = try await session(account)
       if let order = references.lazy.compactMap({ session[$0] }).first { return order }
@@ -204,7 +204,7 @@ extension Gateway {
         if let order = found.order { return order }
         lack = lack ?? found.lack
       }
-      guard AccountSessions.now() < end else {
+      guard Uptime.milliseconds < end else {
         if let lack { throw .unknownOrder(because: lack) }
         break
       }

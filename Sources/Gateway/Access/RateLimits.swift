@@ -22,9 +22,6 @@ struct RateLimits {
     }
   }
 
-  /// New orders of an account in these ten seconds.
-  func orders(of account: AccountID) -> Int { orders[account] }
-
   /// Counts a new order.
   /// - Returns: how many there are in these ten seconds with it. Throws -1015 beyond the limit.
   mutating func countOrder(of account: AccountID) throws(APIError) -> Int {
@@ -34,12 +31,27 @@ struct RateLimits {
     return count
   }
 
-  /// Describes the limit in the API's terms, with how much of it is used unless `count` is nil.
-  func writeRequestLimit(count: Int?, to json: inout JSON) {
+  /// Both limits, in the API's terms.
+  var json: JSON {
+    JSON.array {
+      $0.element { writeRequestLimit(count: nil, to: &$0) }
+      $0.element { writeOrderLimit(count: nil, to: &$0) }
+    }
+  }
+
+  /// The limits of those that are given, with how much of them is used.
+  func json(of account: AccountID?, _ address: ClientAddress? = nil) -> JSON {
+    JSON.array {
+      if let account { $0.element { writeOrderLimit(count: orders[account], to: &$0) } }
+      if let address { $0.element { writeRequestLimit(count: requests[address], to: &$0) } }
+    }
+  }
+
+  private func writeRequestLimit(count: Int?, to json: inout JSON) {
     Self.write("REQUEST_WEIGHT", per: 1, "MINUTE", limit: requests.limit, count: count, to: &json)
   }
 
-  func writeOrderLimit(count: Int?, to json: inout JSON) {
+  private func writeOrderLimit(count: Int?, to json: inout JSON) {
     Self.write("ORDERS", per: 10, "SECOND", limit: orders.limit, count: count, to: &json)
   }
 

@@ -4,7 +4,7 @@ import RialtoClient
 typealias Hold = (lots: UInt128, value: UInt128)
 
 /// `--check-funds`: one gateway refuses orders of unfunded instruments that cost more than their account's credit.
-extension Gateway {
+extension Trading {
   /// Counts the account's final trades, its open orders, and the orders that are on their way through this gateway. It
   /// cannot count what other gateways have just taken. The caller must send the order before it suspends.
   /// - Returns: what the order holds back until it is final; nil if the account cannot pay for it.
@@ -14,12 +14,12 @@ extension Gateway {
     let inFlight = session.ordersInFlight.filter { $0.clientOrderID != order.clientOrderID }
     var hold = AccountOrder(tentative: order, Acceptance(dot: .none, stamp: .zero), symbol).locked
     if order.quoteValue != 0 {
-      let bids = self.market.book(of: market).bids
+      let bids = marketData.assumeIsolated { $0.book(of: market).bids }
       let before = inFlight.reduce(0) { $0 + $1.marketLots(.sell, market, bids) }
       hold =
         order.side == .buy ? (0, UInt128(order.quoteValue)) : (bids.lots(worth: order.quoteValue, after: before), 0)
     } else if order.type == .market, order.side == .buy {
-      let asks = self.market.book(of: market).asks
+      let asks = marketData.assumeIsolated { $0.book(of: market).asks }
       let before = inFlight.reduce(0) { $0 + $1.marketLots(.buy, market, asks) }
       // If the earlier orders have traded already, these lots are the best ones, and cost less.
       let all = asks.value(ofBest: before + UInt128(order.quantityLots))
@@ -29,7 +29,7 @@ extension Gateway {
     for submission in inFlight { held.hold(submission.hold, of: .symbol(submission.symbol)) }
     held.hold(hold, of: .dot(market.dot))
     let asset = order.side == .buy ? market.quote : market.base
-    let costs = held.balances([asset], self.market.assets, self.market.markets, credit: 0)
+    let costs = held.balances([asset], catalog.assets, catalog.markets, credit: 0)
     guard let balance = credits(in: session, [asset]).first, let cost = costs.first else { return hold }
     let rest = balance.free - cost.locked
     // A market order into an empty book needs something to pay with, too.

@@ -1,19 +1,19 @@
 import RialtoClient
 
 /// Balances and history of accounts.
-extension Gateway {
+extension Trading {
   // MARK: Balances
 
   func account(_ call: Call) async throws(APIError) -> JSON {
     let account = try call.signer()
     let omitsZero = try call.parameters.flag("omitZeroBalances") ?? false
     // Assets of new instruments are listed as well.
-    try await synchronizeMarket(withInstruments: true)
+    try await marketData.synchronize(withInstruments: true)
     let funds = try await ask(account) { (client) throws(ClientError) in
       client.keepsMoney ? try await client.funds() : nil
     }
-    market.take(ledgerAssets: funds?.balances.map(\.asset) ?? [])
-    let session = market.assets.onCredit.isEmpty ? try await session(account) : try await sessionWithBalances(account)
+    catalog.take(ledgerAssets: funds?.balances.map(\.asset) ?? [])
+    let session = catalog.assets.onCredit.isEmpty ? try await session(account) : try await sessionWithBalances(account)
     let balances = balances(funds?.balances ?? [], session).filter {
       !omitsZero || $0.total != .zero || $0.locked != .zero
     }
@@ -21,7 +21,7 @@ extension Gateway {
     let changed = funds.flatMap { $0.balances.isEmpty ? nil : $0.stamp } ?? session.changed
     let scopes = call.account?.scopes ?? []
     return JSON.object { json in
-      market.markets.writeHighestCommissions(to: &json)
+      catalog.markets.writeHighestCommissions(to: &json)
       json["canTrade"] = scopes.contains(.trade)
       json["canWithdraw"] = scopes.contains(.admin)
       json["canDeposit"] = scopes.contains(.admin)
@@ -36,7 +36,7 @@ extension Gateway {
       json.array("permissions") { $0.element("SPOT") }
       json["uid"] = account.value
       json.object("rialto") { json in
-        json.array("ledgerAssets") { for name in market.assets.inLedger.sorted() { $0.element(name) } }
+        json.array("ledgerAssets") { for name in catalog.assets.inLedger.sorted() { $0.element(name) } }
         json.write(cancelTime: funds?.deadline?.milliseconds)
       }
     }
@@ -45,14 +45,14 @@ extension Gateway {
   /// One for every asset, ascending.
   /// - Parameter held: the account's money in the ledger.
   private func balances(_ held: [Balance], _ session: AccountSession) -> [AssetBalance] {
-    let assets = market.assets
+    let assets = catalog.assets
     let money = held.map(assets.balance)
     let known = Dictionary((money + credits(in: session, assets.onCredit)).map { ($0.asset, $0) }) { first, _ in first }
     return assets.names.map { known[$0] ?? AssetBalance(asset: $0, decimals: assets.decimals(of: $0), total: .zero) }
   }
 
   func credits(in session: AccountSession, _ names: [String]) -> [AssetBalance] {
-    session.book.balances(names, market.assets, market.markets, credit: configuration.credit)
+    session.book.balances(names, catalog.assets, catalog.markets, credit: configuration.credit)
   }
 
   /// An account's session, once the totals of its trades are known.
@@ -62,10 +62,10 @@ extension Gateway {
       if session.book.isCounted { return session }
       let connection = session.connection
       session.beginCounting()
-      try await synchronizeMarket(withInstruments: true)
+      try await marketData.synchronize(withInstruments: true)
       var (sums, last): ([AccountHolding], UInt64) = ([], 0)
       // Only unfunded instruments need the totals, which a node may lack after it has joined.
-      if !market.markets.includingDelisted.allSatisfy(\.isFunded) {
+      if !catalog.markets.includingDelisted.allSatisfy(\.isFunded) {
         (sums, last) = try await ask(account) { (client) throws(ClientError) in try await client.holdings() }
       }
       // After a reconnect the counting has to start again.
@@ -78,7 +78,7 @@ extension Gateway {
   // MARK: History
 
   func allOrders(_ call: Call) async throws(APIError) -> JSON {
-    let market = try await self.market(call)
+    let market = try await marketData.market(call)
     let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
     let window = try await byTime(asked, of: account)
     // Read these before the final orders, or an order that becomes final in between would be in neither list.
@@ -134,28 +134,21 @@ extension Gateway {
   }
 
   func accountTrades(_ call: Call) async throws(APIError) -> JSON {
-    var market = try await self.market(call)
+    var market = try await marketData.market(call)
     let (account, window) = (try call.signer(), try call.parameters.window(first: "fromId"))
     var order = Dot.none
     if let number = try call.parameters.integer("orderId") {
       guard let dot = Dot(orderNumber: number) else { return .raw("[]") }
       order = dot
-      if self.market.markets.hasNamesake(market) {
+      if catalog.markets.hasNamesake(market) {
         let found = try await ask(account) { (client) throws(ClientError) in try await client.finalOrder(.dot(dot)) }
-        if let found { market = self.market.markets.namesake(of: market, with: found.order) }
+        if let found { market = catalog.markets.namesake(of: market, with: found.order) }
       }
     }
     let trades = try await ask(account) { [market] (client) throws(ClientError) in
       try await client.finalTrades(of: market.dot, order: order, window)
     }
     return JSON.array { json in for trade in trades { json.element(trade.json(market)) } }
-  }
-
-  // MARK: Limits
-
-  func orderLimit(_ call: Call) throws(APIError) -> JSON {
-    let count = limits.orders(of: try call.signer())
-    return JSON.array { $0.element { limits.writeOrderLimit(count: count, to: &$0) } }
   }
 }
 

@@ -1,0 +1,209 @@
+import Logging
+import NIOCore
+import Resources
+import RialtoClient
+
+/// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
+final class Access: @unchecked Sendable {
+  private let configuration: GatewayConfiguration
+  private let chooser: NodeChooser
+  private var logger: Logger { configuration.logger }
+
+  private(set) var keys: KeyRing
+  private var awaitsKeys: Bool
+  private(set) var listenKeys = ListenKeys()
+  private var signatures = SpentSignatures()
+  /// Sockets and streams that have used a key.
+  private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
+  private var socketCounts: [AccountID: Int] = [:]
+
+  private(set) var limits: RateLimits
+  private(set) var accountLimits: [AccountID: AccountLimits]
+  /// Set near the memory limit. The gateway then takes no new sockets and orders, so that the kernel does not kill it.
+  private(set) var memoryShortage: String?
+  private(set) var refusals = RefusalTally(reasons: APIError.reasons.values.sorted())
+
+  private(set) var tls: TLSContext?
+  /// The last fault of the certificate that was logged.
+  private var loggedCertificateFault: String?
+
+  init(_ configuration: GatewayConfiguration, _ chooser: NodeChooser) {
+    (self.configuration, self.chooser) = (configuration, chooser)
+    (keys, awaitsKeys, tls) = (KeyRing(configuration.keys), configuration.awaitsKeys, configuration.tls)
+    (limits, accountLimits) = (RateLimits(configuration), AccountLimits.of(configuration.keys ?? []))
+  }
+
+  /// Why no order would be let in; nil if one would.
+  var obstacle: String? { certificateFault() ?? keysObstacle ?? shortageForOrders }
+
+  /// Called once a second.
+  func tick(_ now: NIODeadline) {
+    signatures.forget(now)
+    checkCertificate()
+    if let line = refusals.takeLine() { logger.warning("the gateway has \(line)") }
+    memoryShortage = configuration.memoryUse().flatMap {
+      $0.isShort ? "This gateway is near its memory limit of \($0.limitBytes >> 20) MiB; use another one." : nil
+    }
+  }
+
+  // MARK: Keys
+
+  func setKeys(_ table: GatewayKeyTable) {
+    (keys, accountLimits) = (KeyRing(table: table), table.limits)
+    listenKeys.keep(where: keys.isValid)
+    for socket in sockets.values where !socket.keys.allSatisfy(keys.isValid) { socket.close() }
+  }
+
+  func noteKeysArrived() { awaitsKeys = false }
+
+  /// Why this gateway cannot tell yet which keys are valid; nil if it can.
+  private var keysObstacle: String? {
+    awaitsKeys ? chooser.fault?.text ?? "This gateway has not got the cluster's account keys yet." : nil
+  }
+
+  /// - Throws: as `KeyRing.key`; but 503 while no keys have arrived, so that a client retries and keeps its key.
+  func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
+    if let keysObstacle, keys.isEmpty, name?.isEmpty == false { throw .notReady(keysObstacle) }
+    return try keys.key(name, for: scopes)
+  }
+
+  /// Demo keys trade for everybody, so only this machine may reach them.
+  func restrictDemoKeys(listeningOn address: SocketAddress) {
+    guard keys.takesDemoKeys else { return }
+    if address.isLoopback {
+      logger.info("the gateway accepts demo keys: demo-N signs for account N, with the key itself as the secret")
+    } else {
+      keys = KeyRing([])
+      logger.warning(
+        "the gateway refuses signed requests: demo keys work on loopback only. Start it with a key file"
+      )
+    }
+  }
+
+  /// - Throws: -2015 if a proxy would give another machine the demo keys, which trade for every account.
+  func checkProxy(isForOtherHost: Bool) throws(APIError) {
+    guard isForOtherHost, keys.takesDemoKeys else { return }
+    throw APIError(
+      401, APIError.permission.code,
+      "Demo keys work on this machine only, and a proxy has forwarded this request for another one. Start the gateway "
+        + "with --keys.")
+  }
+
+  func listenKey(_ call: Call) throws(APIError) -> JSON { try listenKeys.answer(call) }
+
+  func keyRestrictions(_ call: Call) -> JSON {
+    let lacking: [StaticString] = [
+      "ipRestrict", "permitsUniversalTransfer", "enableMargin", "enableFutures", "enableVanillaOptions",
+      "enablePortfolioMarginTrading", "enableFixApiTrade", "enableFixReadOnly",
+    ]
+    let scopes = call.account?.scopes ?? []
+    return JSON.object { json in
+      json["enableReading"] = true
+      json["enableSpotAndMarginTrading"] = scopes.contains(.trade)
+      json["enableInternalTransfer"] = scopes.contains(.trade)
+      json["enableWithdrawals"] = scopes.contains(.admin)
+      for name in lacking { json[name] = false }
+    }
+  }
+
+  /// Notes that a socket uses a key, until `detach`. Demo keys have no limits, and never change.
+  /// - Parameter close: called if the key is removed or changed.
+  /// - Throws: -1015 if the account has all the sockets that it may have.
+  func attach(_ key: AccountKey, to socket: AnyObject, close: @escaping () -> Void) throws(APIError) {
+    if keys.takesDemoKeys { return }
+    let used = sockets[ObjectIdentifier(socket)]?.keys ?? []
+    if used.contains(where: { $0.key == key.key }) { return }
+    if !used.contains(where: { $0.account == key.account }) {
+      if let limit = accountLimits[key.account]?.sockets, socketCounts[key.account, default: 0] >= limit {
+        throw .refused(
+          RequestRefusal(.busy, limitOf: key.account, "\(limit.counted("socket")); close one and retry"))
+      }
+      socketCounts[key.account, default: 0] += 1
+    }
+    sockets[ObjectIdentifier(socket)] = (used + [key], close)
+  }
+
+  func detach(_ socket: AnyObject) {
+    for account in Set(sockets.removeValue(forKey: ObjectIdentifier(socket))?.keys.map(\.account) ?? []) {
+      socketCounts[account] = socketCounts[account].flatMap { $0 > 1 ? $0 - 1 : nil }
+    }
+  }
+
+  // MARK: Replays and limits
+
+  /// The signature of a request; nil with demo keys.
+  func signature(_ parameters: Parameters) -> Hash256? {
+    keys.takesDemoKeys ? nil : parameters.signature.flatMap { Hash256(signature: $0) }
+  }
+
+  /// For requests that would do harm a second time, and name no order.
+  /// - Throws: -1022 if this gateway has seen the request before.
+  func refuseReplay(_ parameters: Parameters, of account: AccountID) throws(APIError) {
+    if let signature = signature(parameters) { try signatures.spend(signature, of: account, now: .now()) }
+  }
+
+  /// Counts an error, if its cause is a missing permission or an exceeded limit.
+  func note(_ error: APIError, from address: ClientAddress) {
+    if let reason = APIError.reasons[error.code] { refusals.count(reason, from: address.description) }
+  }
+
+  func countRequest(of address: ClientAddress) throws(APIError) { try limits.countRequest(of: address) }
+  func countOrder(of account: AccountID) throws(APIError) -> Int { try limits.countOrder(of: account) }
+
+  /// Inside a node, the node decides about orders: it knows whether its book has room.
+  var shortageForOrders: String? { configuration.isInNode ? nil : memoryShortage }
+
+  /// The checks that come before those of the operation itself.
+  func check(_ call: Call) throws(APIError) {
+    try call.operation.check(call.parameters)
+    if let shortageForOrders, call.operation.placesOrder { throw .unavailable(shortageForOrders) }
+  }
+
+  // MARK: The certificate
+
+  func setTLS(_ tls: TLSContext) {
+    self.tls = tls
+    checkCertificate()
+  }
+
+  /// Why clients refuse the certificate at a time, in seconds since 1970; nil if they do not, or there is none.
+  func certificateFault(at now: Int = Int(NodeClock.machine.nowMilliseconds / 1_000)) -> String? {
+    guard let (from, until) = tls?.validity else { return nil }
+    let subject = "the certificate in --tls-cert (or its issuer's)"
+    if now > until {
+      return "\(subject) expired on \(HTTPDate.text(seconds: until)); clients refuse it until you renew it"
+    }
+    if now < from {
+      return "\(subject) is not valid before \(HTTPDate.text(seconds: from)); clients refuse it until then"
+    }
+    return nil
+  }
+
+  /// Logs when the certificate stops or starts being valid.
+  func checkCertificate() {
+    let fault = certificateFault()
+    guard fault != loggedCertificateFault else { return }
+    loggedCertificateFault = fault
+    if let fault { logger.error("\(fault)") } else { logger.warning("the certificate is valid now") }
+  }
+}
+
+extension SocketAddress {
+  var isLoopback: Bool {
+    switch self {
+    case .v4: ipAddress?.hasPrefix("127.") == true
+    case .v6: ipAddress == "::1" || ipAddress?.hasPrefix("::ffff:127.") == true
+    case .unixDomainSocket: true
+    }
+  }
+}
+
+extension APIError {
+  /// Names of refusals in metrics and the log, by code.
+  fileprivate static let reasons = [
+    noKey.code: "no_key", permission.code: "permission", signature.code: "signature", late.code: "time",
+    withoutTLS.code: "tls", -1003: "address_limit", -1015: "account_limit",
+  ]
+
+  static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
+}

@@ -1,0 +1,43 @@
+import RialtoClient
+
+/// Orders, money and events of all accounts that trade through the gateway. Its caller has checked their keys.
+actor Trading {
+  let configuration: GatewayConfiguration
+  let executor: LoopExecutor
+  let chooser: NodeChooser
+  let marketData: MarketData
+  let access: Access
+  let accounts: AccountSessions
+
+  var catalog: MarketCatalog { marketData.catalog }
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+  init(
+    _ configuration: GatewayConfiguration, _ chooser: NodeChooser, _ marketData: MarketData, _ access: Access,
+    on executor: LoopExecutor
+  ) {
+    (self.configuration, self.executor) = (configuration, executor)
+    (self.chooser, self.marketData, self.access) = (chooser, marketData, access)
+    accounts = AccountSessions(
+      executor.loop, attemptsMax: configuration.isInNode ? NodeChooser.writersMax : configuration.nodes.count)
+  }
+
+  /// Orders may become final there, whatever the last node said.
+  func noteNewNode() { accounts.isFinalityStopped = false }
+
+  func unfollow(_ account: AccountID, _ follower: any AccountFollower) { accounts.all[account]?.unfollow(follower) }
+}
+
+/// Takes the final events of an account, on the gateway's event loop.
+protocol AccountFollower: AnyObject, Sendable {
+  func send(_ event: SocketEvent)
+  /// It has missed events that no later one replaces, and gets no more.
+  func lose()
+}
+
+/// Takes the tentative and final states of an account's orders, on the gateway's event loop.
+protocol OrderWatcher: AnyObject, Sendable {
+  func send(_ event: ServerEvent)
+  func close()
+}

@@ -1,0 +1,186 @@
+import RialtoClient
+
+/// Finds the changes at a node between two polls.
+struct NodeChanges {
+  private var view: UInt64?
+  private var checkpoint: UInt64?
+  private var findings: [NodeFinding]?
+
+  /// The first look gives the view and the newest checkpoint, and no findings: they are not new.
+  mutating func take(
+    _ status: NodeStatus, _ checkpoints: [CheckpointHashes], _ findings: [NodeFinding]
+  ) -> [(name: String, data: JSONLine)] {
+    var changes: [(name: String, data: JSONLine)] = []
+    if status.view != view {
+      let data = JSONLine([
+        "view": status.view, "members": status.members, "at_ms": status.viewEnteredAt / 1_000,
+        "writers": status.writerNames,
+      ])
+      changes.append(("view", data))
+    }
+    let closed = checkpoint.map { last in checkpoints.filter { $0.number > last } } ?? Array(checkpoints.suffix(1))
+    changes += closed.map { ("checkpoint", $0.json) }
+    changes += findings.filter { self.findings?.contains($0) == false }.map { ("finding", $0.json) }
+    view = status.view
+    checkpoint = closed.last?.number ?? checkpoint
+    self.findings = findings
+    return changes
+  }
+}
+
+/// Reports on the gateway's node and on its cluster, when asked and as events.
+actor ClusterReporter {
+  private static let clusterIntervalMilliseconds = 250
+  /// Demo actions that may run at a time; each is a process.
+  private static let actionsMax = 4
+
+  private let executor: LoopExecutor
+  private let chooser: NodeChooser
+  private let marketData: MarketData
+  /// The node in whose process the gateway runs.
+  private let home: Address?
+  let survey: ClusterSurvey
+  private var demoActions = 0
+
+  private(set) var streams: [EventStream] = []
+  /// Ask the node and the cluster, while there are streams that want it.
+  private var nodeTask: Task<Void, Never>?
+  private var clusterTask: Task<Void, Never>?
+  /// A new stream begins with it.
+  private var lastStatus: ServerEvent?
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+  init(
+    _ configuration: GatewayConfiguration, _ chooser: NodeChooser, _ marketData: MarketData, on executor: LoopExecutor
+  ) {
+    (self.chooser, self.marketData, self.executor) = (chooser, marketData, executor)
+    home = configuration.isInNode ? configuration.nodes[0] : nil
+    // A local cluster names its nodes. Their first addresses would stay as unreachable nodes after a restart.
+    let seeds = configuration.demo == nil || configuration.isInNode ? configuration.nodes : []
+    survey = ClusterSurvey(seeds: seeds, demo: configuration.demo, credential: configuration.credential)
+  }
+
+  /// The node that status, metrics and events describe: the gateway's own, or else the one that it uses.
+  var reportedAddress: Address { home ?? marketData.assumeIsolated { $0.node } }
+
+  private func reportedNode() async -> RialtoClient? {
+    if let client = await marketData.client(at: home) { client } else { await chooser.homeClient() }
+  }
+
+  /// Queries the reported node.
+  func askNode<Value: Sendable>(
+    _ question: @Sendable (RialtoClient) async throws -> Value
+  ) async throws(APIError) -> Value {
+    guard let client = await reportedNode() else {
+      let refusal = await marketData.refusal
+      throw .notReady(chooser.fault?.text ?? refusal)
+    }
+    do { return try await question(client) } catch { throw .notReady("\(error)") }
+  }
+
+  func nodeStatus() async throws(APIError) -> NodeStatus { try await askNode { try await $0.status() } }
+
+  func report() async -> ClusterReport { await survey.look(home: await reportedNode()?.welcome.nodeName) }
+
+  /// - Parameter number: nil for the newest checkpoint.
+  func hash(_ number: UInt64?) async throws(APIError) -> JSON {
+    let found = try await askNode { try await $0.checkpoints(through: number ?? .max) }
+    guard let checkpoint = found.last, number ?? checkpoint.number == checkpoint.number else {
+      throw .noCheckpoint(before: found.last?.number)
+    }
+    return JSON(checkpoint.json)
+  }
+
+  func perform(_ action: DemoAction, in demo: any DemoCluster) async throws(APIError) -> JSON {
+    guard demoActions < Self.actionsMax else { throw .notReady("Earlier actions are still running.") }
+    demoActions += 1
+    defer { demoActions -= 1 }
+    do {
+      let done = try await demo.perform(action)
+      return JSON.object { $0["done"] = done }
+    } catch {
+      throw .notDone("\(error)".split(whereSeparator: \.isWhitespace).joined(separator: " "))
+    }
+  }
+
+  // MARK: Events
+
+  func add(_ stream: EventStream) {
+    streams.append(stream)
+    if let status = lastStatus { stream.send(status) }
+    if nodeTask == nil { nodeTask = Task { await reportNode() } }
+    if stream.wantsCluster, clusterTask == nil { clusterTask = Task { await reportCluster() } }
+    stream.whenClosed { [self] in
+      assumeIsolated { $0.streams.removeAll { $0 === stream } }
+    }
+  }
+
+  /// Returns once nothing of it runs any more, since the event loop ends next.
+  func stop() async {
+    for task in [nodeTask, clusterTask] { task?.cancel() }
+    await survey.close()
+    for task in [nodeTask, clusterTask] { await task?.value }
+  }
+
+  /// Silent while no node answers: that is how a client notices.
+  private func reportNode() async {
+    var changes = NodeChanges()
+    while !streams.isEmpty, !Task.isCancelled {
+      let next = ContinuousClock.now + .seconds(1)
+      lastStatus = nil
+      if let client = await reportedNode(), let reading = await ClusterReport.Reading(of: client) {
+        let now = marketData.catalog.milliseconds
+        let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
+        lastStatus = status
+        for stream in streams where stream.isWritable { stream.send(status) }
+        for (name, data) in changes.take(reading.status, reading.checkpoints, reading.findings) {
+          let event = ServerEvent(name, at: now, JSON(data))
+          for stream in streams { stream.send(event) }
+        }
+      }
+      try? await Task.sleep(until: next)
+    }
+    lastStatus = nil
+    nodeTask = nil
+  }
+
+  private func reportCluster() async {
+    var last = (json: JSON(), number: 0)
+    while streams.contains(where: \.wantsCluster), !Task.isCancelled {
+      let next = ContinuousClock.now + .milliseconds(Self.clusterIntervalMilliseconds)
+      let json = JSON(await report().json)
+      if json != last.json { last = (json, last.number + 1) }
+      let event = ServerEvent("cluster", at: marketData.catalog.milliseconds, json)
+      for stream in streams where stream.wantsCluster && stream.isWritable && stream.lastReport != last.number {
+        stream.lastReport = last.number
+        stream.send(event)
+      }
+      try? await Task.sleep(until: next)
+    }
+    clusterTask = nil
+  }
+}
+
+extension CheckpointHashes {
+  var json: JSONLine {
+    JSONLine([
+      "checkpoint": number, "checkpoint_hash": hash.description, "book_hash": bookHash.description,
+      "log_hash": logHash.description, "fills_hash": fillsHash.description, "fills": fills,
+    ])
+  }
+}
+
+extension APIError {
+  /// As `unavailable`, without the words that only trading libraries need.
+  static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }
+
+  /// - Parameter before: the newest checkpoint before the one that was asked for.
+  static func noCheckpoint(before: UInt64?) -> APIError {
+    let hint = before.map { "the nearest earlier one is \($0)" } ?? "it has no earlier one either"
+    return APIError(404, -1130, "This node has no such checkpoint; \(hint).")
+  }
+
+  /// A demo cluster cannot do it as it is now.
+  static func notDone(_ reason: String) -> APIError { APIError(400, -1130, reason) }
+}

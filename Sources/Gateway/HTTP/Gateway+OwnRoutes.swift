@@ -1,0 +1,104 @@
+import NIOHTTP1
+import RialtoClient
+
+/// `/rialto/v1`: Rialto's own routes, which the trading API lacks.
+extension Gateway {
+  static let ownPrefix = "/rialto/v1/"
+
+  /// - Parameter path: what follows the prefix.
+  func answerOwn(_ path: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
+    let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+    func expect(_ method: HTTPMethod) throws(APIError) { if request.method != method { throw .otherMethod } }
+    switch (parts[0], parts.count) {
+    case ("ready", 1):
+      try expect(.GET)
+      return try await readiness()
+    case ("live", 1):
+      try expect(.GET)
+      if let error = chooser.livenessError { throw error }
+      return Self.liveness
+    case ("status", 1):
+      try expect(.GET)
+      var status = try await cluster.nodeStatus().json(at: cluster.reportedAddress)
+      if let fault = access.certificateFault() { status.add("certificate_fault", fault) }
+      return JSON(status)
+    case ("cluster", 1):
+      try expect(.GET)
+      return JSON(await cluster.report().json)
+    case ("hash", 1):
+      try expect(.GET)
+      return try await cluster.hash(try caller(request, .anybody).parameters.integer("checkpoint"))
+    case ("findings", 1):
+      try expect(.GET)
+      let status = try await cluster.nodeStatus()
+      let findings = try await cluster.askNode { try await $0.findings() }
+      return JSON(JSONLine(["node": status.name, "health": status.health, "findings": findings.map(\.json)]))
+    case ("orders", 2):
+      try expect(.GET)
+      let (key, parameters) = try caller(request, .read)
+      guard let key else { throw .noKey }
+      return try await trading.bothStates(of: parts[1], key.account, parameters)
+    case ("demo", 2):
+      try expect(.POST)
+      return try await perform(parts[1], request)
+    case ("events", 1): throw .otherMethod
+    default: throw .unknownPath
+    }
+  }
+
+  /// Answers with a stream, or with why there is none.
+  func openEvents(_ request: HTTPRequest, on connection: HTTPConnection) async {
+    let query = Form(request.query)
+    let names = query.flags + query.pairs.filter { $0.1 != "false" }.map(\.0)
+    var response: HTTPResponse
+    do throws(APIError) {
+      try access.countRequest(of: connection.address)
+      let key = try caller(request, names.contains("orders") ? .read : .anybody).key
+      let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
+      response = HTTPResponse(type: "text/event-stream", [])
+      response["Cache-Control"] = "no-store"
+      // nginx would hold events back until its buffer is full.
+      response["X-Accel-Buffering"] = "no"
+      origins.allow(request, isSigned: key != nil, &response)
+      guard request.head.method != .HEAD else { return connection.finish(response) }
+      if let key {
+        // It may have been removed while the node was asked.
+        guard access.keys.isValid(key) else { throw .permission }
+        try access.attach(key, to: connection) { connection.stop() }
+      }
+      guard let channel = connection.beginStream(response) else { return access.detach(connection) }
+      let stream = EventStream(channel, wantsCluster: names.contains("cluster"))
+      session?.watch(stream)
+      stream.whenClosed { [access] in
+        access.detach(connection)
+        session?.unwatch(stream)
+      }
+      return await cluster.add(stream)
+    } catch {
+      access.note(error, from: connection.address)
+      response = HTTPResponse(error)
+      origins.allow(request, isSigned: names.contains("orders"), &response)
+    }
+    connection.finish(response)
+  }
+
+  // MARK: Demo
+
+  private func perform(_ name: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
+    guard let demo = configuration.demo, access.keys.takesDemoKeys else { throw .unknownPath }
+    try origins.check(request, status: 403)
+    try access.checkProxy(isForOtherHost: request.isForOtherHost)
+    let parameters = try caller(request, .anybody).parameters
+    let action: DemoAction =
+      switch name {
+      case "kill": .kill(try parameters.text("node"))
+      case "pause": .pause(try parameters.text("node"))
+      case "cut": .cut(try parameters.text("node"))
+      case "corrupt": .corrupt(try parameters.text("node"))
+      case "heal": .heal
+      case "add": .add
+      default: throw .unknownPath
+      }
+    return try await cluster.perform(action, in: demo)
+  }
+}

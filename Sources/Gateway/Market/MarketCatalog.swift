@@ -1,0 +1,38 @@
+import RialtoClient
+
+/// The instruments, the assets and the time, as the node told them last. Reading them never waits.
+///
+/// Belongs to the gateway's event loop.
+final class MarketCatalog: @unchecked Sendable {
+  var clock = NodeClock.machine
+  private(set) var markets = Markets()
+  /// Nil until the node has told them; a node of version 0.1.0 never does.
+  var finalListings: [Listing]?
+  private(set) var assets = Assets()
+  /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
+  private(set) var descriptions: [JSON] = []
+
+  /// By the node's clock, since 1970.
+  var milliseconds: UInt64 { clock.nowMilliseconds }
+
+  /// Whether `markets` is behind the final listings, or rests on entries that may become void.
+  var differsFromFinal: Bool { finalListings.map { !knows($0) } ?? false }
+
+  private func knows(_ listings: [Listing]) -> Bool {
+    listings.elementsEqual(markets.includingDelisted) {
+      $0.dot == $1.dot && $0.instrument == $1.instrument && $0.status == $1.status
+    }
+  }
+
+  func take(_ listings: [Listing]) {
+    if knows(listings) { return }
+    markets = Markets(listings)
+    descriptions = markets.all.map { $0.description(showsPermissionSets: true) }
+    assets.take(markets)
+  }
+
+  func take(ledgerAssets: [Asset]) { assets.take(ledgerAssets) }
+
+  /// Nil if only the node can tell what the name stands for.
+  func liveMarket(_ name: String) -> Market? { markets[name].flatMap { $0.status == .delisted ? nil : $0 } }
+}
