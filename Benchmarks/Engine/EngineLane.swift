@@ -20,7 +20,7 @@ struct EngineLane: ~Copyable {
   /// Sequence of the first entry; the next batch's, once it is applied.
   private(set) var firstSequence: UInt64 = 1
 
-  init(defining definition: Command = FlowLog.definition) {
+  init(defining definition: EngineCommand = FlowLog.definition) {
     engine.tracksChangedLevels = true
     prepare(definition, stamp: FlowLog.definitionStamp)
     applyBatch()
@@ -29,7 +29,7 @@ struct EngineLane: ~Copyable {
 
   /// Puts a command into the batch.
   /// - Precondition: the batch is not full.
-  mutating func prepare(_ command: Command, stamp: Stamp) {
+  mutating func prepare(_ command: EngineCommand, stamp: Stamp) {
     precondition(batch.count < FlowLog.batchSteps, "the batch is full")
     let dot = Dot(origin: FlowLog.origin, sequence: firstSequence + UInt64(batch.count))
     batch.append(command, at: dot, stamp: stamp)

@@ -129,7 +129,7 @@ struct OutcomeReader {
 
 extension RunningHash {
   /// A number for the case, then its fields.
-  fileprivate mutating func add(_ event: OrderEvent) {
+  fileprivate mutating func add(_ event: EngineEvent) {
     switch event {
     case .accepted(let order): add(0, order)
     case .waiting(let order, let open): add(1, order, open)

@@ -52,7 +52,7 @@ enum FlowLog {
   static let origin = OriginIndex(0)
   static let instrument = Dot(origin: origin, sequence: 1)
   static let definitionStamp = Stamp(milliseconds: startMilliseconds - 1)
-  static let definition: Command = {
+  static let definition: EngineCommand = {
     guard let symbol = Symbol("BENCH") else { preconditionFailure("BENCH is a symbol") }
     return .instrument(Instrument(symbol: symbol))
   }()
@@ -78,7 +78,7 @@ enum FlowLog {
 
 extension FlowStep {
   /// The step as its node's log has it.
-  func command(number: Int) -> Command {
+  func command(number: Int) -> EngineCommand {
     let account = AccountID(UInt64(account))
     switch kind {
     case .order:

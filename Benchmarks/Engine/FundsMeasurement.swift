@@ -131,7 +131,7 @@ public enum FundsMeasurement {
 private struct Bank: ~Copyable {
   static let base = Asset("BTC")!
   static let quote = Asset("USD")!
-  static let definition = Command.instrument(
+  static let definition = EngineCommand.instrument(
     Instrument(
       symbol: Symbol("BENCH")!, tick: Increment(mantissa: 1, scale: 2)!, lot: Increment(mantissa: 1, scale: 5)!,
       funding: Funding(

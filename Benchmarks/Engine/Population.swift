@@ -130,7 +130,7 @@ struct Population: ~Copyable {
 
   private var nextSequence: UInt32 { UInt32(lane.firstSequence) + UInt32(planned) }
 
-  private mutating func plan(_ command: Command) {
+  private mutating func plan(_ command: EngineCommand) {
     stamp += 1
     lane.prepare(command, stamp: Stamp(stamp))
     planned += 1

@@ -219,7 +219,7 @@ private struct HistoryWriter: HistoryObserver {
     }
   }
 
-  mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) {
+  mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) {
     for event in events {
       if shape.isPublished, case .filled(let fill) = event {
         fills[fill.taker.origin.int].append(FillAttestation(fill))
@@ -307,7 +307,7 @@ private struct HistoryWriter: HistoryObserver {
       signature: keys[origin.int].sign(signed))
   }
 
-  private mutating func command(_ dot: Dot, _ stamp: Stamp) -> Command {
+  private mutating func command(_ dot: Dot, _ stamp: Stamp) -> EngineCommand {
     if shape.isFunded, generator.chance(1, of: 5) { return money.command(dot, instruments, &generator) }
     let choice = generator.below(100)
     if choice < 35, !placed.isEmpty {

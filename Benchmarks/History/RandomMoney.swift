@@ -10,14 +10,14 @@ struct RandomMoney {
   private var newest: Transfer?
 
   /// - Parameter instruments: the first is funded.
-  mutating func command(_ dot: Dot, _ instruments: [Dot], _ generator: inout SeededGenerator) -> Command {
+  mutating func command(_ dot: Dot, _ instruments: [Dot], _ generator: inout SeededGenerator) -> EngineCommand {
     let account = AccountID(1 + generator.below(9))
     switch generator.below(40) {
     case 0:
       let fee = FeeRate(billionths: UInt32(generator.below(9_000_000)))
       return .change(InstrumentChange(instrument: instruments[0], makerFee: fee))
     case 1:
-      let status: InstrumentStatus = generator.chance(1, of: 4) ? .cancelOnly : .trading
+      let status: TradingStatus = generator.chance(1, of: 4) ? .cancelOnly : .trading
       return .change(InstrumentChange(instrument: instruments[Int(generator.below(2))], status: status))
     case 2...4: return .cancelAfter(CancelAfter(account: account, milliseconds: generator.below(5) * 1_000))
     case 5...9:

@@ -89,7 +89,7 @@ struct LoadTape {
     if place == 0 { idBase += idsPerRound }
   }
 
-  private func command(_ operation: FlowOperation, _ connection: Int, _ milliseconds: UInt64) -> Command {
+  private func command(_ operation: FlowOperation, _ connection: Int, _ milliseconds: UInt64) -> EngineCommand {
     operation.command(
       instrument: instrument, account: accounts[connection], targetStamp: .zero, clientTimeMilliseconds: milliseconds)
   }

@@ -9,7 +9,7 @@ import Synchronization
 package final class OrderLog: Sendable {
   package struct Sent: Sendable {
     package var node: Int
-    package var commands: [Command]
+    package var commands: [EngineCommand]
     /// Just before it was handed over: wall clock, microseconds since 1970.
     package var at: UInt64
     /// The answer to its last order.
@@ -41,7 +41,7 @@ package final class OrderLog: Sendable {
       let node = place(index)
       // All orders rest, so the nodes write only these and checkpoints.
       let commands = (0..<ordersPerBatch).map { _ in
-        Command.order(
+        EngineCommand.order(
           Order(
             instrument: instrument, account: PairedFlow.account, side: .buy, type: .limit,
             timeInForce: .goodTillCancel, priceTicks: 10_000 + Int64(generator.below(97)),
@@ -55,7 +55,7 @@ package final class OrderLog: Sendable {
     }
   }
 
-  private func add(node: Int, _ commands: [Command]) -> Int {
+  private func add(node: Int, _ commands: [EngineCommand]) -> Int {
     sent.withLock { sent in
       sent.append(Sent(node: node, commands: commands, at: Timing.wallMicroseconds()))
       return sent.count - 1

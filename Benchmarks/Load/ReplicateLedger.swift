@@ -224,7 +224,7 @@ package struct ReplicateLedger {
   }
 
   private mutating func take(final update: OrderUpdate, _ connection: Int, _ now: UInt64) {
-    if let reason = update.rejectReason {
+    if let reason = update.rejectCause {
       if reason == .notOpen || reason == .unknownOrder { outcome.tooLate += 1 } else { outcome.rejected += 1 }
     }
     guard hasReports else { return }

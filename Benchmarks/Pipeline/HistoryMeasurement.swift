@@ -38,7 +38,7 @@ struct HistoryMeasurement {
     }
     var costs: [(core: UInt64, store: UInt64)] = []
     var points: [CostReport.HistoryPoint] = []
-    var commands: [Command] = [PipelineFlow.definition]
+    var commands: [EngineCommand] = [PipelineFlow.definition]
     while points.count < sizes.count {
       let start = CPUTime.now()
       node.submit(commands)

@@ -36,7 +36,7 @@ final class LoneNode: Host {
   }
 
   /// One turn with these commands.
-  func submit(_ commands: [Command]) {
+  func submit(_ commands: [EngineCommand]) {
     final = AppliedRun()
     runtime.input(
       .submit(Submission(session: SessionID(1), firstRequest: 1, commands: commands, wantsReports: false)))

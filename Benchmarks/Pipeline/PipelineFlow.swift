@@ -20,7 +20,7 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
   static let account = AccountID(1)
 
   /// The command that precedes the flow.
-  static var definition: Command {
+  static var definition: EngineCommand {
     guard let symbol = Symbol("BTC-USD") else { preconditionFailure("BTC-USD is a symbol") }
     return .instrument(Instrument(symbol: symbol))
   }
@@ -53,7 +53,7 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
       random = RandomFlow(seed: seed).makeIterator()
     }
 
-    mutating func next(nowMilliseconds: UInt64) -> Command {
+    mutating func next(nowMilliseconds: UInt64) -> EngineCommand {
       if let order = paired?.nextOrder(instrument: PipelineFlow.instrument) { return .order(order) }
       return random.nextOperation().command(
         instrument: PipelineFlow.instrument, account: PipelineFlow.account, targetStamp: .zero,

@@ -101,7 +101,7 @@ struct StageWork {
         }
       }
       switch result {
-      case .success(.submit(let submit)): commands += submit.commands.count
+      case .success(.submit(let submit)): commands += submit.engineCommands.count
       case .success: break
       case .failure(let error): throw .undecodable(error)
       }
@@ -229,5 +229,5 @@ struct StageWork {
 }
 
 extension Entry {
-  var command: Command? { if case .command(let command) = payload { command } else { nil } }
+  var command: EngineCommand? { if case .command(let command) = payload { command } else { nil } }
 }

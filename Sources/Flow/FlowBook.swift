@@ -85,7 +85,7 @@ final class FlowBook {
     return Dot(origin: Self.otherOrigin, sequence: otherEntries)
   }
 
-  private func apply(_ command: Command?, at dot: Dot, stamp: Stamp) {
+  private func apply(_ command: EngineCommand?, at dot: Dot, stamp: Stamp) {
     tape.removeAll()
     engine.apply(command, at: dot, stamp: stamp, into: &tape)
     var events = tape.run(from: tape.start, to: tape.end)
@@ -112,7 +112,7 @@ final class FlowBook {
   }
 
   /// A stop gives up its place at the trade that triggers it, but the tape reports it later, when it enters the book.
-  private func removeStops(triggeredAt ticks: Int64, in laterEvents: EventRun) {
+  private func removeStops(triggeredAt ticks: Int64, in laterEvents: EngineEvents) {
     for case .triggered(let order) in laterEvents {
       guard let stop = placeBySequence[order.sequence]?.stop else { continue }
       let isReached = stop.side == .buy ? ticks >= stop.priceTicks : ticks <= stop.priceTicks

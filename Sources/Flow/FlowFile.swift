@@ -124,7 +124,7 @@ extension FlowOperation.Terms {
     case (.transfer(let transfer), .asset): transfer.asset.description
     case (.transfer(let transfer), .amount): transfer.amount.description
     case (.transfer(let transfer), .toAccount): transfer.from == nil ? nil : transfer.to?.description
-    case (.change(let change), .status): change.status?.fileName
+    case (.change(let change), .status): change.tradingStatus?.fileName
     case (.change(let change), .makerFee): change.makerFee?.description
     case (.change(let change), .takerFee): change.takerFee?.description
     case (.change(let change), .minNotional): change.minNotional?.description
@@ -147,14 +147,8 @@ extension Funding {
   }
 }
 
-extension InstrumentStatus {
-  var fileName: String {
-    switch self {
-    case .trading: "trading"
-    case .cancelOnly: "cancel_only"
-    case .delisted: "delisted"
-    }
-  }
+extension TradingStatus {
+  var fileName: String { self == .cancelOnly ? "cancel_only" : description }
 }
 
 extension FlowOperation {

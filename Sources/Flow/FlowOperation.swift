@@ -208,10 +208,10 @@ extension FlowOperation {
   ///   - clientTimeMilliseconds: when the client made the order, milliseconds since 1970.
   ///   - expiry: when an order with `goodTillDate` leaves; nil counts its lifetime from the client's time.
   ///   - dot: names the order in place of the client order id.
-  public func command(
+  package func command(
     instrument: Dot, account: AccountID, targetStamp: Stamp, clientTimeMilliseconds: UInt64, expiry: Stamp? = nil,
     namedBy dot: Dot? = nil
-  ) -> Command {
+  ) -> EngineCommand {
     let account = self.account ?? account
     let name = dot == nil ? ClientOrderID(id) : .none
     var target = OrderReference.client(name)
@@ -252,7 +252,7 @@ extension FlowOperation {
     }
   }
 
-  @inline(never) private func ledgerCommand(instrument: Dot) -> Command {
+  @inline(never) private func ledgerCommand(instrument: Dot) -> EngineCommand {
     switch terms {
     case .transfer(let transfer): return .transfer(transfer)
     case .change(var change):

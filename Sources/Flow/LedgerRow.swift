@@ -53,10 +53,10 @@ struct LedgerRow {
     var change = InstrumentChange(
       instrument: .none, makerFee: try rate(.makerFee, &numbers), takerFee: try rate(.takerFee, &numbers),
       minNotional: try amount(.minNotional, &numbers))
-    let names = InstrumentStatus.allCases.map(\.fileName).joined(separator: ", ")
+    let names = TradingStatus.allCases.map(\.fileName).joined(separator: ", ")
     if let field = self[.status] {
-      change.status = InstrumentStatus.allCases.first { $0.fileName == rows.word(field) }
-      guard change.status != nil else { throw failure(.status, .invalid(expected: "one of \(names)")) }
+      change.tradingStatus = TradingStatus.allCases.first { $0.fileName == rows.word(field) }
+      guard change.tradingStatus != nil else { throw failure(.status, .invalid(expected: "one of \(names)")) }
     }
     guard change != InstrumentChange(instrument: .none) else {
       throw failure(.status, .invalid(expected: "one of \(names), or a maker_fee, taker_fee or min_notional"))

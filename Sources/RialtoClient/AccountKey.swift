@@ -73,7 +73,7 @@ public struct AccountLimits: Hashable, Sendable {
 extension RequestRefusal {
   private static let limitPrefix = "over the limit of account "
 
-  package init(_ code: RequestRefusalCode, limitOf account: AccountID, _ text: String) {
+  package init(_ code: RefusalCause, limitOf account: AccountID, _ text: String) {
     self.init(code, "\(Self.limitPrefix)\(account): \(text)")
   }
 

@@ -52,20 +52,20 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
   /// In the order in which they happened.
   public var events: [AccountEvent]
   /// Why a cancel, amend or cancel-all of the account had no effect; an order that is rejected has an event.
-  public var rejection: RejectReason?
+  public var rejectCause: RejectCause?
   /// The order that a rejected entry names, if it is known.
   public var target: Dot
   /// The rest comes as another entry of the same dot.
   public var isTruncated: Bool
 
-  public init(
-    entry: Dot, stamp: Stamp, events: [AccountEvent] = [], rejection: RejectReason? = nil, target: Dot = .none,
+  package init(
+    entry: Dot, stamp: Stamp, events: [AccountEvent] = [], rejection: RejectCause? = nil, target: Dot = .none,
     isTruncated: Bool = false
   ) {
     self.entry = entry
     self.stamp = stamp
     self.events = events
-    self.rejection = rejection
+    rejectCause = rejection
     self.target = target
     self.isTruncated = isTruncated
   }
@@ -76,7 +76,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
     stamp.write(to: &writer)
     writer.writeVarint(UInt64(events.count))
     for place in events.indices { events[place].write(to: &writer) }
-    writer.write(rejection?.rawValue ?? 0)
+    writer.write(rejectCause?.rawValue ?? 0)
     writer.write(target)
     writer.write(isTruncated)
   }
@@ -85,11 +85,10 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
     entry = try field.entry(\.entry, "entry")
     stamp = try field(\.stamp)
     events = try field.list(\.events, "events", max: AccountUpdate.eventsMax)
-    let reason: UInt8 = try field { $0.rejection?.rawValue ?? 0 }
-    rejection = RejectReason(rawValue: reason)
+    let reason: UInt8 = try field { $0.rejectCause?.rawValue ?? 0 }
+    rejectCause = reason == 0 ? nil : RejectCause(rawValue: reason)
     target = try field.entryOrNone(\.target, "order concerned")
     isTruncated = try field(\.isTruncated)
-    try field.require(reason == 0 || rejection != nil, "reason")
   }
 }
 
@@ -108,7 +107,12 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     case expired = 7
     case rejected = 8
   }
-  public var kind: Kind
+  /// A kind of a later version reads as `amended`: `order` shows the result.
+  public var kind: Kind {
+    get { Kind(rawValue: kindByte) ?? .amended }
+    set { kindByte = newValue.rawValue }
+  }
+  var kindByte: UInt8
   /// As it is after this.
   public var order: AccountOrder
   /// The quantity that `prevented` removed; otherwise 0.
@@ -116,7 +120,7 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   public var trade: AccountTrade?
 
   public init(_ kind: Kind, _ order: AccountOrder, lots: Int64 = 0, trade: AccountTrade? = nil) {
-    self.kind = kind
+    kindByte = kind.rawValue
     self.order = order
     self.lots = lots
     self.trade = trade
@@ -124,14 +128,14 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
 
   /// Without the coder, as `OrderDetail`.
   public func write(to writer: inout ByteWriter) {
-    kind.write(to: &writer)
+    writer.write(kindByte)
     order.write(to: &writer)
     writer.writeLots(lots)
     trade?.write(to: &writer)
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(field(\.kind), field(\.order), lots: field.varint(\.lots, "quantity taken"))
+    (kindByte, order, lots) = try (field(\.kindByte), field(\.order), field.varint(\.lots, "quantity taken"))
     trade = try field.optional(\.trade, if: kind == .traded)
   }
 }

@@ -47,17 +47,4 @@ extension ByteReader {
   }
 
   mutating func readLots(_ field: StaticName) throws(CodecError) -> Int64 { try readVarint(field, in: 0...Int64.max) }
-
-  /// Raw value of the reason that goes with a state; 0 for none.
-  mutating func readReason(_ state: EntryState) throws(CodecError) -> UInt8 {
-    let reason = try readByte("reason")
-    let isKnown =
-      switch state {
-      case .rejected: RejectReason(rawValue: reason) != nil
-      case .cancelled: CancelReason(rawValue: reason) != nil
-      case .pending, .open, .partiallyFilled, .filled, .expired, .done: false
-      }
-    guard reason == 0 || isKnown else { throw .invalid(field: "reason") }
-    return reason
-  }
 }

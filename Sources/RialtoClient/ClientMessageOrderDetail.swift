@@ -17,7 +17,12 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var side: Side
   public var type: OrderType
   public var timeInForce: TimeInForce
-  public var selfTradePrevention: SelfTradePrevention
+  /// A mode of a later version reads as `none`.
+  public var selfTradePrevention: SelfTradePrevention {
+    get { SelfTradePrevention(rawValue: preventionByte) ?? SelfTradePrevention.none }
+    set { preventionByte = newValue.rawValue }
+  }
+  var preventionByte: UInt8
   public var postOnly: Bool
   /// A stop whose price has not been reached, as far as the node knows.
   public var isWaiting: Bool
@@ -31,8 +36,13 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var expiry: Stamp
   public var openLots: Int64
   public var filledLots: Int64
-  public var status: OrderStatus
-  /// Raw value of a `RejectReason` (rejected) or a `CancelReason` (cancelled); 0 for none.
+  /// A status of a later version reads as `pending`.
+  public var status: OrderStatus {
+    get { OrderStatus(rawValue: statusByte) ?? .pending }
+    set { statusByte = newValue.rawValue }
+  }
+  var statusByte: UInt8
+  /// Raw value of a `RejectCause` (rejected) or a `CancelCause` (cancelled); 0 for none.
   public var reason: UInt8
   /// The oldest first, at most `ClientLimits.fillsMax`; empty in lists of orders.
   public var fills: [OrderFill]
@@ -50,7 +60,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     selfTradePrevention: SelfTradePrevention = .none, isWaiting: Bool = false, openLots: Int64, filledLots: Int64,
     status: OrderStatus, reason: UInt8 = 0, fills: [OrderFill] = [], fillsOmitted: UInt64 = 0
   ) {
-    self.selfTradePrevention = selfTradePrevention
+    preventionByte = selfTradePrevention.rawValue
     self.isWaiting = isWaiting
     self.dot = dot
     self.stamp = stamp
@@ -69,14 +79,14 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     self.expiry = expiry
     self.openLots = openLots
     self.filledLots = filledLots
-    self.status = status
+    statusByte = status.rawValue
     self.reason = reason
     self.fills = fills
     self.fillsOmitted = fillsOmitted
   }
 
-  public var rejectReason: RejectReason? { status == .rejected ? RejectReason(rawValue: reason) : nil }
-  public var cancelReason: CancelReason? { status == .cancelled ? CancelReason(rawValue: reason) : nil }
+  public var rejectCause: RejectCause? { status == .rejected && reason != 0 ? RejectCause(rawValue: reason) : nil }
+  public var cancelCause: CancelCause? { status == .cancelled && reason != 0 ? CancelCause(rawValue: reason) : nil }
 
   /// As a list of orders has it: its fills are only counted.
   var omittingFills: OrderDetail {
@@ -90,7 +100,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   }
 
   private var moreShape: UInt8 {
-    selfTradePrevention.rawValue | (isWaiting ? 8 : 0) | (quoteValue != 0 ? 16 : 0) | (instrument.isNone ? 0 : 32)
+    preventionByte | (isWaiting ? 8 : 0) | (quoteValue != 0 ? 16 : 0) | (instrument.isNone ? 0 : 32)
   }
 
   /// The same bytes as `init(coding:)` gives. A node writes this for every event of a followed account, and the coder
@@ -110,7 +120,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     writer.writeVarint(expiry.value)
     writer.writeLots(openLots)
     writer.writeLots(filledLots)
-    status.write(to: &writer)
+    writer.write(statusByte)
     writer.write(reason)
     writer.writeVarint(fillsOmitted)
     if quoteValue != 0 { writer.writeSigned(quoteValue) }
@@ -127,9 +137,9 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     let shape = try field.flags("order shape", known: 127, \.shape)
     let more = try field.flags("order shape", known: 63, \.moreShape)
     guard let side = Side(rawValue: shape & 1), let type = OrderType(rawValue: shape >> 1 & 3),
-      let timeInForce = TimeInForce(rawValue: shape >> 3 & 3), let prevention = SelfTradePrevention(rawValue: more & 7)
+      let timeInForce = TimeInForce(rawValue: shape >> 3 & 3)
     else { throw .invalid(field: "order shape") }
-    (self.side, self.type, self.timeInForce, selfTradePrevention) = (side, type, timeInForce, prevention)
+    (self.side, self.type, self.timeInForce, preventionByte) = (side, type, timeInForce, more & 7)
     postOnly = shape & 32 != 0
     isFinal = shape & 64 != 0
     isWaiting = more & 8 != 0
@@ -140,8 +150,8 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     expiry = try field(\.expiry)
     openLots = try field.varint(\.openLots, "open quantity")
     filledLots = try field.varint(\.filledLots, "filled quantity")
-    status = try field(\.status)
-    reason = try field.isReading ? field.reader.readReason(EntryState(status)) : field.write(\.reason)
+    statusByte = try field(\.statusByte)
+    reason = try field(\.reason)
     fillsOmitted = try field(\.fillsOmitted)
     fills = []
     if more & 16 != 0 {

@@ -14,21 +14,21 @@
 public struct SubmitRequest: Equatable, Sendable {
   public var firstRequest: UInt64
   public var after: Stamp
-  public var commands: [Command]
+  package var engineCommands: [EngineCommand]
 
-  public init(firstRequest: UInt64, after: Stamp = .zero, commands: [Command]) {
+  package init(firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand]) {
     self.firstRequest = firstRequest
     self.after = after
-    self.commands = commands
+    engineCommands = commands
   }
 
   func write(to writer: inout ByteWriter) {
-    precondition((1...Limits.requestsPerFrameMax).contains(commands.count))
+    precondition((1...Limits.requestsPerFrameMax).contains(engineCommands.count))
     writer.writeVarint(firstRequest)
     writer.writeVarint(after.value)
-    writer.writeVarint(UInt64(commands.count))
+    writer.writeVarint(UInt64(engineCommands.count))
     var context = CommandContext()
-    for command in commands { writer.write(command: command, &context) }
+    for command in engineCommands { writer.write(command: command, &context) }
   }
 
   init(_ reader: inout ByteReader) throws(CodecError) {
@@ -36,8 +36,8 @@ public struct SubmitRequest: Equatable, Sendable {
     after = Stamp(try reader.readVarint("after-stamp"))
     let count = try reader.readCount("command count", max: Limits.requestsPerFrameMax)
     guard count > 0, firstRequest <= UInt64.max - UInt64(count) else { throw .invalid(field: "command count") }
-    commands = []
-    commands.reserveCapacity(count)
+    engineCommands = []
+    engineCommands.reserveCapacity(count)
     var context = CommandContext()
     for _ in 0..<count {
       let head = try reader.readByte("command")
@@ -45,7 +45,7 @@ public struct SubmitRequest: Equatable, Sendable {
       // Only a node that sends again what it took once names a dot besides the order's own.
       if case .order(let order) = command, !order.firstDot.isNone { throw .invalid(field: "first dot") }
       if case .cancelAll(let all) = command, all.firstStamp != .zero { throw .invalid(field: "cancel-all flags") }
-      commands.append(command)
+      engineCommands.append(command)
     }
   }
 }
@@ -72,7 +72,7 @@ struct SubmitFrameBuilder {
   }
 
   /// - Precondition: not `isFull`.
-  mutating func add(_ command: Command) {
+  mutating func add(_ command: EngineCommand) {
     precondition(!isFull)
     commands.write(command: command, &context)
     count += 1
@@ -151,50 +151,56 @@ public struct AcceptedRun: Equatable, Sendable {
 }
 
 /// Why a request was not done. The raw value is part of the wire.
-public enum RequestRefusalCode: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
+public struct RefusalCause: OpenEnum {
+  public let rawValue: UInt8
+  @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+
   /// The node is recovering, or not (any longer) a member: try later or another node.
-  case notReady = 1
+  public static let notReady = Self(rawValue: 1)
   /// Too many entries are tentative; without a majority they cannot become final.
-  case tailFull = 2
+  public static let tailFull = Self(rawValue: 2)
   /// The after-stamp is further ahead of the node's time than `Limits.stampAheadMillisecondsMax`.
-  case stampAhead = 3
+  public static let stampAhead = Self(rawValue: 3)
   /// Understood, but not allowed in this form: for example a request number that does not ascend.
-  case malformed = 4
+  public static let malformed = Self(rawValue: 4)
   /// Too many requests wait, at the node or in this library.
-  case busy = 5
-  case shuttingDown = 6
-  case unknownSymbol = 7
+  public static let busy = Self(rawValue: 5)
+  public static let shuttingDown = Self(rawValue: 6)
+  public static let unknownSymbol = Self(rawValue: 7)
   /// No such order, or not one of this account.
-  case notFound = 8
+  public static let notFound = Self(rawValue: 8)
   /// More was asked for than one answer may hold, or more subscriptions than a connection may have.
-  case tooMany = 9
+  public static let tooMany = Self(rawValue: 9)
   /// Reserved, but not built yet.
-  case unsupported = 10
+  public static let unsupported = Self(rawValue: 10)
   /// The command is of another account than the connection.
-  case wrongAccount = 11
+  public static let wrongAccount = Self(rawValue: 11)
   /// The node's disk is full or failed.
-  case storage = 12
+  public static let storage = Self(rawValue: 12)
   /// The awaited stamp did not become final in time.
-  case timedOut = 13
+  public static let timedOut = Self(rawValue: 13)
   /// Faults are for the nodes of demo clusters.
-  case notADemo = 14
+  public static let notADemo = Self(rawValue: 14)
   /// The node's book is damaged or contradicted; it is being rebuilt and verified. Try another node.
-  case rebuilding = 15
+  public static let rebuilding = Self(rawValue: 15)
+
+  public static let additions: [(value: Self, name: String, nearest: RequestRefusalCode)] = []
+  public static let fallback = RequestRefusalCode.unsupported
 }
 
 /// A refusal and its reason, for a person to act on. Nothing of the request has taken effect.
 public struct RequestRefusal: Error, Hashable, Sendable, CustomStringConvertible {
-  public let code: RequestRefusalCode
+  public let cause: RefusalCause
   /// At most `Limits.reasonBytesMax` bytes of UTF-8.
   public let text: String
 
   /// - Parameter text: cut to `Limits.reasonBytesMax` bytes.
-  public init(_ code: RequestRefusalCode, _ text: String) {
-    self.code = code
+  package init(_ cause: RefusalCause, _ text: String) {
+    self.cause = cause
     self.text = text.clipped(utf8Max: Limits.reasonBytesMax)
   }
 
-  public var description: String { "\(text) (\(code))" }
+  public var description: String { "\(text) (\(cause))" }
 }
 
 /// Consecutive requests that were refused for one reason. Frame `0x41`, node to client.
@@ -217,7 +223,7 @@ public struct RefusedRun: Equatable, Sendable, ByteRecord {
     firstRequest = try field(\.firstRequest)
     count = try field.varint(\.count, "refused count", in: 1...Limits.clientRequestsInFlightMax)
     refusal = try RequestRefusal(
-      field(\.refusal.code), field.text(\.refusal.text, "refusal text", max: Limits.reasonBytesMax))
+      field(\.refusal.cause), field.text(\.refusal.text, "refusal text", max: Limits.reasonBytesMax))
     try field.require(firstRequest <= UInt64.max - UInt64(count), "refused count")
   }
 }

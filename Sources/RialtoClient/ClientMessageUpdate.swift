@@ -28,8 +28,13 @@ extension OrderFill {
 public struct OrderUpdate: Hashable, Sendable {
   /// The order, or the cancel, amend, cancel-all or instrument entry.
   public var entry: Dot
-  public var state: EntryState
-  /// Raw value of a `RejectReason` (rejected) or a `CancelReason` (cancelled); 0 for none.
+  /// A state of a later version reads as `pending`.
+  public var state: EntryState {
+    get { EntryState(rawValue: stateByte) ?? .pending }
+    set { stateByte = newValue.rawValue }
+  }
+  var stateByte: UInt8
+  /// Raw value of a `RejectCause` (rejected) or a `CancelCause` (cancelled); 0 for none.
   public var reason: UInt8
   /// The order concerned, if another one: the first one of a repeat, the target of a cancel or amend; else none.
   public var other: Dot
@@ -56,7 +61,7 @@ public struct OrderUpdate: Hashable, Sendable {
     fillsStanding: UInt64 = 0, newFills: [OrderFill] = [], flags: Flags = []
   ) {
     self.entry = entry
-    self.state = state
+    stateByte = state.rawValue
     self.reason = reason
     self.other = other
     self.openLots = openLots
@@ -66,12 +71,12 @@ public struct OrderUpdate: Hashable, Sendable {
     self.flags = flags
   }
 
-  public var rejectReason: RejectReason? { state == .rejected ? RejectReason(rawValue: reason) : nil }
-  public var cancelReason: CancelReason? { state == .cancelled ? CancelReason(rawValue: reason) : nil }
+  public var rejectCause: RejectCause? { state == .rejected && reason != 0 ? RejectCause(rawValue: reason) : nil }
+  public var cancelCause: CancelCause? { state == .cancelled && reason != 0 ? CancelCause(rawValue: reason) : nil }
 
   func write(to writer: inout ByteWriter) {
     writer.write(entry)
-    writer.write(state.rawValue)
+    writer.write(stateByte)
     writer.write(reason)
     writer.write(other)
     writer.writeLots(openLots)
@@ -83,14 +88,14 @@ public struct OrderUpdate: Hashable, Sendable {
 
   init(_ reader: inout ByteReader) throws(CodecError) {
     entry = try reader.readSomeEntry("entry")
-    state = try reader.readCase("state")
-    reason = try reader.readReason(state)
+    stateByte = try reader.readByte("state")
+    reason = try reader.readByte("reason")
     other = try reader.readEntry("other order")
     openLots = try reader.readLots("open quantity")
     filledLots = try reader.readLots("filled quantity")
     fillsStanding = try reader.readVarint("fills standing")
     newFills = try reader.readList("new fills", max: ClientLimits.fillsMax, OrderFill.init)
-    flags = Flags(rawValue: try reader.readFlags("update flags", known: 3))
+    flags = Flags(rawValue: try reader.readByte("update flags"))
   }
 }
 

@@ -40,10 +40,10 @@ public struct FundsAudit: Hashable, Sendable, ByteRecord {
 public struct FinalOutcome: Hashable, Sendable {
   public var acceptance: Acceptance
   /// Nil if it took effect.
-  public var rejection: RejectReason?
+  public var rejectCause: RejectCause?
 
-  public init(acceptance: Acceptance, rejection: RejectReason?) {
-    (self.acceptance, self.rejection) = (acceptance, rejection)
+  package init(acceptance: Acceptance, rejection: RejectCause?) {
+    (self.acceptance, rejectCause) = (acceptance, rejection)
   }
 }
 
@@ -54,10 +54,10 @@ public struct TransferOutcome: Hashable, Sendable {
   /// The same transfer was made before, so this call changed nothing.
   public var isRepeat: Bool
   /// Nil if the money has moved, now or the first time. `duplicateID` if the id belongs to another transfer.
-  public var rejection: RejectReason?
+  public var rejectCause: RejectCause?
 
-  public init(record: TransferRecord?, isRepeat: Bool, rejection: RejectReason?) {
-    (self.record, self.isRepeat, self.rejection) = (record, isRepeat, rejection)
+  package init(record: TransferRecord?, isRepeat: Bool, rejection: RejectCause?) {
+    (self.record, self.isRepeat, rejectCause) = (record, isRepeat, rejection)
   }
 }
 
@@ -70,7 +70,7 @@ public struct TransferPage: Hashable, Sendable, ByteRecord {
   /// Pass it as `before` to get the older ones. Nil if the history begins here.
   public var next: UInt64?
 
-  public init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }
+  package init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(records: field.list(\.records, "transfers", max: Self.countMax), next: field(\.next))

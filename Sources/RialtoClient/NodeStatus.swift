@@ -353,6 +353,20 @@ public struct NodeEvent: Codable, Hashable, Sendable {
   }
 }
 
+extension KeyedDecodingContainer {
+  private struct EventKind: Decodable { let kind: String }
+
+  /// Leaves out the kinds of later versions. The synthesised decoder of `NodeStatus.Cluster` calls it.
+  func decode(_: [NodeEvent].Type, forKey key: Key) throws -> [NodeEvent] {
+    var (list, events) = (try nestedUnkeyedContainer(forKey: key), [NodeEvent]())
+    while !list.isAtEnd {
+      let event = try list.superDecoder()
+      if NodeEvent.Kind(rawValue: try EventKind(from: event).kind) != nil { events.append(try NodeEvent(from: event)) }
+    }
+    return events
+  }
+}
+
 /// A member has stopped or resumed writing. This is no `NodeEvent`, because earlier clients reject unknown kinds.
 public struct WriterChange: Codable, Hashable, Sendable {
   public var member: String

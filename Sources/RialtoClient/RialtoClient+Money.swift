@@ -66,7 +66,7 @@ extension RialtoClient {
   ) async throws(ClientError) -> TransferOutcome {
     let deadline = ContinuousClock.now + .milliseconds(min(timeoutMilliseconds, ClientLimits.waitMillisecondsMax))
     let outcome = try await execute(.transfer(transfer), timeoutMilliseconds: timeoutMilliseconds)
-    let (entry, rejection) = (outcome.acceptance, outcome.rejection)
+    let (entry, rejection) = (outcome.acceptance, outcome.rejectCause)
     if transfer.id.isNone || rejection == .tooManyTransfers {
       return TransferOutcome(record: nil, isRepeat: false, rejection: rejection)
     }
@@ -87,7 +87,7 @@ extension RialtoClient {
     guard first.transfer == transfer else {
       return TransferOutcome(record: first, isRepeat: false, rejection: .duplicateID)
     }
-    return TransferOutcome(record: first, isRepeat: first.entry != entry.dot, rejection: first.rejection)
+    return TransferOutcome(record: first, isRepeat: first.entry != entry.dot, rejection: first.rejectCause)
   }
 
   /// The first transfer of an id; nil if none is final. For a withdrawal it waits until a majority has confirmed it.

@@ -119,26 +119,16 @@ extension RialtoClient {
     return try await reply.value()
   }
 
-  /// Submits commands, in this order, and waits until all are answered.
-  ///
-  /// May be called by many tasks at once. The commands of one call may reach the log with others' in between.
-  /// - Parameters:
-  ///   - commands: any number; more than one frame's worth is sent in several frames.
-  ///   - after: the node gives them stamps later than this; zero asks for nothing.
-  /// - Returns: one outcome per command, in their order; never `unknown`.
-  /// - Throws: `connectionLost`, `goodbye`, `closed`, `timedOut`, `cancelled`: then some may have taken effect;
-  ///   `tooManyWaiting`: none has.
-  public func submit(_ commands: [Command], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
+  /// As the public method, for any command.
+  package func submit(_ commands: [EngineCommand], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
     if commands.isEmpty { return [] }
     guard isKnownToNode(commands) else { return commands.map { _ in .refused(.keepsNoMoney) } }
     return try await call { .submit(commands: commands, after: after, sink: .reply($0)) }
   }
 
-  /// Submits commands without waiting, for load generators: no task per request, and many requests share a frame.
-  /// - Parameter onOutcome: told the position of each command and its outcome, once each, on the event loop, in the
-  ///   order in which answers come; must not block. Where nothing can be sent it is called before this returns.
-  public func submit(
-    _ commands: [Command], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
+  /// As the public method, for any command.
+  package func submit(
+    _ commands: [EngineCommand], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
     if commands.isEmpty { return }
     guard isKnownToNode(commands) else {
@@ -156,12 +146,9 @@ extension RialtoClient {
   /// - Precondition: called on the event loop, and not from a callback of this client.
   package func writeNow() { outbox.drainNow() }
 
-  /// Submits a command that is no order, and waits until its outcome is final.
-  /// - Throws: `requestRefused` with `timedOut` if it is not final in time: it may still take effect; with any other
-  ///   code it has none. `void` if its node was dropped before enough others had it: it has no effect, and may be sent
-  ///   again. Otherwise as `submit`.
-  public func execute(
-    _ command: Command, timeoutMilliseconds: UInt64 = 10_000
+  /// As the public method, for any command.
+  package func execute(
+    _ command: EngineCommand, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
     if case .order = command {
       throw .requestRefused(RequestRefusal(.malformed, "an order has no single outcome; use `submit`"))
@@ -171,7 +158,9 @@ extension RialtoClient {
   }
 
   /// A node ends the connection if it cannot decode a command.
-  private func isKnownToNode(_ commands: [Command]) -> Bool { keepsMoney || commands.allSatisfy(\.isOfFirstRules) }
+  private func isKnownToNode(_ commands: [EngineCommand]) -> Bool {
+    keepsMoney || commands.allSatisfy(\.isOfFirstRules)
+  }
 
   /// Turns the updates of this connection's own entries on (as they are at first) or off.
   public func setUpdates(_ isOn: Bool) { _ = outbox.put(.ownUpdates(isOn)) }

@@ -12,7 +12,7 @@ final class SubmitBatch {
   let after: Stamp
   let count: Int
   let deadlineMilliseconds: UInt64
-  private(set) var commands: [Command]
+  private(set) var commands: [EngineCommand]
   private let sink: Sink
   /// By position; nil is not answered.
   private var outcomes: [Outcome?] = []
@@ -23,7 +23,7 @@ final class SubmitBatch {
     didSet { if sent == count { commands = [] } }
   }
 
-  init(commands: [Command], after: Stamp, deadlineMilliseconds: UInt64, sink: Sink) {
+  init(commands: [EngineCommand], after: Stamp, deadlineMilliseconds: UInt64, sink: Sink) {
     self.commands = commands
     self.after = after
     self.deadlineMilliseconds = deadlineMilliseconds

@@ -17,7 +17,7 @@ struct ClientFunds {
     let instrument: Instrument
     /// Of its newest final definition. Orders still go there after a delisting, until the next one is final.
     var dot = Dot.none
-    var status = InstrumentStatus.delisted
+    var status = TradingStatus.delisted
   }
 
   private var generator: SeededGenerator
@@ -60,7 +60,7 @@ struct ClientFunds {
       (markets[index].dot, markets[index].status) = (item.dot, .trading)
     case .change(let change)? where item.events.contains(.done(entry: item.dot)):
       guard let index = markets.firstIndex(where: { $0.dot == change.instrument }) else { return }
-      markets[index].status = change.status ?? markets[index].status
+      markets[index].status = change.tradingStatus ?? markets[index].status
     case .transfer?: awaitsUpgrade = false
     default: break
     }
@@ -71,10 +71,10 @@ struct ClientFunds {
   // MARK: Commands
 
   /// Defines and resumes instruments. Each definition comes with the opening deposits, always under the same ids.
-  mutating func upkeep(nowMilliseconds now: UInt64) -> [Command] {
+  mutating func upkeep(nowMilliseconds now: UInt64) -> [EngineCommand] {
     guard now >= upkeepAtMilliseconds else { return [] }
     upkeepAtMilliseconds = now + Self.upkeepMilliseconds
-    var commands: [Command] = []
+    var commands: [EngineCommand] = []
     for market in markets where market.status != .trading {
       let resume = InstrumentChange(instrument: market.dot, status: .trading)
       commands.append(market.status == .delisted ? .instrument(market.instrument) : .change(resume))
@@ -90,7 +90,7 @@ struct ClientFunds {
   }
 
   /// A command that is no order, or nil if the client trades now.
-  mutating func next(account: AccountID) -> Command? {
+  mutating func next(account: AccountID) -> EngineCommand? {
     guard !awaitsUpgrade else { return nil }
     switch generator.below(100) {
     case 0..<14: return .transfer(transfer(account))
@@ -129,8 +129,8 @@ struct ClientFunds {
     guard !market.dot.isNone else { return nil }
     var change = InstrumentChange(instrument: market.dot)
     switch generator.below(12) {
-    case 0: change.status = .delisted
-    case 1, 2: change.status = .cancelOnly
+    case 0: change.tradingStatus = .delisted
+    case 1, 2: change.tradingStatus = .cancelOnly
     case 3...5: change.minNotional = market.instrument.amount(ofValue: UInt128(generator.below(4_000)))
     default: (change.makerFee, change.takerFee) = (feeRate(), feeRate())
     }
@@ -143,7 +143,7 @@ struct ClientFunds {
   }
 
   /// Moves most orders and cancel-alls to a funded instrument, and turns some orders into market orders.
-  mutating func adapt(_ command: Command) -> Command {
+  mutating func adapt(_ command: EngineCommand) -> EngineCommand {
     let choice = generator.below(10)
     let instrument = choice < 6 ? markets[0].dot : choice < 9 ? markets[1].dot : .none
     switch command {
@@ -167,7 +167,7 @@ struct ClientFunds {
   }
 
   /// A command for two more nodes at the same time: the same transfer, or another order for the same money.
-  mutating func rival(of command: Command) -> Command? {
+  mutating func rival(of command: EngineCommand) -> EngineCommand? {
     switch command {
     case .transfer where generator.chance(1, of: 3): return command
     case .order(var order) where generator.chance(1, of: 16):

@@ -4,7 +4,7 @@ import Primitives
 /// Commands that a client sent together, and what it heard of them.
 struct ClientSubmission {
   var client: Int
-  var commands: [Command]
+  var commands: [EngineCommand]
   var after: Stamp
   var node: Int
   var attempts = 0
@@ -19,14 +19,14 @@ struct ClientSubmission {
 package struct Acknowledged: Hashable, Sendable {
   package var dot: Dot
   package var stamp: Stamp
-  package var command: Command
+  package var command: EngineCommand
 }
 
-extension Command {
+extension EngineCommand {
   /// Whether only a client may send it again: no node does so from a void tail.
   var isLoggedOnce: Bool {
     switch self {
-    case .transfer, .change, .cancelAfter: true
+    case .transfer, .change, .cancelAfter, .rememberIDs: true
     case .instrument, .order, .cancel, .amend, .cancelAll, .tick: false
     }
   }
@@ -48,7 +48,7 @@ struct Clients {
   /// Nil in a run without money.
   var funds: ClientFunds?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
-  private(set) var requestsByCommand: [Command: Int] = [:]
+  private(set) var requestsByCommand: [EngineCommand: Int] = [:]
   private var nextID: UInt64 = 1
   /// Recent orders with ids.
   private var placed: [Order] = []
@@ -98,7 +98,7 @@ struct Clients {
     return submissions.count - 1
   }
 
-  mutating func add(_ commands: [Command], client: Int, node: Int, isRepeatable: Bool) -> Int {
+  mutating func add(_ commands: [EngineCommand], client: Int, node: Int, isRepeatable: Bool) -> Int {
     // Every other submission asks to be later than what its client has seen.
     let after = generator.chance(1, of: 2) ? newest[client] : .zero
     submissions.append(
@@ -112,7 +112,7 @@ struct Clients {
   mutating func burst(_ profile: SimulationProfile, clientTimeMilliseconds: UInt64) -> [Int] {
     let client = generator.pick(0...(accounts - 1))
     let home = generator.pick(0...(nodes - 1))
-    var commands: [Command] = []
+    var commands: [EngineCommand] = []
     var extras: [Int] = []
     var isRepeatable = true
     if let upkeep = funds?.upkeep(nowMilliseconds: clientTimeMilliseconds), !upkeep.isEmpty {
@@ -150,7 +150,7 @@ struct Clients {
     nodes == 1 ? node : (node + generator.pick(1...(nodes - 1))) % nodes
   }
 
-  private mutating func next(account: AccountID, _ clientTimeMilliseconds: UInt64) -> Command {
+  private mutating func next(account: AccountID, _ clientTimeMilliseconds: UInt64) -> EngineCommand {
     if !placed.isEmpty, generator.chance(32, of: 100) {
       let target = placed[placed.count - 1 - Int(generator.below(UInt64(placed.count)))]
       let reference = OrderReference.client(target.clientOrderID)

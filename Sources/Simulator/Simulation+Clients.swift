@@ -11,7 +11,7 @@ extension Simulation {
       // The first thing that happens: the instrument is defined through one node, until it is.
       if clients.submissions.isEmpty {
         guard let symbol = Symbol("BTC-USD") else { preconditionFailure("a symbol that is one") }
-        let define = Command.instrument(Instrument(symbol: symbol))
+        let define = EngineCommand.instrument(Instrument(symbol: symbol))
         post(clients.add([define], client: 0, node: 0, isRepeatable: true))
       }
     } else {

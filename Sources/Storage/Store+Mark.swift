@@ -22,7 +22,7 @@ extension FileMark {
           guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
             return false
           }
-          return command.clientOrderIDsMax != nil
+          return command.setsIDLimit
         }
       }
       self = max(self, setsLimit ? .idLimit : .money)

@@ -43,7 +43,7 @@ struct EngineABITests {
       let (side, quantity) = (message.order.side, message.order.quantity)
       let target = sent[id] ?? .none
       let found = oracle.order(target)
-      let command: Command
+      let command: EngineCommand
       var reports: [Report] = []
       switch message.type {
       case 0:

@@ -10,12 +10,12 @@ struct LoadTapeTests {
   private static let milliseconds: UInt64 = 1_800_000_000_000
 
   /// The next frame as a node reads it.
-  private static func commands(_ tape: inout LoadTape, at time: UInt64) throws -> [Command] {
+  private static func commands(_ tape: inout LoadTape, at time: UInt64) throws -> [EngineCommand] {
     let count = tape.next.count
     var writer = ByteWriter()
     tape.writeNext(to: &writer, nowMilliseconds: time)
     return try writer.bytes.decode { (reader) throws(CodecError) in
-      var (context, commands) = (CommandContext(), [Command]())
+      var (context, commands) = (CommandContext(), [EngineCommand]())
       for _ in 0..<count {
         if let command = try reader.readCommand(head: reader.readByte("command"), &context) { commands.append(command) }
       }
@@ -29,7 +29,7 @@ struct LoadTapeTests {
       .market, nodes: 3, instrument: Self.instrument, perFrame: perFrame, operations: 6_400, idBase: 1 << 54, seed: 1)
     var engine = MatchingEngine(origins: 1)
     var events = EventTape()
-    let definition = Command.instrument(Instrument(symbol: try #require(Symbol("A"))))
+    let definition = EngineCommand.instrument(Instrument(symbol: try #require(Symbol("A"))))
     engine.apply(definition, at: Self.instrument, stamp: Stamp(milliseconds: Self.milliseconds), into: &events)
     var (sequence, ids): (UInt64, Set<ClientOrderID>) = (1, [])
     var (fills, wrong) = ([0], 0)

@@ -156,7 +156,7 @@ struct ReplicateTests {
     }
   }
 
-  private static func update(_ sequence: UInt64, _ reason: RejectReason? = nil, isFinal: Bool = true) -> NodeMessage {
+  private static func update(_ sequence: UInt64, _ reason: RejectCause? = nil, isFinal: Bool = true) -> NodeMessage {
     .updates([
       OrderUpdate(
         entry: Dot(origin: OriginIndex(0), sequence: sequence), state: reason == nil ? .open : .rejected,
@@ -193,7 +193,7 @@ struct ReplicateTests {
   func rejections() throws {
     var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
     ledger.sent(Self.frame(1, 1_000, due: 1), to: 0, cancels: 440, amends: 20)
-    for reason: RejectReason in [.notOpen, .unknownOrder, .insufficientFunds] {
+    for reason: RejectCause in [.notOpen, .unknownOrder, .insufficientFunds] {
       for isFinal in [false, true] { try ledger.take(Self.update(1, reason, isFinal: isFinal), from: 0, now: 2) }
     }
     var run = Self.run(rate: 0, ledger.outcome)

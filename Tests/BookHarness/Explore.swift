@@ -94,9 +94,9 @@ private func shrink(
   return (shortest, found)
 }
 
-extension Command {
+extension EngineCommand {
   /// The same command with one thing made plain; how many there are depends only on the kind of command.
-  fileprivate var simplifications: [Command] {
+  fileprivate var simplifications: [EngineCommand] {
     switch self {
     case .order(let order):
       let changes: [(inout Order) -> Void] = [
@@ -139,7 +139,7 @@ extension Command {
         return .amend(simpler)
       }
     case .cancelAll(let all): return [.cancelAll(CancelAll(account: all.account))]
-    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick: return []
+    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return []
     }
   }
 }

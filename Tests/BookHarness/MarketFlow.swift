@@ -46,7 +46,7 @@ struct MarketFlow {
     return Entry(command: command, dot: dot, stamp: stamp)
   }
 
-  private mutating func command(_ dot: Dot) -> Command {
+  private mutating func command(_ dot: Dot) -> EngineCommand {
     let ticks = middle + Int64(generator.below(24)) - 12
     let lots = Int64(1 + generator.below(20))
     let share = generator.below(8)

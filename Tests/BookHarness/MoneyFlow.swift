@@ -50,7 +50,7 @@ struct MoneyFlow {
 
   /// - Parameter priceTicks: about where orders are.
   /// - Returns: nil if the entry is the other flow's.
-  mutating func command(_ dot: Dot, priceTicks: Int64) -> Command? {
+  mutating func command(_ dot: Dot, priceTicks: Int64) -> EngineCommand? {
     if markets.count < symbols.count { return define(markets.count, dot) }
     if let due = repair, generator.chance(1, of: 6) {
       repair = nil
@@ -85,7 +85,7 @@ struct MoneyFlow {
 
   // MARK: Instruments
 
-  private mutating func define(_ market: Int, _ dot: Dot) -> Command {
+  private mutating func define(_ market: Int, _ dot: Dot) -> EngineCommand {
     // Balances of one unit up to some that need both words.
     var (tick, lot) = pick([
       ("0.01", "0.001"), ("1", "1"), ("0.25", "0.04"), ("0.000000001", "0.000000001"), ("5", "20"),
@@ -144,9 +144,9 @@ struct MoneyFlow {
     let market = generator.pick(0...markets.count - 1)
     var change = InstrumentChange(instrument: markets[market].dot)
     if repair == nil, generator.chance(1, of: 3) {
-      change.status = pick([.cancelOnly, .cancelOnly, .delisted])
-      repair = change.status == .delisted ? .define(market) : .resume(market)
-      if change.status == .delisted { delisted.append(change.instrument) }
+      change.tradingStatus = pick([.cancelOnly, .cancelOnly, .delisted])
+      repair = change.tradingStatus == .delisted ? .define(market) : .resume(market)
+      if change.tradingStatus == .delisted { delisted.append(change.instrument) }
       return change
     }
     if generator.chance(1, of: 6) { change.instrument = pick(delisted + [Dot(origin: OriginIndex(0), sequence: 9999)]) }
@@ -154,7 +154,7 @@ struct MoneyFlow {
     if generator.chance(1, of: 2) { change.takerFee = fee() }
     if generator.chance(1, of: 2) { change.minNotional = minimum(markets[market].instrument) }
     if generator.chance(1, of: 10) { change.minNotional = Amount(units: pick([Amount.max.units + 1, .max])) }
-    if generator.chance(1, of: 10) { change.status = .trading }
+    if generator.chance(1, of: 10) { change.tradingStatus = .trading }
     return change
   }
 

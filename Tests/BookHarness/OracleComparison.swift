@@ -19,7 +19,7 @@ enum OracleComparison {
       engine.nearbyMax = [0, 2, 32][position % 3]
       engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       let expected = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
-      if tape.events != expected { return "\(entry.dot) gave \(tape.events), the oracle \(expected)" }
+      if tape.all != expected { return "\(entry.dot) gave \(tape.all), the oracle \(expected)" }
       if settling && position % 7 == 0 { engine.settle(through: engine.undoMark) }
       if position % checkPeriod == 0, let broken = engine.brokenInvariant { return "after \(entry.dot): \(broken)" }
       if position % period == period - 1, let text = differenceInState(&engine, oracle) {

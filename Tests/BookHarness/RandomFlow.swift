@@ -3,7 +3,7 @@ import Primitives
 
 /// One entry of a test's log.
 struct Entry {
-  var command: Command?
+  var command: EngineCommand?
   var dot: Dot
   var stamp: Stamp
 }
@@ -60,7 +60,7 @@ struct RandomFlow {
 
   private mutating func happens(_ chance: UInt64) -> Bool { generator.chance(chance, of: 1000) }
 
-  private mutating func command(_ dot: Dot) -> Command? {
+  private mutating func command(_ dot: Dot) -> EngineCommand? {
     if let command = money?.command(dot, priceTicks: 1000) {
       defined = money?.instruments ?? []
       return command

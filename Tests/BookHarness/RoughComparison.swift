@@ -68,7 +68,7 @@ struct RoughComparison: ~Copyable {
     tape.removeAll()
     engine.nearbyMax = [0, 2, 32][generator.pick(0...2)]
     engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
-    let (events, expected) = (tape.events, oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp))
+    let (events, expected) = (tape.all, oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp))
     if events != expected { return "gave \(events), the oracle \(expected)" }
     tally.entries += 1
     for case .filled in events { tally.fills += 1 }

@@ -11,12 +11,12 @@ struct Venue: ~Copyable {
   var newest: Dot { Dot(origin: OriginIndex(0), sequence: engine.appliedSequence(OriginIndex(0))) }
 
   /// - Returns: why the command was rejected; nil if it was not.
-  @discardableResult mutating func apply(_ command: Command) -> RejectReason? {
+  @discardableResult mutating func apply(_ command: EngineCommand) -> RejectCause? {
     stamp = Stamp(stamp.value + 1)
     tape.removeAll()
     let dot = Dot(origin: OriginIndex(0), sequence: newest.sequence + 1)
     engine.apply(command, at: dot, stamp: stamp, into: &tape)
-    if case .rejected(_, let reason, _) = tape.events.last { return reason }
+    if case .rejected(_, let reason, _) = tape.all.last { return reason }
     return nil
   }
 

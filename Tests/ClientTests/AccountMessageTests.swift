@@ -26,7 +26,7 @@ extension RandomMessages {
         let kind = AccountEvent.Kind.allCases[$0.random.pick(0...7)]
         return AccountEvent(
           kind, $0.accountOrder(), lots: $0.lots(), trade: kind == .traded ? $0.accountTrade() : nil)
-      }, rejection: flag() ? RejectReason.allCases[random.pick(0...19)] : nil, target: dotOrNone(), isTruncated: flag())
+      }, rejection: flag() ? RejectCause.allCases[random.pick(0...19)] : nil, target: dotOrNone(), isTruncated: flag())
   }
 
   mutating func accountUpdate() -> AccountUpdate {

@@ -25,7 +25,7 @@ struct ClientSessionTests {
     return requests
   }
 
-  private func call(_ commands: [Command], after: Stamp = .zero) -> ClientCall {
+  private func call(_ commands: [EngineCommand], after: Stamp = .zero) -> ClientCall {
     .submit(commands: commands, after: after, sink: .callback { _, _ in })
   }
 
@@ -51,7 +51,7 @@ struct ClientSessionTests {
   /// The widest commands fill frames by bytes, the narrowest by count; neither is too long.
   @Test func framesAreCutAtTheirLimits() throws {
     let session = session()
-    var wide: [Command] = []
+    var wide: [EngineCommand] = []
     for position in UInt64(0)..<5_000 {
       // Far from the one before in every field that is written as a difference.
       let far: Int64 = position % 2 == 0 ? Int64.max / 4 : -(Int64.max / 4)
@@ -67,18 +67,18 @@ struct ClientSessionTests {
     session.pump()
     var splitter = FrameSplitter(bytesMax: Limits.clientFrameBytesMax)
     splitter.append(ByteBuffer(bytes: session.output.bytes))
-    var commands: [Command] = []
+    var commands: [EngineCommand] = []
     while let frame = try splitter.next() {
       guard case .submit(let submit) = try ClientRequest.decode(frame) else { Issue.record("not a submit"); return }
       #expect(submit.firstRequest == UInt64(commands.count + 1))
-      commands += submit.commands
+      commands += submit.engineCommands
     }
     let isSame = commands == wide
     #expect(isSame)
     session.output.bytes = []
     session.take([call(Array(repeating: anOrder(1), count: 9_000))], nowMilliseconds: 0)
     #expect(
-      try sent(session).map { if case .submit(let submit) = $0 { submit.commands.count } else { 0 } }
+      try sent(session).map { if case .submit(let submit) = $0 { submit.engineCommands.count } else { 0 } }
         == [4_096, 4_096, 808])
   }
 

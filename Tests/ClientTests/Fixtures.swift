@@ -2,7 +2,7 @@ import RialtoClient
 import TestSupport
 
 /// A limit order that differs from others by its price.
-func anOrder(_ price: Int64) -> Command {
+func anOrder(_ price: Int64) -> EngineCommand {
   .order(Order(instrument: Dot("0-1")!, account: AccountID(7), side: .buy, priceTicks: price, quantityLots: 1))
 }
 

@@ -102,7 +102,7 @@ import Testing
     let session = session()
     let reply = try execute(in: session)
     let refused = OrderUpdate(
-      entry: Self.entry.dot, state: .rejected, reason: RejectReason.insufficientFunds.rawValue,
+      entry: Self.entry.dot, state: .rejected, reason: RejectCause.insufficientFunds.rawValue,
       flags: [.correction, .final])
     for update in [OrderUpdate(entry: Self.entry.dot, state: .done), refused] {
       try session.receive(.updates([update]), nowMilliseconds: 0)
@@ -120,7 +120,7 @@ import Testing
     let (void, late, lost) = (session(), session(), session())
     let replies = try [void, late, lost].map(execute)
     let sealed = OrderUpdate(
-      entry: Self.entry.dot, state: .rejected, reason: RejectReason.sealed.rawValue, flags: .final)
+      entry: Self.entry.dot, state: .rejected, reason: RejectCause.sealed.rawValue, flags: .final)
     try void.receive(.updates([sealed]), nowMilliseconds: 0)
     try late.tick(nowMilliseconds: 500)
     lost.failAll(.closed)

@@ -49,7 +49,7 @@ struct NodeClockTests {
 
   @Test func rejectionsAreFollowedWithoutTheRest() async throws {
     let update = OrderUpdate(
-      entry: Dot("1-4")!, state: .rejected, reason: RejectReason.notOpen.rawValue, flags: .final)
+      entry: Dot("1-4")!, state: .rejected, reason: RejectCause.notOpen.rawValue, flags: .final)
     try await withClient(script: { request, connection in
       guard case .subscribe(let subscribe) = request else { return }
       connection.send(.answer(request: subscribe.request, .subscribed))

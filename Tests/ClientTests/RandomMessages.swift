@@ -85,7 +85,7 @@ extension RandomMessages {
       clientTimeMilliseconds: id.isNone ? 0 : number())
   }
 
-  mutating func command() -> Command {
+  mutating func command() -> EngineCommand {
     let account = AccountID(number(max: 3))
     switch random.below(6) {
     case 0: return .instrument(Instrument(symbol: symbol(), tick: increment(), lot: increment()))

@@ -9,7 +9,7 @@ struct ReconnectTests {
   private static let symbol = Symbol("A")!
   private static let foreign = SHA256().hash([1])
 
-  private func named(_ id: UInt64) -> Command {
+  private func named(_ id: UInt64) -> EngineCommand {
     .order(
       Order(
         instrument: Dot("0-1")!, account: AccountID(7), side: .buy, priceTicks: 1, quantityLots: 1,
@@ -23,7 +23,7 @@ struct ReconnectTests {
   }
 
   /// Submits with a callback, which also tells unknown outcomes.
-  private func outcomes(_ commands: [Command], _ client: RialtoClient) async throws -> [String] {
+  private func outcomes(_ commands: [EngineCommand], _ client: RialtoClient) async throws -> [String] {
     final class Told: Sendable { let all = Mutex<[Int: [Outcome]]>([:]) }
     let told = Told()
     client.submit(commands) { position, outcome in told.all.withLock { $0[position, default: []].append(outcome) } }
@@ -93,7 +93,7 @@ struct ReconnectTests {
   @Test func sendsAgainOnlyWhatTakesEffectOnce() async throws {
     let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await StandInNode())
     let client = try await reconnectingClient(first, second)
-    let transfer = Command.transfer(
+    let transfer = EngineCommand.transfer(
       Transfer(.deposit, Amount(units: 1), Asset("USD")!, account: AccountID(7), id: TransferID("t")!))
     let commands = [named(1), anOrder(2), .cancelAll(CancelAll(account: AccountID(7))), transfer, named(3)]
     #expect(try await outcomes(commands, client) == ["accepted", "unknown", "unknown", "accepted", "accepted"])
@@ -104,7 +104,7 @@ struct ReconnectTests {
     for isExecuted in [false, true] {
       let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await StandInNode())
       let client = try await reconnectingClient(first, second)
-      let cancel = Command.cancelAll(CancelAll(account: AccountID(7)))
+      let cancel = EngineCommand.cancelAll(CancelAll(account: AccountID(7)))
       let error = await #expect(throws: ClientError.self) {
         if isExecuted { _ = try await client.execute(cancel) } else { _ = try await client.submit([cancel]) }
       }
@@ -127,9 +127,9 @@ struct ReconnectTests {
 
   @Test func aRefusedCommandIsNotSentAfterALaterOneWasAccepted() async throws {
     let node = try await StandInNode { request, connection, _ in
-      guard case .submit(let submit) = request, submit.commands.count == 2 else { return false }
+      guard case .submit(let submit) = request, submit.engineCommands.count == 2 else { return false }
       connection.refuse(submit.firstRequest, .notReady, "not yet")
-      connection.accept(SubmitRequest(firstRequest: submit.firstRequest + 1, commands: [submit.commands[1]]))
+      connection.accept(SubmitRequest(firstRequest: submit.firstRequest + 1, commands: [submit.engineCommands[1]]))
       return true
     }
     let commands = [named(1), .cancelAll(CancelAll(account: AccountID(7)))]

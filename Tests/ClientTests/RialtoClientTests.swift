@@ -97,7 +97,7 @@ struct RialtoClientTests {
     try await withClient(script: { request, connection in
       guard case .submit(let submit) = request else { return }
       connection.held.append(request)
-      connection.counter += submit.commands.count
+      connection.counter += submit.engineCommands.count
       guard connection.counter == 500 else { return }
       for case .submit(let held) in connection.held.reversed() { connection.accept(held) }
     }) { client, node in
@@ -118,8 +118,8 @@ struct RialtoClientTests {
       var last: UInt64 = 0
       for case .submit(let submit) in node.asked {
         #expect(submit.firstRequest == last + 1, "numbers ascend without holes")
-        last += UInt64(submit.commands.count)
-        for (offset, command) in submit.commands.enumerated() {
+        last += UInt64(submit.engineCommands.count)
+        for (offset, command) in submit.engineCommands.enumerated() {
           if case .order(let order) = command { expected[order.priceTicks] = submit.firstRequest + UInt64(offset) }
         }
       }
@@ -169,11 +169,11 @@ struct RialtoClientTests {
     try await withClient(script: { request, connection in
       guard case .submit(let submit) = request else { return }
       connection.held.append(request)
-      connection.counter += submit.commands.count
+      connection.counter += submit.engineCommands.count
       connection.send(.pong(nonce: 0))
-      let open = unanswered.add(submit.commands.count)
+      let open = unanswered.add(submit.engineCommands.count)
       most.value.max(open, ordering: .relaxed)
-      received.add(submit.commands.count)
+      received.add(submit.engineCommands.count)
       guard open >= Limits.clientRequestsInFlightMax || connection.counter == total else { return }
       for case .submit(let held) in connection.held {
         unanswered.add(-held.commands.count)

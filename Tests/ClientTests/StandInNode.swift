@@ -36,7 +36,7 @@ final class StandInNode: Sendable {
       }
       if case .submit(let submit) = request {
         guard let obstacle = state.obstacle else { return connection.accept(submit) }
-        connection.refuse(submit.firstRequest, count: submit.commands.count, .notReady, obstacle)
+        connection.refuse(submit.firstRequest, count: submit.engineCommands.count, .notReady, obstacle)
       } else if case .query(let number, _) = request {
         connection.refuse(number, .notFound, "nothing")
       }
@@ -64,7 +64,7 @@ final class StandInNode: Sendable {
 
   var address: Address { node.address }
   var submits: [SubmitRequest] { node.asked.compactMap { if case .submit(let submit) = $0 { submit } else { nil } } }
-  var commands: [Command] { submits.flatMap(\.commands) }
+  var commands: [EngineCommand] { submits.flatMap(\.engineCommands) }
 
   func set(_ change: (inout State) -> Void) { shared.state.withLock { change(&$0) } }
 

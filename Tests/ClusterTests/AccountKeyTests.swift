@@ -31,7 +31,7 @@ import Wire
   }
 
   /// Nil for each that is taken.
-  private func refusals(_ client: RialtoClient, _ commands: [Command]) async throws -> [RequestRefusalCode?] {
+  private func refusals(_ client: RialtoClient, _ commands: [EngineCommand]) async throws -> [RequestRefusalCode?] {
     try await client.submit(commands).map { if case .refused(let refusal) = $0 { refusal.code } else { nil } }
   }
 
@@ -67,7 +67,7 @@ import Wire
 
   @Test func aKeyDoesWhatItsScopesSay() async throws {
     try await withMarket { cluster, instrument in
-      let order = Command.limit(instrument, .buy, 100, 1)
+      let order = EngineCommand.limit(instrument, .buy, 100, 1)
       let (reader, blind) = try await (connect(cluster, Self.reader), connect(cluster, Self.blind))
       #expect(try await refusals(reader, [order]) == [.wrongAccount])
       let taken = try await blind.accepted(order)
@@ -112,7 +112,7 @@ import Wire
 
   @Test func limitsHoldForOneAccountAlone() async throws {
     try await withMarket { cluster, instrument in
-      func orders(_ count: Int, of account: UInt64) -> [Command] {
+      func orders(_ count: Int, of account: UInt64) -> [EngineCommand] {
         Array(repeating: .limit(instrument, .buy, 100, 1, account: account), count: count)
       }
       let (limited, second) = try await (connect(cluster, Self.limited), connect(cluster, Self.limited))

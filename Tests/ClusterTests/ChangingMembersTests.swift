@@ -159,7 +159,7 @@ import Testing
         try await client.order(again, is: .open)
         for name in [OrderReference.dot(void), .client(id)] {
           let detail = try await client.order(name)
-          #expect(detail.dot == void && detail.status == .rejected && detail.rejectReason == .sealed && detail.isFinal)
+          #expect(detail.dot == void && detail.status == .rejected && detail.rejectCause == .sealed && detail.isFinal)
         }
         await #expect(throws: ClientError.void(void), "all up to its stamp is final, and it is not") {
           try await client.waitUntilFinal(voided, timeoutMilliseconds: 60_000)

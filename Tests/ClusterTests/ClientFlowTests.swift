@@ -33,7 +33,7 @@ import Wire
       try await told.last(of: resting.dot, is: .open)
       let cancel = try await maker.accepted(.cancel(resting), after: resting.stamp)
       let cancelled = try await told.last(of: resting.dot, is: .cancelled)
-      #expect(cancelled.cancelReason == .requested)
+      #expect(cancelled.cancelCause == .requested)
       try await told.last(of: cancel.dot, is: .done)
       let late = try await maker.accepted(.cancel(resting), after: cancel.stamp)
       try await told.rejection(of: late.dot, for: .notOpen)
@@ -58,7 +58,7 @@ import Wire
         return
       }
       #expect(refusal.code == .wrongAccount)
-      let all = Command.cancelAll(CancelAll(account: AccountID(2)))
+      let all = EngineCommand.cancelAll(CancelAll(account: AccountID(2)))
       try await told.last(of: try await other.accepted(all, after: order.stamp).dot, is: .done)
 
       try await owner.order(order.dot, is: .open)
@@ -74,7 +74,7 @@ import Wire
       let instrument = try await cluster.defineInstrument()
       let told = UpdateRecorder()
       let id = ClientOrderID("my order 7")!
-      let command = Command.limit(instrument, .buy, 100, 5, id: id)
+      let command = EngineCommand.limit(instrument, .buy, 100, 5, id: id)
       let first = try await cluster.connect("n1").accepted(command)
       var clients: [RialtoClient] = []
       for name in cluster.names { clients.append(try await cluster.connect(name, onUpdates: told.record)) }
@@ -138,12 +138,12 @@ import Wire
       let told = UpdateRecorder()
       let client = try await cluster.connect("n1", onUpdates: told.record)
       let nowhere = Dot(origin: OriginIndex(900), sequence: 12)
-      var stale = Command.limit(instrument, .buy, 10, 1, id: ClientOrderID(5))
+      var stale = EngineCommand.limit(instrument, .buy, 10, 1, id: ClientOrderID(5))
       if case .order(var order) = stale {
         order.clientTimeMilliseconds = nowMilliseconds() - 3_600_000
         stale = .order(order)
       }
-      let cases: [(Command, RejectReason)] = [
+      let cases: [(EngineCommand, RejectCause)] = [
         (.limit(instrument, .buy, 10, 0), .invalidQuantity),
         (.limit(instrument, .sell, 10, -5), .invalidQuantity),
         (.limit(instrument, .buy, 10, .min), .invalidQuantity),
@@ -169,7 +169,7 @@ import Wire
         ),
       ]
       // Good ones in between, all in one frame.
-      let good = Command.limit(instrument, .buy, 3, 1)
+      let good = EngineCommand.limit(instrument, .buy, 3, 1)
       let outcomes = try await client.submit(cases.flatMap { [$0.0, good] })
       for (index, outcome) in outcomes.enumerated() {
         guard case .accepted(let acceptance) = outcome else {

@@ -37,7 +37,7 @@ import Testing
       try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
       var client = try await cluster.connect("n1")
       let instrument = try await client.openMarket()
-      func order(_ id: UInt64) async throws -> Command {
+      func order(_ id: UInt64) async throws -> EngineCommand {
         .order(
           Order(
             instrument: instrument, account: AccountID(1), side: .buy, timeInForce: .immediateOrCancel, priceTicks: 10,

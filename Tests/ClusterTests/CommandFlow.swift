@@ -29,7 +29,7 @@ struct CommandFlow: ~Copyable {
     return run
   }
 
-  private mutating func apply(_ command: Command?, at origin: Int, _ run: inout AppliedRun) {
+  private mutating func apply(_ command: EngineCommand?, at origin: Int, _ run: inout AppliedRun) {
     sequences[origin] += 1
     milliseconds += generator.below(50) + 1
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
@@ -44,7 +44,7 @@ struct CommandFlow: ~Copyable {
 
   private mutating func account() -> AccountID { AccountID(generator.below(4) + 1) }
 
-  private mutating func command() -> Command? {
+  private mutating func command() -> EngineCommand? {
     switch generator.below(20) {
     case 0: return nil
     case 1: return .cancelAll(CancelAll(account: account()))

@@ -17,7 +17,7 @@ import Testing
     try await Comparison(try await source(cluster, one), try await source(cluster, other)).report()
   }
 
-  private static func order(_ instrument: Dot, _ price: Int64, _ side: Side = .buy) -> Command {
+  private static func order(_ instrument: Dot, _ price: Int64, _ side: Side = .buy) -> EngineCommand {
     .order(
       Order(
         instrument: instrument, account: AccountID(1), side: side, priceTicks: price, quantityLots: 5))

@@ -8,7 +8,7 @@ import Testing
 @Suite(.endsIfItHangs) struct ExpiryTests {
   private func order(
     _ instrument: Dot, _ price: Int64, lots: Int64, stop: Int64 = 0, until expiry: Stamp
-  ) -> Command {
+  ) -> EngineCommand {
     .order(
       Order(
         instrument: instrument, account: AccountID(1), side: .buy, type: stop == 0 ? .limit : .stopLimit,
@@ -18,7 +18,7 @@ import Testing
   /// Submits commands at once that name a date soon after their stamps; later if this machine is that slow, when those
   /// before had no effect.
   private func submit(
-    to client: RialtoClient, _ commands: (Stamp) -> [Command]
+    to client: RialtoClient, _ commands: (Stamp) -> [EngineCommand]
   ) async throws -> (acceptances: [Acceptance], expiry: Stamp) {
     for milliseconds in [1_500, 6_000, 24_000] as [UInt64] {
       let expiry = Stamp(milliseconds: nowMilliseconds() + milliseconds)

@@ -29,7 +29,7 @@ import Testing
       apply(.transfer(Transfer(.deposit, 1_000, btc, of: 2, id: "2")))
     }
 
-    @discardableResult mutating func apply(_ command: Command) -> Dot {
+    @discardableResult mutating func apply(_ command: EngineCommand) -> Dot {
       let origin = runs.count % 2
       if origin == 0 { stamp = Stamp(milliseconds: stamp.milliseconds + 250) }
       bases[origin] += 1
@@ -37,7 +37,7 @@ import Testing
       var tape = EventTape()
       engine.apply(command, at: dot, stamp: stamp, into: &tape)
       var run = AppliedRun()
-      run.append(dot: dot, entry: Entry(stamp: stamp, payload: .command(command)), events: tape.events)
+      run.append(dot: dot, entry: Entry(stamp: stamp, payload: .command(command)), events: tape.all)
       runs.append(run)
       if case .order(let order) = command { states[dot] = OrderState(order, dot, stamp) }
       for event in run.events(at: 0) {

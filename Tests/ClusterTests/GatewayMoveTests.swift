@@ -20,7 +20,7 @@ import Testing
           configure: { ($0.isSecure, $0.writers.probationMicroseconds) = (isSecure, 600_000_000) })
       }
       try await cluster.waitForMembers(cluster.names, at: "n3")
-      let definition = Command.instrument(Instrument(symbol: TestCluster.symbol))
+      let definition = EngineCommand.instrument(Instrument(symbol: TestCluster.symbol))
       let instrument = try await cluster.administrator("n3").accepted(definition).dot
       var configuration = GatewayConfiguration(
         listen: Address(host: "127.0.0.1", port: 0), nodes: [try cluster.address("n3")],

@@ -12,7 +12,7 @@ import Testing
 @Suite(.endsIfItHangs) struct HTTPTradingTests {
   private let symbol = "symbol=\(TestCluster.symbol)"
 
-  private func settle(_ command: Command, at client: RialtoClient) async throws {
+  private func settle(_ command: EngineCommand, at client: RialtoClient) async throws {
     try await client.waitUntilFinal(client.accepted(command), timeoutMilliseconds: UInt64(Patience.milliseconds))
   }
 

@@ -76,7 +76,7 @@ import Wire
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       let raw = try await cluster.rawClient(to: "n1")
-      let commands = [Command.limit(.none, .buy, 1, 1, account: 9), .limit(.none, .buy, 1, 1, account: 9)]
+      let commands = [EngineCommand.limit(.none, .buy, 1, 1, account: 9), .limit(.none, .buy, 1, 1, account: 9)]
       raw.send(.ownUpdates(false))
       raw.send(.submit(SubmitRequest(firstRequest: 10, commands: commands)))
       raw.send(.submit(SubmitRequest(firstRequest: 11, commands: commands)))

@@ -15,7 +15,7 @@ import Testing
     }
   }
 
-  private func quoteOrder(_ instrument: Dot, value: Int64) -> Command {
+  private func quoteOrder(_ instrument: Dot, value: Int64) -> EngineCommand {
     .order(Order(instrument: instrument, account: AccountID(1), side: .buy, quoteValue: value))
   }
 
@@ -52,7 +52,7 @@ import Testing
       let again = try await buyer.outcome(of: large)
       #expect(again.isRepeat && again.rejection == .insufficientFunds)
       let others = (0...100).map { Transfer(.deposit, 1, of: 9, id: "o\($0)") }
-      _ = try await buyer.submit(others.map(Command.transfer))
+      _ = try await buyer.submit(others.map(EngineCommand.transfer))
       try await buyer.done(.transfer(Transfer(.withdrawal, 1, of: 1, id: "w1")))
 
       let newest = try await buyer.transfers(count: 2)
@@ -126,7 +126,7 @@ import Testing
       #expect(try await buyer.book(symbol: TestCluster.symbol, level: .final).bids.map(\.priceTicks) == [7])
       #expect(try await buyer.trades(symbol: TestCluster.symbol).isEmpty)
       #expect(try await buyer.finalTrades(of: old).map(\.quantityLots) == [2])
-      #expect(try await seller.finalOrders(of: old).map(\.detail.cancelReason) == [.delisted])
+      #expect(try await seller.finalOrders(of: old).map(\.detail.cancelCause) == [.delisted])
     }
   }
 
@@ -145,12 +145,12 @@ import Testing
         if case .updates(let updates) = try NodeMessage.decode($0) { updates.first } else { nil }
       }
       let refused = try #require(update?.entry)
-      #expect(update?.rejectReason == .invalidQuantity)
-      #expect(try await buyer.order(refused, is: .rejected).rejectReason == .insufficientFunds)
+      #expect(update?.rejectCause == .invalidQuantity)
+      #expect(try await buyer.order(refused, is: .rejected).rejectCause == .insufficientFunds)
       guard case .order(let detail)? = try await ask(2, .order(.dot(refused), .tentative)) else {
         throw TimedOut(description: "no order")
       }
-      #expect(detail.rejectReason == .invalidQuantity && detail.instrument.isNone)
+      #expect(detail.rejectCause == .invalidQuantity && detail.instrument.isNone)
 
       try await seller.settled(.limit(instrument, .sell, 10, 500, account: 2))
       old.send(.subscribe(SubscribeRequest(request: 3, symbol: nil, content: .accountOrders)))
@@ -183,7 +183,7 @@ import Testing
     try await withMarket { _, buyer, _, _ in
       let tick = try await refusalCode { _ = try await buyer.execute(.tick) }
       #expect(tick == .malformed)
-      let timer = Command.cancelAfter(CancelAfter(account: AccountID(2), milliseconds: 1))
+      let timer = EngineCommand.cancelAfter(CancelAfter(account: AccountID(2), milliseconds: 1))
       #expect(try await refusalCode { _ = try await buyer.execute(timer) } == .wrongAccount)
     }
   }
@@ -206,7 +206,8 @@ import Testing
         Transfer(.payment(to: AccountID(1)), 1, btc, of: 2, id: "p")
       )
       for command in [
-        Command.transfer(Transfer(.deposit, 1, of: 1, id: "d")), .transfer(Transfer(.withdrawal, 1, of: 1, id: "w")),
+        EngineCommand.transfer(Transfer(.deposit, 1, of: 1, id: "d")),
+        .transfer(Transfer(.withdrawal, 1, of: 1, id: "w")),
         .transfer(others), .change(InstrumentChange(instrument: instrument, takerFee: .zero)), .instrument(.funded),
       ] {
         #expect(try await refusalCode { _ = try await trader.execute(command) } == .wrongAccount, "\(command)")
@@ -231,8 +232,8 @@ import Testing
       #expect(try await reader.transfer(id: TransferID("second")!, owner: nil) == nil)
       #expect(try await blind.listings().count == 1)
 
-      let quote = Command.order(Order(instrument: instrument, account: AccountID(4), side: .buy, quoteValue: 10))
-      let paid = Command.transfer(Transfer(.payment(to: AccountID(1)), 1, of: 4, id: "s"))
+      let quote = EngineCommand.order(Order(instrument: instrument, account: AccountID(4), side: .buy, quoteValue: 10))
+      let paid = EngineCommand.transfer(Transfer(.payment(to: AccountID(1)), 1, of: 4, id: "s"))
       let codes = try await slow.submit([quote, paid, quote, paid]).map { outcome -> RequestRefusalCode? in
         if case .refused(let refusal) = outcome { refusal.code } else { nil }
       }

@@ -26,8 +26,8 @@ import Testing
             for round in 0..<5 {
               try await client.accepted(.limit(instrument, .buy, 100, 1))
               let outcome = try await client.outcome(of: Transfer(.withdrawal, 100, of: 1, id: "w\(node)-\(round)"))
-              #expect(outcome.rejection == nil || outcome.rejection == .insufficientFunds)
-              if outcome.rejection == nil { withdrawn += 100 }
+              #expect(outcome.rejectCause == nil || outcome.rejectCause == .insufficientFunds)
+              if outcome.rejectCause == nil { withdrawn += 100 }
               #expect(try await client.funds().balances.allSatisfy { $0.free + $0.locked <= Amount(whole: 1_000) })
             }
             return withdrawn
@@ -83,7 +83,7 @@ import Testing
       try await cluster.partition([])
       let error = await #expect(throws: ClientError.self) { try await pending.value }
       guard case .void? = error else { throw TimedOut(description: "not void: \(String(describing: error))") }
-      #expect(try await first.order(order, is: .rejected).rejectReason == .insufficientFunds)
+      #expect(try await first.order(order, is: .rejected).rejectCause == .insufficientFunds)
       let again = try await first.outcome(of: lost)
       #expect(!again.isRepeat && again.rejection == .insufficientFunds)
       _ = try await clients.quiet()
@@ -98,7 +98,7 @@ import Testing
       #expect(try await clients[1].funds().deadline?.milliseconds == long.stamp.milliseconds + 3_600_000)
       #expect(try await clients[1].status().cancelAfters == 1)
       try await clients[1].done(.cancelAfter(CancelAfter(account: AccountID(1), milliseconds: 100)))
-      #expect(try await clients[2].order(order, is: .cancelled).cancelReason == .cancelAfter)
+      #expect(try await clients[2].order(order, is: .cancelled).cancelCause == .cancelAfter)
       _ = try await clients.quiet()
       let funds = try await clients[0].funds()
       #expect(funds.balances == [Balance(1, usd, free: 1_000)] && funds.deadline == nil)

@@ -40,9 +40,9 @@ extension RialtoClient {
 
   /// Executes a command that must take effect.
   @discardableResult
-  func done(_ command: Command) async throws -> Acceptance {
+  func done(_ command: EngineCommand) async throws -> Acceptance {
     let outcome = try await onceReady { try await execute(command, timeoutMilliseconds: 60_000) }
-    try #require(outcome.rejection == nil)
+    try #require(outcome.rejectCause == nil)
     return outcome.acceptance
   }
 
@@ -52,7 +52,7 @@ extension RialtoClient {
 
   /// Submits an order and waits until its entry is final.
   @discardableResult
-  func settled(_ command: Command) async throws -> Acceptance {
+  func settled(_ command: EngineCommand) async throws -> Acceptance {
     let acceptance = try await accepted(command)
     try await waitUntilFinal(acceptance, timeoutMilliseconds: 60_000)
     return acceptance

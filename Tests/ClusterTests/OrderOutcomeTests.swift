@@ -14,7 +14,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
       try await client.accepted(.limit(instrument, .sell, 5, 9))
-      let order = Command.order(
+      let order = EngineCommand.order(
         Order(
           instrument: instrument, account: AccountID(1), side: .buy, priceTicks: 5, quantityLots: 2, postOnly: true,
           clientOrderID: ClientOrderID(7), clientTimeMilliseconds: nowMilliseconds()))
@@ -24,7 +24,7 @@ import Testing
         if isFinal { _ = try await [client].rested() }
         for reference in [.dot(first.dot), .dot(again.dot), .client(ClientOrderID(7))] as [OrderReference] {
           let found = try await client.order(reference, level: isFinal ? .final : .tentative)
-          #expect(found.dot == first.dot && found.rejectReason == .wouldTrade, "\(reference), final: \(isFinal)")
+          #expect(found.dot == first.dot && found.rejectCause == .wouldTrade, "\(reference), final: \(isFinal)")
         }
       }
     }

@@ -195,7 +195,7 @@ import Testing
     func page<Row: Hashable>(_ rows: [Row]) -> [AnyHashable] {
       Array(window.isFromEnd ? rows.suffix(window.count) : rows.prefix(window.count))
     }
-    let orders = try everyOrder(store).filter { $0.order.account == account && $0.rejectReason != .repeated }
+    let orders = try everyOrder(store).filter { $0.order.account == account && $0.rejectCause != .repeated }
     let (dots, fills) = (Set(orders.map(\.dot)), try store.fills(from: 1, count: .max).filter(window.holds))
     let inTime = orders.filter { (window.since...window.until).contains($0.stamp.milliseconds) }
     let byNumber = orders.sorted { ($0.name.orderNumber, $0.dot) < ($1.name.orderNumber, $1.dot) }

@@ -59,7 +59,7 @@ import Testing
       var last: Acceptance?
       while elsewhere < 5 {
         if count == 20 { try cluster.server(first).stop() }
-        let orders = (count + 1...count + 4).map { Command.limit(instrument, .buy, 1, 1, id: ClientOrderID($0)) }
+        let orders = (count + 1...count + 4).map { EngineCommand.limit(instrument, .buy, 1, 1, id: ClientOrderID($0)) }
         count += 4
         for outcome in try await client.submit(orders) {
           guard case .accepted(let acceptance) = outcome else { throw TimedOut(description: "\(outcome)") }
@@ -78,7 +78,7 @@ import Testing
       let first = client.welcome.nodeName
       try await cluster.partition([[first], cluster.names.filter { $0 != first }])
       let outcome = try await client.transfer(Transfer(.deposit, 5, of: 1, id: "late"), timeoutMilliseconds: 60_000)
-      #expect(outcome.rejection == nil && client.welcome.nodeName != first)
+      #expect(outcome.rejectCause == nil && client.welcome.nodeName != first)
       #expect(try await client.funds().balances == [Balance(1, usd, free: 10_005)])
     }
   }

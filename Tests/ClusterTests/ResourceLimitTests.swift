@@ -73,7 +73,7 @@ import Testing
         })
       let instrument = try await cluster.defineInstrument()
       let client = try await cluster.connect("n1")
-      let order = Command.limit(instrument, .buy, 7, 1)
+      let order = EngineCommand.limit(instrument, .buy, 7, 1)
       let resting = try await client.accepted(order)
       try await eventually("memory is reserved for the order") { level.reserved.load(ordering: .relaxed) > 0 }
       level.percent.store(95, ordering: .relaxed)

@@ -17,7 +17,7 @@ import Wire
       let instrument = try await source.ask { client in
         try await client.accepted(.instrument(Instrument(symbol: TestCluster.symbol))).dot
       }
-      var commands: [Command] = []
+      var commands: [EngineCommand] = []
       for index in 0..<Int64(Self.levels) {
         commands.append(.limit(instrument, .buy, 1_000_000_000 - index * 1_000_000 / 2, 1 << 40))
         commands.append(.limit(instrument, .sell, 2_000_000_000 + index * 1_000_000, 1 << 40))

@@ -8,7 +8,7 @@ import Testing
 extension RialtoClient {
   /// Submits one command and expects it to be taken. A node that has just started may want a moment.
   @discardableResult
-  func accepted(_ command: Command, after: Stamp = .zero) async throws -> Acceptance {
+  func accepted(_ command: EngineCommand, after: Stamp = .zero) async throws -> Acceptance {
     try await eventually("the node takes orders") {
       switch try await self.submit([command], after: after)[0] {
       case .accepted(let acceptance): return acceptance
@@ -53,18 +53,18 @@ extension RialtoClient {
 
 func nowMilliseconds() -> UInt64 { UInt64(Date().timeIntervalSince1970 * 1000) }
 
-extension Command {
+extension EngineCommand {
   static func limit(
     _ instrument: Dot, _ side: Side, _ price: Int64, _ quantity: Int64, account: UInt64 = 1,
     id: ClientOrderID = .none, timeInForce: TimeInForce = .goodTillCancel
-  ) -> Command {
+  ) -> EngineCommand {
     .order(
       Order(
         instrument: instrument, account: AccountID(account), side: side, timeInForce: timeInForce, priceTicks: price,
         quantityLots: quantity, clientOrderID: id, clientTimeMilliseconds: id.isNone ? 0 : nowMilliseconds()))
   }
 
-  static func cancel(_ acceptance: Acceptance, account: UInt64 = 1) -> Command {
+  static func cancel(_ acceptance: Acceptance, account: UInt64 = 1) -> EngineCommand {
     .cancel(
       Cancel(account: AccountID(account), target: .dot(acceptance.dot), targetStamp: acceptance.stamp))
   }
@@ -86,11 +86,11 @@ struct TestFlow {
   }
 
   /// One order, of a client order id that no other flow uses.
-  mutating func order() -> (id: UInt64, command: Command) {
+  mutating func order() -> (id: UInt64, command: EngineCommand) {
     let id = nextID
     nextID += 1
     let price = 1_000 + Int64(generator.pick(0...20))
-    let command = Command.limit(
+    let command = EngineCommand.limit(
       instrument, generator.chance(1, of: 2) ? .buy : .sell, price, Int64(generator.pick(1...9)), account: account,
       id: ClientOrderID(id))
     return (id, command)
@@ -133,11 +133,11 @@ final class UpdateRecorder: Sendable {
   /// Waits until the newest update of an entry is a rejection for this reason. An entry that comes before its target
   /// may be rejected for another one first.
   @discardableResult
-  func rejection(of entry: Dot, for reason: RejectReason) async throws -> OrderUpdate {
+  func rejection(of entry: Dot, for reason: RejectCause) async throws -> OrderUpdate {
     do {
       return try await eventually("rejection of \(entry): \(reason)") {
         let last = self.all(of: entry).last
-        return last?.rejectReason == reason ? last : nil
+        return last?.rejectCause == reason ? last : nil
       }
     } catch let error as TimedOut {
       throw TimedOut(description: "\(error.description); told: \(all(of: entry))")

@@ -42,7 +42,7 @@ import Testing
         told = entries.flatMap(\.events).filter { $0.order.dot == void }
         if !told.isEmpty { break }
       }
-      #expect(told.map(\.order.detail.rejectReason) == [.sealed])
+      #expect(told.map(\.order.detail.rejectCause) == [.sealed])
       for name in cluster.names {
         try await cluster.connect(name).order(void, is: .rejected)
       }
@@ -81,7 +81,7 @@ import Testing
       try await cluster.connect(name).accepted(.cancelAll(CancelAll(account: AccountID(1))))
       try await cluster.partition([])
       let detail = try await cluster.connect("n2").order(void.dot, is: .cancelled)
-      #expect(detail.cancelReason == .cancelAll)
+      #expect(detail.cancelCause == .cancelAll)
     }
   }
 }

@@ -154,7 +154,7 @@ struct FlowDriverTests {
     let report = await driver.run(try Self.fundedFlow(deposits: 1_200))
     #expect(report.isGood && report.total.accepted == 1_202)
     let steps = node.asked.compactMap { request -> String? in
-      if case .submit(let submit) = request { return "\(submit.commands.count)" }
+      if case .submit(let submit) = request { return "\(submit.engineCommands.count)" }
       if case .query(_, .finality) = request { return "final" }
       return nil
     }
@@ -207,7 +207,7 @@ struct FlowDriverTests {
 
   @Test func whatARandomFlowMayMeetIsNoFailure() {
     var report = FlowReport(total: FlowCounts(), nodes: [], duration: .seconds(1))
-    for reason in [RejectReason.notOpen, .wouldTrade, .repeated, .invalidPrice] {
+    for reason in [RejectCause.notOpen, .wouldTrade, .repeated, .invalidPrice] {
       report.total.rejections.add(reason)
     }
     #expect(report.failures == 4)
@@ -262,7 +262,7 @@ extension ScriptedNode {
         switch deed(frames.add(1, ordering: .relaxed).oldValue) {
         case .accept: connection.accept(submit)
         case .refuse(let refusal):
-          let (first, count) = (submit.firstRequest, submit.commands.count)
+          let (first, count) = (submit.firstRequest, submit.engineCommands.count)
           connection.send(.refused(RefusedRun(firstRequest: first, count: count, refusal: refusal)))
         case .hangUp: connection.close()
         }
@@ -276,9 +276,9 @@ extension ScriptedNode {
   }
 
   /// The commands of each frame, in order.
-  private var frames: [[Command]] {
-    asked.compactMap { if case .submit(let submit) = $0 { submit.commands } else { nil } }
+  private var frames: [[EngineCommand]] {
+    asked.compactMap { if case .submit(let submit) = $0 { submit.engineCommands } else { nil } }
   }
   fileprivate var frameSizes: [Int] { frames.map(\.count) }
-  fileprivate var commands: [Command] { frames.flatMap(\.self) }
+  fileprivate var commands: [EngineCommand] { frames.flatMap(\.self) }
 }

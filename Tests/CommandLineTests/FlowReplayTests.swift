@@ -138,7 +138,7 @@ struct FlowReplayTests {
       engine.apply(.instrument(Instrument(symbol: symbol)), at: instrument, stamp: Stamp(1 << 40), into: &tape)
     }
 
-    mutating func apply(_ command: Command) {
+    mutating func apply(_ command: EngineCommand) {
       sequence += 1
       let start = tape.end
       let dot = Dot(origin: OriginIndex(0), sequence: sequence)

@@ -161,7 +161,7 @@ struct OrderPlaceTests {
     let first = record.dot
     var submission = Submission(dot: Dot(origin: OriginIndex(2), sequence: 9), stamp: Stamp(5))
     submission.update = OrderUpdate(
-      entry: submission.dot, state: .rejected, reason: RejectReason.repeated.rawValue, other: first)
+      entry: submission.dot, state: .rejected, reason: RejectCause.repeated.rawValue, other: first)
     #expect(submission.isGood && submission.stateWord == "repeats 1-3, which stands")
     var detail = OrderDetail(
       dot: first, stamp: Stamp(1), symbol: record.instrument.symbol, account: AccountID(1), side: .buy, type: .limit,
@@ -170,7 +170,7 @@ struct OrderPlaceTests {
     submission.first = detail
     #expect(submission.isGood && submission.stateWord == "repeats 1-3, which stands")
     detail.status = .rejected
-    detail.reason = RejectReason.wouldTrade.rawValue
+    detail.reason = RejectCause.wouldTrade.rawValue
     submission.first = detail
     #expect(!submission.isGood && submission.stateWord == "repeats 1-3, which was rejected (wouldTrade)")
   }

@@ -10,7 +10,7 @@ import Testing
     let market = DemoMarket.all[market]
     let listing = Listing(dot: Dot(origin: OriginIndex(0), sequence: 1), instrument: market.instrument)
     let start = market.instrument.ticks(near: Double(market.price))
-    func commands(at midTicks: Int64, _ open: [OrderDetail]) -> [Command] {
+    func commands(at midTicks: Int64, _ open: [OrderDetail]) -> [EngineCommand] {
       QuoteLadder(listing: listing, account: AccountID(101), side: side, midTicks: midTicks).commands(for: open)
     }
     let open = commands(at: start, []).enumerated().compactMap { place, command -> OrderDetail? in

@@ -393,9 +393,9 @@ struct ReplayTests {
   }
 
   @Test func reasonsAreCounted() {
-    var counts = ReasonCounts<CancelReason>()
+    var counts = ReasonCounts<CancelCause>()
     #expect(counts.text == "0" && counts.json.text == "{}")
-    for reason in [CancelReason.market, .tombstone, .tombstone] { counts.add(reason) }
+    for reason in [CancelCause.market, .tombstone, .tombstone] { counts.add(reason) }
     #expect(counts.text == "3: tombstone 2, market 1")
     #expect(counts.json.text == #"{"tombstone":2,"market":1}"#)
   }

@@ -15,6 +15,7 @@ enum GoldenFormat {
     case .command(.change(let change)): text(change)
     case .command(.cancelAfter(let after)): "cancel-after account=\(after.account) milliseconds=\(after.milliseconds)"
     case .command(.tick): "tick"
+    case .command(.rememberIDs(let count)): "remember-ids \(count)"
     case .command(.order(let order)): text(order)
     case .command(.cancel(let cancel)):
       "cancel account=\(cancel.account) \(text(cancel.target))" + after(cancel.targetStamp)
@@ -70,15 +71,15 @@ enum GoldenFormat {
 
   private static func text(_ change: InstrumentChange) -> String {
     var out = "change instrument=\(change.instrument)"
-    if let status = change.status { out += " status=\(name(status))" }
+    if let status = change.tradingStatus { out += " status=\(name(status))" }
     if let fee = change.makerFee { out += " maker=\(fee)" }
     if let fee = change.takerFee { out += " taker=\(fee)" }
     if let minimum = change.minNotional { out += " minimum=\(minimum)" }
     return out
   }
 
-  private static func name(_ status: InstrumentStatus) -> String {
-    switch status {
+  private static func name(_ status: TradingStatus) -> String {
+    switch status.nearest {
     case .trading: "trading"
     case .cancelOnly: "cancel-only"
     case .delisted: "delisted"

@@ -87,8 +87,8 @@ import Testing
         var context = CommandContext()
         for entry in item.entries {
           switch entry.payload {
-          case .fill: heads.insert(PayloadKind.fill.rawValue << 4)
-          case .checkpoint: heads.insert(PayloadKind.checkpoint.rawValue << 4)
+          case .fill: heads.insert(EntryKind.fill.rawValue << 4)
+          case .checkpoint: heads.insert(EntryKind.checkpoint.rawValue << 4)
           case .command(let command):
             var writer = ByteWriter()
             writer.write(command: command, &context)

@@ -320,7 +320,7 @@ enum GoldenVectors {
     else { preconditionFailure("assets and rates") }
     let five = Amount(units: 5_000_000_000_000_000_000)
     let funding = Funding(base: btc, quote: usd, makerFee: low, takerFee: all, minNotional: five)
-    let instruments: [Command] = [
+    let instruments: [EngineCommand] = [
       .instrument(Instrument(symbol: symbol, tick: increment(1, 2), lot: increment(1, 8), funding: funding)),
       .change(InstrumentChange(instrument: instrument)),
       .change(InstrumentChange(instrument: instrument, status: .cancelOnly, takerFee: low)),
@@ -328,13 +328,13 @@ enum GoldenVectors {
         InstrumentChange(instrument: instrument, status: .trading, makerFee: .zero, takerFee: all, minNotional: .max)),
       .change(InstrumentChange(instrument: Dot(origin: OriginIndex(.max), sequence: .max), status: .delisted)),
     ]
-    let transfers: [Command] = [
+    let transfers: [EngineCommand] = [
       .transfer(Transfer(.deposit, five, usd, account: account, id: id("d1"))),
       .transfer(Transfer(.withdrawal, Amount(units: 1), btc, account: .fees, id: TransferID(12))),
       .transfer(Transfer(.payment(to: AccountID(.max)), Amount(units: .max), usd, account: account, id: .none)),
     ]
     // The second order has the account of the first: the commands between them leave the state alone.
-    let orders: [Command] = [
+    let orders: [EngineCommand] = [
       .order(Order(instrument: instrument, account: account, side: .buy, quoteValue: 1 << 62)),
       .cancelAfter(CancelAfter(account: AccountID(8), milliseconds: 30_000)),
       .cancelAfter(CancelAfter(account: AccountID(8), milliseconds: 0)), .tick, transfers[1],

@@ -77,7 +77,7 @@ struct AppliedRunTests {
     #expect(run.isEmpty)
     #expect(run.lastKey == nil)
     let dots = (1...3).map { Dot(origin: OriginIndex(4), sequence: $0) }
-    let events: [[OrderEvent]] = [
+    let events: [[EngineEvent]] = [
       [.accepted(order: dots[0]), .rested(order: dots[0], openLots: 1)], [], [.instrumentDefined(entry: dots[2])],
     ]
     for (index, dot) in dots.enumerated() {

@@ -5,12 +5,12 @@ import Testing
 
 /// A run keeps entries and events packed. It must give back what plain arrays would.
 @Suite struct PackedRunTests {
-  private static func event(_ random: inout RandomPayloads) -> OrderEvent {
+  private static func event(_ random: inout RandomPayloads) -> EngineEvent {
     let (dot, other, lots, open) = (random.dot(), random.dot(), random.signed(), random.signed())
     let fill = Fill(
       instrument: random.dot(), maker: dot, taker: other, takerSide: .sell, priceTicks: random.signed(),
       quantityLots: lots, makerOpenLots: open, takerOpenLots: random.signed())
-    let events: [OrderEvent] = [
+    let events: [EngineEvent] = [
       .accepted(order: dot), .waiting(order: dot, openLots: open), .triggered(order: dot),
       .rested(order: dot, openLots: open), .refreshed(order: dot, visibleLots: lots), .filled(fill), .filled(fill),
       .cancelled(order: dot, reason: .selfTrade, openLots: open), .expired(order: dot, openLots: open),

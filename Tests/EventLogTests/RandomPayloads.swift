@@ -121,20 +121,21 @@ struct RandomPayloads {
 
   mutating func change() -> InstrumentChange {
     var change = InstrumentChange(instrument: dot())
-    if generator.chance(1, of: 2) { change.status = InstrumentStatus.allCases[generator.pick(0...2)] }
+    if generator.chance(1, of: 2) { change.tradingStatus = TradingStatus.allCases[generator.pick(0...2)] }
     if generator.chance(1, of: 2) { change.makerFee = rate() }
     if generator.chance(1, of: 2) { change.takerFee = rate() }
     if generator.chance(1, of: 2) { change.minNotional = amount() }
     return change
   }
 
-  mutating func kind() -> PayloadKind { PayloadKind.allCases[generator.pick(0...PayloadKind.allCases.count - 1)] }
+  mutating func kind() -> EntryKind { EntryKind.allCases[generator.pick(0...EntryKind.allCases.count - 1)] }
 
-  mutating func command(_ kind: PayloadKind) -> Command {
+  mutating func command(_ kind: EntryKind) -> EngineCommand {
     switch kind {
     case .instrument: .instrument(instrument())
     case .transfer: .transfer(transfer())
-    case .change: generator.chance(1, of: 8) ? .rememberIDs(atMost: number()) : .change(change())
+    case .change: .change(change())
+    case .rememberIDs: .rememberIDs(atMost: number())
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
     case .tick: .tick
     case .cancel: .cancel(Cancel(account: account(), target: target(), targetStamp: stamp()))
@@ -149,14 +150,14 @@ struct RandomPayloads {
     Hash256(word0: generator.next(), word1: number(), word2: number(), word3: number())
   }
 
-  mutating func payload(_ kind: PayloadKind) -> Payload {
+  mutating func payload(_ kind: EntryKind) -> Payload {
     switch kind {
     case .fill:
       .fill(FillAttestation(maker: dot(), taker: dot(), priceTicks: signed(), quantityLots: signed()))
     case .checkpoint:
       .checkpoint(
         CheckpointAttestation(number: number(), fills: number(), bookHash: hash(), checkpointHash: hash()))
-    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick:
+    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs:
       .command(command(kind))
     }
   }
@@ -207,7 +208,7 @@ func encode(_ header: BatchHeader, _ entries: some Sequence<Entry>) -> [UInt8] {
 }
 
 /// One command in a run of its own.
-func encode(_ command: Command) -> [UInt8] {
+func encode(_ command: EngineCommand) -> [UInt8] {
   var writer = ByteWriter()
   var context = CommandContext()
   writer.write(command: command, &context)
@@ -215,7 +216,7 @@ func encode(_ command: Command) -> [UInt8] {
 }
 
 /// Reads a run of one command that fills all of `bytes`.
-func decodeCommand(_ bytes: [UInt8]) throws(CodecError) -> Command? {
+func decodeCommand(_ bytes: [UInt8]) throws(CodecError) -> EngineCommand? {
   try bytes.withReader { (reader) throws(CodecError) in
     var context = CommandContext()
     let command = try reader.readCommand(head: try reader.readByte("head"), &context)

@@ -18,7 +18,7 @@ struct RefusalTests {
   }
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
-    for kind in UInt8.min...15 where PayloadKind(rawValue: kind) == nil {
+    for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind == 13 {
       // Kind 13 without flags sets the limit of client order ids.
       for flags in UInt8.min...15 where kind != 13 || flags != 0 {
         #expect(
@@ -44,10 +44,10 @@ struct RefusalTests {
 
   /// All heads of known kinds: flags that the kind does not have are refused whatever follows.
   @Test func unusedFlagsAreRefused() {
-    let used: [PayloadKind: UInt8] = [
+    let used: [EntryKind: UInt8] = [
       .instrument: 1, .order: 15, .cancel: 7, .amend: 7, .cancelAll: 7, .fill: 0, .checkpoint: 0,
     ]
-    for kind in PayloadKind.allCases {
+    for kind in EntryKind.allCases where kind != .rememberIDs {
       for flags in UInt8.min...15 where flags & ~(used[kind] ?? 0) != 0 {
         let bytes = [1, 0, 1, 1, 9, kind.rawValue << 4 | flags] + [UInt8](repeating: 1, count: 80)
         guard case .invalid(let field) = refusal(bytes) else {

@@ -6,13 +6,13 @@ import Testing
 /// What is written is what is read.
 struct RoundTripTests {
   /// Writes commands as one run, reads them back, and checks that both contexts end in the same place.
-  private func check(run commands: [Command], _ comment: Comment) throws {
+  private func check(run commands: [EngineCommand], _ comment: Comment) throws {
     var writer = ByteWriter()
     var context = CommandContext()
     for command in commands { writer.write(command: command, &context) }
     let read = try writer.bytes.withReader { (reader) throws(CodecError) in
       var context = CommandContext()
-      var out: [Command] = []
+      var out: [EngineCommand] = []
       while reader.remaining > 0 {
         guard let command = try reader.readCommand(head: try reader.readByte("head"), &context) else { break }
         out.append(command)
@@ -31,7 +31,7 @@ struct RoundTripTests {
     let ids: [ClientOrderID] = try [.none, ClientOrderID(77), #require(ClientOrderID("a-1"))]
     for type in OrderType.allCases {
       for timeInForce in TimeInForce.allCases {
-        var run: [Command] = []
+        var run: [EngineCommand] = []
         for prevention in SelfTradePrevention.allCases {
           for bits in 0..<UInt64(3 << 6) {
             let id = ids[Int(bits >> 6)]
@@ -42,7 +42,7 @@ struct RoundTripTests {
               stopPriceTicks: type == .stop || type == .stopLimit ? Int64(bits) - 7 : 0,
               displayLots: bits & 16 == 0 ? 0 : 5, expiry: timeInForce == .goodTillDate ? Stamp(bits) : .zero,
               clientOrderID: id, clientTimeMilliseconds: id.isNone ? 0 : 1_000 - bits)
-            #expect(Command.order(order).canonical == .order(order))
+            #expect(EngineCommand.order(order).canonical == .order(order))
             // Twice: the second has instrument, account and shape of the first.
             run += [.order(order), .order(order)]
           }
@@ -59,7 +59,7 @@ struct RoundTripTests {
       .client(ClientOrderID(.max)), .client(#require(ClientOrderID("x"))),
       .client(#require(ClientOrderID(utf8: [UInt8](repeating: 0x7e, count: 36)))),
     ]
-    var run: [Command] = []
+    var run: [EngineCommand] = []
     for target in targets {
       for stamp in [Stamp.zero, Stamp(1), Stamp(.max)] {
         for account in [AccountID(5), AccountID(5), AccountID(6)] {
@@ -71,7 +71,7 @@ struct RoundTripTests {
                   let amend = Amend(
                     account: account, target: target, targetStamp: stamp, priceTicks: price, quantityLots: quantity,
                     quantityMeaning: meaning, forfeitsPriority: forfeits)
-                  #expect(Command.amend(amend).canonical == .amend(amend))
+                  #expect(EngineCommand.amend(amend).canonical == .amend(amend))
                   run.append(.amend(amend))
                 }
               }
@@ -99,7 +99,7 @@ struct RoundTripTests {
 
   @Test(arguments: [1, 2, 3, 4, 5] as [UInt64]) func randomRunsOfCommands(seed: UInt64) throws {
     var random = RandomPayloads(seed: seed)
-    for kind in [PayloadKind.instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter] {
+    for kind in [EntryKind.instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter] {
       try check(run: (0..<300).map { _ in random.command(kind) }, "seed \(seed), \(kind)")
     }
     let mixed = (0..<1_000).map { _ in random.command(random.kind()) }
@@ -122,7 +122,7 @@ struct RoundTripTests {
       #expect(try BatchHeader(canonicalBytes: bytes) == header, "seed \(seed), round \(round)")
       for entry in entries { kinds.insert(kindOf(entry.payload).rawValue) }
     }
-    #expect(kinds.sorted() == PayloadKind.allCases.map(\.rawValue), "seed \(seed)")
+    #expect(kinds.sorted() == EntryKind.allCases.map(\.rawValue), "seed \(seed)")
   }
 
   @Test func sealedBatchesGoThereAndBack() throws {
@@ -167,7 +167,7 @@ struct RoundTripTests {
     return writer.bytes
   }
 
-  private func kindOf(_ payload: Payload) -> PayloadKind {
+  private func kindOf(_ payload: Payload) -> EntryKind {
     switch payload {
     case .fill: .fill
     case .checkpoint: .checkpoint
@@ -180,6 +180,7 @@ struct RoundTripTests {
     case .command(.change): .change
     case .command(.cancelAfter): .cancelAfter
     case .command(.tick): .tick
+    case .command(.rememberIDs): .rememberIDs
     }
   }
 }
@@ -190,7 +191,9 @@ struct CanonicalCommandTests {
     instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1), side: .buy, priceTicks: 5,
     quantityLots: 1)
 
-  private func expect(_ command: Command, becomes other: Command, sourceLocation: SourceLocation = #_sourceLocation) {
+  private func expect(
+    _ command: EngineCommand, becomes other: EngineCommand, sourceLocation: SourceLocation = #_sourceLocation
+  ) {
     #expect(command.canonical == other, sourceLocation: sourceLocation)
     #expect(other.canonical == other, sourceLocation: sourceLocation)
     #expect(encode(command) == encode(other), sourceLocation: sourceLocation)

@@ -223,7 +223,7 @@ struct FlowFilePropertyTests {
 struct FlowCommandTests {
   private let instrument = Dot(origin: OriginIndex(2), sequence: 5)
 
-  private func command(_ operation: FlowOperation) -> Command {
+  private func command(_ operation: FlowOperation) -> EngineCommand {
     operation.command(
       instrument: instrument, account: AccountID(8), targetStamp: Stamp(77), clientTimeMilliseconds: 123)
   }
@@ -258,13 +258,13 @@ struct FlowCommandTests {
   func amendAndCancelAll() throws {
     let file = "op,id,side,price,qty,account\nA,1,,,9,3\nA,1,,98,,\nA,1,B,98,9,\nX,,,,,3\nX,7,B,1,1,\n"
     let operations = try FlowFile.parse(Array(file.utf8))
-    func amend(_ account: UInt64, _ price: Int64?, _ quantity: Int64?) -> Command {
+    func amend(_ account: UInt64, _ price: Int64?, _ quantity: Int64?) -> EngineCommand {
       .amend(
         Amend(
           account: AccountID(account), target: .client(ClientOrderID(1)), targetStamp: Stamp(77), priceTicks: price,
           quantityLots: quantity))
     }
-    func all(_ account: UInt64) -> Command {
+    func all(_ account: UInt64) -> EngineCommand {
       .cancelAll(CancelAll(account: AccountID(account), instrument: instrument))
     }
     #expect(operations.map(command) == [amend(3, nil, 9), amend(8, 98, nil), amend(8, 98, 9), all(3), all(8)])

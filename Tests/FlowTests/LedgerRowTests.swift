@@ -36,11 +36,11 @@ struct LedgerRowTests {
     let commands = content.operations.map {
       $0.command(instrument: dot, account: AccountID(1), targetStamp: .zero, clientTimeMilliseconds: 1)
     }
-    func transfer(_ kind: Transfer.Kind, _ amount: String, _ id: String) throws -> Command {
+    func transfer(_ kind: Transfer.Kind, _ amount: String, _ id: String) throws -> EngineCommand {
       .transfer(Transfer(kind, try Amount(decimal: amount), usd, account: account, id: TransferID(id)!))
     }
     let minimum = try Amount(decimal: "7.5")
-    let expected: [Command] = try [
+    let expected: [EngineCommand] = try [
       transfer(.deposit, "1000.000000000000000001", "d1"), transfer(.withdrawal, "0.5", "2"),
       transfer(.payment(to: AccountID(8)), "3", "p-1"),
       .change(InstrumentChange(instrument: dot, status: .cancelOnly, makerFee: .zero, minNotional: minimum)),

@@ -22,7 +22,7 @@ struct RandomFlowEngineTests {
     }
 
     /// - Returns: why it was rejected, if it was.
-    mutating func apply(_ operation: FlowOperation) -> RejectReason? {
+    mutating func apply(_ operation: FlowOperation) -> RejectCause? {
       let sequence = UInt64(ids.count) + 1
       ids.append(operation.id)
       let stamp = Stamp(Self.start.value + sequence)
@@ -31,8 +31,8 @@ struct RandomFlowEngineTests {
         clientTimeMilliseconds: stamp.milliseconds, expiry: operation.expiry(after: stamp, unit: 1))
       tape.removeAll()
       engine.apply(command, at: Dot(origin: OriginIndex(0), sequence: sequence), stamp: stamp, into: &tape)
-      var reason: RejectReason?
-      for event in tape.events {
+      var reason: RejectCause?
+      for event in tape.all {
         if case .filled = event { fills += 1 }
         if case .rejected(_, let why, _) = event { reason = why }
       }
@@ -93,7 +93,7 @@ struct RandomFlowEngineTests {
     var fills: UInt64 = 0
     for number in 1..<40_000 {
       let operation = flow.nextOperation()
-      for case .filled in flow.market.tape.events { fills += 1 }
+      for case .filled in flow.market.tape.all { fills += 1 }
       let reason = market.apply(operation)
       // An order that would trade although it is not to is not meant as a mistake.
       if reason == .wouldTrade { wouldTrade += 1 }

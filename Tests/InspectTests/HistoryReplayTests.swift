@@ -20,7 +20,7 @@ import Testing
     var wanted: [UInt64] = []
     var differences: [HistoryDifference] = []
 
-    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) {
+    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) {
       entries += 1
       keys.append(OrderKey(stamp: entry.stamp, origin: dot.origin))
       for event in events { if case .filled = event { fills += 1 } }

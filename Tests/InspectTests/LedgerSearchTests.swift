@@ -36,18 +36,20 @@ struct LedgerSearchTests {
     }
   }
 
-  private static func deposit(_ number: UInt64, units: UInt128 = 1_000) -> Command {
+  private static func deposit(_ number: UInt64, units: UInt128 = 1_000) -> EngineCommand {
     .transfer(Transfer(.deposit, Amount(units: units), usd, account: AccountID(number), id: TransferID(number)))
   }
 
-  private static func book(accounts: UInt64 = 3_000, _ last: Command? = nil) -> MatchingEngine {
+  private static func book(accounts: UInt64 = 3_000, _ last: EngineCommand? = nil) -> MatchingEngine {
     let funding = Funding(base: Asset("BTC")!, quote: usd)
-    var commands = [Command.instrument(Instrument(symbol: Symbol("BTC-USD")!, tick: .one, lot: .one, funding: funding))]
+    var commands = [
+      EngineCommand.instrument(Instrument(symbol: Symbol("BTC-USD")!, tick: .one, lot: .one, funding: funding))
+    ]
     commands += (1...accounts).map { deposit($0) } + [last ?? .tick]
     return book(of: commands)
   }
 
-  private static func book(of commands: [Command]) -> MatchingEngine {
+  private static func book(of commands: [EngineCommand]) -> MatchingEngine {
     var engine = MatchingEngine()
     var tape = EventTape()
     for (number, command) in zip(UInt64(1)..., commands) {
@@ -60,7 +62,9 @@ struct LedgerSearchTests {
     try await DivergenceSearch.run(one, other, signatures: Ed25519(seed: [UInt8](repeating: 7, count: 32))!)
   }
 
-  private static func differences(_ one: Command?, _ other: Command?) async throws -> [Divergence.LedgerDifference] {
+  private static func differences(
+    _ one: EngineCommand?, _ other: EngineCommand?
+  ) async throws -> [Divergence.LedgerDifference] {
     var left = book(accounts: 300, one)
     var right = book(accounts: 300, other)
     let found = try await search(Node(&left, isLarge: true), Node(&right, isLarge: true))

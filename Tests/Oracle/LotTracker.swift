@@ -38,7 +38,7 @@ package struct LotTracker: Sendable {
     package var text: String
   }
   fileprivate struct Entry: CustomStringConvertible {
-    var command: Command?
+    var command: EngineCommand?
     var dot: Dot
     var stamp: Stamp
     var description: String { "\(dot) at \(stamp): \(command.map { "\($0)" } ?? "nothing")" }
@@ -68,7 +68,7 @@ package struct LotTracker: Sendable {
   /// Takes the next entry, in the order of keys, with what it is said to have done.
   /// - Throws: what is wrong with the events of an entry, or with where they leave the orders.
   package mutating func follow(
-    _ command: Command?, at dot: Dot, stamp: Stamp, _ events: [OrderEvent]
+    _ command: EngineCommand?, at dot: Dot, stamp: Stamp, _ events: [EngineEvent]
   ) throws(Mistake) {
     let entry = Entry(command: command, dot: dot, stamp: stamp)
     entries += 1
@@ -87,7 +87,7 @@ package struct LotTracker: Sendable {
 
   /// Changes one order's account; it must balance afterwards, and its status may only go forward.
   private mutating func change(
-    _ dot: Dot, _ event: OrderEvent, _ body: (inout Account) -> Void
+    _ dot: Dot, _ event: EngineEvent, _ body: (inout Account) -> Void
   ) throws(Mistake) {
     var order = try account(dot, event)
     let before = order.status
@@ -99,13 +99,13 @@ package struct LotTracker: Sendable {
     if order.status.isTerminal { openIndices.removeAll { $0 == index } }
   }
 
-  private func account(_ dot: Dot, _ event: OrderEvent) throws(Mistake) -> Account {
+  private func account(_ dot: Dot, _ event: EngineEvent) throws(Mistake) -> Account {
     guard let order = self[dot] else { throw Mistake(text: "\(event), but there is no such order") }
     try expect(!order.status.isTerminal, "\(event), but it is not open: \(order.status)")
     return order
   }
 
-  private mutating func follow(_ event: OrderEvent, _ entry: Entry, _ place: Place) throws(Mistake) {
+  private mutating func follow(_ event: EngineEvent, _ entry: Entry, _ place: Place) throws(Mistake) {
     switch event {
     case .sized(let dot, let lots):
       let order = try account(dot, event)
@@ -190,7 +190,7 @@ package struct LotTracker: Sendable {
     }
   }
 
-  private mutating func reject(_ dot: Dot, _ event: OrderEvent) throws(Mistake) {
+  private mutating func reject(_ dot: Dot, _ event: EngineEvent) throws(Mistake) {
     let order = try account(dot, event)
     try expect(order.status == .pending, "\(event), but it is \(order.status)")
     try change(dot, event) {
@@ -200,7 +200,7 @@ package struct LotTracker: Sendable {
   }
 
   private mutating func amend(
-    _ dot: Dot, _ event: OrderEvent, _ entry: Entry, _ price: Int64, _ lots: Int64
+    _ dot: Dot, _ event: EngineEvent, _ entry: Entry, _ price: Int64, _ lots: Int64
   ) throws(Mistake) {
     guard case .amend(let amend) = entry.command else { throw Mistake(text: "\(event) at \(entry)") }
     try change(dot, event) {
@@ -221,7 +221,7 @@ package struct LotTracker: Sendable {
   }
 
   /// Expiries come before anything else, by date and dot.
-  private func checkExpiries(_ events: [OrderEvent], _ entry: Entry) throws(Mistake) {
+  private func checkExpiries(_ events: [EngineEvent], _ entry: Entry) throws(Mistake) {
     var last: (expiry: Stamp, dot: Dot)?
     var isOver = false
     for event in events {
@@ -239,7 +239,7 @@ package struct LotTracker: Sendable {
 
   // MARK: Trades
 
-  private mutating func follow(_ fill: Fill, _ event: OrderEvent, _ step: Int) throws(Mistake) {
+  private mutating func follow(_ fill: Fill, _ event: EngineEvent, _ step: Int) throws(Mistake) {
     let maker = try account(fill.maker, event)
     let taker = try account(fill.taker, event)
     guard let place = maker.place, !maker.isWaiting, taker.place == nil else {
@@ -278,7 +278,7 @@ package struct LotTracker: Sendable {
   }
 
   /// Stops are triggered in the order in which trades reached them; of one trade's, the one that waited longest first.
-  private mutating func checkTurn(_ stop: Account, _ event: OrderEvent) throws(Mistake) {
+  private mutating func checkTurn(_ stop: Account, _ event: EngineEvent) throws(Mistake) {
     guard stop.isWaiting, let place = stop.place else {
       return try expect(isReached(stop), "\(event), but its price was not reached")
     }

@@ -99,7 +99,7 @@ extension Oracle {
   }
 
   /// Cancels open orders, by dot.
-  mutating func cancel(_ orders: [RestingOrder], _ reason: CancelReason) {
+  mutating func cancel(_ orders: [RestingOrder], _ reason: CancelCause) {
     for order in orders.sorted(by: { $0.dot < $1.dot }) {
       if let place = place(of: order.dot) { remove(place) }
       events.append(.cancelled(order: order.dot, reason: reason, openLots: order.openLots))

@@ -325,7 +325,7 @@ private struct Node {
     writer.writeVarint(UInt64(record.entry.origin.value))
     writer.writeVarint(record.entry.sequence)
     writer.writeVarint(record.stamp.value)
-    writer.write(record.rejection.map { [1, $0.rawValue] } ?? [0])
+    writer.write(record.rejectCause.map { [1, $0.rawValue] } ?? [0])
   }
 
   /// A name of an order.

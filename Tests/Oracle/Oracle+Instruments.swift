@@ -24,7 +24,6 @@ extension Oracle {
   }
 
   mutating func apply(_ change: InstrumentChange, _ dot: Dot) {
-    if let count = change.clientOrderIDsMax { return rememberIDs(atMost: count, dot) }
     guard let book = book(change.instrument) else { return reject(dot, .unknownInstrument) }
     if books[book].status == .delisted { return reject(dot, .notTrading) }
     if var funding = books[book].instrument.funding {
@@ -33,15 +32,15 @@ extension Oracle {
       funding.minNotional = change.minNotional ?? funding.minNotional
       if Wide(funding.minNotional) > Self.amountMax { return reject(dot, .invalidAmount) }
       books[book].instrument.funding = funding
-    } else if change != InstrumentChange(instrument: change.instrument, status: change.status) {
+    } else if change != InstrumentChange(instrument: change.instrument, status: change.tradingStatus) {
       return reject(dot, .notFunded)
     }
-    books[book].status = change.status ?? books[book].status
+    books[book].status = change.tradingStatus ?? books[book].status
     events.append(.done(entry: dot))
-    if change.status == .delisted { cancel(open.filter { $0.instrument == change.instrument }, .delisted) }
+    if change.tradingStatus == .delisted { cancel(open.filter { $0.instrument == change.instrument }, .delisted) }
   }
 
-  private mutating func rememberIDs(atMost count: UInt64, _ dot: Dot) {
+  mutating func rememberIDs(atMost count: UInt64, _ dot: Dot) {
     if count < 1 || count > 10_000_000 { return reject(dot, .invalidQuantity) }
     idsSet = (second, max(idsSet?.forgotten ?? 0, taken.count - idsMax))
     idsMax = Int(count)

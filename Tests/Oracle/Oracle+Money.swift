@@ -80,7 +80,7 @@ extension Oracle {
     events.append(.done(entry: dot))
   }
 
-  private func flaw(_ transfer: Transfer) -> RejectReason? {
+  private func flaw(_ transfer: Transfer) -> RejectCause? {
     let units = Wide(transfer.amount)
     if transfer.kind == .payment(to: transfer.account) { return .invalidTransfer }
     if units == .zero || units > Self.amountMax { return .invalidAmount }
@@ -93,7 +93,7 @@ extension Oracle {
 
   /// Why the instrument's minimum or the account's money forbids a new order.
   /// - Parameter quoteValue: as the order names it; `order` has the quantity that follows from it.
-  func refusal(of order: RestingOrder, quoteValue: Int64, _ book: Int) -> RejectReason? {
+  func refusal(of order: RestingOrder, quoteValue: Int64, _ book: Int) -> RejectCause? {
     let instrument = books[book].instrument
     guard let funding = instrument.funding, let asset = instrument.asset(paidBy: order.side) else { return nil }
     let best = books[book].resting[order.side.opposite.int].first?.priceTicks
@@ -113,7 +113,7 @@ extension Oracle {
   }
 
   /// Why an amend cannot make `order` of `old`, and enter it again.
-  func refusal(of order: RestingOrder, replacing old: RestingOrder, _ book: Int) -> RejectReason? {
+  func refusal(of order: RestingOrder, replacing old: RestingOrder, _ book: Int) -> RejectCause? {
     let instrument = books[book].instrument
     if books[book].status != .trading { return .notTrading }
     guard let funding = instrument.funding, let asset = instrument.asset(paidBy: order.side) else { return nil }
@@ -191,7 +191,7 @@ extension Oracle {
   package func auditFunds() -> [AssetAudit] {
     assets.map { asset in
       var audit = AssetAudit(asset: asset)
-      for record in transfers where record.rejection == nil && record.transfer.asset == asset {
+      for record in transfers where record.rejectCause == nil && record.transfer.asset == asset {
         if record.transfer.kind == .deposit { audit.supply = audit.supply + record.transfer.amount }
         if record.transfer.kind == .withdrawal { audit.supply = audit.supply - record.transfer.amount }
       }

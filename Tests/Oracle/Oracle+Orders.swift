@@ -53,7 +53,7 @@ extension Oracle {
   }
 
   /// Why the order could never be taken, whatever the book holds.
-  static func flaw(_ order: Order) -> RejectReason? {
+  static func flaw(_ order: Order) -> RejectCause? {
     let hasLimit = order.type == .limit || order.type == .stopLimit
     let isStop = order.type == .stop || order.type == .stopLimit
     let canRest = order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate
@@ -195,7 +195,7 @@ extension Oracle {
         books[book].resting[side][0] = maker
       }
       if isEnded {
-        let reason: CancelReason = isSelfTrade ? .selfTrade : .insufficientFunds
+        let reason: CancelCause = isSelfTrade ? .selfTrade : .insufficientFunds
         events.append(.cancelled(order: taker.dot, reason: reason, openLots: taker.openLots))
         return true
       }

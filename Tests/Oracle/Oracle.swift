@@ -16,7 +16,7 @@ package struct Oracle: Sendable {
   package struct Book: Sendable {
     package var dot: Dot
     package var instrument: Instrument
-    package var status = InstrumentStatus.trading
+    package var status = TradingStatus.trading
     package var lastTrade: Int64?
     /// By side. The order in which they trade: best price first, then the one that came first.
     package var resting: [[RestingOrder]] = [[], []]
@@ -68,7 +68,7 @@ package struct Oracle: Sendable {
   /// Stops whose price was reached and that have not entered yet, each with its depth in the cascade.
   var triggered: [(stop: Waiting, depth: Int)] = []
   /// Of the last entry.
-  package internal(set) var events: [OrderEvent] = []
+  package internal(set) var events: [EngineEvent] = []
   /// What became of every order there ever was; no rule reads it.
   var lots: [Dot: OrderLots] = [:]
   /// What has happened so far; no rule reads it.
@@ -78,7 +78,7 @@ package struct Oracle: Sendable {
 
   /// - Parameter command: nil for an entry that the book ignores.
   /// - Returns: what happened, in order.
-  package mutating func apply(_ command: Command?, at dot: Dot, stamp: Stamp) -> [OrderEvent] {
+  package mutating func apply(_ command: EngineCommand?, at dot: Dot, stamp: Stamp) -> [EngineEvent] {
     events = []
     expire(at: stamp)
     fireDeadlines(at: stamp)
@@ -97,6 +97,7 @@ package struct Oracle: Sendable {
     case .cancelAll(let all): apply(all, dot, stamp)
     case .transfer(let transfer): apply(transfer, dot, stamp)
     case .change(let change): apply(change, dot)
+    case .rememberIDs(let count): rememberIDs(atMost: count, dot)
     case .cancelAfter(let after): apply(after, dot, stamp)
     }
     enterTriggered()
@@ -104,7 +105,7 @@ package struct Oracle: Sendable {
     return events
   }
 
-  mutating func reject(_ entry: Dot, _ reason: RejectReason, _ order: Dot = .none) {
+  mutating func reject(_ entry: Dot, _ reason: RejectCause, _ order: Dot = .none) {
     events.append(.rejected(entry: entry, reason: reason, order: order))
   }
 
@@ -124,7 +125,7 @@ package struct Oracle: Sendable {
   }
 
   /// - Returns: why the order cannot have its names, and which order has one of them.
-  mutating func takeNames(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> (reason: RejectReason, first: Dot)? {
+  mutating func takeNames(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> (reason: RejectCause, first: Dot)? {
     let content = Self.content(order)
     // The first dot of an order with an age counts before its id, which another order may have taken since.
     let isKnown = order.voidAge != 0 && isKnown(order)

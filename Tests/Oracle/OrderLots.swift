@@ -38,7 +38,7 @@ extension Oracle {
   package func lots(of dot: Dot) -> OrderLots? { lots[dot] }
 
   /// Books what the entry's events did to each order.
-  mutating func bookLots(of command: Command?, _ entry: Dot) {
+  mutating func bookLots(of command: EngineCommand?, _ entry: Dot) {
     if case .order(let order) = command { lots[entry] = OrderLots(placed: Int128(order.quantityLots)) }
     for event in events {
       switch event {

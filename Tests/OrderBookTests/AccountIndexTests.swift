@@ -11,7 +11,7 @@ import Testing
     private var tape = EventTape()
     private var sequence: UInt64 = 0
 
-    mutating func apply(_ command: Command) -> Dot {
+    mutating func apply(_ command: EngineCommand) -> Dot {
       sequence += 1
       let dot = Dot(origin: OriginIndex(0), sequence: sequence)
       engine.apply(command, at: dot, stamp: Stamp(sequence), into: &tape)

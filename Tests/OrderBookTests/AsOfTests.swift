@@ -80,8 +80,8 @@ import Testing
     mine.applied = after.applied
     mine.tombstones = after.tombstones
     var text = mine.difference(from: after)
-    if due.map({ .expired(order: $0.dot, openLots: $0.openLots) }) != tape.events {
-      text = "\(due) were due, what happened is \(tape.events)"
+    if due.map({ .expired(order: $0.dot, openLots: $0.openLots) }) != tape.all {
+      text = "\(due) were due, what happened is \(tape.all)"
     }
     if engine.hasDueOrders(asOf: stamp) { text = "something is due that should have left" }
     engine.rollback(to: mark)

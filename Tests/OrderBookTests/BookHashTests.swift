@@ -15,7 +15,7 @@ import Testing
   }
 
   /// Leaves every kind of record in the book, the ids and the tombstones.
-  private static var oneOfEach: [Command?] {
+  private static var oneOfEach: [EngineCommand?] {
     let stops = { (order: inout Order) in
       order.type = .stop
       order.priceTicks = 0
@@ -83,7 +83,7 @@ import Testing
   }
 
   /// Hash after these commands on one instrument, of which the definition is 1-1 and the first command 1-2.
-  private static func book(_ commands: [Command?]) -> Hash256 {
+  private static func book(_ commands: [EngineCommand?]) -> Hash256 {
     var engine = MatchingEngine()
     var oracle = Oracle()
     var tape = EventTape()
@@ -98,7 +98,7 @@ import Testing
     return oracle.bookHash()
   }
 
-  private static func order(_ change: (inout Order) -> Void = { _ in }) -> Command {
+  private static func order(_ change: (inout Order) -> Void = { _ in }) -> EngineCommand {
     var order = Order(
       instrument: Dot(origin: OriginIndex(1), sequence: 1), account: AccountID(1), side: .buy, priceTicks: 100,
       quantityLots: 5)
@@ -107,7 +107,7 @@ import Testing
   }
 
   /// An amend of 1-2.
-  private static func amend(open: Int64? = nil, requeue: Bool = false) -> Command {
+  private static func amend(open: Int64? = nil, requeue: Bool = false) -> EngineCommand {
     .amend(
       Amend(
         account: AccountID(1), target: .dot(Dot(origin: OriginIndex(1), sequence: 2)), targetStamp: Stamp(1),
@@ -117,9 +117,9 @@ import Testing
   @Test func sameContentSameHashWhateverTheHistory() {
     let kept = Self.order()
     let gone = Self.order { $0.priceTicks = 99 }
-    let cancelFirst = Command.cancel(
+    let cancelFirst = EngineCommand.cancel(
       Cancel(account: AccountID(1), target: .dot(Dot(origin: OriginIndex(1), sequence: 2))))
-    let cancelSecond = Command.cancel(
+    let cancelSecond = EngineCommand.cancel(
       Cancel(account: AccountID(1), target: .dot(Dot(origin: OriginIndex(1), sequence: 3))))
     #expect(Self.book([kept, gone, cancelSecond]) == Self.book([kept]))
     #expect(Self.book([gone, kept, cancelFirst]) == Self.book([nil, kept]))

@@ -7,7 +7,7 @@ import Primitives
 /// What the engine and the oracle have in common.
 protocol BookUnderTest: ~Copyable {
   init()
-  mutating func events(of command: Command?, at dot: Dot, stamp: Stamp) -> [OrderEvent]
+  mutating func events(of command: EngineCommand?, at dot: Dot, stamp: Stamp) -> [EngineEvent]
 
   var definitions: [(dot: Dot, instrument: Instrument)] { get }
   var restingOrders: Int { get }
@@ -27,7 +27,7 @@ protocol BookUnderTest: ~Copyable {
 
 extension Oracle: BookUnderTest {
   init() { self.init(idsMax: Limits.clientOrderIDsMax) }
-  mutating func events(of command: Command?, at dot: Dot, stamp: Stamp) -> [OrderEvent] {
+  mutating func events(of command: EngineCommand?, at dot: Dot, stamp: Stamp) -> [EngineEvent] {
     apply(command, at: dot, stamp: stamp)
   }
   var definitions: [(dot: Dot, instrument: Instrument)] {
@@ -39,10 +39,10 @@ extension Oracle: BookUnderTest {
 
 extension MatchingEngine: BookUnderTest {
   init() { self.init(origins: 16) }
-  mutating func events(of command: Command?, at dot: Dot, stamp: Stamp) -> [OrderEvent] {
+  mutating func events(of command: EngineCommand?, at dot: Dot, stamp: Stamp) -> [EngineEvent] {
     var tape = EventTape()
     apply(command, at: dot, stamp: stamp, into: &tape)
-    return tape.events
+    return tape.all
   }
   var definitions: [(dot: Dot, instrument: Instrument)] { instruments }
   func order(_ dot: Dot) -> RestingOrder? { order(dot, asOf: .zero) }

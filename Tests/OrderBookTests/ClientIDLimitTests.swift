@@ -16,7 +16,7 @@ import Testing
       instrument = log.define("BTC-USD", in: &engine)
     }
 
-    @discardableResult mutating func apply(_ command: Command) -> [OrderEvent] {
+    @discardableResult mutating func apply(_ command: EngineCommand) -> [EngineEvent] {
       let entry = log.next()
       return engine.events(of: command, at: entry.dot, stamp: entry.stamp)
     }

@@ -66,7 +66,7 @@ import Testing
     let maker = Dot(origin: OriginIndex(1), sequence: 2)
     let other = Dot(origin: OriginIndex(1), sequence: 3)
     let taker = Dot(origin: OriginIndex(1), sequence: 4)
-    func order(_ side: Side, account: UInt64, lots: Int64) -> Command {
+    func order(_ side: Side, account: UInt64, lots: Int64) -> EngineCommand {
       .order(
         Order(
           instrument: instrument, account: AccountID(account), side: side, priceTicks: 100, quantityLots: lots))
@@ -77,11 +77,11 @@ import Testing
     var tracker = LotTracker()
     var found = ""
     do throws(LotTracker.Mistake) {
-      let rests = { (dot: Dot) in [OrderEvent.accepted(order: dot), .rested(order: dot, openLots: 5)] }
+      let rests = { (dot: Dot) in [EngineEvent.accepted(order: dot), .rested(order: dot, openLots: 5)] }
       try tracker.follow(order(.buy, account: 1, lots: 5), at: maker, stamp: Stamp(1), rests(maker))
       try tracker.follow(
         order(.buy, account: 1, lots: 5), at: tale == "twice" ? maker : other, stamp: Stamp(2), rests(other))
-      let events: [OrderEvent] = tale == "lost" ? [.accepted(order: taker)] : [.accepted(order: taker), .filled(fill)]
+      let events: [EngineEvent] = tale == "lost" ? [.accepted(order: taker)] : [.accepted(order: taker), .filled(fill)]
       try tracker.follow(order(.sell, account: 2, lots: 5), at: taker, stamp: Stamp(3), events)
     } catch {
       found = error.text

@@ -32,7 +32,7 @@ import Testing
     "void order after a cancel-after", "deadline passed by an ignored entry", "symbol defined again",
   ]
   /// No flow is long enough for the last three: `LedgerLimitTests` reach them.
-  private static let unreached: [RejectReason] = [
+  private static let unreached: [RejectCause] = [
     .unsupported, .tooManyAssets, .tooManyTransfers, .tooManyCancelAfters,
   ]
   private static let moneyRejections: [String] = [
@@ -43,13 +43,13 @@ import Testing
   ]
   private static let required: [String] =
     events
-    + RejectReason.allCases.filter { !unreached.contains($0) }.map { "rejected: \($0)" }
+    + RejectCause.allCases.filter { !unreached.contains($0) }.map { "rejected: \($0)" }
     + [
-      RejectReason.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
+      RejectCause.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
       .notionalOverflow, .insufficientFunds, .belowMinimum, .notTrading,
     ].map { "amend rejected: \($0)" }
     + moneyRejections
-    + CancelReason.allCases.map { "cancelled: \($0)" }
+    + CancelCause.allCases.map { "cancelled: \($0)" }
     + SelfTradePrevention.allCases.filter { $0 != .none }.map { "prevented: \($0)" }
     + situations
 
@@ -102,7 +102,7 @@ import Testing
   }
 
   private static func see(
-    _ event: OrderEvent, _ entry: Entry, _ before: Oracle, _ after: Oracle, _ counts: inout Counts
+    _ event: EngineEvent, _ entry: Entry, _ before: Oracle, _ after: Oracle, _ counts: inout Counts
   ) {
     var isAmend = false
     if case .amend = entry.command { isAmend = true }
@@ -144,7 +144,7 @@ import Testing
     }
   }
 
-  private static func seeMoney(_ event: OrderEvent, _ entry: Entry, _ before: Oracle, _ counts: inout Counts) {
+  private static func seeMoney(_ event: EngineEvent, _ entry: Entry, _ before: Oracle, _ counts: inout Counts) {
     switch (event, entry.command) {
     case (.filled(let fill), _):
       if before.books.contains(where: { $0.dot == fill.instrument && $0.instrument.funding != nil }) {
@@ -169,7 +169,7 @@ import Testing
   }
 
   private static func seeCancelled(
-    _ dot: Dot, _ reason: CancelReason, _ open: Int64, _ isAmend: Bool, _ entry: Entry, _ before: Oracle,
+    _ dot: Dot, _ reason: CancelCause, _ open: Int64, _ isAmend: Bool, _ entry: Entry, _ before: Oracle,
     _ counts: inout Counts
   ) {
     if case .order(let order) = entry.command, reason == .tombstone, order.stopPriceTicks != 0 {
@@ -183,7 +183,7 @@ import Testing
       case .fillOrKill: counts.see("fill-or-kill stop killed")
       case .selfTrade: counts.see("stop cut off by self-trade prevention")
       case .insufficientFunds: counts.see("stop that runs out of money")
-      case .immediateOrCancel, .market, .tombstone, .delisted, .cancelAfter: break
+      default: break
       }
     }
     if isAmend && reason == .requested {
@@ -210,7 +210,7 @@ import Testing
   }
 
   /// What only several events of one entry show.
-  private static func seeTogether(_ events: [OrderEvent], _ before: Oracle, _ counts: inout Counts) {
+  private static func seeTogether(_ events: [EngineEvent], _ before: Oracle, _ counts: inout Counts) {
     let expiries = events.compactMap { event -> Stamp? in
       if case .expired(let dot, _) = event { before.order(dot)?.expiry } else { nil }
     }

@@ -7,12 +7,12 @@ import Testing
 
 /// A full ledger refuses more by name, keeps working, and comes back from its snapshot.
 @Suite struct LedgerLimitTests {
-  private static func definition(_ base: String, _ quote: String) -> Command {
+  private static func definition(_ base: String, _ quote: String) -> EngineCommand {
     let funding = Funding(base: Asset(base)!, quote: Asset(quote)!)
     return .instrument(Instrument(symbol: Symbol("\(base)-\(quote)")!, tick: .one, lot: .one, funding: funding))
   }
 
-  private static func deposit(_ asset: String, id: UInt64) -> Command {
+  private static func deposit(_ asset: String, id: UInt64) -> EngineCommand {
     .transfer(Transfer(.deposit, Amount(units: 1), Asset(asset)!, account: AccountID(1), id: TransferID(id)))
   }
 
@@ -26,7 +26,7 @@ import Testing
     var venue = Venue()
     let rejected = venue.deposit(1..<Limits.assetsMax, nil)
     #expect(rejected == 0)
-    let steps: [(Command, RejectReason?)] = [
+    let steps: [(EngineCommand, RejectCause?)] = [
       // There is room for one.
       (Self.definition("X", "Y"), .tooManyAssets), (Self.definition("Y", "A1"), nil),
       (Self.definition("X", "A1"), .tooManyAssets), (Self.definition("A1", "A2"), nil),
@@ -44,7 +44,7 @@ import Testing
     var venue = Venue()
     let rejected = venue.arm(0..<Limits.cancelAftersMax)
     #expect(rejected == 0)
-    let steps: [(account: UInt64, milliseconds: UInt64, RejectReason?)] = [
+    let steps: [(account: UInt64, milliseconds: UInt64, RejectCause?)] = [
       (100_000, 5_000, .tooManyCancelAfters), (100_000, 0, nil), (7, 5_000, nil), (7, 0, nil), (100_000, 5_000, nil),
       (7, 5_000, .tooManyCancelAfters),
     ]

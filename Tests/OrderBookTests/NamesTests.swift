@@ -19,16 +19,18 @@ import Testing
     }
 
     /// The next entry of an origin, a millisecond after the last one.
-    mutating func apply(_ command: Command?, by origin: UInt32 = 0, after milliseconds: UInt64 = 1) -> [OrderEvent] {
+    mutating func apply(
+      _ command: EngineCommand?, by origin: UInt32 = 0, after milliseconds: UInt64 = 1
+    ) -> [EngineEvent] {
       stamp = Stamp(milliseconds: stamp.milliseconds + milliseconds)
       sequences[Int(origin)] += 1
       let dot = Dot(origin: OriginIndex(origin), sequence: sequences[Int(origin)])
       var tape = EventTape()
       engine.apply(command, at: dot, stamp: stamp, into: &tape)
-      #expect(tape.events == oracle.apply(command, at: dot, stamp: stamp))
+      #expect(tape.all == oracle.apply(command, at: dot, stamp: stamp))
       #expect(engine.bookHash() == oracle.bookHash())
       #expect(engine.brokenInvariant == nil)
-      return tape.events
+      return tape.all
     }
 
     func order(_ lots: Int64 = 5, id: String = "", first: Dot = .none, account: UInt64 = 1) -> Order {
@@ -42,7 +44,7 @@ import Testing
     Dot(origin: OriginIndex(origin), sequence: sequence)
   }
   private static let void = dot(3, 7)
-  private static func cancel(_ target: OrderReference, account: UInt64 = 1, stamp: Stamp = .zero) -> Command {
+  private static func cancel(_ target: OrderReference, account: UInt64 = 1, stamp: Stamp = .zero) -> EngineCommand {
     .cancel(Cancel(account: AccountID(account), target: target, targetStamp: stamp))
   }
 
@@ -171,7 +173,7 @@ import Testing
   @Test func aNameThatIsTakenIsNotTakenAgain() throws {
     var books = Books()
     var late = Books()
-    func both(_ command: Command?, by origin: UInt32 = 0, after milliseconds: UInt64 = 1) -> [OrderEvent] {
+    func both(_ command: EngineCommand?, by origin: UInt32 = 0, after milliseconds: UInt64 = 1) -> [EngineEvent] {
       let events = books.apply(command, by: origin, after: milliseconds)
       #expect(late.apply(command, by: origin, after: milliseconds) == events)
       // The other one never settles anything.

@@ -113,11 +113,11 @@ import Testing
     var tape = EventTape()
     let instrument = Dot(origin: OriginIndex(0), sequence: 1)
     var sequence: UInt64 = 0
-    func apply(_ command: Command) {
+    func apply(_ command: EngineCommand) {
       sequence += 1
       engine.apply(command, at: Dot(origin: OriginIndex(0), sequence: sequence), stamp: Stamp(sequence), into: &tape)
     }
-    func order(_ side: Side, _ lots: Int64) -> Command {
+    func order(_ side: Side, _ lots: Int64) -> EngineCommand {
       .order(Order(instrument: instrument, account: AccountID(1), side: side, priceTicks: 100, quantityLots: lots))
     }
     apply(.instrument(Instrument(symbol: try #require(Symbol("X")))))
@@ -136,7 +136,7 @@ import Testing
     tape.removeAll()
     apply(order(.sell, 10))
     var traded: Int64 = 0
-    for case .filled(let fill) in tape.events { traded += fill.quantityLots }
+    for case .filled(let fill) in tape.all { traded += fill.quantityLots }
     #expect(traded == (isTaken ? 7 : 4))
   }
 

@@ -59,13 +59,13 @@ import Testing
       let mark = restored.undoMark
       original.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       restored.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &other)
-      if tape.events != other.events { return "\(entry) gave \(other.events), without a restart \(tape.events)" }
+      if tape.all != other.all { return "\(entry) gave \(other.all), without a restart \(tape.all)" }
       // Entries after the restart can be rolled back as usual.
       if generator.chance(1, of: 9) {
         restored.rollback(to: mark)
         other.removeAll()
         restored.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &other)
-        if tape.events != other.events { return "\(entry) gave \(other.events) again, first \(tape.events)" }
+        if tape.all != other.all { return "\(entry) gave \(other.all) again, first \(tape.all)" }
       }
       // The original is settled at other times than it is written.
       if generator.chance(1, of: 13) { original.settle(through: original.undoMark) }
@@ -112,12 +112,12 @@ import Testing
     var stamp = Stamp(milliseconds: 1_000_000)
     var sequences: [UInt64] = [0, 0, 0]
     func dot(_ origin: UInt32, _ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
-    func apply(_ command: Command?, by origin: UInt32, after milliseconds: UInt64 = 1) {
+    func apply(_ command: EngineCommand?, by origin: UInt32, after milliseconds: UInt64 = 1) {
       stamp = Stamp(milliseconds: stamp.milliseconds + milliseconds)
       sequences[Int(origin)] += 1
       engine.apply(command, at: dot(origin, sequences[Int(origin)]), stamp: stamp, into: &tape)
     }
-    func order(_ lots: Int64, id: UInt64, first: Dot = .none) -> Command {
+    func order(_ lots: Int64, id: UInt64, first: Dot = .none) -> EngineCommand {
       .order(
         Order(
           instrument: dot(0, 1), account: AccountID(1), side: .buy, priceTicks: 100, quantityLots: lots,
@@ -162,11 +162,11 @@ import Testing
     #expect(engine.ids.first < engine.ids.total)
     try check()
     var restored = try Self.engine(Self.bytes(engine), idsMax: Limits.clientOrderIDsMax)
-    let cancel = Command.cancel(Cancel(account: AccountID(1), target: .dot(dot(900_000, 4))))
+    let cancel = EngineCommand.cancel(Cancel(account: AccountID(1), target: .dot(dot(900_000, 4))))
     tape.removeAll()
     restored.apply(
       cancel, at: dot(0, sequences[0] + 1), stamp: Stamp(milliseconds: stamp.milliseconds + 1), into: &tape)
-    #expect(tape.events == [.cancelled(order: dot(1, 1), reason: .requested, openLots: 5)])
+    #expect(tape.all == [.cancelled(order: dot(1, 1), reason: .requested, openLots: 5)])
     #expect(restored.brokenInvariant == nil)
   }
 

@@ -72,7 +72,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     text.hasSuffix("ms") ? UInt64(text.dropLast(2))! : UInt64(text.dropLast())! * 1000
   }
 
-  private mutating func command(_ words: [Substring], _ dot: Dot) -> Command? {
+  private mutating func command(_ words: [Substring], _ dot: Dot) -> EngineCommand? {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
@@ -141,7 +141,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   }
 
   private func change(_ options: Options) -> InstrumentChange {
-    let statuses: [(Substring, InstrumentStatus)] = [
+    let statuses: [(Substring, TradingStatus)] = [
       ("trading", .trading), ("cancel-only", .cancelOnly), ("delisted", .delisted),
     ]
     return InstrumentChange(
@@ -231,7 +231,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     out += lines.sorted()
   }
 
-  private static func describe(_ event: OrderEvent) -> String {
+  private static func describe(_ event: EngineEvent) -> String {
     switch event {
     case .accepted(let order): "accepted \(order)"
     case .waiting(let order, let open): "waiting \(order) with \(open)"

@@ -19,7 +19,7 @@ import Testing
     var generator = SeededGenerator(seed: seed)
     var engine = MatchingEngine(clientOrderIDsMax: idsMax)
     var tape = EventTape()
-    var seen: [[OrderEvent]] = []
+    var seen: [[EngineEvent]] = []
     var points = [Point(mark: engine.undoMark, position: 0, hash: engine.bookHash(), state: EngineState(&engine))]
     var position = 0
     while position < entries.count {
@@ -36,9 +36,9 @@ import Testing
       tape.removeAll()
       engine.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
       if position < seen.count {
-        if seen[position] != tape.events { return "\(entry.dot) gave \(tape.events) again, first \(seen[position])" }
+        if seen[position] != tape.all { return "\(entry.dot) gave \(tape.all) again, first \(seen[position])" }
       } else {
-        seen.append(tape.events)
+        seen.append(tape.all)
       }
       position += 1
       let hash = generator.chance(1, of: 3) ? engine.bookHash() : engine.recomputedBookHash()

@@ -31,8 +31,8 @@ import Testing
       // No entry is quiet enough for the short way.
       long.quietEnd = 0
       long.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &longTape)
-      let events = shortTape.events
-      try #require(events == longTape.events, "step \(step) of seed \(seed): \(entry)")
+      let events = shortTape.all
+      try #require(events == longTape.all, "step \(step) of seed \(seed): \(entry)")
       points.append(Point(short: short.undoMark, long: long.undoMark, flow: flow))
       guard step % 20 == 19 else { continue }
       if flow.generator.chance(1, of: 2) {
@@ -100,7 +100,7 @@ import Testing
       if engine.ladder[0].base != base { tally.windows += 1 }
       base = engine.ladder[0].base
       let expected = oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp)
-      if tape.events != expected { return "\(entry.dot) gave \(tape.events), the oracle \(expected)" }
+      if tape.all != expected { return "\(entry.dot) gave \(tape.all), the oracle \(expected)" }
       if position % 500 == 499 { engine.settle(through: engine.undoMark) }
       guard position % 50 == 49 || position == entries.count - 1 else { continue }
       if let broken = engine.brokenInvariant { return "after \(entry.dot): \(broken)" }

@@ -22,14 +22,14 @@ import Testing
 
     mutating func wait(seconds: UInt64) { stamp = Stamp(milliseconds: stamp.milliseconds + seconds * 1_000) }
 
-    @discardableResult mutating func apply(_ command: Command) -> [OrderEvent] {
+    @discardableResult mutating func apply(_ command: EngineCommand) -> [EngineEvent] {
       last = Dot(origin: OriginIndex(0), sequence: last.sequence + 1)
       var tape = EventTape()
       engine.apply(command, at: last, stamp: stamp, into: &tape)
-      #expect(tape.events == oracle.apply(command, at: last, stamp: stamp))
+      #expect(tape.all == oracle.apply(command, at: last, stamp: stamp))
       #expect(engine.bookHash() == oracle.bookHash())
       stamp = Stamp(stamp.value + 1)
-      return tape.events
+      return tape.all
     }
 
     /// - Parameter first: when it was taken; nil for now.
@@ -47,7 +47,7 @@ import Testing
       let events = apply(.order(copy))
       var state = OrderState(copy, last, stamp)
       for event in events { state.apply(event, by: .init(entry: last, stamp: stamp)) }
-      return state.rejectReason.map { "\($0)" } ?? state.cancelReason.map { "\($0)" } ?? "\(state.status)"
+      return state.rejectCause.map { "\($0)" } ?? state.cancelCause.map { "\($0)" } ?? "\(state.status)"
     }
   }
 
@@ -63,7 +63,7 @@ import Testing
     return order
   }
 
-  private static func cancel(_ dot: Dot) -> Command { .cancel(Cancel(account: AccountID(1), target: .dot(dot))) }
+  private static func cancel(_ dot: Dot) -> EngineCommand { .cancel(Cancel(account: AccountID(1), target: .dot(dot))) }
 
   @Test func anOrderForTheMomentIsRejectedOnceAndLeavesItsIDFree() {
     var books = Books()

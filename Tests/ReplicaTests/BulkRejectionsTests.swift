@@ -12,14 +12,14 @@ struct BulkRejectionsTests {
 
   private func told(_ desk: inout BulkRejections) -> [String] {
     desk.takeReports().flatMap { session, reports in
-      reports.map { "\(session.value): \($0.entry) \(RejectReason(rawValue: $0.reason)!) final \($0.isFinal)" }
+      reports.map { "\(session.value): \($0.entry) \(RejectCause(known: $0.reason)!) final \($0.isFinal)" }
     }
   }
 
   /// Every entry that becomes final, as a replica hands them over.
   private func finalize(_ dots: [Dot], _ desk: inout BulkRejections) {
     for dot in dots where desk.isFollowing(dot) {
-      let events: [OrderEvent] = [
+      let events: [EngineEvent] = [
         .expired(order: self.dot(1), openLots: 3), .rejected(entry: dot, reason: .notOpen, order: .none),
       ]
       desk.finalized(dot, events: dot.sequence % 2 == 0 ? events : [.accepted(order: dot)])

@@ -37,7 +37,7 @@ struct CheckpointTests {
       } else {
         engine.apply(nil, at: item.dot, stamp: item.entry.stamp, into: &tape)
       }
-      for case .filled(let fill) in tape.events { interval.take(FillAttestation(fill)) }
+      for case .filled(let fill) in tape.all { interval.take(FillAttestation(fill)) }
     }
     close()
     return checkpoints
@@ -220,7 +220,7 @@ struct CheckpointTests {
     let cluster = try VirtualCluster(nodes: 3, seed: 7, dropsLateWriters: false)
     let instrument = cluster.defineInstrument()
     let node = cluster.nodes[0]
-    func order(_ side: Side, _ account: UInt64) -> Command {
+    func order(_ side: Side, _ account: UInt64) -> EngineCommand {
       .order(
         Order(instrument: instrument, account: AccountID(account), side: side, priceTicks: 10, quantityLots: 5))
     }

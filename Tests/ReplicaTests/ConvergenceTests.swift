@@ -99,7 +99,7 @@ struct ConvergenceTests {
     #expect(source.settle())
     let batches = source.nodes[0].log
     #expect(Set(batches.map(\.origin)).count == 3)
-    var expected: (hash: Hash256, fills: [OrderEvent])?
+    var expected: (hash: Hash256, fills: [EngineEvent])?
     for shuffle in 0..<6 {
       var generator = SeededGenerator(seed: UInt64(seed) * 100 + UInt64(shuffle))
       let cluster = try VirtualCluster(nodes: 4, seed: UInt64(seed))
@@ -139,7 +139,7 @@ struct ConvergenceTests {
 
 extension Replica {
   /// Fills of the tentative tail, in order.
-  var tapeFills: [OrderEvent] {
-    orderedLog.tape.events.filter { if case .filled = $0 { true } else { false } }
+  var tapeFills: [EngineEvent] {
+    orderedLog.tape.all.filter { if case .filled = $0 { true } else { false } }
   }
 }

@@ -8,7 +8,7 @@ import Testing
 
 /// Orders whose date passes while nothing else happens.
 struct ExpiryTests {
-  private func order(_ instrument: Dot, price: Int64 = 10, until milliseconds: UInt64 = 0) -> Command {
+  private func order(_ instrument: Dot, price: Int64 = 10, until milliseconds: UInt64 = 0) -> EngineCommand {
     var order = Order(
       instrument: instrument, account: AccountID(1), side: .buy, priceTicks: price, quantityLots: 6)
     if milliseconds != 0 {

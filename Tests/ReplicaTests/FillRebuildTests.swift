@@ -78,7 +78,7 @@ struct FillRebuildTests {
   private static func command(
     _ generator: inout SeededGenerator, _ instrument: Dot, _ placed: [(dot: Dot, account: AccountID)],
     nowMilliseconds: UInt64
-  ) -> Command {
+  ) -> EngineCommand {
     if !placed.isEmpty, generator.chance(1, of: 4) {
       let target = placed[Int(generator.below(UInt64(placed.count)))]
       return .cancel(Cancel(account: target.account, target: .dot(target.dot)))

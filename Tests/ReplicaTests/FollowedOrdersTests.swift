@@ -29,13 +29,13 @@ struct FollowedOrdersTests {
         "0-2 partiallyFilled open 3 filled 2 reason 0",
         "0-3 filled open 0 filled 2 reason 0 final",
         "0-2 partiallyFilled open 3 filled 2 reason 0 final",
-        "0-2 cancelled open 3 filled 2 reason \(CancelReason.requested.rawValue)",
+        "0-2 cancelled open 3 filled 2 reason \(CancelCause.requested.rawValue)",
         "0-4 done open 0 filled 0 reason 0",
         "0-4 done open 0 filled 0 reason 0 final",
-        "0-2 cancelled open 3 filled 2 reason \(CancelReason.requested.rawValue) final",
+        "0-2 cancelled open 3 filled 2 reason \(CancelCause.requested.rawValue) final",
         // 0-5 is the fill, which is final by now.
-        "0-6 rejected open 0 filled 0 reason \(RejectReason.notOpen.rawValue)",
-        "0-6 rejected open 0 filled 0 reason \(RejectReason.notOpen.rawValue) final",
+        "0-6 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue)",
+        "0-6 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue) final",
       ])
     let fills = cluster.nodes[0].reports.filter { !$0.newFills.isEmpty }
     #expect(fills.map(\.entry) == [Dot("0-3")!, Dot("0-2")!], "each is told once")
@@ -48,7 +48,7 @@ struct FollowedOrdersTests {
     let cluster = try VirtualCluster(nodes: 3, seed: 2)
     let instrument = cluster.defineInstrument()
     cluster.latencyMicroseconds = 20_000...20_000
-    func order(_ account: UInt64, _ side: Side) -> Command {
+    func order(_ account: UInt64, _ side: Side) -> EngineCommand {
       .order(
         Order(instrument: instrument, account: AccountID(account), side: side, priceTicks: 10, quantityLots: 5))
     }
@@ -80,7 +80,7 @@ struct FollowedOrdersTests {
 
   private func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(0), sequence: sequence) }
 
-  private func fill(_ maker: UInt64, _ makerOpen: Int64, _ taker: UInt64, _ takerOpen: Int64) -> OrderEvent {
+  private func fill(_ maker: UInt64, _ makerOpen: Int64, _ taker: UInt64, _ takerOpen: Int64) -> EngineEvent {
     .filled(
       Fill(
         instrument: .none, maker: dot(maker), taker: dot(taker), takerSide: .sell, priceTicks: 10, quantityLots: 2,
@@ -107,12 +107,12 @@ struct FollowedOrdersTests {
     var desk = desk(orders: 1...2)
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .waiting(order: dot(1), openLots: 5)])
     #expect(told(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
-    let events: [OrderEvent] = [
+    let events: [EngineEvent] = [
       .accepted(order: dot(2)), fill(9, 3, 2, 0), .triggered(order: dot(1)), fill(9, 1, 1, 3),
       .cancelled(order: dot(1), reason: .market, openLots: 3),
     ]
     desk.applied(dot(2), events: events)
-    let cancelled = "0-1 cancelled open 3 filled 2 reason \(CancelReason.market.rawValue) new 1"
+    let cancelled = "0-1 cancelled open 3 filled 2 reason \(CancelCause.market.rawValue) new 1"
     #expect(told(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 1", cancelled])
     // The entry that triggered it is rolled back: it waits again. Nothing is reported until the entry is reapplied.
     desk.undone(dot(2), events: events)
@@ -122,7 +122,7 @@ struct FollowedOrdersTests {
     desk.finalized(dot(1), events: [.accepted(order: dot(1)), .waiting(order: dot(1), openLots: 5)])
     #expect(told(&desk).isEmpty && desk.count == 2, "a stop that waits is followed on")
     desk.finalized(dot(2), events: events)
-    let last = "0-1 cancelled open 3 filled 2 reason \(CancelReason.market.rawValue) new 0 final"
+    let last = "0-1 cancelled open 3 filled 2 reason \(CancelCause.market.rawValue) new 0 final"
     #expect(told(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 0 final", last])
     #expect(desk.count == 0)
   }
@@ -131,7 +131,7 @@ struct FollowedOrdersTests {
     var desk = desk(orders: 1...1)
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
     _ = told(&desk)
-    let events: [OrderEvent] = [fill(1, 4, 8, 3), .refreshed(order: dot(1), visibleLots: 2), fill(1, 2, 8, 1)]
+    let events: [EngineEvent] = [fill(1, 4, 8, 3), .refreshed(order: dot(1), visibleLots: 2), fill(1, 2, 8, 1)]
     desk.applied(dot(8), events: events)
     #expect(told(&desk) == ["0-1 partiallyFilled open 2 filled 4 reason 0 new 2"])
     desk.applied(dot(9), events: [.refreshed(order: dot(1), visibleLots: 2)])
@@ -146,8 +146,8 @@ struct FollowedOrdersTests {
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
     desk.applied(dot(2), events: [.accepted(order: dot(2)), .rested(order: dot(2), openLots: 2)])
     _ = told(&desk)
-    let reason = CancelReason.selfTrade.rawValue
-    let events: [OrderEvent] = [
+    let reason = CancelCause.selfTrade.rawValue
+    let events: [EngineEvent] = [
       .accepted(order: dot(3)), .reduced(order: dot(2), lots: 2, openLots: 0),
       .reduced(order: dot(3), lots: 2, openLots: 3),
       .cancelled(order: dot(2), reason: .selfTrade, openLots: 0), .reduced(order: dot(1), lots: 3, openLots: 3),
@@ -169,16 +169,16 @@ struct FollowedOrdersTests {
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
     _ = told(&desk)
     // A cancel that comes too late: its own rejection is not lost among what expires before it.
-    let events: [OrderEvent] = [
+    let events: [EngineEvent] = [
       .expired(order: dot(1), openLots: 6), .rejected(entry: dot(7), reason: .notOpen, order: dot(1)),
     ]
     desk.applied(dot(7), events: events)
-    let late = "0-7 rejected open 0 filled 0 reason \(RejectReason.notOpen.rawValue) new 0"
+    let late = "0-7 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue) new 0"
     #expect(told(&desk) == ["0-1 expired open 6 filled 0 reason 0 new 0", late])
     desk.finalized(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
     #expect(told(&desk).isEmpty, "how it ended is not final")
     desk.finalized(dot(7), events: events)
-    let lateReason = RejectReason.notOpen.rawValue
+    let lateReason = RejectCause.notOpen.rawValue
     #expect(
       told(&desk) == [
         "0-1 expired open 6 filled 0 reason 0 new 0 final",
@@ -193,7 +193,7 @@ struct FollowedOrdersTests {
     desk.applied(dot(2), events: [.rejected(entry: dot(2), reason: .repeated, order: dot(1))])
     let reports = desk.takeReports().map(\.1)
     #expect(reports.map(\.state) == [.rejected, .rejected])
-    #expect(reports.map(\.reason) == [RejectReason.wouldTrade.rawValue, RejectReason.repeated.rawValue])
+    #expect(reports.map(\.reason) == [RejectCause.wouldTrade.rawValue, RejectCause.repeated.rawValue])
     #expect(reports.map(\.other) == [.none, dot(1)])
   }
 
@@ -202,7 +202,7 @@ struct FollowedOrdersTests {
     let cluster = try VirtualCluster(nodes: 3, seed: 3)
     let instrument = cluster.defineInstrument()
     cluster.latencyMicroseconds = 20_000...20_000
-    func order(_ account: UInt64, _ side: Side, lots: Int64, stop: Int64 = 0) -> Command {
+    func order(_ account: UInt64, _ side: Side, lots: Int64, stop: Int64 = 0) -> EngineCommand {
       .order(
         Order(
           instrument: instrument, account: AccountID(account), side: side, type: stop == 0 ? .limit : .stop,

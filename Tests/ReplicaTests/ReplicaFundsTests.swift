@@ -11,8 +11,9 @@ struct ReplicaFundsTests {
   private static let account = AccountID(7)
   private static let usd = Asset("USD")!
   private static let thousand = Amount(lots: 1_000, of: .one)!
-  private static let deposit = Command.transfer(Transfer(.deposit, thousand, usd, account: account, id: TransferID(1)))
-  private static let funded = Command.instrument(
+  private static let deposit = EngineCommand.transfer(
+    Transfer(.deposit, thousand, usd, account: account, id: TransferID(1)))
+  private static let funded = EngineCommand.instrument(
     Instrument(symbol: Symbol("BTC-USD")!, tick: .one, lot: .one, funding: Funding(base: Asset("BTC")!, quote: usd)))
 
   /// Defines the funded instrument, and deposits.
@@ -22,7 +23,7 @@ struct ReplicaFundsTests {
     return try #require(cluster.nodes[0].accepted.first).dot
   }
 
-  private func bid(_ instrument: Dot, until milliseconds: UInt64 = 0) -> Command {
+  private func bid(_ instrument: Dot, until milliseconds: UInt64 = 0) -> EngineCommand {
     .order(
       Order(
         instrument: instrument, account: Self.account, side: .buy,
@@ -30,7 +31,7 @@ struct ReplicaFundsTests {
         expiry: Stamp(milliseconds: milliseconds)))
   }
 
-  private func cancelAfter(_ milliseconds: UInt64) -> Command {
+  private func cancelAfter(_ milliseconds: UInt64) -> EngineCommand {
     .cancelAfter(CancelAfter(account: Self.account, milliseconds: milliseconds))
   }
 
@@ -94,7 +95,7 @@ struct ReplicaFundsTests {
   @Test func moneyIsRefusedUntilTheLastMemberIsUpgraded() throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 5, olderPrograms: [2])
     let instrument = cluster.defineInstrument()
-    let money: [Command] = [
+    let money: [EngineCommand] = [
       Self.funded, Self.deposit, cancelAfter(1), .change(InstrumentChange(instrument: instrument, status: .cancelOnly)),
       .order(Order(instrument: instrument, account: Self.account, side: .buy, quoteValue: 5)),
     ]
@@ -143,7 +144,7 @@ struct ReplicaFundsTests {
     let first = try #require(cluster.nodes[0].replica.withBook { $0.transfer(TransferID(1), owner: nil) })
     let (again, report) = try (#require(cluster.nodes[1].accepted.last), #require(cluster.nodes[1].reports.last))
     #expect(again.stamp.milliseconds > first.stamp.milliseconds + 86_400_000)
-    #expect(report.isFinal && report.reason == RejectReason.repeated.rawValue && report.other == first.entry)
+    #expect(report.isFinal && report.reason == RejectCause.repeated.rawValue && report.other == first.entry)
     for node in cluster.nodes { #expect(balance(node) == "1000/0") }
   }
 }

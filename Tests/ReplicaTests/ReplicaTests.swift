@@ -12,7 +12,7 @@ struct ReplicaTests {
   func limit(
     _ instrument: Dot, _ side: Side, price: Int64, quantity: Int64, account: UInt64 = 1, id: ClientOrderID = .none,
     time: UInt64 = 0
-  ) -> Command {
+  ) -> EngineCommand {
     .order(
       Order(
         instrument: instrument, account: AccountID(account), side: side, priceTicks: price, quantityLots: quantity,

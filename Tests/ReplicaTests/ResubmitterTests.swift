@@ -105,11 +105,11 @@ struct ResubmitterTests {
 
   @Test func aWriterGetsNothingMoreUntilItsCopiesAreFinal() {
     var resubmitter = Self.resubmitter([Self.order(), Self.cancel(.dot(Self.dot(0, 1)))])
-    func ask(at now: UInt64) -> (commands: [Command], attempt: Int?) {
+    func ask(at now: UInt64) -> (commands: [EngineCommand], attempt: Int?) {
       let request = resubmitter.nextRequest(atMost: 1, nowMicroseconds: now)
       return (request?.commands.items.map(\.command) ?? [], request?.attempt)
     }
-    let cancel = Command.cancel(Cancel(account: AccountID(1), target: .dot(Self.dot(0, 1))))
+    let cancel = EngineCommand.cancel(Cancel(account: AccountID(1), target: .dot(Self.dot(0, 1))))
     #expect(ask(at: 0) == ([cancel], 0))
     #expect(ask(at: 1) == ([], nil))
     #expect(ask(at: Resubmitter.patienceMicroseconds) == ([cancel], 1))

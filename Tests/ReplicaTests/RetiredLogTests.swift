@@ -13,7 +13,7 @@ import Testing
     let signature = try #require(Signature(bytes: Array(repeating: 1, count: Signature.byteCount)))
     for origin in (0..<4).map(OriginIndex.init) {
       var builder = BatchBuilder(origin: origin, firstSequence: 1)
-      let command = Command.cancelAll(CancelAll(account: AccountID(1)))
+      let command = EngineCommand.cancelAll(CancelAll(account: AccountID(1)))
       builder.append(Entry(stamp: Stamp(UInt64(origin.int + 1)), payload: .command(command)))
       log.add(OriginLog(origin: origin, chainStart: .zero))
       log.append(

@@ -30,9 +30,9 @@ struct TermTests {
   }
 
   /// Three members that have just traded, so that their clock ceilings reach far enough.
-  private func cluster() throws -> (cluster: VirtualCluster, order: Command) {
+  private func cluster() throws -> (cluster: VirtualCluster, order: EngineCommand) {
     let cluster = try VirtualCluster(nodes: 3, seed: 71)
-    let order = Command.order(
+    let order = EngineCommand.order(
       Order(
         instrument: cluster.defineInstrument(), account: AccountID(1), side: .buy, priceTicks: 10, quantityLots: 6))
     cluster.submit([order], to: 0)
@@ -47,7 +47,7 @@ struct TermTests {
     return effects
   }
 
-  private func submit(_ order: Command) -> Input {
+  private func submit(_ order: EngineCommand) -> Input {
     .submit(Submission(session: SessionID(1), firstRequest: 9, commands: [order], wantsReports: true))
   }
 

@@ -9,7 +9,7 @@ import Testing
 
 /// Members that do not hear each other, and those who pass on their word.
 @Suite struct WordTests {
-  private func buy(_ instrument: Dot, price: Int64) -> Command {
+  private func buy(_ instrument: Dot, price: Int64) -> EngineCommand {
     .order(
       Order(instrument: instrument, account: AccountID(1), side: .buy, priceTicks: price, quantityLots: 1))
   }

@@ -17,7 +17,7 @@ struct Workload {
     self.instrument = instrument
   }
 
-  mutating func next(clientTimeMilliseconds: UInt64) -> Command {
+  mutating func next(clientTimeMilliseconds: UInt64) -> EngineCommand {
     if let last = placed.last, generator.chance(35, of: 100) {
       let target = generator.chance(1, of: 2) ? last : placed[Int(generator.below(UInt64(placed.count)))]
       let reference = OrderReference.client(ClientOrderID(target.id))
@@ -66,7 +66,7 @@ struct Workload {
 extension VirtualCluster {
   /// Defines the instrument through the last member and waits until all have it.
   func defineInstrument() -> Dot {
-    let command = Command.instrument(Instrument(symbol: Symbol("BTC-USD")!))
+    let command = EngineCommand.instrument(Instrument(symbol: Symbol("BTC-USD")!))
     give(
       .submit(Submission(session: SessionID(1), firstRequest: 1, commands: [command], wantsReports: false)),
       to: genesis.members.count - 1)
@@ -74,7 +74,9 @@ extension VirtualCluster {
     return nodes[genesis.members.count - 1].accepted[0].dot
   }
 
-  func submit(_ commands: [Command], to index: Int, request: UInt64 = 1, reports: Bool = false, after: Stamp = .zero) {
+  func submit(
+    _ commands: [EngineCommand], to index: Int, request: UInt64 = 1, reports: Bool = false, after: Stamp = .zero
+  ) {
     give(
       .submit(
         Submission(

@@ -10,7 +10,7 @@ import Testing
 /// Writers that are dropped, and how they return.
 struct WriterTests {
   private let cluster: VirtualCluster
-  private let order: Command
+  private let order: EngineCommand
 
   init() throws {
     cluster = try VirtualCluster(nodes: 3, seed: 37)

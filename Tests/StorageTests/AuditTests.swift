@@ -26,7 +26,7 @@ import Testing
     // The history must hold what it is to test.
     #expect(Set(history.expected.values.map(\.status)) == Set(OrderStatus.allCases))
     #expect(history.expected.values.contains { $0.reducedLots < 0 } && history.fills.count > 500)
-    #expect(history.expected.values.contains { $0.cancelReason == .selfTrade && $0.reducedLots > 0 })
+    #expect(history.expected.values.contains { $0.cancelCause == .selfTrade && $0.reducedLots > 0 })
     #expect(history.expected.values.contains { $0.triggeredStamp > $0.stamp && $0.status == .filled })
     #expect(
       history.expected.values.contains { $0.order.type == .stop && $0.triggeredStamp == .zero && $0.openLots > 0 })
@@ -62,13 +62,13 @@ import Testing
       change(&order)
       return .command(.order(order))
     }
-    func fill(_ maker: UInt64, _ makerOpen: Int64, _ taker: UInt64, _ takerOpen: Int64) -> OrderEvent {
+    func fill(_ maker: UInt64, _ makerOpen: Int64, _ taker: UInt64, _ takerOpen: Int64) -> EngineEvent {
       .filled(
         Fill(
           instrument: instrument, maker: dot(maker), taker: dot(taker), takerSide: .buy, priceTicks: 10,
           quantityLots: 2, makerOpenLots: makerOpen, takerOpenLots: takerOpen))
     }
-    let entries: [(Payload, [OrderEvent])] = [
+    let entries: [(Payload, [EngineEvent])] = [
       // 1: a stop that waits; 5 triggers it.
       (
         order {
@@ -135,7 +135,7 @@ import Testing
     for run in runs { try store.writeAudit(run) }
     func row(_ number: UInt64) throws -> String {
       let row = try #require(try store.order(dot(number)))
-      let reason = row.cancelReason.map { "\($0)" } ?? row.rejectReason.map { "\($0)" } ?? "-"
+      let reason = row.cancelCause.map { "\($0)" } ?? row.rejectCause.map { "\($0)" } ?? "-"
       return "\(row.status) \(reason) quantity \(row.order.quantityLots) open \(row.openLots) filled \(row.filledLots) "
         + "unfilled \(row.unfilledLots) reduced \(row.reducedLots) triggered \(row.triggeredStamp.value) "
         + "by \(row.changedBy)"
@@ -256,7 +256,7 @@ import Testing
     let store = try TemporaryDirectory().open()
     var run = AppliedRun()
     var dots: [Dot] = []
-    func place(_ id: ClientOrderID, account: UInt64 = 1, _ event: (Dot) -> OrderEvent) {
+    func place(_ id: ClientOrderID, account: UInt64 = 1, _ event: (Dot) -> EngineEvent) {
       let dot = Dot(origin: OriginIndex(2), sequence: UInt64(dots.count) + 1)
       dots.append(dot)
       let order = Order(
@@ -422,7 +422,7 @@ import Testing
       let expected = try #require(history.expected[dot])
       #expect(row["symbol"] == "BTC-USD")
       #expect(row["side"] == (expected.order.side == .buy ? "buy" : "sell"))
-      let reason = expected.cancelReason.map { "\($0)" } ?? expected.rejectReason.map { "\($0)" }
+      let reason = expected.cancelCause.map { "\($0)" } ?? expected.rejectCause.map { "\($0)" }
       #expect(row["reason"] == reason)
       #expect(row["post_only"] == (expected.order.postOnly ? "post-only" : nil))
       #expect((row["self_trade"] == nil) == (expected.order.selfTradePrevention == .none))

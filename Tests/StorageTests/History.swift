@@ -15,7 +15,7 @@ struct History {
   private var sequences: [UInt64] = [0, 0, 0, 0]
   private var stamp: UInt64 = 1_700_000_000_000 << 16
   private var generator: SeededGenerator
-  private var pending: [OrderEvent] = []
+  private var pending: [EngineEvent] = []
   static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
 
   init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
@@ -116,7 +116,7 @@ struct History {
     guard let row = expected[dot], !row.status.isTerminal else { return }
     switch generator.below(6) {
     case 0:
-      let reason = CancelReason.allCases[Int(generator.below(7))]
+      let reason = CancelCause.allCases[Int(generator.below(7))]
       emit(.cancelled(order: dot, reason: reason, openLots: row.openLots), by: entry)
     default:
       emit(.rested(order: dot, openLots: row.openLots), by: entry)
@@ -189,7 +189,7 @@ struct History {
   private mutating func rejectedOrder(_ run: inout AppliedRun) {
     let order = randomOrder()
     let first = live.first ?? .none
-    let reason = RejectReason.allCases[Int(generator.below(UInt64(RejectReason.allCases.count)))]
+    let reason = RejectCause.allCases[Int(generator.below(UInt64(RejectCause.allCases.count)))]
     add(&run, .command(.order(order))) {
       $0.emit(.rejected(entry: $1, reason: reason, order: reason == .repeated ? first : .none), by: $1)
     }
@@ -224,7 +224,7 @@ struct History {
 
   // MARK: What it should come to
 
-  private mutating func emit(_ event: OrderEvent, by: Dot) {
+  private mutating func emit(_ event: EngineEvent, by: Dot) {
     pending.append(event)
     switch event {
     case .accepted(let order): change(order, by) { $0.status = .open }
@@ -255,7 +255,7 @@ struct History {
     case .cancelled(let order, let reason, let open):
       change(order, by) {
         $0.finish(.cancelled, open)
-        $0.cancelReason = reason
+        $0.cancelCause = reason
       }
     case .expired(let order, let open): change(order, by) { $0.finish(.expired, open) }
     case .amended(let order, _, let price, let open, let reduced):
@@ -269,7 +269,7 @@ struct History {
     case .rejected(let entry, let reason, let order):
       change(entry, by) {
         $0.finish(.rejected, $0.openLots)
-        $0.rejectReason = reason
+        $0.rejectCause = reason
         $0.refersTo = order
       }
     case .instrumentDefined, .sized, .done: break

@@ -13,14 +13,14 @@ import Testing
     var runs: [AppliedRun] = []
     var whole = AppliedRun()
 
-    @discardableResult mutating func apply(_ command: Command) -> Dot {
+    @discardableResult mutating func apply(_ command: EngineCommand) -> Dot {
       let dot = Dot(origin: OriginIndex(0), sequence: UInt64(runs.count) + 1)
       let entry = Entry(stamp: Stamp(milliseconds: 1_000 * dot.sequence), payload: .command(command))
       var tape = EventTape()
       engine.apply(command, at: dot, stamp: entry.stamp, into: &tape)
       var run = AppliedRun()
-      run.append(dot: dot, entry: entry, events: tape.events)
-      whole.append(dot: dot, entry: entry, events: tape.events)
+      run.append(dot: dot, entry: entry, events: tape.all)
+      whole.append(dot: dot, entry: entry, events: tape.all)
       runs.append(run)
       return dot
     }

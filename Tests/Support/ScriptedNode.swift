@@ -25,7 +25,7 @@ public final class ScriptedNode: Sendable {
 
     /// Accepts every command of a frame, under the dot `1-request`, with the stamp `1,000 + request`.
     public func accept(_ submit: SubmitRequest) {
-      let stamps = submit.commands.indices.map { Stamp(1_000 + submit.firstRequest + UInt64($0)) }
+      let stamps = submit.engineCommands.indices.map { Stamp(1_000 + submit.firstRequest + UInt64($0)) }
       let dot = Dot(origin: OriginIndex(1), sequence: submit.firstRequest)
       send(.accepted([AcceptedRun(firstRequest: submit.firstRequest, firstDot: dot, stamps: stamps)]))
     }

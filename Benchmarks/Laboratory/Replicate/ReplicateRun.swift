@@ -78,7 +78,7 @@ struct ReplicateRun: Sendable {
     let deposits = plan.flow.accounts(nodes: plan.nodes).flatMap {
       RandomFlow.Configuration().deposits(for: record.instrument, besides: $0).compactMap(\.transfer)
     }
-    for outcome in try await clients[0].submit(deposits.map(Command.transfer)) {
+    for outcome in try await clients[0].submit(deposits.map(EngineCommand.transfer)) {
       guard case .accepted = outcome else { throw BenchFailure("a deposit was not accepted: \(outcome)") }
     }
     for client in clients { await client.close() }

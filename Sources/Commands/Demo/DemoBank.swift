@@ -17,7 +17,7 @@ struct DemoBank: Sendable {
   /// May be repeated after a failure: nothing takes effect twice.
   func open(at client: RialtoClient) async throws {
     for market in DemoMarket.all {
-      let rejection = try await client.execute(.instrument(market.instrument)).rejection
+      let rejection = try await client.execute(.instrument(market.instrument)).rejectCause
       if let rejection, rejection != .instrumentExists {
         throw CommandError("\(market.instrument.symbol) was rejected: \(rejection)")
       }
@@ -47,6 +47,6 @@ struct DemoBank: Sendable {
   ) async throws {
     let id = TransferID("demo-\(account)-\(asset)-\(id)")!
     let outcome = try await client.transfer(Transfer(.deposit, amount, asset, account: account, id: id))
-    if let rejection = outcome.rejection { throw CommandError("deposit \(id) was rejected: \(rejection)") }
+    if let rejection = outcome.rejectCause { throw CommandError("deposit \(id) was rejected: \(rejection)") }
   }
 }

@@ -44,8 +44,10 @@ struct DemoTraders: Sendable {
       let listings = try await making.listings(level: .tentative)
       let open = try await making.openOrders()
       // The deadline comes first, so that no quote is ever without one.
-      var quotes = [Command.cancelAfter(CancelAfter(account: maker, milliseconds: Self.cancelAfterSeconds * 1_000))]
-      var orders: [Command] = []
+      var quotes = [
+        EngineCommand.cancelAfter(CancelAfter(account: maker, milliseconds: Self.cancelAfterSeconds * 1_000))
+      ]
+      var orders: [EngineCommand] = []
       for (market, (price, chance)) in zip(DemoMarket.all, zip(prices.all, Self.takerChances)) {
         guard let listing = market.listing(among: listings) else { continue }
         let midTicks = listing.instrument.ticks(near: price)
@@ -60,7 +62,7 @@ struct DemoTraders: Sendable {
     }
   }
 
-  private func quotes(_ listing: Listing, around midTicks: Int64, open: [OrderDetail]) -> [Command] {
+  private func quotes(_ listing: Listing, around midTicks: Int64, open: [OrderDetail]) -> [EngineCommand] {
     let own = open.filter { $0.symbol == listing.instrument.symbol }
     // The side that the price runs into moves first, or the maker would meet its own orders.
     let isRising = own.contains { $0.side == .sell && $0.priceTicks <= midTicks }

@@ -17,7 +17,7 @@ struct QuoteLadder {
 
   /// The commands that put one order on each rung. An order near its rung stays, so most keep their place.
   /// - Parameter open: the account's orders on this side of this instrument.
-  func commands(for open: [OrderDetail]) -> [Command] {
+  func commands(for open: [OrderDetail]) -> [EngineCommand] {
     var spare = open.sorted { distance(of: $0) < distance(of: $1) }
     var vacant: [(priceTicks: Int64, lots: Int64)] = []
     let edges = edges
@@ -36,16 +36,16 @@ struct QuoteLadder {
       }
     }
     let cancels = spare.dropFirst(vacant.count).map {
-      Command.cancel(Cancel(account: account, target: .dot($0.dot), targetStamp: $0.stamp))
+      EngineCommand.cancel(Cancel(account: account, target: .dot($0.dot), targetStamp: $0.stamp))
     }
     let moves = zip(spare, vacant).map { order, quote in
-      Command.amend(
+      EngineCommand.amend(
         Amend(
           account: account, target: .dot(order.dot), targetStamp: order.stamp, priceTicks: quote.priceTicks,
           quantityLots: quote.lots, quantityMeaning: .open))
     }
     let orders = vacant.dropFirst(spare.count).map {
-      Command.order(
+      EngineCommand.order(
         Order(
           instrument: listing.dot, account: account, side: side, priceTicks: $0.priceTicks, quantityLots: $0.lots,
           selfTradePrevention: .cancelOldest))

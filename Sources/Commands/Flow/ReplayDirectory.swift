@@ -24,7 +24,7 @@ struct ReplayDirectory {
 
     init(trades: (([UInt8]) throws -> Void)?) { self.trades = trades }
 
-    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) throws {
+    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) throws {
       lastEntry = dot
       guard trades != nil else { return }
       for event in events {

@@ -58,6 +58,6 @@ struct SelfTrader {
         "fill of \(update.entry): \(instrument.lot.decimal(fill.quantityLots)) at "
           + "\(instrument.tick.decimal(fill.priceTicks)) with \(fill.counterparty), as \(role)")
     }
-    if let reason = update.rejectReason { Output.note("rejected: \(update.entry), \(reason)") }
+    if let reason = update.rejectCause { Output.note("rejected: \(update.entry), \(reason)") }
   }
 }

@@ -105,9 +105,9 @@ struct TransferOptions: ParsableArguments {
     }
     await client.close()
     Output.result(
-      asJSON: final.json, json(transfer, outcome, state: outcome.rejection == nil ? "done" : "rejected"),
+      asJSON: final.json, json(transfer, outcome, state: outcome.rejectCause == nil ? "done" : "rejected"),
       [line(transfer, outcome)])
-    guard let reason = outcome.rejection else { return }
+    guard let reason = outcome.rejectCause else { return }
     guard !outcome.isRepeat else {
       throw ExitCode.notGood("the first attempt was rejected, and that stands", advice: "Try again with a new --id.")
     }
@@ -117,14 +117,14 @@ struct TransferOptions: ParsableArguments {
   private func json(_ transfer: Transfer, _ outcome: TransferOutcome?, state: String) -> JSONLine {
     let record = outcome?.record
     let own = record?.transfer == transfer ? record : nil
-    var line = transfer.json(state: state, reason: outcome?.rejection, record: own)
+    var line = transfer.json(state: state, reason: outcome?.rejectCause, record: own)
     line.add("repeated", outcome?.isRepeat ?? false)
     line.add("id_taken_by", own == nil ? record?.json : nil)
     return line
   }
 
   private func line(_ transfer: Transfer, _ outcome: TransferOutcome) -> String {
-    let state = LedgerText.state(outcome.rejection)
+    let state = LedgerText.state(outcome.rejectCause)
     guard outcome.isRepeat, let first = outcome.record else {
       return "\(transfer.id)  \(transfer.text): \(state), final"
     }
@@ -132,7 +132,7 @@ struct TransferOptions: ParsableArguments {
       "\(transfer.id)  \(transfer.text): a repeat, which changed nothing; \(state) at \(EntryText.time(first.stamp))"
   }
 
-  private func explained(_ reason: RejectReason, _ transfer: Transfer, first: TransferRecord?) -> ExitCode {
+  private func explained(_ reason: RejectCause, _ transfer: Transfer, first: TransferRecord?) -> ExitCode {
     if reason == .duplicateID, let first {
       return .notGood(
         "the id \(transfer.id) belongs to another transfer: \(first.transfer.text), at \(EntryText.time(first.stamp))",

@@ -6,7 +6,7 @@ enum LedgerText {
   /// A summary lists this many balances at most.
   private static let balancesShownMax = 20
 
-  static func state(_ rejection: RejectReason?) -> String { rejection.map { "rejected (\($0))" } ?? "done" }
+  static func state(_ rejection: RejectCause?) -> String { rejection.map { "rejected (\($0))" } ?? "done" }
 
   static func lines(_ balances: [Balance], namesAccounts: Bool) -> [String] {
     let columns: [(heading: String, alignment: TextTable.Alignment)] = [
@@ -30,7 +30,7 @@ enum LedgerText {
       let transfer = record.transfer
       table.add([
         EntryText.time(record.stamp), "\(transfer.id)", transfer.kind.word, "\(transfer.amount)", "\(transfer.asset)",
-        transfer.from?.description ?? "", transfer.to?.description ?? "", state(record.rejection),
+        transfer.from?.description ?? "", transfer.to?.description ?? "", state(record.rejectCause),
       ])
     }
     return table.lines
@@ -109,7 +109,7 @@ extension Transfer {
   }
 
   /// - Parameter record: nil if the ledger does not hold this transfer, or that is not known.
-  func json(state: String, reason: RejectReason?, record: TransferRecord?) -> JSONLine {
+  func json(state: String, reason: RejectCause?, record: TransferRecord?) -> JSONLine {
     JSONLine([
       "id": id.description, "type": kind.word, "account": account.value, "to_account": from == nil ? nil : to?.value,
       "asset": "\(asset)", "amount": "\(amount)", "state": state, "reason": reason.map { "\($0)" },
@@ -119,5 +119,5 @@ extension Transfer {
 }
 
 extension TransferRecord {
-  var json: JSONLine { transfer.json(state: rejection == nil ? "done" : "rejected", reason: rejection, record: self) }
+  var json: JSONLine { transfer.json(state: rejectCause == nil ? "done" : "rejected", reason: rejectCause, record: self) }
 }

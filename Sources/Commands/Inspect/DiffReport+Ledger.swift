@@ -52,10 +52,10 @@ extension DiffReport {
 
   private func content(_ item: LedgerItem) -> String {
     switch item {
-    case .listing(let listing): return "\(text.describe(listing.instrument)), \(EntryText.word(listing.status))"
+    case .listing(let listing): return "\(text.describe(listing.instrument)), \(EntryText.word(listing.tradingStatus))"
     case .transfer(_, nil): return "a record that cannot be read"
     case .transfer(_, let record?):
-      let outcome = record.rejection.map { "rejected (\($0))" } ?? "done"
+      let outcome = record.rejectCause.map { "rejected (\($0))" } ?? "done"
       return "\(text.describe(record.transfer)): \(outcome), entry \(record.entry) at \(record.stamp)"
     case .balance(let balance): return "free \(balance.free), locked \(balance.locked)"
     case .deadline(let deadline):

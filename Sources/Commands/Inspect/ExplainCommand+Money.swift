@@ -24,7 +24,7 @@ extension ExplainCommand.Lifecycle {
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
     case .order: return ["not final yet: nothing is in the tables"]
-    case .change(let change) where change.clientOrderIDsMax != nil:
+    case .rememberIDs:
       return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter:
       return ["not in the tables: it is not final yet, or older than the snapshot that they began with"]
@@ -36,23 +36,23 @@ extension ExplainCommand.Lifecycle {
   var reasonLines: [String] {
     var words: String?
     if let outcome, outcome.status == .cancelled {
-      words = CancelReason(rawValue: outcome.reason).flatMap(Self.words)
-    } else if let reason = outcome.flatMap({ RejectReason(rawValue: $0.reason) }) ?? effect?.rejection {
+      words = CancelCause(known: outcome.reason).flatMap(Self.words)
+    } else if let reason = outcome.flatMap({ RejectCause(known: $0.reason) }) ?? effect?.rejection {
       words = self.words(reason)
     }
     return words.map { ["because        \($0)"] } ?? []
   }
 
-  private static func words(_ reason: CancelReason) -> String? {
+  private static func words(_ reason: CancelCause) -> String? {
     switch reason {
     case .insufficientFunds: "the account's free balance did not pay for the rest"
     case .delisted: "its instrument was delisted"
     case .cancelAfter: "the account did not renew its cancel-after in time"
-    case .requested, .immediateOrCancel, .fillOrKill, .market, .selfTrade, .cancelAll, .tombstone: nil
+    default: nil
     }
   }
 
-  private func words(_ reason: RejectReason) -> String? {
+  private func words(_ reason: RejectCause) -> String? {
     var isTransfer = false
     if case .command(.transfer) = entry.payload { isTransfer = true }
     let first = effect?.target ?? .none

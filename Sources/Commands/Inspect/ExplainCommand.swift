@@ -259,8 +259,8 @@ struct ExplainCommand: AsyncParsableCommand {
     switch outcome.status {
     case .pending, .open, .filled, .expired: "\(outcome.status)"
     case .partiallyFilled: "partially filled"
-    case .cancelled: "cancelled\(CancelReason(rawValue: outcome.reason).map { " (\($0))" } ?? "")"
-    case .rejected: "rejected\(RejectReason(rawValue: outcome.reason).map { " (\($0))" } ?? "")"
+    case .cancelled: "cancelled\(CancelCause(known: outcome.reason).map { " (\($0))" } ?? "")"
+    case .rejected: "rejected\(RejectCause(known: outcome.reason).map { " (\($0))" } ?? "")"
     }
   }
 

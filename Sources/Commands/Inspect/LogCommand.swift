@@ -291,6 +291,7 @@ private struct LogPrinter {
     case .command(.change(let change)): return members(change)
     case .command(.cancelAfter(let after)): return ["account": after.account.value, "milliseconds": after.milliseconds]
     case .command(.tick): return [:]
+    case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
     }
   }
 
@@ -313,8 +314,7 @@ private struct LogPrinter {
   }
 
   private func members(_ change: InstrumentChange) -> KeyValuePairs<String, (any JSONMember)?> {
-    if let count = change.clientOrderIDsMax { return ["client_order_ids_max": count] }
-    let status: String? = change.status.map { EntryText.word($0) }
+    let status: String? = change.tradingStatus.map { EntryText.word($0) }
     return [
       "symbol": text.symbol(change.instrument), "status": status, "maker_fee": change.makerFee?.description,
       "taker_fee": change.takerFee?.description, "min_notional": change.minNotional?.description,

@@ -48,7 +48,7 @@ struct InstrumentCommand: AsyncParsableCommand {
         for: instrument.symbol, base: base, quote: quote, advice: "name them with --base and --quote")
       var listing = Listing(dot: .none, instrument: instrument)
       listing.apply(try terms.parsed())
-      if !instrument.isValid, let error = RejectReason.invalidInstrument.explanation(account: .fees) { throw error }
+      if !instrument.isValid, let error = RejectCause.invalidInstrument.explanation(account: .fees) { throw error }
       return listing.instrument
     }
 
@@ -83,7 +83,7 @@ struct InstrumentCommand: AsyncParsableCommand {
         Exit codes: 0 changed; 1 rejected, refused, or the outcome is not known; 2 error.
         """)
     @Argument(help: "The instrument.") var symbol: String
-    @Option(help: "The new status.") var status: InstrumentStatus?
+    @Option(help: "The new status.") var status: TradingStatus?
     @OptionGroup var terms: TermsOptions
     @OptionGroup var final: FinalOptions
 
@@ -97,7 +97,7 @@ struct InstrumentCommand: AsyncParsableCommand {
       var change = try terms.parsed()
       let client = try await final.nodes.connectToAny()
       var listing = try await Instruments.listing(symbol, at: client)
-      (change.instrument, change.status) = (listing.dot, status)
+      (change.instrument, change.tradingStatus) = (listing.dot, status)
       let outcome: FinalOutcome
       do throws(ClientError) {
         outcome = try await client.execute(.change(change), timeoutMilliseconds: final.timeout.milliseconds)
@@ -105,12 +105,12 @@ struct InstrumentCommand: AsyncParsableCommand {
         throw final.failure(
           error, retry: "Look at `rialto instrument list --all`, and run the command again if needed.")
       }
-      if outcome.rejection == nil { listing.apply(change) }
+      if outcome.rejectCause == nil { listing.apply(change) }
       await client.close()
       var line = listing.json
-      line.add("reason", outcome.rejection.map { "\($0)" })
+      line.add("reason", outcome.rejectCause.map { "\($0)" })
       Output.result(asJSON: final.json, line, [listing.line])
-      if let reason = outcome.rejection {
+      if let reason = outcome.rejectCause {
         Output.errorLine(reason.explanation(account: client.account) ?? CommandError("rejected: \(reason)"))
         throw ExitCode.notGood
       }

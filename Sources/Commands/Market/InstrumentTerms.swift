@@ -1,8 +1,9 @@
 import ArgumentParser
 import Gateway
+import Inspect
 import RialtoClient
 
-extension InstrumentStatus: ExpressibleByArgument {
+extension TradingStatus: ExpressibleByArgument {
   public init?(argument: String) {
     let word = argument.lowercased().replacing("_", with: "-")
     guard let found = Self.allCases.first(where: { $0.argument == word }) else { return nil }
@@ -13,13 +14,7 @@ extension InstrumentStatus: ExpressibleByArgument {
   public static var allValueDescriptions: [String: String] { [:] }
   public var defaultValueDescription: String { argument }
 
-  var argument: String {
-    switch self {
-    case .trading: "trading"
-    case .cancelOnly: "cancel-only"
-    case .delisted: "delisted"
-    }
-  }
+  var argument: String { EntryText.word(self) }
 }
 
 /// The terms of a funded instrument that can change.
@@ -79,7 +74,7 @@ extension Listing {
       "\(instrument.symbol)", "tick \(instrument.tick.decimal(Int64(1)))", "lot \(instrument.lot.decimal(Int64(1)))",
       "\(dot)",
     ]
-    if status != .trading || instrument.funding != nil { parts.append(status.argument) }
+    if status != .trading || instrument.funding != nil { parts.append(tradingStatus.argument) }
     if let funding = instrument.funding { parts += ["funded: \(funding.base) for \(funding.quote)"] + funding.terms }
     return parts.joined(separator: "  ")
   }
@@ -88,7 +83,7 @@ extension Listing {
     let funding = instrument.funding
     return JSONLine([
       "symbol": instrument.symbol.description, "tick": instrument.tick.decimal(Int64(1)),
-      "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": status.argument,
+      "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": tradingStatus.argument,
       "funded": funding != nil, "base": funding?.base.description, "quote": funding?.quote.description,
       "maker_fee": funding?.makerFee.description, "taker_fee": funding?.takerFee.description,
       "min_notional": funding?.minNotional.description,

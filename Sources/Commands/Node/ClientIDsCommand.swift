@@ -45,11 +45,11 @@ struct ClientIDsCommand: AsyncParsableCommand {
     if let max {
       let outcome: FinalOutcome
       do throws(ClientError) {
-        outcome = try await client.execute(.rememberIDs(atMost: max), timeoutMilliseconds: final.timeout.milliseconds)
+        outcome = try await client.rememberClientOrderIDs(atMost: max, timeoutMilliseconds: final.timeout.milliseconds)
       } catch {
         throw final.failure(error, retry: "Look at `rialto client-ids`, and run the command again if needed.")
       }
-      if let reason = outcome.rejection {
+      if let reason = outcome.rejectCause {
         throw ExitCode.notGood("rejected: \(reason)", advice: "Nothing has changed.")
       }
       ids = try await Self.memory(at: client)

@@ -38,7 +38,7 @@ struct OrderCancelAfterCommand: AsyncParsableCommand {
   func run() async throws {
     let milliseconds = milliseconds ?? 0
     let client = try await submission.nodes.connectToAny()
-    let command = Command.cancelAfter(CancelAfter(account: client.account, milliseconds: milliseconds))
+    let command = EngineCommand.cancelAfter(CancelAfter(account: client.account, milliseconds: milliseconds))
     try await submission.submit(command, to: client) { told in
       let end = Stamp(milliseconds: told.stamp.milliseconds + milliseconds)
       let deadline = milliseconds > 0 && told.isGood ? EntryText.time(end) : nil

@@ -245,7 +245,7 @@ struct OrderShowCommand: AsyncParsableCommand {
   }
 
   private static func reason(_ order: OrderDetail) -> String? {
-    order.rejectReason.map { "\($0)" } ?? order.cancelReason.map { "\($0)" }
+    order.rejectCause.map { "\($0)" } ?? order.cancelCause.map { "\($0)" }
   }
 
   private static func json(_ order: OrderDetail, _ instrument: Instrument?, _ fills: FillsText) -> JSONLine {
@@ -279,7 +279,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       "filled  \(instrument.quantity(order.filledLots))",
     ]
     if order.fillsOmitted == 0, let fee = fills.totalText { lines.append("fee     \(fee)") }
-    if let text = order.cancelReason?.explanation { lines.append("reason  \(text)") }
+    if let text = order.cancelCause?.explanation { lines.append("reason  \(text)") }
     if !order.clientOrderID.isNone { lines.append("client  \(order.clientOrderID)") }
     lines += fills.lines(namesRoles: true)
     if order.fillsOmitted > 0 { lines.append("  and \(order.fillsOmitted.counted("more fill"))") }

@@ -15,19 +15,19 @@ struct SubmissionOptions: ParsableArguments {
   /// Submits a command, and closes the connection once `tell` has printed the result.
   /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
   func submit(
-    _ command: Command, to client: RialtoClient, _ tell: (Submission) async throws -> Void
+    _ command: EngineCommand, to client: RialtoClient, _ tell: (Submission) async throws -> Void
   ) async throws {
     let told = try await Submission.submit(command, to: client, waitingFor: waitFinal)
     try await tell(told)
     await client.close()
     told.explainIfTentative(waitFinal)
-    if case .order(let order) = command, let reason = told.update?.rejectReason,
+    if case .order(let order) = command, let reason = told.update?.rejectCause,
       let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
     {
       Output.errorLine("rejected: \(cause)")
     }
-    if let error = told.update?.rejectReason?.explanation(account: client.account) { Output.errorLine(error) }
-    if let text = told.update?.cancelReason?.explanation { Output.note("cancelled: \(text)") }
+    if let error = told.update?.rejectCause?.explanation(account: client.account) { Output.errorLine(error) }
+    if let text = told.update?.cancelCause?.explanation { Output.note("cancelled: \(text)") }
     if !told.isGood || told.isLate(waitFinal) { throw ExitCode.notGood }
   }
 }
@@ -48,7 +48,7 @@ struct Submission {
 
   /// - Parameter wait: how long to wait for a final update; with nil, the first update is enough.
   static func submit(
-    _ command: Command, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
+    _ command: EngineCommand, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
   ) async throws -> Submission {
     let outcomes = try await client.submit([command])
     switch outcomes.first {
@@ -112,20 +112,20 @@ struct Submission {
   }
 
   /// The order that this one only repeats: same client order id, same content.
-  var repeated: Dot? { update.flatMap { $0.rejectReason == .repeated && !$0.other.isNone ? $0.other : nil } }
+  var repeated: Dot? { update.flatMap { $0.rejectCause == .repeated && !$0.other.isNone ? $0.other : nil } }
 
   /// A repeat succeeds unless the original order was rejected.
   var isGood: Bool { update?.state != .rejected || repeated != nil && first?.status != .rejected }
 
   var reasonWord: String? {
-    if let reason = update?.rejectReason { return "\(reason)" }
-    return update?.cancelReason.map { "\($0)" }
+    if let reason = update?.rejectCause { return "\(reason)" }
+    return update?.cancelCause.map { "\($0)" }
   }
 
   var stateWord: String {
     if let repeated {
       guard let first, first.status == .rejected else { return "repeats \(repeated), which stands" }
-      return "repeats \(repeated), which was rejected" + (first.rejectReason.map { " (\($0))" } ?? "")
+      return "repeats \(repeated), which was rejected" + (first.rejectCause.map { " (\($0))" } ?? "")
     }
     let state = update.map { "\($0.state)" } ?? "\(EntryState.pending)"
     return reasonWord.map { "\(state) (\($0))" } ?? state

@@ -18,7 +18,7 @@ enum ClockDifference {
   }
 
   /// Why an order was rejected for what it says of time; nil if it was not.
-  static func words(_ reason: RejectReason, of order: Order, stamp: Stamp) -> String? {
+  static func words(_ reason: RejectCause, of order: Order, stamp: Stamp) -> String? {
     switch reason {
     case .stale, .clientTimeAhead:
       let ahead = Int64(clamping: order.clientTimeMilliseconds) - Int64(stamp.milliseconds)

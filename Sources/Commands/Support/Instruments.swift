@@ -68,8 +68,8 @@ package enum Instruments {
       if case .refused(let refusal)? = try await client.submit([.instrument(instrument)]).first { return refusal }
       return nil
     }
-    let reason: RejectReason?
-    do { reason = try await client.execute(.instrument(instrument)).rejection } catch {
+    let reason: RejectCause?
+    do { reason = try await client.execute(.instrument(instrument)).rejectCause } catch {
       guard error.isRefusal, case .requestRefused(let refusal) = error else {
         throw CommandError(
           "the definition of \(instrument.symbol) may or may not stand: \(error.cause)",

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-extension RejectReason {
+extension RejectCause {
   /// The cause and the next step, for the rejections that have to do with money; nil for the others.
   func explanation(account: AccountID) -> CommandError? {
     switch self {
@@ -41,22 +41,19 @@ extension RejectReason {
       CommandError(
         "\(Limits.cancelAftersMax.grouped) accounts have a cancel-after, which is the limit",
         advice: "Try again later, or give the orders an --expire.")
-    case .unknownInstrument, .invalidPrice, .invalidQuantity, .duplicateID, .repeated, .stale, .unknownOrder, .notOwner,
-      .notOpen, .wouldTrade, .invalidExpiry, .invalidDisplay, .invalidStop, .invalidCombination, .instrumentExists,
-      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead, .notionalOverflow:
-      nil
+    default: nil
     }
   }
 }
 
-extension CancelReason {
+extension CancelCause {
   /// Nil for a reason that the order's own terms explain.
   var explanation: String? {
     switch self {
     case .insufficientFunds: "the account's free money did not pay for the rest"
     case .delisted: "the instrument was delisted"
     case .cancelAfter: "the account did not renew its cancel-after in time"
-    case .requested, .immediateOrCancel, .fillOrKill, .market, .selfTrade, .cancelAll, .tombstone: nil
+    default: nil
     }
   }
 }

@@ -75,30 +75,30 @@ public struct AppliedRun: Sendable {
   public var lastKey: OrderKey? { items.last?.key }
 
   /// The events of all items.
-  public var events: ContiguousArray<OrderEvent> { withEvents(of: items.indices) { ContiguousArray($0) } }
+  package var events: ContiguousArray<EngineEvent> { withEvents(of: items.indices) { ContiguousArray($0) } }
 
-  public mutating func append(dot: Dot, entry: Entry, events more: some Sequence<OrderEvent>) {
+  package mutating func append(dot: Dot, entry: Entry, events more: some Sequence<EngineEvent>) {
     for event in more { event.append(to: &words) }
     items.append(Item(dot: dot, entry: entry, eventsEnd: words.count))
   }
 
   /// The same for every final entry of a replica, which is copied as it lies in its batch.
-  package mutating func append(_ entries: borrowing EntryList, at place: Int, tape: EventRun) {
+  package mutating func append(_ entries: borrowing EntryList, at place: Int, tape: EngineEvents) {
     words.append(contentsOf: tape.words)
     let other = entries.packed[place].otherPlace.map { Other(entries.others[$0]) }
     items.append(Item(entries.packed[place], other, eventsEnd: words.count))
   }
 
   /// The events of the item at `index`, in the order in which they happened.
-  public func events(at index: Int) -> ArraySlice<OrderEvent> { withEvents(of: index..<index + 1) { Array($0)[...] } }
+  package func events(at index: Int) -> ArraySlice<EngineEvent> { withEvents(of: index..<index + 1) { Array($0)[...] } }
 
   /// The events of some items where they lie, for use within `body`.
   @inlinable @inline(__always) package func withEvents<Value, Failure>(
-    of places: Range<Int>, _ body: (EventRun) throws(Failure) -> Value
+    of places: Range<Int>, _ body: (EngineEvents) throws(Failure) -> Value
   ) throws(Failure) -> Value {
     let (start, end) = (eventsStart(places.lowerBound), eventsStart(places.upperBound))
     return try words.withUnsafeBufferPointer { (words) throws(Failure) in
-      try body(EventRun(UnsafeBufferPointer(rebasing: words[start..<end])))
+      try body(EngineEvents(UnsafeBufferPointer(rebasing: words[start..<end])))
     }
   }
 
@@ -125,7 +125,7 @@ public struct AppliedRun: Sendable {
 
   /// Leaves out the first event of an item that is like this, if there is one.
   /// - Complexity: O(events after it).
-  public mutating func removeEvent(at index: Int, where isMeant: (OrderEvent) -> Bool) {
+  package mutating func removeEvent(at index: Int, where isMeant: (EngineEvent) -> Bool) {
     var events = events(at: index)
     guard let place = events.firstIndex(where: isMeant) else { return }
     events.remove(at: place)

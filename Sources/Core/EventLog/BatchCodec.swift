@@ -56,7 +56,7 @@ public struct BatchBuilder: Sendable {
   }
 
   /// As above, of an entry with this payload.
-  public mutating func append(_ command: Command, stamp: Stamp) {
+  @usableFromInline package mutating func append(_ command: EngineCommand, stamp: Stamp) {
     let dot = Dot(origin: origin, sequence: nextSequence)
     guard let packed = PackedEntry(whole: command, at: dot, stamp: stamp) else {
       return appendOther(.command(command.canonical), stamp)
@@ -124,7 +124,7 @@ extension ByteCursor {
 
   /// - Precondition: there is room for `fillBytesMax`.
   @inline(__always) mutating func write(_ fill: FillAttestation, _ context: inout PayloadContext) {
-    write(PayloadKind.fill.rawValue << 4)
+    write(EntryKind.fill.rawValue << 4)
     writeVarint(UInt64(fill.maker.origin.value))
     writeSigned(Int64(bitPattern: fill.maker.sequence &- context.maker))
     writeVarint(UInt64(fill.taker.origin.value))
@@ -158,7 +158,7 @@ extension ByteWriter {
     case .command(let command): write(command: command, &context.command)
     case .fill(let fill): write(atMost: ByteCursor.fillBytesMax) { $0.write(fill, &context) }
     case .checkpoint(let checkpoint):
-      write(PayloadKind.checkpoint.rawValue << 4)
+      write(EntryKind.checkpoint.rawValue << 4)
       writeVarint(checkpoint.number)
       writeVarint(checkpoint.fills)
       write(checkpoint.bookHash)
@@ -171,7 +171,7 @@ extension ByteReader {
   mutating func readPayload(head: UInt8, _ context: inout PayloadContext) throws(CodecError) -> Payload {
     if let command = try readCommand(head: head, &context.command) { return .command(command) }
     guard head & 15 == 0 else { throw .invalid(field: "payload flags") }
-    if head >> 4 == PayloadKind.fill.rawValue { return .fill(try readFill(&context)) }
+    if head >> 4 == EntryKind.fill.rawValue { return .fill(try readFill(&context)) }
     return .checkpoint(
       CheckpointAttestation(
         number: try readVarint("checkpoint number"), fills: try readVarint("checkpoint fills"),
@@ -266,13 +266,13 @@ extension ByteReader {
       let dot = Dot(origin: header.origin, sequence: header.firstSequence &+ UInt64(index))
       let head = try readByte("payload kind")
       if try readPacked(head: head, into: &packed[index], &context.command, at: dot, stamp: stamp) { continue }
-      if head == PayloadKind.fill.rawValue << 4 {
+      if head == EntryKind.fill.rawValue << 4 {
         packed[index] = PackedEntry(try readFill(&context), at: dot, stamp: stamp)
         attestations += 1
       } else {
         packed[index] = PackedEntry(otherAt: dot, stamp: stamp, place: others.count)
         others.append(try readPayload(head: head, &context))
-        if head == PayloadKind.checkpoint.rawValue << 4 { attestations += 1 }
+        if head == EntryKind.checkpoint.rawValue << 4 { attestations += 1 }
       }
     }
     return attestations

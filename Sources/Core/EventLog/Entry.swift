@@ -6,15 +6,15 @@ import Primitives
 /// Its sequence is its place in the log; origin and sequence together are its dot.
 public struct Entry: Hashable, Sendable {
   public var stamp: Stamp
-  public var payload: Payload
-  public init(stamp: Stamp, payload: Payload) {
+  @usableFromInline package var payload: Payload
+  @usableFromInline package init(stamp: Stamp, payload: Payload) {
     self.stamp = stamp
     self.payload = payload
   }
 }
 
-public enum Payload: Hashable, Sendable {
-  case command(Command)
+@usableFromInline package enum Payload: Hashable, Sendable {
+  case command(EngineCommand)
   /// A fill that this origin's replica derived: never input, always compared with the reader's own derivation.
   case fill(FillAttestation)
   case checkpoint(CheckpointAttestation)

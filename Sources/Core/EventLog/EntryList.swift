@@ -78,7 +78,7 @@ extension EntryList: Equatable {
 extension Payload {
   /// - Precondition: the entry is packed whole.
   init(_ packed: PackedEntry) {
-    self = packed.command.map { .command($0) } ?? .fill(withUnsafePointer(to: packed) { FillAttestation($0) })
+    self = packed.unpacked.map { .command($0) } ?? .fill(withUnsafePointer(to: packed) { FillAttestation($0) })
   }
 }
 

@@ -11,9 +11,9 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
     /// When a node first took the command.
     public var stamp: Stamp
     /// An order with its first dot, a cancel, or a cancel-all with its first stamp.
-    public var command: Command
+    package var command: EngineCommand
 
-    public init(stamp: Stamp, command: Command) { (self.stamp, self.command) = (stamp, command) }
+    package init(stamp: Stamp, command: EngineCommand) { (self.stamp, self.command) = (stamp, command) }
   }
 
   public let items: [Item]
@@ -48,12 +48,12 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
     self.items = items
   }
 
-  private static func mayCarry(_ command: Command, firstStamp: Stamp) -> Bool {
+  private static func mayCarry(_ command: EngineCommand, firstStamp: Stamp) -> Bool {
     switch command {
     case .order(let order): !order.firstDot.isNone && order.voidAge == 0
     case .cancel: true
     case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick: false
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 }

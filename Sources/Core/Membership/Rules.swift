@@ -14,7 +14,7 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   /// Members vote and ack; finality waits for the writers among them only. Logs may hold money.
   public static let writers = Rules(rawValue: 2)
   public static let newest = writers
-  /// Only programs name this version, never a view: they follow `writers`, and can read `Command.rememberIDs`.
+  /// Only programs name this version, never a view: they follow `writers`, and can read `EngineCommand.rememberIDs`.
   public static let idLimit = Rules(rawValue: 3)
 
   public var description: String { "\(rawValue)" }

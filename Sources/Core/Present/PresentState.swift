@@ -52,7 +52,7 @@ package struct PresentState: Sendable {
   /// The effect of an entry on the orders of one followed account.
   package struct Change: Sendable {
     package struct Step: Sendable {
-      package let event: OrderEvent
+      package let event: EngineEvent
       /// After the event. `refersTo` is an order's name.
       package let order: FinalOrder
       package let trade: OwnedFill?
@@ -64,7 +64,7 @@ package struct PresentState: Sendable {
     package let stamp: Stamp
     package internal(set) var steps: [Step] = []
     /// The entry is the account's own, places no order, and had no effect.
-    package internal(set) var rejection: (reason: RejectReason, order: Dot)?
+    package internal(set) var rejection: (reason: RejectCause, order: Dot)?
   }
 
   /// The effects of a run.
@@ -113,7 +113,7 @@ package struct PresentState: Sendable {
   /// An item is large, and is read where it lies.
   private typealias Item = UnsafePointer<AppliedRun.Item>
 
-  @inline(__always) private mutating func take(_ item: Item, _ events: EventRun, _ news: inout News) {
+  @inline(__always) private mutating func take(_ item: Item, _ events: EngineEvents, _ news: inout News) {
     position = item.pointee.key
     entries += 1
     news.entryStart = news.changes.count
@@ -161,7 +161,7 @@ package struct PresentState: Sendable {
 
   /// Takes an event that concerns one order.
   @inline(__always) private mutating func take(
-    _ event: @autoclosure () -> OrderEvent, of slot: Int?, _ cause: OrderState.Cause, _ news: inout News
+    _ event: @autoclosure () -> EngineEvent, of slot: Int?, _ cause: OrderState.Cause, _ news: inout News
   ) {
     if let slot, update(slot, by: event(), cause) { tell(event(), of: slot, cause, trade: nil, &news) }
   }
@@ -176,7 +176,7 @@ package struct PresentState: Sendable {
 
   /// Takes any event.
   @inline(never) private mutating func take(
-    _ event: OrderEvent, by item: Item, _ cause: OrderState.Cause, _ news: inout News
+    _ event: EngineEvent, by item: Item, _ cause: OrderState.Cause, _ news: inout News
   ) {
     switch event {
     case .filled(let fill): take(fill, event, cause, &news)
@@ -195,7 +195,7 @@ package struct PresentState: Sendable {
 
   /// Notes the outcome of an entry that is no order.
   private func conclude(
-    _ item: borrowing AppliedRun.Item, rejection: (reason: RejectReason, order: Dot)?, _ news: inout News
+    _ item: borrowing AppliedRun.Item, rejection: (reason: RejectCause, order: Dot)?, _ news: inout News
   ) {
     guard case .command(let command) = item.entry.payload else { return }
     if case .transfer(let transfer) = command {
@@ -213,7 +213,7 @@ package struct PresentState: Sendable {
     }
   }
 
-  private mutating func take(_ fill: Fill, _ event: OrderEvent, _ cause: OrderState.Cause, _ news: inout News) {
+  private mutating func take(_ fill: Fill, _ event: EngineEvent, _ cause: OrderState.Cause, _ news: inout News) {
     fills += 1
     let stored = StoredFill(fill, number: fills, stamp: cause.stamp)
     news.fills.append(stored)
@@ -228,7 +228,8 @@ package struct PresentState: Sendable {
   }
 
   /// - Returns: whether the order has changed, and its account is followed.
-  @inline(__always) private mutating func update(_ slot: Int, by event: OrderEvent, _ cause: OrderState.Cause) -> Bool {
+  @inline(__always) private mutating func update(_ slot: Int, by event: EngineEvent, _ cause: OrderState.Cause) -> Bool
+  {
     guard !orders.records[slot].state.status.isTerminal else { return false }
     orders.records[slot].state.apply(event, by: cause)
     orders.touch(slot, entry: entries)
@@ -237,7 +238,7 @@ package struct PresentState: Sendable {
   }
 
   @inline(never) private mutating func tell(
-    _ event: OrderEvent, of slot: Int, _ cause: OrderState.Cause, trade: OwnedFill?, _ news: inout News
+    _ event: EngineEvent, of slot: Int, _ cause: OrderState.Cause, trade: OwnedFill?, _ news: inout News
   ) {
     let owner = Int(orders.links[slot].owner)
     var order = orders.records[slot]

@@ -81,13 +81,13 @@ public struct Submission: Sendable {
   public var firstRequest: UInt64
   /// Stamp later than this.
   public var after: Stamp
-  public var commands: [Command]
+  package var commands: [EngineCommand]
   /// Report what becomes of them.
   public var wantsReports: Bool
   /// Without reports: report what the book has rejected for good.
   public var wantsRejections: Bool
-  public init(
-    session: SessionID, firstRequest: UInt64, after: Stamp = .zero, commands: [Command], wantsReports: Bool,
+  package init(
+    session: SessionID, firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand], wantsReports: Bool,
     wantsRejections: Bool = false
   ) {
     self.session = session

@@ -6,7 +6,7 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
   /// Whether it is a definition, transfer, change or cancel-after that took effect.
   public var isDone = false
   /// Set for a rejected command that is no order.
-  public var rejection: RejectReason?
+  public var rejection: RejectCause?
   /// With `rejection`: the order, instrument or first transfer concerned, if one is known.
   public var target = Dot.none
   /// An order's instrument, with its present terms.

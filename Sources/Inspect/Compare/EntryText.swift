@@ -46,7 +46,7 @@ public struct EntryText: Sendable {
   public func instrument(_ dot: Dot) -> Instrument? { instruments[dot] }
 
   /// The kind of an entry, in one word.
-  public static func kind(_ payload: Payload) -> String {
+  package static func kind(_ payload: Payload) -> String {
     switch payload {
     case .command(.instrument): "instrument"
     case .command(.order): "order"
@@ -54,7 +54,7 @@ public struct EntryText: Sendable {
     case .command(.amend): "amend"
     case .command(.cancelAll): "cancel-all"
     case .command(.transfer): "transfer"
-    case .command(.change): "change"
+    case .command(.change), .command(.rememberIDs): "change"
     case .command(.cancelAfter): "cancel-after"
     case .command(.tick): "tick"
     case .fill: "fill"
@@ -64,7 +64,7 @@ public struct EntryText: Sendable {
 
   /// Describes an entry, without its key.
   /// - Parameter instrument: of the order that a fill, a cancel or an amend names, if it is known.
-  public func describe(_ payload: Payload, instrument: Dot? = nil) -> String {
+  package func describe(_ payload: Payload, instrument: Dot? = nil) -> String {
     switch payload {
     case .command(let command): describe(command, instrument)
     case .fill(let fill):
@@ -94,11 +94,13 @@ public struct EntryText: Sendable {
     case .checkpoint(let attestation):
       [stamp, "checkpoint hash \(attestation.checkpointHash)", "book hash \(attestation.bookHash)"]
     case .command(.change(let change)): [stamp, "instrument \(change.instrument)"]
-    case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .fill: [stamp]
+    case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .command(.rememberIDs),
+      .fill:
+      [stamp]
     }
   }
 
-  private func describe(_ command: Command, _ instrument: Dot?) -> String {
+  private func describe(_ command: EngineCommand, _ instrument: Dot?) -> String {
     switch command {
     case .instrument(let defined): "instrument " + describe(defined)
     case .order(let order): describe(order)
@@ -109,6 +111,7 @@ public struct EntryText: Sendable {
         + (all.firstStamp == .zero ? "" : ", taken at \(all.firstStamp)")
     case .transfer(let transfer): describe(transfer)
     case .change(let change): describe(change)
+    case .rememberIDs(let count): "remember at most \(count.grouped) client order ids"
     case .cancelAfter(let after):
       (after.milliseconds == 0 ? "cancel-after off" : "cancel-after \(after.milliseconds) ms")
         + ", account \(after.account)"
@@ -138,12 +141,11 @@ public struct EntryText: Sendable {
     }
   }
 
-  public static func word(_ status: InstrumentStatus) -> String { status == .cancelOnly ? "cancel-only" : "\(status)" }
+  public static func word(_ status: TradingStatus) -> String { status == .cancelOnly ? "cancel-only" : "\(status)" }
 
   private func describe(_ change: InstrumentChange) -> String {
-    if let count = change.clientOrderIDsMax { return "remember at most \(count.grouped) client order ids" }
     let parts: [String?] = [
-      change.status.map(Self.word), change.makerFee.map { "maker fee \($0)" },
+      change.tradingStatus.map(Self.word), change.makerFee.map { "maker fee \($0)" },
       change.takerFee.map { "taker fee \($0)" },
       change.minNotional.map { "minimum \($0)" },
     ]

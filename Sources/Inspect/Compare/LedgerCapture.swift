@@ -21,7 +21,7 @@ struct LedgerCapture: Sendable {
     summary.hashes != nil || summary.items > image.count(of: .listings)
       || (0..<image.count(of: .listings)).contains { place in
         guard case .listing(let listing) = image.item(of: .listings, at: place) else { return false }
-        return listing.status != .trading || listing.instrument.funding != nil
+        return listing.tradingStatus != .trading || listing.instrument.funding != nil
       }
   }
 

@@ -20,7 +20,7 @@ struct DerivedHistory {
     fileprivate(set) var fills: [StoredFill] = []
     fileprivate var fillsSoFar: UInt64 = 0
 
-    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) {
+    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) {
       guard fillsMax > 0 else { return }
       for case .filled(let fill) in events {
         fillsSoFar += 1

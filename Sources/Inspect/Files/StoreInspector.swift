@@ -82,7 +82,7 @@ public struct StoreInspector {
         OrderOutcome.AttestedFill(fill: fill, attestation: found?.dot, attestedStamp: found?.stamp ?? .zero))
     }
     return OrderOutcome(
-      status: order.status, reason: order.cancelReason?.rawValue ?? order.rejectReason?.rawValue ?? 0,
+      status: order.status, reason: order.cancelCause?.rawValue ?? order.rejectCause?.rawValue ?? 0,
       openLots: order.openLots, filledLots: order.filledLots, changedBy: order.changedBy,
       changedStamp: order.changedStamp, triggeredStamp: order.triggeredStamp, fills: attested,
       fillsTotal: UInt64(fills.count))

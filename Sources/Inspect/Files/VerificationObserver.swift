@@ -57,7 +57,7 @@ struct VerificationObserver: HistoryObserver {
 
   // MARK: Entries
 
-  mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) throws {
+  mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) throws {
     done += 1
     if done & 0x3fff == 0 { progress(VerificationProgress(phase: .replay, done: done, total: total)) }
     guard OrderKey(stamp: entry.stamp, origin: dot.origin) <= position else { return }

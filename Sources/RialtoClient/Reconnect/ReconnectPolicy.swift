@@ -58,13 +58,13 @@ public struct ReconnectPolicy: Sendable {
   }
 }
 
-extension Command {
+extension EngineCommand {
   /// Whether the book applies it once, however often it is sent.
   var isIdempotent: Bool {
     switch self {
     case .order(let order): !order.clientOrderID.isNone
     case .transfer(let transfer): !transfer.id.isNone
-    case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick: false
+    case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 }

@@ -6,7 +6,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   let deadline: NIODeadline
   var isCommand: Bool { true }
 
-  private let commands: [Command]
+  private let commands: [EngineCommand]
   private let after: Stamp
   private let sink: SubmitBatch.Sink
   private let router: CallRouter
@@ -16,7 +16,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   private var outcomes: [Outcome?]
   private var unfinished: Int
 
-  init(_ commands: [Command], after: Stamp, _ sink: SubmitBatch.Sink, _ router: CallRouter) {
+  init(_ commands: [EngineCommand], after: Stamp, _ sink: SubmitBatch.Sink, _ router: CallRouter) {
     (self.commands, self.after, self.sink, self.router) = (commands, after, sink, router)
     (ticket, deadline) = (router.takeTickets(commands.count), router.deadline)
     waiting = Array(commands.indices)
@@ -90,7 +90,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   let deadline: NIODeadline
   var isCommand: Bool { true }
 
-  private let command: Command
+  private let command: EngineCommand
   private let timeoutMilliseconds: UInt64
   private let reply: Reply<FinalOutcome>
   private let router: CallRouter
@@ -98,7 +98,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   /// Set once an attempt may have taken effect. A later refusal must not claim that the command had none.
   private var doubt: ClientError?
 
-  init(_ command: Command, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>, _ router: CallRouter) {
+  init(_ command: EngineCommand, timeoutMilliseconds: UInt64, _ reply: Reply<FinalOutcome>, _ router: CallRouter) {
     (self.command, self.timeoutMilliseconds, self.reply, self.router) = (command, timeoutMilliseconds, reply, router)
     (ticket, deadline) = (router.takeTickets(1), router.deadline)
   }

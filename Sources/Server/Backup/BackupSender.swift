@@ -172,7 +172,7 @@ final class BackupSender {
   // MARK: The end
 
   /// Gives the backup up, if it is under way, and releases the file.
-  func end(_ code: RequestRefusalCode, _ reason: String) { end(RequestRefusal(code, reason)) }
+  func end(_ code: RefusalCause, _ reason: String) { end(RequestRefusal(code, reason)) }
 
   private func end(_ refusal: RequestRefusal?) {
     guard isUnderWay else { return }

@@ -69,7 +69,7 @@ final class ClientSession {
   /// - Returns: false if the request numbers do not ascend.
   func claimNumbers(of submit: SubmitRequest) -> Bool {
     guard submit.firstRequest > lastRequest else { return false }
-    lastRequest = submit.firstRequest + UInt64(submit.commands.count) - 1
+    lastRequest = submit.firstRequest + UInt64(submit.engineCommands.count) - 1
     return true
   }
 
@@ -140,7 +140,7 @@ struct ClientCall {
 
   func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
   func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
-  func refuse(_ code: RequestRefusalCode, _ text: String) { refuse(RequestRefusal(code, text)) }
+  func refuse(_ code: RefusalCause, _ text: String) { refuse(RequestRefusal(code, text)) }
 
   /// - Parameter answer: nil if it is too long for a frame.
   func answerIfFits(_ answer: QueryAnswer?) {

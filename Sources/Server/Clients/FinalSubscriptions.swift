@@ -190,7 +190,7 @@ extension AccountUpdate {
       while entry.events.count > eventsMax {
         var piece = entry
         piece.events = Array(entry.events.prefix(eventsMax))
-        piece.rejection = nil
+        piece.rejectCause = nil
         piece.target = .none
         piece.isTruncated = true
         updates.append(.entries([piece]))

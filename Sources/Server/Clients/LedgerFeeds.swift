@@ -42,7 +42,7 @@ struct CatalogFeed {
   private var sentAssets: Set<Asset> = []
 
   mutating func take(_ records: [TransferRecord]) {
-    isStale = isStale || records.contains { $0.rejection == nil && !sentAssets.contains($0.transfer.asset) }
+    isStale = isStale || records.contains { $0.rejectCause == nil && !sentAssets.contains($0.transfer.asset) }
   }
 
   mutating func look(at book: borrowing MatchingEngine) -> [CatalogUpdate] {

@@ -14,7 +14,8 @@ struct MarketRound {
   var bookHash: Hash256?
 
   init(_ listings: [Listing]) {
-    self.listings = listings.filter { $0.status == .delisted } + listings.filter { $0.status != .delisted }
+    self.listings =
+      listings.filter { $0.tradingStatus == .delisted } + listings.filter { $0.tradingStatus != .delisted }
   }
 }
 
@@ -101,17 +102,18 @@ final class MarketSubscription {
 
   /// A symbol that now stands for another instrument, since the one that the client knows is delisted.
   func redefinedSymbol(in round: MarketRound) -> Symbol? {
-    let known = round.listings.prefix { $0.status == .delisted }.filter {
+    let known = round.listings.prefix { $0.tradingStatus == .delisted }.filter {
       sent[$0.instrument.symbol]?.instrument == $0.dot
     }
     guard !known.isEmpty else { return nil }
     let symbols = Set(known.map(\.instrument.symbol))
-    return round.listings.first { $0.status != .delisted && symbols.contains($0.instrument.symbol) }?.instrument.symbol
+    return round.listings.first { $0.tradingStatus != .delisted && symbols.contains($0.instrument.symbol) }?.instrument
+      .symbol
   }
 
   /// The messages of a round about one instrument: a snapshot the first time, and changes from then on.
   func messages(of round: MarketRound, _ listing: Listing, _ replica: inout Replica) -> [Response] {
-    let (dot, symbol, isDelisted) = (listing.dot, listing.instrument.symbol, listing.status == .delisted)
+    let (dot, symbol, isDelisted) = (listing.dot, listing.instrument.symbol, listing.tradingStatus == .delisted)
     guard self.symbol == nil || self.symbol == symbol else { return [] }
     guard let last = sent[symbol], last.instrument == dot else {
       if isDelisted { return [] }

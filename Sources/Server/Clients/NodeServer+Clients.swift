@@ -43,19 +43,19 @@ extension NodeServer {
   }
 
   private func receive(_ submit: SubmitRequest, _ session: ClientSession) {
-    func refuse(_ code: RequestRefusalCode, _ text: String) {
-      session.refuse(submit.firstRequest, count: submit.commands.count, RequestRefusal(code, text))
+    func refuse(_ code: RefusalCause, _ text: String) {
+      session.refuse(submit.firstRequest, count: submit.engineCommands.count, RequestRefusal(code, text))
     }
     let account = session.account
     guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
-    if let foreign = submit.commands.first(where: { !$0.mayBeSent(by: account) }) {
+    if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
       if foreign == .tick { return refuse(.malformed, "only nodes log ticks; leave the command out") }
       access.count(.scope, from: session.connection)
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
-    if let text = withdrawalRefusal(submit.commands, of: session) { return refuse(.unsupported, text) }
-    if let text = idLimitRefusal(submit.commands) { return refuse(.unsupported, text) }
+    if let text = withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
+    if let text = idLimitRefusal(submit.engineCommands) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
       replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
     }
@@ -64,8 +64,8 @@ extension NodeServer {
   }
 
   /// The replica refuses the same, but cannot name the nodes.
-  private func idLimitRefusal(_ commands: [Command]) -> String? {
-    guard !replica.mayLogIDLimit, commands.contains(where: { $0.clientOrderIDsMax != nil }) else { return nil }
+  private func idLimitRefusal(_ commands: [EngineCommand]) -> String? {
+    guard !replica.mayLogIDLimit, commands.contains(where: { $0.setsIDLimit }) else { return nil }
     let names = nodesToUpgrade(to: .idLimit)
     return "the limit of client order ids can be set only while every member runs, and every node has a program that "
       + "knows it" + (names.isEmpty ? "; try again in a moment" : "; start or upgrade \(names.joined(separator: ", "))")
@@ -73,7 +73,7 @@ extension NodeServer {
 
   /// Whether the request has only added orders that wait for more. If so, a turn is set for them.
   private func gathers(allOf request: Request, after waitingBefore: Int) -> Bool {
-    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.commands.count else {
+    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.engineCommands.count else {
       return false
     }
     return gathersOrders()
@@ -156,12 +156,12 @@ extension NodeServer {
   }
 }
 
-extension Command {
+extension EngineCommand {
   /// Whether a connection that acts for this account may send it. The key's scopes decide about others' transfers.
   fileprivate func mayBeSent(by sender: AccountID) -> Bool {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter: account == sender
-    case .instrument, .change, .transfer: true
+    case .instrument, .change, .transfer, .rememberIDs: true
     case .tick: false
     }
   }

@@ -14,7 +14,7 @@ extension NodeServer {
   }
 
   /// Why a withdrawal among the commands is not logged; nil if none is held back.
-  func withdrawalRefusal(_ commands: [Command], of session: ClientSession) -> String? {
+  func withdrawalRefusal(_ commands: [EngineCommand], of session: ClientSession) -> String? {
     guard !configuration.genesis.restores.isEmpty else { return nil }
     for case .transfer(let transfer) in commands where transfer.kind == .withdrawal {
       guard replica.healthState.serves else { return RequestRefusal.rebuilding.text }

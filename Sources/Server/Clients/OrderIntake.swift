@@ -43,7 +43,7 @@ final class OrderIntake {
     waiting.append(
       Submission(
         session: session.id, firstRequest: first, after: submit.after,
-        commands: run.count == submit.commands.count ? submit.commands : Array(submit.commands[run]),
+        commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
         wantsReports: session.wantsReports, wantsRejections: session.wantsRejections))
   }
 

@@ -82,7 +82,7 @@ package struct ExportReader: Sendable {
     return try page(of: rows, question, mark: mark, span: span, store, stamp: \.changedStamp) { text, row, cursor in
       guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
       // A later entry may define the instrument that such an order named.
-      let isUnknown = row.rejectReason == .unknownInstrument
+      let isUnknown = row.rejectCause == .unknownInstrument
       text.add(row, cursor, isUnknown ? nil : try instruments.known(row.order.instrument))
       return RowKey(row)
     }

@@ -93,7 +93,7 @@ struct ExportText {
     put(time: state.triggeredStamp)
     put(instrument?.lot.decimal(state.filledLots))
     put("\(state.status)")
-    put(state.rejectReason.map { "\($0)" } ?? state.cancelReason.map { "\($0)" })
+    put(state.rejectCause.map { "\($0)" } ?? state.cancelCause.map { "\($0)" })
     end()
   }
 
@@ -107,8 +107,8 @@ struct ExportText {
     put(bare: transfer.to?.description)
     put(text: transfer.asset.description)
     put(transfer.amount.description)
-    put(record.rejection == nil ? "done" : "rejected")
-    put(record.rejection.map { "\($0)" })
+    put(record.rejectCause == nil ? "done" : "rejected")
+    put(record.rejectCause.map { "\($0)" })
     end()
   }
 

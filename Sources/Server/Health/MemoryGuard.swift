@@ -52,7 +52,7 @@ extension NodeServer {
   ) -> [Range<Int>] {
     var kept: [Range<Int>] = []
     for index in runs.joined() {
-      if case .order = submit.commands[index] {
+      if case .order = submit.engineCommands[index] {
         session.refuse(submit.firstRequest + UInt64(index), refusal)
       } else {
         let first = kept.last?.upperBound == index ? kept.removeLast().lowerBound : index

@@ -75,7 +75,7 @@ extension AccountEntry {
     var isSentAgain = false
     for step in change.steps {
       let state = step.order.state
-      if state.rejectReason == .repeated, state.refersTo == state.name {
+      if state.rejectCause == .repeated, state.refersTo == state.name {
         isSentAgain = true
       } else if let (kind, lots) = step.event.told {
         let trade = step.trade.map { AccountTrade($0, isMaker: $0.fill.maker == state.dot) }
@@ -87,7 +87,7 @@ extension AccountEntry {
   }
 }
 
-extension OrderEvent {
+extension EngineEvent {
   /// Nil for an event that says nothing new to the order's owner.
   fileprivate var told: (kind: AccountEvent.Kind, lots: Int64)? {
     switch self {

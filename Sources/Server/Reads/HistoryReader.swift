@@ -129,7 +129,7 @@ struct HistoryReader {
       let state = order.state
       guard state.order.instrument == instrument, (first...last).contains(state.stamp),
         state.name.orderNumber >= number,
-        state.rejectReason != .repeated, found[state.dot]?.state.changedStamp ?? .zero <= state.changedStamp
+        state.rejectCause != .repeated, found[state.dot]?.state.changedStamp ?? .zero <= state.changedStamp
       else { continue }
       found[state.dot] = order
     }

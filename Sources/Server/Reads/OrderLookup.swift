@@ -109,7 +109,7 @@ struct OrderLookup {
       if var found = try find(dot, isFinal: isFinal, replica) {
         if !isRepetition { found.name = named }
         // Its client has never heard the dot of the entry that only rejects it.
-        if case .client = reference, found.order.state.rejectReason == .sealed { found.name = found.order.state.name }
+        if case .client = reference, found.order.state.rejectCause == .sealed { found.name = found.order.state.name }
         return found.order.state.order.account == account ? found : nil
       }
       // It is tentative, still to come, or void.
@@ -206,7 +206,7 @@ struct OrderLookup {
     let known = try present.state.order(dot)?.state ?? tables.store.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
     if known != nil || replica.entry(dot) != nil {
-      let first = known?.rejectReason == .repeated ? known?.refersTo : remembered
+      let first = known?.rejectCause == .repeated ? known?.refersTo : remembered
       guard let first, !first.isNone, first != dot else { return (dot, false) }
       return (first, true)
     }
@@ -214,7 +214,7 @@ struct OrderLookup {
     guard !dot.isNone,
       let again = namesake(try disk.store.order(account: account, firstDot: dot), { $0.firstDot == dot })
     else { return (dot, false) }
-    return (again.rejectReason == .repeated ? again.refersTo : again.dot, false)
+    return (again.rejectCause == .repeated ? again.refersTo : again.dot, false)
   }
 
   /// The order that a name stands for, among the tables' best one and those that are newer than the tables.
@@ -229,7 +229,7 @@ struct OrderLookup {
 extension OrderState {
   /// As the store ranks orders of one name: 0 has taken it, 1 was rejected before that, 2 found it taken.
   fileprivate var namesakeRank: Int {
-    switch rejectReason {
+    switch rejectCause {
     case nil, .wouldTrade?, .notTrading?, .belowMinimum?, .insufficientFunds?: 0
     case .repeated?, .duplicateID?: 2
     default: 1

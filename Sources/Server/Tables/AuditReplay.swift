@@ -57,7 +57,7 @@ struct AuditReplay: ~Copyable {
     let position: OrderKey
     var run = AppliedRun()
 
-    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) {
+    mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) {
       guard OrderKey(stamp: entry.stamp, origin: dot.origin) > position else { return }
       run.append(dot: dot, entry: entry, events: events)
     }

@@ -153,11 +153,11 @@ final class AccessControl {
   /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
   /// - Returns: the indices of the other commands, in runs.
   func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>] {
-    guard var allowance = allowances[session.account] else { return [submit.commands.indices] }
+    guard var allowance = allowances[session.account] else { return [submit.engineCommands.indices] }
     defer { allowances[session.account] = allowance }
     let (account, now) = (session.account, NIODeadline.now())
     var (runs, taken): ([Range<Int>], Int) = ([], 0)
-    for (index, command) in submit.commands.enumerated() {
+    for (index, command) in submit.engineCommands.enumerated() {
       var excess: AccountAllowance.Excess?
       if case .order = command {
         excess = allowance.takeOrder(of: account, now: now) { openOrders() + taken }

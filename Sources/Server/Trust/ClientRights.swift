@@ -7,7 +7,7 @@ extension Request {
   /// - Parameter acting: the account of the connection.
   func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
-    case .submit(let submit): submit.commands.contains { $0.needsAdmin(for: acting) } ? .admin : .trade
+    case .submit(let submit): submit.engineCommands.contains { $0.needsAdmin(for: acting) } ? .admin : .trade
     case .query(_, let query): query.scopes(of: key, for: acting)
     case .subscribe(let subscribe): subscribe.content.isDisjoint(with: [.accountOrders, .funds]) ? [] : .read
     case .features, .unsubscribe, .ping, .ownUpdates: []
@@ -17,7 +17,7 @@ extension Request {
   /// The numbers that an answer to it has.
   var numbers: (first: UInt64, count: Int) {
     switch self {
-    case .submit(let submit): (submit.firstRequest, submit.commands.count)
+    case .submit(let submit): (submit.firstRequest, submit.engineCommands.count)
     case .query(let number, _), .unsubscribe(let number): (number, 1)
     case .subscribe(let subscribe): (subscribe.request, 1)
     case .features, .ping, .ownUpdates: (0, 1)
@@ -25,12 +25,12 @@ extension Request {
   }
 }
 
-extension Command {
+extension EngineCommand {
   fileprivate func needsAdmin(for acting: AccountID) -> Bool {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter: false
     case .transfer(let transfer): transfer.idOwner != acting
-    case .instrument, .change, .tick: true
+    case .instrument, .change, .tick, .rememberIDs: true
     }
   }
 }

@@ -50,7 +50,7 @@ extension Checker {
 
 extension Entry {
   /// The client's command; nil for a fill or an attestation, which only makes due orders expire.
-  var command: Command? {
+  var command: EngineCommand? {
     if case .command(let command) = payload { command } else { nil }
   }
 }

@@ -53,7 +53,7 @@ struct FinalAccounts {
 
   /// Takes the next event of an entry.
   /// - Returns: what is wrong with it.
-  mutating func follow(_ event: OrderEvent, of item: FinalEntry) -> String? {
+  mutating func follow(_ event: EngineEvent, of item: FinalEntry) -> String? {
     switch event {
     case .sized(let dot, let lots): open(dot, item.entry.command, lots: lots)
     case .accepted(let dot): if openOrderByDot[dot] == nil { open(dot, item.entry.command, lots: nil) }
@@ -121,7 +121,7 @@ struct FinalAccounts {
   // MARK: Orders
 
   /// - Parameter lots: nil for the quantity that the order names.
-  private mutating func open(_ dot: Dot, _ command: Command?, lots: Int64?) {
+  private mutating func open(_ dot: Dot, _ command: EngineCommand?, lots: Int64?) {
     guard case .order(let order)? = command else { return }
     openOrderByDot[dot] = OpenOrder(
       account: order.account, instrument: order.instrument, side: order.side, limitTicks: order.priceTicks)

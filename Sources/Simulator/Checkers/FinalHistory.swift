@@ -6,11 +6,11 @@ import Primitives
 package struct FinalEntry {
   var dot: Dot
   var entry: Entry
-  var events: [OrderEvent]
+  var events: [EngineEvent]
   var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
 
   /// Why the entry had no effect; nil if it had one.
-  var rejection: RejectReason? {
+  var rejection: RejectCause? {
     for case .rejected(dot, let reason, _) in events { return reason }
     return nil
   }

@@ -131,7 +131,7 @@ struct FundsChecker: Checker {
   }
 }
 
-extension OrderEvent {
+extension EngineEvent {
   fileprivate var isOverdue: Bool {
     switch self {
     case .expired, .cancelled(_, .cancelAfter, _): true

@@ -25,7 +25,7 @@ struct ReportsChecker: Checker {
   /// As which final order a void one came again first. Looked up only.
   private var again: [Dot: Dot] = [:]
   /// The rejection of each final transfer, change and cancel-after, or nil if it took effect. Looked up only.
-  private var outcomeByEntry: [Dot: RejectReason?] = [:]
+  private var outcomeByEntry: [Dot: RejectCause?] = [:]
 
   init(nodes: Int) {
     followed = Array(repeating: [], count: nodes)
@@ -51,7 +51,7 @@ struct ReportsChecker: Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       switch entry.command {
-      case .order, .transfer, .change, .cancelAfter: break
+      case .order, .transfer, .change, .cancelAfter, .rememberIDs: break
       case .instrument, .cancel, .amend, .cancelAll, .tick: continue
       }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {
@@ -104,7 +104,7 @@ struct ReportsChecker: Checker {
         let last = told[node.index][dot]?.last
         if isVoid, again[dot] == nil {
           // It could not be sent again, or its node cannot any more.
-          let isToldSo = last?.state == .rejected && last?.reason == RejectReason.sealed.rawValue
+          let isToldSo = last?.state == .rejected && last?.reason == RejectCause.sealed.rawValue
           if isToldSo || last?.state == .expired || node.hasLostData { continue }
           return "\(dot) is void and was last reported as \(last.map { "\($0.state)" } ?? "nothing")"
         }

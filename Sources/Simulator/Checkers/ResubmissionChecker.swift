@@ -56,12 +56,12 @@ struct ResubmissionChecker: Checker {
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, nil: break
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, nil: break
     }
     return nil
   }
 
-  private mutating func follow(_ cancel: Cancel, _ events: [OrderEvent], _ stamp: Stamp) {
+  private mutating func follow(_ cancel: Cancel, _ events: [EngineEvent], _ stamp: Stamp) {
     let name = Name(account: cancel.account, reference: cancel.target)
     cancels.insert(name)
     var isRefused = false
@@ -73,7 +73,7 @@ struct ResubmissionChecker: Checker {
   }
 
   private mutating func follow(
-    _ order: Order, _ dot: Dot, _ events: [OrderEvent], _ stamp: Stamp, _ world: Simulation
+    _ order: Order, _ dot: Dot, _ events: [EngineEvent], _ stamp: Stamp, _ world: Simulation
   ) -> String? {
     let isCopy = !order.firstDot.isNone
     if isCopy {
@@ -141,7 +141,7 @@ struct ResubmissionChecker: Checker {
       return "\(dot) says that it was taken at \(order.firstStamp(at: stamp)), and \(void.dot) has \(void.stamp)"
     }
     (original.firstDot, original.voidAge) = (order.firstDot, order.voidAge)
-    if Command.order(original).canonical == .order(order) { return nil }
+    if EngineCommand.order(original).canonical == .order(order) { return nil }
     return "\(dot) is resubmitted as \(order), but was \(original)"
   }
 
@@ -171,7 +171,7 @@ struct ResubmissionChecker: Checker {
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):
       return !isUnderFirstRules && !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick: return false
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return false
     }
   }
 }

@@ -206,7 +206,7 @@ package struct Scenario: Equatable, Sendable {
   struct OrderExpectation: Equatable, Sendable {
     var status: OrderStatus
     var openLots: Int64?
-    var reason: RejectReason?
+    var reason: RejectCause?
     var isFinal: Bool?
   }
 

@@ -179,7 +179,7 @@ extension ScenarioRun {
     let isDue = process.replica.withBook { $0.order(dot) != nil && $0.order(dot, asOf: stamp) == nil }
     if isDue { state = .expired }
     let isFinal = finals.contains(dot) && tentative == nil
-    let reason = RejectReason(rawValue: report.reason)
+    let reason = RejectCause(known: report.reason)
     let isSo =
       state == EntryState(expected.status) && (expected.openLots ?? report.openLots) == report.openLots
       && (expected.reason == nil || expected.reason == reason) && (expected.isFinal ?? isFinal) == isFinal

@@ -405,7 +405,7 @@ extension Scenario.OrderExpectation {
       "cancelled": .cancelled, "expired": .expired, "rejected": .rejected,
     ])
     if status == .rejected {
-      reason = try words.value("a reason such as duplicateID") { word in RejectReason.allCases.first { "\($0)" == word }
+      reason = try words.value("a reason such as duplicateID") { word in RejectCause.allCases.first { "\($0)" == word }
       }
     }
     if let word = words.peek, UInt64(word) != nil { openLots = try words.lots() }

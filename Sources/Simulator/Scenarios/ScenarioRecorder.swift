@@ -219,10 +219,10 @@ extension ScenarioRecorder: Checker {
     case .pending: "pending"
     case .open, .partiallyFilled: "open \(report.openLots)"
     case .filled: "filled"
-    case .cancelled: "cancelled (\(CancelReason(rawValue: report.reason).map { "\($0)" } ?? "\(report.reason)"))"
+    case .cancelled: "cancelled (\(CancelCause(known: report.reason).map { "\($0)" } ?? "\(report.reason)"))"
     case .expired: "expired"
     case .rejected:
-      "rejected (\(RejectReason(rawValue: report.reason).map { "\($0)" } ?? "\(report.reason)")"
+      "rejected (\(RejectCause(known: report.reason).map { "\($0)" } ?? "\(report.reason)")"
         + (report.other.isNone ? "" : ", \(name(report.other))") + ")"
     case .done: "done"
     }
@@ -237,7 +237,7 @@ extension ScenarioRecorder: Checker {
     write([node.name], "rolls back \(count.counted("entry"))")
   }
 
-  private func effect(_ event: OrderEvent, of dot: Dot) -> String? {
+  private func effect(_ event: EngineEvent, of dot: Dot) -> String? {
     switch event {
     case .accepted, .waiting, .rested, .refreshed, .instrumentDefined, .done: nil
     case .sized(_, let lots): "sized to \(lots)"
@@ -302,7 +302,7 @@ struct ScenarioFinals {
   func contains(_ dot: Dot) -> Bool { finalDots.contains(dot) }
   func report(_ dot: Dot) -> OrderReport { standingByDot[dot] ?? OrderReport(entry: dot, state: .pending) }
 
-  mutating func take(_ dot: Dot, _ events: some Sequence<OrderEvent>) {
+  mutating func take(_ dot: Dot, _ events: some Sequence<EngineEvent>) {
     finalDots.insert(dot)
     for event in events {
       if case .filled(let fill) = event {

@@ -39,7 +39,7 @@ package struct ScenarioRun {
   /// Faults that last, the first to end first.
   private var lasting: [(end: UInt64, text: String, fault: Scenario.ScenarioFault)] = []
   /// The first order or transfer sent under each id.
-  private var sent: [(id: String, text: String, command: Command, submission: Int)] = []
+  private var sent: [(id: String, text: String, command: EngineCommand, submission: Int)] = []
   private var symbols: [(symbol: Symbol, submission: Int)] = []
 
   /// Runs a script to its end.
@@ -218,7 +218,7 @@ package struct ScenarioRun {
     var after = Stamp.zero
     var label: String?
     let text: String
-    let command: Command
+    let command: EngineCommand
     switch request {
     case .define(let instrument):
       (text, label) = ("defines \(instrument.symbol)", "\(instrument.symbol)")
@@ -271,7 +271,7 @@ package struct ScenarioRun {
     simulation.schedule(.request(node: node, submission: submission), after: 0)
   }
 
-  private mutating func remember(_ id: String, _ text: String, _ command: Command) {
+  private mutating func remember(_ id: String, _ text: String, _ command: EngineCommand) {
     if !sent.contains(where: { $0.id == id }) { sent.append((id, text, command, simulation.clients.submissions.count)) }
   }
 

@@ -14,7 +14,7 @@ struct AuditTally {
   private(set) var orders: ContiguousArray<(state: OrderState, isNew: Bool)> = []
   private(set) var fills: ContiguousArray<(fill: Fill, stamp: Stamp)> = []
   private(set) var instruments: [(dot: Dot, instrument: Instrument, stamp: Stamp)] = []
-  private(set) var rejections: [(item: AppliedRun.Item, reason: RejectReason, target: Dot)] = []
+  private(set) var rejections: [(item: AppliedRun.Item, reason: RejectCause, target: Dot)] = []
   /// Items whose transfer, change or cancel-after took effect.
   private(set) var done: [AppliedRun.Item] = []
   /// Places in `orders` of those that name a quote value.
@@ -42,7 +42,7 @@ struct AuditTally {
   func account(of order: Dot) -> AccountID? { places[order].map { orders[$0].state.order.account } }
 
   private mutating func take(
-    _ item: AppliedRun.Item, _ events: EventRun, _ stored: StoredOrder
+    _ item: AppliedRun.Item, _ events: EngineEvents, _ stored: StoredOrder
   ) throws(StoreError) {
     let cause = item.cause
     var isOrder = false
@@ -72,7 +72,7 @@ struct AuditTally {
   }
 
   private mutating func apply(
-    _ event: OrderEvent, to dot: Dot, _ cause: OrderState.Cause, _ stored: StoredOrder
+    _ event: EngineEvent, to dot: Dot, _ cause: OrderState.Cause, _ stored: StoredOrder
   ) throws(StoreError) {
     if let place = places[dot] { return orders[place].state.apply(event, by: cause) }
     guard var state = try stored(dot) else { return }

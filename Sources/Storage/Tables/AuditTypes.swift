@@ -28,7 +28,7 @@ enum AuditDot {
 public struct AuditRejection: Equatable, Sendable {
   public var dot: Dot
   public var stamp: Stamp
-  public var reason: RejectReason
+  public var reason: RejectCause
   /// The order, instrument or first transfer concerned, if it is known.
   public var target: Dot
 }
@@ -72,7 +72,7 @@ public struct AuditSeed: Sendable {
     let listings = book.listings
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
-    money.listings = listings.filter { $0.instrument.funding != nil || $0.status != .trading }
+    money.listings = listings.filter { $0.instrument.funding != nil || $0.tradingStatus != .trading }
     money.transfers.reserveCapacity(book.transferCount)
     for number in 0..<book.transferCount {
       if let record = book.transfer(number: number) { money.transfers.append(record) }

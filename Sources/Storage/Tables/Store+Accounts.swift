@@ -33,7 +33,7 @@ extension Store {
       INDEXED BY orders_by_account
       WHERE account = ?2 AND instrument = ?3 AND stamp BETWEEN ?4 AND ?5
         AND \(orderNumber) >= ?6
-        AND NOT (status = \(OrderStatus.rejected.rawValue) AND reason = \(RejectReason.repeated.rawValue))
+        AND NOT (status = \(OrderStatus.rejected.rawValue) AND reason = \(RejectCause.repeated.rawValue))
       ORDER BY \(byNumber ? orderNumber : "stamp") \(direction), dot \(direction) LIMIT ?1
       """, max: count,
       [

@@ -93,7 +93,7 @@ extension TransferRecord {
     }
     guard let amount = row.amount(6) else { throw .damagedAudit(table: "transfers", column: "amount") }
     let kind: Transfer.Kind = from == nil ? .deposit : to.map { .payment(to: $0) } ?? .withdrawal
-    let rejection: RejectReason? = row.int(7) == 0 ? nil : try row.value(7, "transfers.reason") as RejectReason
+    let rejection: RejectCause? = row.int(7) == 0 ? nil : try row.value(7, "transfers.reason") as RejectCause
     try self.init(
       Transfer(kind, amount, asset, account: account, id: row.clientOrderID(2, "transfers.id")),
       entry: row.dot(0, "transfers.dot"),

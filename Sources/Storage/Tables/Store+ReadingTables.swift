@@ -40,11 +40,11 @@ extension Store {
   /// taken.
   private static let isNamesake = """
     CASE WHEN status <> \(OrderStatus.rejected.rawValue) OR reason IN (\(reasonsAfterNames)) THEN 0
-      WHEN reason IN (\(RejectReason.repeated.rawValue), \(RejectReason.duplicateID.rawValue)) THEN 2 ELSE 1 END
+      WHEN reason IN (\(RejectCause.repeated.rawValue), \(RejectCause.duplicateID.rawValue)) THEN 2 ELSE 1 END
     """
 
   /// The book finds these after an order has taken its names.
-  private static let reasonsAfterNames = [RejectReason.wouldTrade, .notTrading, .belowMinimum, .insufficientFunds]
+  private static let reasonsAfterNames = [RejectCause.wouldTrade, .notTrading, .belowMinimum, .insufficientFunds]
     .map { "\($0.rawValue)" }.joined(separator: ", ")
 
   /// Every fill of an order, as maker or taker, in the order of execution.
@@ -104,8 +104,8 @@ extension OrderState {
     status = try row.value(19, "orders.status")
     (openLots, filledLots, unfilledLots) = (row.int(15), row.int(16), row.int(17))
     (reducedLots, preventedLots) = (row.int(18), row.int(26))
-    if status == .cancelled { cancelReason = try row.value(20, "orders.reason") as CancelReason }
-    if status == .rejected { rejectReason = try row.value(20, "orders.reason") as RejectReason }
+    if status == .cancelled { cancelCause = try row.value(20, "orders.reason") as CancelCause }
+    if status == .rejected { rejectCause = try row.value(20, "orders.reason") as RejectCause }
     refersTo = try row.dot(21, "orders.refers_to")
     triggeredStamp = row.stamp(24)
     (changedBy, changedStamp) = (try row.dot(22, "orders.changed_by"), row.stamp(23))
@@ -143,8 +143,15 @@ extension SQLiteStatement {
   }
 
   /// A value of an enumeration with small raw values.
+  @_disfavoredOverload
   func value<Value: RawRepresentable<UInt8>>(_ column: CInt, _ name: String) throws(StoreError) -> Value {
     guard let raw = UInt8(exactly: int(column)), let value = Value(rawValue: raw) else { throw damaged(name) }
+    return value
+  }
+
+  /// A node accepts only the values that it knows.
+  func value<Value: OpenEnum>(_ column: CInt, _ name: String) throws(StoreError) -> Value {
+    guard let raw = UInt8(exactly: int(column)), let value = Value(known: raw) else { throw damaged(name) }
     return value
   }
 

@@ -57,14 +57,13 @@ extension Store {
       if let from = transfer.from { changes[from, transfer.asset].total &-= transfer.amount.units }
       if let to = transfer.to { changes[to, transfer.asset].total &+= transfer.amount.units }
     case .change(let change):
-      guard change.clientOrderIDsMax == nil else { return }
       try database.run(
         """
         INSERT OR REPLACE INTO instrument_changes (dot, stamp, instrument, status, maker_rate, taker_rate, min_notional)
         VALUES (?, ?, ?, ?, ?, ?, ?)
         """,
         [
-          item.dot, stamp, change.instrument, change.status?.rawValue, change.makerFee, change.takerFee,
+          item.dot, stamp, change.instrument, change.tradingStatus?.rawValue, change.makerFee, change.takerFee,
           change.minNotional,
         ])
       guard var listing = try soundListing(change.instrument) else { return }
@@ -73,26 +72,27 @@ extension Store {
     case .cancelAfter(let after):
       let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick: break
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs: break
     }
   }
 
   private func put(_ listing: Listing) throws(StoreError) {
     let funding = listing.instrument.funding
-    guard funding != nil || listing.status != .trading else {
+    guard funding != nil || listing.tradingStatus != .trading else {
       return try database.run("DELETE FROM listings WHERE dot = ?", [listing.dot])
     }
     try database.run(
       "INSERT OR REPLACE INTO listings VALUES (?, ?, ?, ?, ?, ?, ?)",
       [
-        listing.dot, listing.status.rawValue, funding?.base, funding?.quote, funding?.makerFee, funding?.takerFee,
+        listing.dot, listing.tradingStatus.rawValue, funding?.base, funding?.quote, funding?.makerFee,
+        funding?.takerFee,
         funding?.minNotional,
       ])
   }
 
   private func insert(_ record: TransferRecord) throws(StoreError) {
     let transfer = record.transfer
-    let reason: UInt8 = record.rejection?.rawValue ?? 0
+    let reason: UInt8 = record.rejectCause?.rawValue ?? 0
     try database.run(
       "INSERT OR REPLACE INTO transfers VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
       [record.entry, record.stamp, transfer.id, transfer.from, transfer.to, transfer.asset, transfer.amount, reason])
@@ -106,7 +106,7 @@ extension Store {
 
   private func insert(quoteOrder state: OrderState) throws(StoreError) {
     // A later entry of the same run may define the instrument.
-    let listing = state.rejectReason == .unknownInstrument ? nil : try soundListing(state.order.instrument)
+    let listing = state.rejectCause == .unknownInstrument ? nil : try soundListing(state.order.instrument)
     let amount = UInt128(exactly: state.order.quoteValue).flatMap { listing?.instrument.amount(ofValue: $0) }
     try database.run(
       "INSERT OR REPLACE INTO quote_orders (dot, stamp, value, amount) VALUES (?, ?, ?, ?)",
@@ -268,7 +268,7 @@ private struct FundedInstruments {
 
 extension Transfer {
   /// Whether the ledger records this refusal as the first outcome of the id.
-  fileprivate func takesID(rejectedAs reason: RejectReason) -> Bool {
+  fileprivate func takesID(rejectedAs reason: RejectCause) -> Bool {
     !id.isNone && ![.repeated, .duplicateID, .tooManyTransfers].contains(reason)
   }
 }

@@ -245,13 +245,15 @@ extension Store {
   }
 
   /// The kind, account and target of a rejected command. Other payloads are never rejected.
-  private static func named(_ payload: Payload) -> (kind: PayloadKind, account: AccountID, target: OrderReference) {
+  private static func named(_ payload: Payload) -> (kind: EntryKind, account: AccountID, target: OrderReference) {
     switch payload {
     case .command(.cancel(let cancel)): (.cancel, cancel.account, cancel.target)
     case .command(.amend(let amend)): (.amend, amend.account, amend.target)
     case .command(.cancelAll(let cancelAll)): (.cancelAll, cancelAll.account, .dot(cancelAll.instrument))
     case .command(.transfer(let transfer)): (.transfer, transfer.account, .client(transfer.id))
     case .command(.change(let change)): (.change, AccountID(0), .dot(change.instrument))
+    // Version 0.3.0 stores this kind, and every node must have the same rows.
+    case .command(.rememberIDs): (.change, AccountID(0), .dot(.none))
     case .command(.cancelAfter(let after)): (.cancelAfter, after.account, .dot(.none))
     case .command(.instrument), .command(.order), .command(.tick), .fill, .checkpoint:
       (.instrument, AccountID(0), .dot(.none))

@@ -25,7 +25,7 @@ extension StoreSchema {
       \(unsigned("to_account")) AS to_account,
       asset, amount,
       CASE reason WHEN 0 THEN 'done' ELSE 'rejected' END AS status,
-      \(name("reason", RejectReason.self)) AS reason
+      \(name("reason", RejectCause.self)) AS reason
     FROM transfers
     """
 

@@ -43,8 +43,8 @@ extension StoreSchema {
       CASE WHEN o.reduced <> 0 THEN \(signed("o.reduced", "i.lot")) END AS reduced,
       CASE WHEN o.prevented <> 0 THEN \(decimal("o.prevented", "i.lot")) END AS prevented,
       CASE WHEN \(isDue) THEN 'expired' ELSE \(status("o.status")) END AS status,
-      CASE o.status WHEN 5 THEN NULL WHEN 4 THEN \(name("o.reason", CancelReason.self))
-        WHEN 6 THEN \(name("o.reason", RejectReason.self)) END AS reason,
+      CASE o.status WHEN 5 THEN NULL WHEN 4 THEN \(name("o.reason", CancelCause.self))
+        WHEN 6 THEN \(name("o.reason", RejectCause.self)) END AS reason,
       CASE WHEN o.triggered <> 0 THEN \(time("o.triggered")) END AS triggered,
       CASE WHEN o.refers_to > 0 THEN \(dot("o.refers_to")) END AS refers_to,
       CASE WHEN o.first_dot > 0 THEN \(dot("o.first_dot")) END AS first_id,
@@ -85,7 +85,7 @@ extension StoreSchema {
       CASE kind WHEN 1 THEN 'instrument' WHEN 3 THEN 'cancel' WHEN 4 THEN 'amend' WHEN 8 THEN 'transfer'
         WHEN 9 THEN 'change' WHEN 10 THEN 'cancel-after' ELSE 'cancel-all' END AS kind,
       \(unsigned("account")) AS account,
-      \(name("reason", RejectReason.self)) AS reason,
+      \(name("reason", RejectCause.self)) AS reason,
       CASE WHEN target > 0 THEN \(dot("target")) END AS target,
       \(printable("target_client_order_id")) AS target_client_order_id
     FROM rejections

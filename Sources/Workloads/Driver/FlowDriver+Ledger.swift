@@ -134,20 +134,20 @@ extension FlowDriver {
     of accepted: [(operation: FlowOperation, entry: Acceptance)], at client: RialtoClient
   ) async throws(ClientError) {
     let lookups = accepted.map { operation, entry in
-      Task { () -> Result<RejectReason?, ClientError> in
+      Task { () -> Result<RejectCause?, ClientError> in
         guard let transfer = operation.transfer else { return .success(nil) }
         do throws(ClientError) {
           guard let first = try await client.transfer(id: transfer.id, owner: transfer.idOwner) else {
             return .success(.tooManyTransfers)
           }
           guard first.transfer == transfer else { return .success(.duplicateID) }
-          return .success(first.rejection ?? (first.entry == entry.dot ? nil : .repeated))
+          return .success(first.rejectCause ?? (first.entry == entry.dot ? nil : .repeated))
         } catch {
           return .failure(error)
         }
       }
     }
-    var rejections: [RejectReason?] = []
+    var rejections: [RejectCause?] = []
     for lookup in lookups { rejections.append(try await lookup.value.get()) }
     ledgerResults.withLock { results in
       for case (let row, let rejection?) in zip(accepted, rejections) {

@@ -179,7 +179,7 @@ package final class FlowDriver: Sendable {
     return groups.contains { $0.lanes.allSatisfy { lanes[$0].isGivenUp(failingSince: limit) } }
   }
 
-  func command(_ pending: FlowPending, targetStamp: Stamp) -> Command {
+  func command(_ pending: FlowPending, targetStamp: Stamp) -> EngineCommand {
     pending.operation.command(
       instrument: settings.instrument, account: settings.account, targetStamp: targetStamp,
       clientTimeMilliseconds: pending.clientTimeMilliseconds)

@@ -156,7 +156,7 @@ final class FlowLane: Sendable {
     let updates = client.updates
     let reader = Task { [weak self] in
       for await update in updates where update.flags.contains(.final) {
-        if let reason = update.rejectReason { self?.state.withLock { $0.counts.rejections.add(reason) } }
+        if let reason = update.rejectCause { self?.state.withLock { $0.counts.rejections.add(reason) } }
       }
     }
     state.withLock { $0.readers.append(reader) }

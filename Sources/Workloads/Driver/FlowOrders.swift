@@ -18,7 +18,7 @@ struct FlowOrders {
   }
 
   /// The same command, naming an order of the flow by its entry: if the book has rejected it, nothing else is found.
-  func naming(_ command: Command, _ operation: FlowOperation, _ account: AccountID) -> Command {
+  func naming(_ command: EngineCommand, _ operation: FlowOperation, _ account: AccountID) -> EngineCommand {
     guard let entry = entries[Name(account: operation.account ?? account, id: operation.id)], !entry.isNone else {
       return command
     }
@@ -29,7 +29,7 @@ struct FlowOrders {
     case .amend(var amend):
       amend.target = .dot(entry)
       return .amend(amend)
-    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick: return command
+    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return command
     }
   }
 }

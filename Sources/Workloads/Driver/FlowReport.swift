@@ -2,7 +2,7 @@ import RialtoClient
 
 /// Final rejections of operations that nodes accepted.
 package struct FlowRejections: Sendable {
-  package var reasons = ReasonCounts<RejectReason>()
+  package var reasons = ReasonCounts<RejectCause>()
   /// The same order was there before, and nothing else has happened.
   package var repeated = 0
   package var total: Int { reasons.total + repeated }
@@ -18,7 +18,7 @@ package struct FlowRejections: Sendable {
     return parts.joined(separator: "; ")
   }
 
-  package mutating func add(_ reason: RejectReason) {
+  package mutating func add(_ reason: RejectCause) {
     if reason == .repeated { repeated += 1 } else { reasons.add(reason) }
   }
 
@@ -124,7 +124,7 @@ package struct FlowReport: Sendable {
 
   /// Rejections that any market with several entry points has: a change overtakes its order or comes after the trade, a
   /// short life is over on the way, a price has moved.
-  private static let usualReasons: [RejectReason] = [.notOpen, .unknownOrder, .invalidExpiry, .wouldTrade]
+  private static let usualReasons: [RejectCause] = [.notOpen, .unknownOrder, .invalidExpiry, .wouldTrade]
 
   /// Operations that the book was to do and has not done.
   ///

@@ -4,11 +4,11 @@ import Primitives
 import RialtoClient
 
 /// How often something happened, by its reason.
-package struct ReasonCounts<Reason: RawRepresentable & CaseIterable & Equatable>: Equatable
-where Reason.RawValue == UInt8 {
-  private var counts: [Int]
+package struct ReasonCounts<Reason: OpenEnum>: Equatable {
+  /// By raw value: a newer node may give any.
+  private var counts = [Int](repeating: 0, count: 256)
 
-  package init() { counts = [Int](repeating: 0, count: 1 + Int(Reason.allCases.map(\.rawValue).max() ?? 0)) }
+  package init() {}
 
   package subscript(_ reason: Reason) -> Int { counts[Int(reason.rawValue)] }
   package mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
@@ -17,7 +17,8 @@ where Reason.RawValue == UInt8 {
 
   /// The reasons that there were, the most frequent first.
   private var found: [(reason: Reason, count: Int)] {
-    Reason.allCases.filter { self[$0] > 0 }.map { ($0, self[$0]) }.sorted { $0.count > $1.count }
+    let reasons = (UInt8.min...UInt8.max).map { Reason(rawValue: $0) }
+    return reasons.filter { self[$0] > 0 }.map { ($0, self[$0]) }.sorted { $0.count > $1.count }
   }
 
   /// `12: requested 9, market 3`; `0` if there are none.
@@ -38,15 +39,15 @@ package struct ReplayCounts: Equatable {
   package var tradedLots: UInt128 = 0
   /// Orders that were taken, whatever became of them then.
   package var accepted = 0
-  package var cancelled = ReasonCounts<CancelReason>()
+  package var cancelled = ReasonCounts<CancelCause>()
   package var expired = 0
   package var triggered = 0
   package var refreshed = 0
   /// Lots that self-trade prevention took off orders without a trade.
   package var reducedLots: UInt128 = 0
-  package var rejected = ReasonCounts<RejectReason>()
+  package var rejected = ReasonCounts<RejectCause>()
 
-  package mutating func add(_ event: OrderEvent) {
+  package mutating func add(_ event: EngineEvent) {
     switch event {
     case .accepted: accepted += 1
     case .filled(let fill):

@@ -6,7 +6,7 @@ import Primitives
 /// | column | |
 /// |---|---|
 /// | `operation` | the operation that was being applied; the first one, on line 2 of the file, is 1 |
-/// | `event` | the name of an `OrderEvent` |
+/// | `event` | the name of an `EngineEvent` |
 /// | `order` | file id of the order concerned; of a fill, the maker; of a rejection or `done`, the row's id |
 /// | `price` | of a fill; of an amended order, its limit price |
 /// | `qty` | lots traded, cancelled, expired, or taken off; newly displayed, if refreshed; the order's, if sized |
@@ -18,7 +18,7 @@ enum ReplayEvents {
   static let header = "operation,event,order,price,qty,open,reason,other,other_open"
 
   /// - Parameter id: the file id of the operation that made an entry; nil for one that no operation made.
-  static func line(_ event: OrderEvent, operation: Int, id: (Dot) -> String?) -> String {
+  static func line(_ event: EngineEvent, operation: Int, id: (Dot) -> String?) -> String {
     var fields = [String](repeating: "", count: 9)
     fields[0] = "\(operation)"
     func name(_ dot: Dot) -> String { id(dot) ?? "" }

@@ -8,10 +8,10 @@ package struct ReplayRejections: Sendable {
   private var first: [FlowOperation?]
 
   package init() {
-    first = [FlowOperation?](repeating: nil, count: 2 + 2 * Int(RejectReason.allCases.map(\.rawValue).max() ?? 0))
+    first = [FlowOperation?](repeating: nil, count: 2 + 2 * Int(RejectCause.allCases.map(\.rawValue).max() ?? 0))
   }
 
-  package mutating func add(_ reason: RejectReason, _ operation: FlowOperation) {
+  package mutating func add(_ reason: RejectCause, _ operation: FlowOperation) {
     let place = 2 * Int(reason.rawValue) + (operation.kind.isTransfer ? 1 : 0)
     if first[place] == nil { first[place] = operation }
   }
@@ -19,7 +19,7 @@ package struct ReplayRejections: Sendable {
   /// A sentence for each reason, with the line of the file.
   package func notes(reusesIDs: Bool) -> [String] {
     first.enumerated().compactMap { place, operation in
-      guard let operation, let reason = RejectReason(rawValue: UInt8(place / 2)) else { return nil }
+      guard let operation, let reason = RejectCause(known: UInt8(place / 2)) else { return nil }
       let text = operation.transfer.map { Self.text(reason, $0) } ?? Self.text(reason, operation, reusesIDs)
       return text.map { "\(operation.line): \($0)" }
     }
@@ -29,7 +29,7 @@ package struct ReplayRejections: Sendable {
     "an id stands for one order, for \(Limits.clientOrderIDWindowMilliseconds / 60_000) minutes; "
     + "--reuse-ids lets it be used again once its order has ended"
 
-  private static func text(_ reason: RejectReason, _ transfer: Transfer) -> String {
+  private static func text(_ reason: RejectCause, _ transfer: Transfer) -> String {
     let money = "\(transfer.amount) \(transfer.asset)"
     return switch reason {
     case .repeated: "transfer \(transfer.id) was made before, and counts once"
@@ -43,7 +43,7 @@ package struct ReplayRejections: Sendable {
     }
   }
 
-  private static func text(_ reason: RejectReason, _ operation: FlowOperation, _ reusesIDs: Bool) -> String? {
+  private static func text(_ reason: RejectCause, _ operation: FlowOperation, _ reusesIDs: Bool) -> String? {
     switch reason {
     case .invalidPrice:
       guard !(1...Limits.priceTicksMax).contains(operation.priceTicks) else {
@@ -74,10 +74,7 @@ package struct ReplayRejections: Sendable {
     case .notTrading: return "the instrument is cancel-only or delisted, by a row U above"
     case .notFunded: return "only a funded instrument has fees and a minimum; name base and quote in a first row T"
     case .tooManyCancelAfters: return "more than \(Limits.cancelAftersMax.grouped) accounts have a cancel-after"
-    case .unknownInstrument, .stale, .unknownOrder, .notOwner, .notOpen, .wouldTrade, .instrumentExists,
-      .tooManyInstruments, .sealed, .unsupported, .clientTimeAhead, .invalidAmount, .invalidTransfer,
-      .invalidInstrument, .tooManyAssets, .tooManyTransfers:
-      return nil
+    default: return nil
     }
   }
 }

@@ -43,11 +43,11 @@ enum BatchChecks {
   }
 
   /// Nil if the bytes are no run of commands.
-  static func decode(commands input: [UInt8]) -> [Command]? {
+  static func decode(commands input: [UInt8]) -> [EngineCommand]? {
     do throws(CodecError) {
       return try input.withReader { (reader) throws(CodecError) in
         var context = CommandContext()
-        var commands: [Command] = []
+        var commands: [EngineCommand] = []
         while reader.remaining > 0 {
           let head = try reader.readByte("head")
           guard let command = try reader.readCommand(head: head, &context) else { throw .invalid(field: "kind") }

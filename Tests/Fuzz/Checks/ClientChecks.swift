@@ -26,7 +26,7 @@ enum ClientChecks {
     request.write(to: &writer)
     try check(writer.bytes, isFrameOf: input)
     if case .submit(let submit) = request {
-      try expect((1...Limits.requestsPerFrameMax).contains(submit.commands.count), "no or too many commands")
+      try expect((1...Limits.requestsPerFrameMax).contains(submit.engineCommands.count), "no or too many commands")
     }
     return true
   }
@@ -83,7 +83,7 @@ extension ClientChecks {
   /// A session that has asked a little of everything: subscription 1, commands 2 to 4, query 5, ping 1.
   private static func busySession(_ told: Told) -> ClientSession {
     let session = ClientSession(nowMilliseconds: 0, requestTimeoutMilliseconds: 1_000, onUpdates: { _ in })
-    let commands = Array(repeating: Command.cancelAll(CancelAll(account: AccountID(1))), count: told.counts.count)
+    let commands = Array(repeating: EngineCommand.cancelAll(CancelAll(account: AccountID(1))), count: told.counts.count)
     session.take(
       [
         .subscribe(id: 1, symbol: nil, content: [.levels, .trades], mailbox: MarketMailbox(), Reply()),

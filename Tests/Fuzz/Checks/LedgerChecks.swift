@@ -4,11 +4,11 @@ import Primitives
 /// Whatever commands a funded engine gets: nothing overflows, money is conserved, and all of it can be saved or undone.
 enum LedgerChecks {
   /// Entry 0-1 defines a funded instrument; accounts 0 and 7 get a quarter of the most that there can be.
-  private static let opening: [Command] = {
+  private static let opening: [EngineCommand] = {
     let (base, quote) = (Asset("BTC")!, Asset("USD")!)
     let funding = Funding(base: base, quote: quote, takerFee: FeeRate(billionths: 2_000_000)!)
     let step = Increment(mantissa: 1, scale: 2)!
-    var commands = [Command.instrument(Instrument(symbol: Symbol("X")!, tick: step, lot: step, funding: funding))]
+    var commands = [EngineCommand.instrument(Instrument(symbol: Symbol("X")!, tick: step, lot: step, funding: funding))]
     for (account, asset) in [(0, base), (0, quote), (7, base), (7, quote)] as [(UInt64, Asset)] {
       let (amount, id) = (Amount(units: Amount.max.units / 4), TransferID(UInt64(commands.count)))
       commands.append(.transfer(Transfer(.deposit, amount, asset, account: AccountID(account), id: id)))
@@ -17,7 +17,7 @@ enum LedgerChecks {
   }()
 
   /// The engine after the opening and these commands, a quarter of a second apart.
-  static func engine(after commands: [Command]) -> MatchingEngine {
+  static func engine(after commands: [EngineCommand]) -> MatchingEngine {
     var engine = MatchingEngine()
     var tape = EventTape()
     for (place, command) in (opening + commands).enumerated() {

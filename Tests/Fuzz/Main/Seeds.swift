@@ -14,7 +14,7 @@ struct Seeds {
   /// Canonical bytes of batches, those that no decoder accepts included.
   private let golden: [[UInt8]]
   /// Of the golden batches, each as one run.
-  private let commands: [[Command]]
+  private let commands: [[EngineCommand]]
   private static let hash = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)
   private static let signature = Signature(bytes: Array(repeating: 1, count: Signature.byteCount))!
   private static let randomMessagesPerFrame: UInt64 = 12
@@ -27,7 +27,7 @@ struct Seeds {
     commands = golden.compactMap { bytes in
       let sealed = SealedBatch(bytes: bytes, view: 0, signature: Self.signature)
       guard let batch = try? Batch.decode(sealed, previous: .zero, SHA256()) else { return nil }
-      let commands = batch.entries.compactMap { entry -> Command? in
+      let commands = batch.entries.compactMap { entry -> EngineCommand? in
         if case .command(let command) = entry.payload { command } else { nil }
       }
       return commands.isEmpty ? nil : commands
@@ -80,7 +80,7 @@ struct Seeds {
 // MARK: - Members
 
 extension Seeds {
-  private static func encode(_ commands: [Command]) -> [UInt8] {
+  private static func encode(_ commands: [EngineCommand]) -> [UInt8] {
     var writer = ByteWriter()
     var context = CommandContext()
     for command in commands { writer.write(command: command, &context) }
@@ -173,7 +173,7 @@ extension Seeds {
       var engine = MatchingEngine()
       var tape = EventTape()
       let symbol = Symbol("BTC-USD")
-      let first = symbol.map { [Command.instrument(Instrument(symbol: $0))] } ?? []
+      let first = symbol.map { [EngineCommand.instrument(Instrument(symbol: $0))] } ?? []
       for (place, command) in (first + run + resting(seed)).enumerated() {
         engine.apply(
           command, at: Dot(origin: OriginIndex(0), sequence: UInt64(place) + 1),
@@ -201,7 +201,7 @@ extension Seeds {
   }
 
   /// After the opening of `LedgerChecks`: fills with fees, locks, a payment, a deadline and a halt.
-  private static var trading: [Command] {
+  private static var trading: [EngineCommand] {
     let (instrument, account) = (Dot(origin: OriginIndex(0), sequence: 1), AccountID(7))
     return [
       .order(Order(instrument: instrument, account: .fees, side: .sell, priceTicks: 100, quantityLots: 40)),
@@ -218,9 +218,9 @@ extension Seeds {
   }
 
   /// Orders of the kinds that stay.
-  private func resting(_ seed: Int) -> [Command] {
+  private func resting(_ seed: Int) -> [EngineCommand] {
     let instrument = Dot(origin: OriginIndex(0), sequence: 1)
-    func order(_ change: (inout Order) -> Void) -> Command {
+    func order(_ change: (inout Order) -> Void) -> EngineCommand {
       var order = Order(
         instrument: instrument, account: AccountID(UInt64(seed % 3)), side: .buy, priceTicks: 100, quantityLots: 5)
       change(&order)

@@ -3,7 +3,7 @@ import Primitives
 /// A client's request to the book; each becomes one entry of its node's log.
 ///
 /// Plain values without references: a command is copied through log, undo log and book without touching the heap.
-public enum Command: Hashable, Sendable {
+@usableFromInline package enum EngineCommand: Hashable, Sendable {
   case instrument(Instrument)
   case order(Order)
   case cancel(Cancel)
@@ -14,11 +14,13 @@ public enum Command: Hashable, Sendable {
   case cancelAfter(CancelAfter)
   /// Nothing but its stamp. A node logs one when something is due in an idle book; clients cannot.
   case tick
+  /// Sets how many client order ids the cluster remembers.
+  case rememberIDs(atMost: UInt64)
 
   /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
     switch self {
-    case .instrument, .change, .tick: nil
+    case .instrument, .change, .tick, .rememberIDs: nil
     case .order(let order): order.account
     case .cancel(let cancel): cancel.account
     case .amend(let amend): amend.account
@@ -28,13 +30,15 @@ public enum Command: Hashable, Sendable {
     }
   }
 
+  package var setsIDLimit: Bool { if case .rememberIDs = self { true } else { false } }
+
   /// Whether version 0.1.0 can read it.
   package var isOfFirstRules: Bool {
     switch self {
     case .instrument(let instrument): instrument.funding == nil
     case .order(let order): order.quoteValue == 0
     case .cancel, .amend, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick: false
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 }

@@ -1,7 +1,7 @@
 import Primitives
 
 /// Kind of a payload, in the upper four bits of its first byte. The numbers are part of format 1 for ever.
-public enum PayloadKind: UInt8, Sendable, CaseIterable {
+@usableFromInline package enum EntryKind: UInt8, Sendable, CaseIterable {
   case instrument = 1
   case order = 2
   case cancel = 3
@@ -13,13 +13,18 @@ public enum PayloadKind: UInt8, Sendable, CaseIterable {
   case change = 9
   case cancelAfter = 10
   case tick = 11
+  /// Only without flags: the other 15 first bytes of this kind are free for later commands.
+  case rememberIDs = 13
 }
 
 /// The state after the last payload of a run; the next payload encodes only the differences.
 ///
 /// `docs/internals/formats.md` says every byte of format 1. Canonical: there is one encoding of a run of commands, and
 /// the decoder refuses any other. Both move through the same states, so a context belongs to one run in one direction.
-/// "Same" must be used where it applies. `Command.canonical` clears fields that the format cannot hold.
+/// "Same" must be used where it applies. `EngineCommand.canonical` clears fields that the format cannot hold.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct CommandContext: Sendable {
   public var instrument = Dot.none
   public var account = AccountID(0)
@@ -29,11 +34,6 @@ public struct CommandContext: Sendable {
   public var clientTimeMilliseconds: UInt64 = 0
   public var target = Dot.none
   public init() {}
-}
-
-extension PayloadKind {
-  /// The first byte of `Command.rememberIDs`. Its kind is no case, since other programs switch over those.
-  static var rememberIDsHead: UInt8 { 13 << 4 }
 }
 
 extension Order {
@@ -58,14 +58,13 @@ extension OrderFlags {
   }
 }
 
-extension Command {
+extension EngineCommand {
   /// The command as every reader of its bytes sees it: fields that its other fields give no meaning are cleared.
   ///
   /// A writer MUST continue with this form after logging a command, or its book differs from all others.
-  public var canonical: Command {
+  package var canonical: EngineCommand {
     switch self {
-    case .instrument, .transfer, .cancelAfter, .tick: return self
-    case .change(let change): return change.clientOrderIDsMax.map { .rememberIDs(atMost: $0) } ?? self
+    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return self
     case .order(var order):
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
@@ -93,26 +92,24 @@ extension OrderReference {
 
 extension ByteWriter {
   /// Writes `command.canonical`.
-  public mutating func write(command: Command, _ context: inout CommandContext) {
+  package mutating func write(command: EngineCommand, _ context: inout CommandContext) {
     switch command {
     case .instrument(let instrument):
-      write(PayloadKind.instrument.rawValue << 4 | (instrument.funding == nil ? 0 : 1))
+      write(EntryKind.instrument.rawValue << 4 | (instrument.funding == nil ? 0 : 1))
       write(instrument)
       instrument.funding?.write(to: &self)
-    case .transfer(let transfer): writeKind(PayloadKind.transfer.rawValue << 4, transfer)
-    case .change(let change):
-      guard let count = change.clientOrderIDsMax else { return writeKind(PayloadKind.change.rawValue << 4, change) }
-      write(PayloadKind.rememberIDsHead)
-      writeVarint(count)
-    case .cancelAfter(let after): writeKind(PayloadKind.cancelAfter.rawValue << 4, after)
-    case .tick: write(PayloadKind.tick.rawValue << 4)
+    case .transfer(let transfer): writeKind(EntryKind.transfer.rawValue << 4, transfer)
+    case .change(let change): writeKind(EntryKind.change.rawValue << 4, change)
+    case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
+    case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
+    case .tick: write(EntryKind.tick.rawValue << 4)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
     case .amend(let amend): write(PackedEntry(amend, .none, .zero), &context)
     case .cancelAll(let all):
       let sameAccount = all.account == context.account
       let flags: UInt8 = (all.firstStamp != .zero ? 1 : 0) | (all.instrument.isNone ? 2 : 0) | (sameAccount ? 4 : 0)
-      write(PayloadKind.cancelAll.rawValue << 4 | flags)
+      write(EntryKind.cancelAll.rawValue << 4 | flags)
       if !sameAccount { writeVarint(all.account.value) }
       context.account = all.account
       if !all.instrument.isNone { write(all.instrument) }
@@ -157,11 +154,10 @@ extension ByteWriter {
 
 extension ByteReader {
   /// Reads the payload whose first byte was `head`; nil if it is of a kind that only the log has.
-  public mutating func readCommand(head: UInt8, _ context: inout CommandContext) throws(CodecError) -> Command? {
+  package mutating func readCommand(head: UInt8, _ context: inout CommandContext) throws(CodecError) -> EngineCommand? {
     var packed = PackedEntry.blank
-    if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.command }
-    guard let kind = PayloadKind(rawValue: head >> 4) else {
-      if head == PayloadKind.rememberIDsHead { return .rememberIDs(atMost: try readVarint("ids at most")) }
+    if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
+    guard let kind = EntryKind(rawValue: head >> 4), kind != .rememberIDs || head & 15 == 0 else {
       throw .unknown(field: "payload kind", value: UInt64(head >> 4))
     }
     switch kind {
@@ -173,6 +169,7 @@ extension ByteReader {
     case .transfer: return .transfer(try readRecord(head))
     case .change: return .change(try readRecord(head))
     case .cancelAfter: return .cancelAfter(try readRecord(head))
+    case .rememberIDs: return .rememberIDs(atMost: try readRecord(head))
     case .tick:
       guard head & 15 == 0 else { throw .invalid(field: "command flags") }
       return .tick
@@ -184,7 +181,7 @@ extension ByteReader {
   }
 
   /// A command that has no flags, and shares nothing with the one before.
-  @inline(never) private mutating func readRecord<Record: ByteRecord>(_ head: UInt8) throws(CodecError) -> Record {
+  @inline(never) private mutating func readRecord<Record: ByteCodable>(_ head: UInt8) throws(CodecError) -> Record {
     guard head & 15 == 0 else { throw .invalid(field: "command flags") }
     return try Record(from: &self)
   }

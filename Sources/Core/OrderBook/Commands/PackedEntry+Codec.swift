@@ -31,11 +31,6 @@ extension ByteCursor {
     if entry.pointee.givesQuantity { out.writeSigned(entry.pointee.lots) }
   }
 
-  /// As above, of an order.
-  public mutating func write(order entry: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
-    write(packed: entry, &context)
-  }
-
   /// Writes what every order begins with.
   @inline(__always) mutating func writeStart(
     _ side: Side, _ shape: UInt16, _ instrument: Dot, _ account: AccountID, _ priceTicks: Int64,
@@ -45,7 +40,7 @@ extension ByteCursor {
     let sameAccount = account == context.account
     let sameShape = shape == context.shape
     write(
-      PayloadKind.order.rawValue << 4 | side.rawValue | (sameInstrument ? 2 : 0) | (sameAccount ? 4 : 0)
+      EntryKind.order.rawValue << 4 | side.rawValue | (sameInstrument ? 2 : 0) | (sameAccount ? 4 : 0)
         | (sameShape ? 8 : 0))
     if !sameShape { writeFixed(shape) }
     if !sameInstrument { writeNumbers(of: instrument) }
@@ -62,7 +57,7 @@ extension ByteCursor {
   @inline(__always) private mutating func writeTarget(
     of entry: UnsafePointer<PackedEntry>, _ context: inout CommandContext
   ) {
-    let kind: PayloadKind = entry.pointee.kind == .cancel ? .cancel : .amend
+    let kind: EntryKind = entry.pointee.kind == .cancel ? .cancel : .amend
     let (account, stamp, byDot) = (entry.pointee.account, entry.pointee.time, entry.pointee.name.isNone)
     let sameAccount = account == context.account.value
     write(kind.rawValue << 4 | (byDot ? 0 : 1) | (stamp != 0 ? 2 : 0) | (sameAccount ? 4 : 0))
@@ -125,13 +120,13 @@ extension ByteReader {
     head: UInt8, into entry: inout PackedEntry, _ context: inout CommandContext, at dot: Dot, stamp: Stamp
   ) throws(CodecError) -> Bool {
     switch head >> 4 {
-    case PayloadKind.order.rawValue:
+    case EntryKind.order.rawValue:
       guard Self.fitsPacked(head & 8 != 0 ? context.shape : nextTwo ?? .max) else { return false }
       try readOrder(head, into: &entry, &context)
-    case PayloadKind.cancel.rawValue:
+    case EntryKind.cancel.rawValue:
       entry.traits = UInt32(PackedEntry.Kind.cancel.rawValue)
       try readTarget(head, into: &entry, &context)
-    case PayloadKind.amend.rawValue:
+    case EntryKind.amend.rawValue:
       try readTarget(head, into: &entry, &context)
       try readChanges(into: &entry, &context)
     default: return false
@@ -139,15 +134,6 @@ extension ByteReader {
     (entry.stamp, entry.sequence, entry.origin) = (stamp.value, dot.sequence, dot.origin.value)
     entry.account = context.account.value
     return true
-  }
-
-  /// As above, of an order; nil for any other payload.
-  public mutating func readPackedOrder(
-    head: UInt8, _ context: inout CommandContext, at dot: Dot, stamp: Stamp
-  ) throws(CodecError) -> PackedEntry? {
-    var entry = PackedEntry.blank
-    guard head >> 4 == PayloadKind.order.rawValue else { return nil }
-    return try readPacked(head: head, into: &entry, &context, at: dot, stamp: stamp) ? entry : nil
   }
 
   /// Whether a shape is valid, and that of an order without stop, date, display, first dot or quote value.

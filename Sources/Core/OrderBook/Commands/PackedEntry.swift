@@ -6,6 +6,9 @@ import Primitives
 ///
 /// Most entries fit in it: every cancel and amend, and every limit or market order that has no date, display or first
 /// dot. Any other data is kept beside it (`EntryBatch`).
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct PackedEntry: Sendable {
   @usableFromInline enum Kind: UInt8, Sendable {
     case order = 0
@@ -121,7 +124,7 @@ public struct PackedEntry: Sendable {
 
   /// Any entry.
   /// - Parameter other: where the command is kept if it does not fit.
-  @inline(__always) init(_ command: Command?, at dot: Dot, stamp: Stamp, other: UInt32) {
+  @inline(__always) init(_ command: EngineCommand?, at dot: Dot, stamp: Stamp, other: UInt32) {
     switch command {
     case .some(.order(let order)) where order.fitsPacked: self.init(startOf: order, dot, stamp)
     case .some(.cancel(let cancel)) where cancel.target.fitsPacked: self.init(cancel, dot, stamp)
@@ -131,7 +134,7 @@ public struct PackedEntry: Sendable {
   }
 
   /// Packs a command in its canonical form; nil if it does not fit.
-  public init?(whole command: Command, at dot: Dot, stamp: Stamp) {
+  @usableFromInline package init?(whole command: EngineCommand, at dot: Dot, stamp: Stamp) {
     self.init(command, at: dot, stamp: stamp, other: 0)
     if kind == .other { return nil }
   }
@@ -141,12 +144,6 @@ public struct PackedEntry: Sendable {
   ) {
     self.init(.fill, dot, stamp, maker, AccountID(taker.sequence), priceTicks, quantityLots)
     other = taker.origin.value
-  }
-
-  /// As `init(whole:at:stamp:)`, but nil for a command that is no order.
-  public init?(usual command: Command, at dot: Dot, stamp: Stamp) {
-    self.init(whole: command, at: dot, stamp: stamp)
-    if !isOrder { return nil }
   }
 
   /// Takes what fits of an order.
@@ -204,7 +201,7 @@ public struct PackedEntry: Sendable {
   }
 
   /// Nil for a fill, and for what is kept elsewhere.
-  public var command: Command? {
+  @usableFromInline package var unpacked: EngineCommand? {
     switch kind {
     case .order: .order(order)
     case .cancel: .cancel(cancel)
@@ -247,11 +244,14 @@ extension OrderReference {
 }
 
 /// Entries that lie ready to be applied one after another.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct EntryBatch: ~Copyable {
   @usableFromInline let entries: UnsafeMutablePointer<PackedEntry>
   public let capacity: Int
   @usableFromInline var used = 0
-  private var others: ContiguousArray<Command?> = []
+  private var others: ContiguousArray<EngineCommand?> = []
 
   @inlinable public var count: Int { used }
 
@@ -273,7 +273,7 @@ public struct EntryBatch: ~Copyable {
   }
 
   /// Adds an entry; nil is one that the book ignores.
-  public mutating func append(_ command: Command?, at dot: Dot, stamp: Stamp) {
+  package mutating func append(_ command: EngineCommand?, at dot: Dot, stamp: Stamp) {
     let entry = PackedEntry(command, at: dot, stamp: stamp, other: UInt32(others.count))
     if entry.kind == .other { others.append(command) }
     append(entry)
@@ -288,5 +288,5 @@ public struct EntryBatch: ~Copyable {
     precondition(UInt(bitPattern: index) < UInt(bitPattern: used), "index outside its batch")
     return UnsafePointer(entries + index)
   }
-  func other(_ entry: UnsafePointer<PackedEntry>) -> Command? { others[Int(entry.pointee.other)] }
+  func other(_ entry: UnsafePointer<PackedEntry>) -> EngineCommand? { others[Int(entry.pointee.other)] }
 }

@@ -4,7 +4,7 @@ import Primitives
 struct Book {
   var dot = Dot.none
   var instrument: Instrument
-  var status = InstrumentStatus.trading
+  var status = TradingStatus.trading
   /// It is funded or not trading, so its orders must be admitted.
   var hasRules = false
   var money = BookMoney()
@@ -84,7 +84,7 @@ struct BookTable: ~Copyable {
   /// Sets a book's status, fees and minimum.
   mutating func relist(_ book: UInt32, as listing: Listing) {
     books[book].instrument = listing.instrument
-    books[book].status = listing.status
+    books[book].status = listing.tradingStatus
     books[book].hasRules = listing.hasRules
     books[book].isDirty = true
     recentDot = .none

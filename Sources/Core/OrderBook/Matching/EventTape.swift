@@ -2,8 +2,11 @@ import Primitives
 
 /// The book's events, in order, as packed words in raw memory.
 ///
-/// An engine writes two or three events an entry, millions a second: an `OrderEvent` takes 88 bytes and its tape 16 to
+/// An engine writes two or three events an entry, millions a second: an `EngineEvent` takes 88 bytes and its tape 16 to
 /// 80. Positions count from the tape's beginning and stay valid while earlier events are let go.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct EventTape: ~Copyable {
   @usableFromInline var words: UnsafeMutablePointer<UInt64>
   private var capacity: Int
@@ -25,13 +28,13 @@ public struct EventTape: ~Copyable {
   @inlinable public var isEmpty: Bool { used == 0 }
 
   /// - Complexity: O(1); O(kept events) when the memory doubles.
-  @inline(__always) public mutating func append(_ event: OrderEvent) {
+  @inline(__always) package mutating func append(_ event: EngineEvent) {
     if !hasRoom { widen() }
     put(event)
   }
 
   /// An entry has no effect.
-  @inline(never) mutating func refuse(_ entry: Dot, _ reason: RejectReason, _ order: Dot = noDot) {
+  @inline(never) mutating func refuse(_ entry: Dot, _ reason: RejectCause, _ order: Dot = noDot) {
     append(.rejected(entry: entry, reason: reason, order: order))
   }
 
@@ -39,12 +42,12 @@ public struct EventTape: ~Copyable {
   @inline(__always) var hasRoom: Bool { used <= capacity &- Self.longest }
 
   /// - Precondition: `hasRoom`, before this event or the one ahead of it.
-  @inline(__always) mutating func put(_ event: OrderEvent) {
+  @inline(__always) mutating func put(_ event: EngineEvent) {
     used &+= Self.put(event, at: words + used)
   }
 
   /// - Returns: the number of words.
-  @inline(__always) fileprivate static func put(_ event: OrderEvent, at: UnsafeMutablePointer<UInt64>) -> Int {
+  @inline(__always) fileprivate static func put(_ event: EngineEvent, at: UnsafeMutablePointer<UInt64>) -> Int {
     switch event {
     case .accepted(let order): return put(at, .accepted, order)
     case .waiting(let order, let open): return put(at, .waiting, order, open)
@@ -110,17 +113,12 @@ public struct EventTape: ~Copyable {
   /// The events from one position to another; positions between two events are no positions.
   ///
   /// The result must not be used after the tape has changed.
-  @inlinable public func run(from first: UInt64, to last: UInt64) -> EventRun {
+  @inlinable package func run(from first: UInt64, to last: UInt64) -> EngineEvents {
     precondition(first >= start && first <= last && last <= end, "no such position on the tape")
-    return EventRun(words + Int(first - start), count: Int(last - first))
+    return EngineEvents(words + Int(first - start), count: Int(last - first))
   }
 
-  @inlinable public var first: OrderEvent? {
-    var run = EventRun(words, count: used)
-    return run.next()
-  }
-
-  public var events: [OrderEvent] { Array(run(from: start, to: end)) }
+  package var all: [EngineEvent] { Array(run(from: start, to: end)) }
 
   public mutating func truncate(to position: UInt64) {
     precondition(position >= start && position <= end, "no such position on the tape")
@@ -158,7 +156,7 @@ public struct EventTape: ~Copyable {
   }
 }
 
-extension OrderEvent {
+extension EngineEvent {
   /// Appends its words, as a tape has them.
   package func append(to words: inout ContiguousArray<UInt64>) {
     withUnsafeTemporaryAllocation(of: UInt64.self, capacity: EventTape.longest) { room in
@@ -194,7 +192,7 @@ public enum EntryOutcome: UInt8, Sendable {
 }
 
 /// A stretch of an `EventTape`, for immediate use.
-public struct EventRun: Sequence, IteratorProtocol {
+@usableFromInline package struct EngineEvents: Sequence, IteratorProtocol {
   @usableFromInline var next_: UnsafePointer<UInt64>
   @usableFromInline let end: UnsafePointer<UInt64>
 
@@ -218,13 +216,13 @@ public struct EventRun: Sequence, IteratorProtocol {
   }
 
   /// Takes the next events, which have this many words.
-  @inlinable @inline(__always) package mutating func take(words count: Int) -> EventRun {
+  @inlinable @inline(__always) package mutating func take(words count: Int) -> EngineEvents {
     precondition(count >= 0 && count <= end - next_, "no such events")
     defer { next_ += count }
-    return EventRun(next_, count: count)
+    return EngineEvents(next_, count: count)
   }
 
-  /// Takes the next event if it is `accepted`. Like the next two, it spares the caller an `OrderEvent` in memory.
+  /// Takes the next event if it is `accepted`. Like the next two, it spares the caller an `EngineEvent` in memory.
   @inlinable @inline(__always) package mutating func nextAccepted() -> Dot? { next(.accepted).map(Self.subject) }
 
   @inlinable @inline(__always) package mutating func nextRested() -> (order: Dot, openLots: Int64)? {
@@ -232,10 +230,10 @@ public struct EventRun: Sequence, IteratorProtocol {
   }
 
   @inlinable @inline(__always) package mutating func nextCancelled() -> (
-    order: Dot, reason: CancelReason, openLots: Int64
+    order: Dot, reason: CancelCause, openLots: Int64
   )? {
     guard let at = next(.cancelled) else { return nil }
-    let reason = Self.known(CancelReason(rawValue: UInt8(truncatingIfNeeded: at[0] &>> 8)))
+    let reason = CancelCause(rawValue: UInt8(truncatingIfNeeded: at[0] &>> 8))
     return (Self.subject(at), reason, Int64(bitPattern: at[2]))
   }
 
@@ -247,7 +245,7 @@ public struct EventRun: Sequence, IteratorProtocol {
 
   @inlinable @inline(__always) static func subject(_ at: UnsafePointer<UInt64>) -> Dot { dot(at[1], at[0] &>> 32) }
 
-  @inlinable public mutating func next() -> OrderEvent? {
+  @inlinable package mutating func next() -> EngineEvent? {
     guard next_ < end else { return nil }
     let at = next_
     guard let kind = EventKind(rawValue: UInt8(truncatingIfNeeded: at[0])) else {
@@ -264,7 +262,7 @@ public struct EventRun: Sequence, IteratorProtocol {
     case .rested: .rested(order: dot, openLots: lots(2))
     case .refreshed: .refreshed(order: dot, visibleLots: lots(2))
     case .filled: .filled(Self.fill(at, maker: dot, detail))
-    case .cancelled: .cancelled(order: dot, reason: Self.known(CancelReason(rawValue: detail)), openLots: lots(2))
+    case .cancelled: .cancelled(order: dot, reason: CancelCause(rawValue: detail), openLots: lots(2))
     case .expired: .expired(order: dot, openLots: lots(2))
     case .reduced: .reduced(order: dot, lots: lots(2), openLots: lots(3))
     case .amended:
@@ -272,7 +270,7 @@ public struct EventRun: Sequence, IteratorProtocol {
         order: dot, by: Self.dot(at[2], at[3]), priceTicks: lots(4), openLots: lots(5), reducedLots: lots(6))
     case .rejected:
       .rejected(
-        entry: dot, reason: Self.known(RejectReason(rawValue: detail)), order: Self.dot(at[2], at[3]))
+        entry: dot, reason: RejectCause(rawValue: detail), order: Self.dot(at[2], at[3]))
     case .instrumentDefined: .instrumentDefined(entry: dot)
     case .sized: .sized(order: dot, quantityLots: lots(2))
     case .done: .done(entry: dot)
@@ -285,7 +283,7 @@ public struct EventRun: Sequence, IteratorProtocol {
   }
 
   /// The next fill; what comes before it is passed over.
-  @inlinable public mutating func nextFill() -> Fill? {
+  @inlinable package mutating func nextFill() -> Fill? {
     while next_ < end {
       let at = next_
       let kind = UInt8(truncatingIfNeeded: at[0])

@@ -69,7 +69,7 @@ extension MatchingEngine {
 
 extension Amend {
   /// Why the values could never be taken by an order that has traded `filledLots`; nil if they could.
-  func flaw(filledLots: Int64, hasLimit: Bool) -> RejectReason? {
+  func flaw(filledLots: Int64, hasLimit: Bool) -> RejectCause? {
     if let price = priceTicks, price < 1 || price > Limits.priceTicksMax || !hasLimit { return .invalidPrice }
     if let quantity = quantityLots {
       if quantity < 1 || quantity > Limits.quantityLotsMax { return .invalidQuantity }

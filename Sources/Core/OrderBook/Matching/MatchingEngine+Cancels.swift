@@ -4,7 +4,7 @@ extension MatchingEngine {
   /// The target of a cancel's or amend's reference.
   enum Target {
     case resting(UInt32)
-    case refused(RejectReason, Dot)
+    case refused(RejectCause, Dot)
     /// Not applied yet, or never heard of.
     case unknown(Dot)
   }
@@ -97,7 +97,7 @@ extension MatchingEngine {
 
   /// The entry `dot` is being applied: no cancel waits for it any more.
   /// - Returns: true if it is an order that its own account had cancelled.
-  @inline(never) mutating func liftTombstones(of dot: Dot, _ command: Command?) -> Bool {
+  @inline(never) mutating func liftTombstones(of dot: Dot, _ command: EngineCommand?) -> Bool {
     var isEntombed = false
     if case .order(let order) = command {
       isEntombed = tombstones.find(dot, account: order.account.value) != noSlot

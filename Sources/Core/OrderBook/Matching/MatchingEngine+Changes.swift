@@ -66,7 +66,7 @@ extension MatchingEngine {
   package mutating func remove(_ order: Dot) { remove(index.slot(of: order)) }
 
   /// Takes an order out, and says why.
-  mutating func cancel(_ slot: UInt32, _ reason: CancelReason, _ tape: inout EventTape) {
+  mutating func cancel(_ slot: UInt32, _ reason: CancelCause, _ tape: inout EventTape) {
     let (dot, open) = (orders[slot].dot, orders[slot].openLots)
     remove(slot)
     tape.append(.cancelled(order: dot, reason: reason, openLots: open))

@@ -35,10 +35,9 @@ extension MatchingEngine {
   }
 
   @inline(never) mutating func applyChange(_ change: InstrumentChange, _ dot: Dot, _ tape: inout EventTape) {
-    if let count = change.clientOrderIDsMax { return applyLimit(count, dot, &tape) }
     guard let book = books.search(change.instrument) else { return tape.refuse(dot, .unknownInstrument) }
     var listing = books[book].listing
-    guard listing.status != .delisted else { return tape.refuse(dot, .notTrading) }
+    guard listing.tradingStatus != .delisted else { return tape.refuse(dot, .notTrading) }
     let needsFunding = change.makerFee != nil || change.takerFee != nil || change.minNotional != nil
     if needsFunding, listing.instrument.funding == nil { return tape.refuse(dot, .notFunded) }
     guard change.minNotional ?? .zero <= .max else { return tape.refuse(dot, .invalidAmount) }
@@ -46,7 +45,7 @@ extension MatchingEngine {
     listing.apply(change)
     books.relist(book, as: listing)
     tape.append(.done(entry: dot))
-    guard listing.status == .delisted else { return }
+    guard listing.tradingStatus == .delisted else { return }
     var open: [(dot: Dot, slot: UInt32)] = []
     forEachOrder(of: book) { open.append((orders[$0].dot, $0)) }
     for (_, slot) in open.sorted(by: { $0.dot < $1.dot }) { cancel(slot, .delisted, &tape) }

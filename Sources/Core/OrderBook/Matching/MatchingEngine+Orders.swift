@@ -56,7 +56,7 @@ extension MatchingEngine {
       return kill(incoming, .fillOrKill, &tape)
     }
     if timeInForce == .immediateOrCancel || timeInForce == .fillOrKill || incoming.isMarket {
-      let reason: CancelReason = incoming.isMarket ? .market : .immediateOrCancel
+      let reason: CancelCause = incoming.isMarket ? .market : .immediateOrCancel
       tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
       return
     }
@@ -65,13 +65,13 @@ extension MatchingEngine {
   }
 
   /// Why a fill-or-kill order cannot trade whole; nil if it can.
-  private mutating func obstacle(toFilling incoming: borrowing Incoming) -> CancelReason? {
+  private mutating func obstacle(toFilling incoming: borrowing Incoming) -> CancelCause? {
     guard canFill(incoming) else { return .fillOrKill }
     guard spendsFreely(incoming) else { return nil }
     return lots(for: freeValue(incoming), incoming).lots < UInt128(incoming.openLots) ? .insufficientFunds : nil
   }
 
-  private mutating func kill(_ incoming: borrowing Incoming, _ reason: CancelReason, _ tape: inout EventTape) {
+  private mutating func kill(_ incoming: borrowing Incoming, _ reason: CancelCause, _ tape: inout EventTape) {
     tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))
   }
 }
@@ -84,7 +84,7 @@ extension Order {
   }
 
   /// Why the order could never be taken, whatever the book holds; nil if it could.
-  @inline(never) func flaw(_ bounds: Bounds) -> RejectReason? {
+  @inline(never) func flaw(_ bounds: Bounds) -> RejectCause? {
     if hasQuoteValue {
       if type != .market || quantityLots != 0 { return .invalidCombination }
       if quoteValue < 0 || quoteValue > bounds.quoteValueMax { return .invalidQuantity }

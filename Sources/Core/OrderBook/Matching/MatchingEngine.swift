@@ -12,6 +12,9 @@ import Primitives
 /// ```
 ///
 /// - Source: Docs, "Orders and matching".
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct MatchingEngine: ~Copyable {
   var books = BookTable()
   var ladder = PriceLadder()
@@ -42,8 +45,6 @@ public struct MatchingEngine: ~Copyable {
   public internal(set) var waitingStops = 0
   /// Position after the newest undo record. Only what this is between two entries is a mark.
   public var undoMark: UInt64 { undoLog.end }
-  @available(*, deprecated, renamed: "undoMark")
-  public var journalMark: UInt64 { undoMark }
   package var seam = Seam()
   /// Never set. An existential makes the compiler pass the engine, and every value that holds one, by address. It would
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
@@ -92,7 +93,7 @@ public struct MatchingEngine: ~Copyable {
   ///   O(far pages), since sorted arrays are searched and their ends moved. A fill-or-kill order costs O(levels within
   ///   its limit), with self-trade prevention also O(orders of its account). No allocation once the slabs have grown,
   ///   unless a trade triggers dozens of stops.
-  public mutating func apply(_ command: Command?, at dot: Dot, stamp: Stamp, into tape: inout EventTape) {
+  package mutating func apply(_ command: EngineCommand?, at dot: Dot, stamp: Stamp, into tape: inout EventTape) {
     let entry = PackedEntry(command, at: dot, stamp: stamp, other: 0)
     if entry.kind == .other {
       _ = applyAny(command, dot, stamp, &tape)
@@ -154,12 +155,12 @@ public struct MatchingEngine: ~Copyable {
   @inline(never) mutating func applyUnusual(
     _ entry: UnsafePointer<PackedEntry>, _ tape: inout EventTape
   ) -> EntryOutcome {
-    applyAny(entry.pointee.command, entry.pointee.dot, Stamp(entry.pointee.stamp), &tape)
+    applyAny(entry.pointee.unpacked, entry.pointee.dot, Stamp(entry.pointee.stamp), &tape)
   }
 
   /// Applies any entry; nil is one that is nothing to the book: no time passes for what it remembers of commands.
   @inline(never) private mutating func applyAny(
-    _ command: Command?, _ dot: Dot, _ stamp: Stamp, _ tape: inout EventTape
+    _ command: EngineCommand?, _ dot: Dot, _ stamp: Stamp, _ tape: inout EventTape
   ) -> EntryOutcome {
     let start = tape.end
     begin(dot, stamp, &tape)
@@ -176,6 +177,7 @@ public struct MatchingEngine: ~Copyable {
     case .transfer(let transfer): applyTransfer(transfer, dot, &tape)
     case .change(let change): applyChange(change, dot, &tape)
     case .cancelAfter(let after): applyCancelAfter(after, dot, &tape)
+    case .rememberIDs(let count): applyLimit(count, dot, &tape)
     }
     finish()
     return tape.outcome(since: start)

@@ -12,6 +12,9 @@ public enum LedgerItem: Hashable, Sendable {
 }
 
 /// A frozen copy of a book's ledger and of its instruments' terms, for comparison with another copy.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct LedgerImage: Sendable {
   /// Causes come before their effects. The raw value is part of the wire.
   public enum Part: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {

@@ -11,7 +11,7 @@ extension MatchingEngine {
   enum Admission {
     /// With the balance that backs it, none if it locks nothing; and the units that it needs there.
     case granted(balance: UInt32, units: UInt128 = 0)
-    case refused(RejectReason)
+    case refused(RejectCause)
   }
 
   // MARK: Checks
@@ -43,7 +43,7 @@ extension MatchingEngine {
   /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
   /// - Returns: false if the order has ended, which the tape then says.
   @inline(never) func isAdmitted(_ order: Order, _ incoming: inout Incoming, _ tape: inout EventTape) -> Bool {
-    func refuse(_ reason: RejectReason) -> Bool {
+    func refuse(_ reason: RejectCause) -> Bool {
       tape.refuse(incoming.dot, reason)
       return false
     }
@@ -82,7 +82,7 @@ extension MatchingEngine {
 
   /// Judges an amend that enters an order again. The order's own lock counts as free.
   /// - Parameter ticks: 0 for a stop without a limit.
-  @inline(never) func refusal(ofReplacing slot: UInt32, ticks: Int64, open: Int64) -> RejectReason? {
+  @inline(never) func refusal(ofReplacing slot: UInt32, ticks: Int64, open: Int64) -> RejectCause? {
     let (order, book) = (orders.address(slot), book(of: slot))
     guard books[book].status == .trading else { return .notTrading }
     guard books[book].money.isFunded else { return nil }

@@ -21,7 +21,7 @@ extension MatchingEngine {
     if let rejection { tape.refuse(dot, rejection) } else { tape.append(.done(entry: dot)) }
   }
 
-  private func refusal(of transfer: Transfer) -> RejectReason? {
+  private func refusal(of transfer: Transfer) -> RejectCause? {
     guard transfer.from != transfer.to else { return .invalidTransfer }
     guard transfer.amount > .zero, transfer.amount <= .max else { return .invalidAmount }
     guard let asset = ledger.place(of: transfer.asset) else {
@@ -42,7 +42,7 @@ extension MatchingEngine {
 
   /// Its balances have undo records of their own.
   mutating func undoTransfer() {
-    guard let record = transfers.removeLast(), record.rejection == nil,
+    guard let record = transfers.removeLast(), record.rejectCause == nil,
       let asset = ledger.place(of: record.transfer.asset)
     else { return }
     ledger.assets[Int(asset)].supply &-= record.transfer.inflow

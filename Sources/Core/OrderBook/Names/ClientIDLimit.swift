@@ -23,20 +23,6 @@ package struct RememberedIDs: Hashable, Sendable {
   package let seconds: UInt64
 }
 
-extension Command {
-  /// Sets how many client order ids the cluster remembers.
-  package static func rememberIDs(atMost count: UInt64) -> Command {
-    var change = InstrumentChange(instrument: .none)
-    change.clientOrderIDsMax = count
-    return .change(change)
-  }
-
-  /// The number of `rememberIDs`; nil for any other command.
-  package var clientOrderIDsMax: UInt64? {
-    if case .change(let change) = self { change.clientOrderIDsMax } else { nil }
-  }
-}
-
 /// Setting the limit.
 extension MatchingEngine {
   /// A lower limit forgets the oldest ids and tombstones at once.

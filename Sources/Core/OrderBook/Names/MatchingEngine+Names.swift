@@ -46,7 +46,7 @@ extension MatchingEngine {
   /// An id is taken only if no order of that id can have been taken before and forgotten for its age since: a client's
   /// time is at most `ahead` after its entry's stamp, so the refusal starts that much before the forgetting.
   /// (Forgetting for lack of room is not covered.)
-  @inline(__always) func untimely(_ clientTimeMilliseconds: UInt64, _ stamp: Stamp) -> RejectReason? {
+  @inline(__always) func untimely(_ clientTimeMilliseconds: UInt64, _ stamp: Stamp) -> RejectCause? {
     let latest = stamp.milliseconds &+ bounds.aheadMillisecondsMax
     if clientTimeMilliseconds > latest { return .clientTimeAhead }
     return clientTimeMilliseconds < latest &- min(bounds.windowMilliseconds, stamp.milliseconds) ? .stale : nil

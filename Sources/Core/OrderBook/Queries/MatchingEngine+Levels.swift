@@ -63,6 +63,9 @@ public struct LevelName: Hashable, Comparable, Sendable {
 }
 
 /// A frozen copy of the books' contents, as the book hash sees them, for comparison with another copy.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct BookImage: Sendable {
   public let root: Hash256
   public let books: [(instrument: Dot, lastTradeTicks: Int64)]

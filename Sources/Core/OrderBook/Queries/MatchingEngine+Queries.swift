@@ -82,7 +82,7 @@ public struct RestingOrder: Hashable, Sendable {
 extension MatchingEngine {
   /// Every instrument that is not delisted, in order of definition.
   public var instruments: [(dot: Dot, instrument: Instrument)] {
-    listings.filter { $0.status != .delisted }.map { ($0.dot, $0.instrument) }
+    listings.filter { $0.tradingStatus != .delisted }.map { ($0.dot, $0.instrument) }
   }
 
   /// Price of the instrument's last trade in ticks; nil before the first, or if there is no such instrument.

@@ -64,10 +64,10 @@ extension MatchingEngine {
       let record = try TransferRecord(from: &reader)
       let transfer = record.transfer
       guard isApplied(record.entry), record.stamp <= lastKey.stamp, !transfer.id.isNone,
-        transfers.find(transfer.id, owner: transfer.idOwner) == nil
+        record.rejectCause?.isKnown ?? true, transfers.find(transfer.id, owner: transfer.idOwner) == nil
       else { throw .invalid(field: "transfer") }
       transfers.append(record)
-      guard record.rejection == nil else { continue }
+      guard record.rejectCause == nil else { continue }
       guard let asset = ledger.place(of: transfer.asset) else { throw .invalid(field: "asset of a transfer") }
       supplies[Int(asset)] &+= transfer.inflow
     }

@@ -120,7 +120,8 @@ extension MatchingEngine {
   private mutating func readBook(_ reader: inout ByteReader, withMoney: Bool) throws(CodecError) {
     let dot = try readAppliedDot(&reader)
     var listing = Listing(dot: dot, instrument: try reader.readInstrument())
-    if withMoney { (listing.status, listing.instrument.funding) = try (reader.readField(), reader.readField()) }
+    if withMoney { (listing.tradingStatus, listing.instrument.funding) = try (reader.readField(), reader.readField()) }
+    guard listing.tradingStatus.isKnown else { throw .invalid(field: "instrument status") }
     guard books.find(listing.instrument.symbol) == nil, books.find(dot) == nil else { throw .invalid(field: "symbol") }
     if let funding = listing.instrument.funding {
       guard listing.instrument.isValid, ledger.place(of: funding.base) != nil, ledger.place(of: funding.quote) != nil

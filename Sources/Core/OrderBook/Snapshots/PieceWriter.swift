@@ -1,6 +1,9 @@
 import Primitives
 
 /// Canonical bytes in pieces of one size, so that nothing large is ever copied to make room for more.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct PieceWriter: Sendable {
   /// Bytes of every piece but the last.
   public let pieceBytes: Int

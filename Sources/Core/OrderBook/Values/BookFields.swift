@@ -6,7 +6,6 @@ extension BookQueue: ByteCodable {}
 extension EntryState: ByteCodable {}
 extension OrderStatus: ByteCodable {}
 extension OrderType: ByteCodable {}
-extension RejectReason: ByteCodable {}
 extension SelfTradePrevention: ByteCodable {}
 extension Side: ByteCodable {}
 extension TimeInForce: ByteCodable {}

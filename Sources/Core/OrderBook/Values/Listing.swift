@@ -25,32 +25,35 @@ public struct Funding: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The raw value is part of wires and files.
-public enum InstrumentStatus: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-  case trading = 0
+/// Which commands an instrument accepts. The raw value is part of wires and files.
+public struct TradingStatus: OpenEnum {
+  public let rawValue: UInt8
+  @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+  public static let trading = Self(rawValue: 0)
   /// Orders can be cancelled or reduced, and nothing trades.
-  case cancelOnly = 1
+  public static let cancelOnly = Self(rawValue: 1)
   /// For good: its orders are cancelled, and its symbol is free.
-  case delisted = 2
+  public static let delisted = Self(rawValue: 2)
+
+  public static let additions: [(value: Self, name: String, nearest: InstrumentStatus)] = []
+  public static let fallback = InstrumentStatus.cancelOnly
 }
 
 /// Changes an instrument's status, fees or minimum. Nil keeps a value. Only funded instruments have the last three.
 public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   /// Dot of the entry that defined the instrument.
   public var instrument: Dot
-  public var status: InstrumentStatus?
+  public var tradingStatus: TradingStatus?
   public var makerFee: FeeRate?
   public var takerFee: FeeRate?
   public var minNotional: Amount?
-  /// Makes it a change of the whole exchange, whose other fields count for nothing: `Command.rememberIDs`. It stands
-  /// here because other programs switch over the cases of `Command`. The type's own bytes leave it out.
-  package var clientOrderIDsMax: UInt64?
 
-  public init(
-    instrument: Dot, status: InstrumentStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
+  package init(
+    instrument: Dot, status: TradingStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
     minNotional: Amount? = nil
   ) {
-    (self.instrument, self.status) = (instrument, status)
+    (self.instrument, tradingStatus) = (instrument, status)
     (self.makerFee, self.takerFee, self.minNotional) = (makerFee, takerFee, minNotional)
   }
 
@@ -58,8 +61,9 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
     // Any origin, as in other commands: the book rejects one that it does not know.
     let origin = OriginIndex(try field.varint(\.instrument.origin.value, "instrument"))
     try self.init(
-      instrument: Dot(origin: origin, sequence: field(\.instrument.sequence)), status: field(\.status),
+      instrument: Dot(origin: origin, sequence: field(\.instrument.sequence)), status: field(\.tradingStatus),
       makerFee: field(\.makerFee), takerFee: field(\.takerFee), minNotional: field(\.minNotional))
+    try field.require(tradingStatus?.isKnown ?? true, "kind")
   }
 }
 
@@ -67,22 +71,22 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
 public struct Listing: Hashable, Sendable, ByteRecord {
   public var dot: Dot
   public var instrument: Instrument
-  public var status: InstrumentStatus
+  public var tradingStatus: TradingStatus
 
-  public init(dot: Dot, instrument: Instrument, status: InstrumentStatus = .trading) {
-    (self.dot, self.instrument, self.status) = (dot, instrument, status)
+  package init(dot: Dot, instrument: Instrument, status: TradingStatus = .trading) {
+    (self.dot, self.instrument, tradingStatus) = (dot, instrument, status)
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(dot: field(\.dot), instrument: field(\.instrument), status: field(\.status))
+    try self.init(dot: field(\.dot), instrument: field(\.instrument), status: field(\.tradingStatus))
     instrument.funding = try field(\.instrument.funding)
   }
 
-  var hasRules: Bool { instrument.funding != nil || status != .trading }
+  var hasRules: Bool { instrument.funding != nil || tradingStatus != .trading }
 
   /// Takes the values that a change names.
   package mutating func apply(_ change: InstrumentChange) {
-    status = change.status ?? status
+    tradingStatus = change.tradingStatus ?? tradingStatus
     if let fee = change.makerFee { instrument.funding?.makerFee = fee }
     if let fee = change.takerFee { instrument.funding?.takerFee = fee }
     if let minimum = change.minNotional { instrument.funding?.minNotional = minimum }

@@ -12,9 +12,9 @@ import Primitives
   @usableFromInline package var order: Order
   @usableFromInline package var status = OrderStatus.pending
   /// Why it was cancelled, with status `cancelled`.
-  @usableFromInline package var cancelReason: CancelReason?
+  @usableFromInline package var cancelCause: CancelCause?
   /// Why it was rejected, with status `rejected`.
-  @usableFromInline package var rejectReason: RejectReason?
+  @usableFromInline package var rejectCause: RejectCause?
   @usableFromInline package var openLots: Int64
   @usableFromInline package var filledLots: Int64 = 0
   /// Lots that were open when the order ended; 0 while it lives. `quantity = open + filled + unfilled`.
@@ -71,7 +71,7 @@ import Primitives
   /// The dot by which its client knows it: the first one, if its node had to send it again.
   @inlinable package var name: Dot { order.firstDot.isNone ? dot : order.firstDot }
   /// Raw value of the reason for its cancel or rejection; 0 for none.
-  package var reason: UInt8 { cancelReason?.rawValue ?? rejectReason?.rawValue ?? 0 }
+  package var reason: UInt8 { cancelCause?.rawValue ?? rejectCause?.rawValue ?? 0 }
   /// A stop that has not been triggered.
   package var isWaiting: Bool { order.stopPriceTicks != 0 && triggeredStamp == .zero && !status.isTerminal }
 
@@ -88,7 +88,7 @@ import Primitives
   }
 
   /// - Precondition: this order is among the event's `subjects`.
-  @inlinable @inline(__always) package mutating func apply(_ event: OrderEvent, by cause: Cause) {
+  @inlinable @inline(__always) package mutating func apply(_ event: EngineEvent, by cause: Cause) {
     switch event {
     case .accepted: keepOpen(openLots)
     case .sized(_, let lots): (order.quantityLots, openLots) = (lots, lots)
@@ -109,11 +109,11 @@ import Primitives
       if cause.givesQuantity { preventedLots = 0 }
     case .cancelled(_, let reason, let open):
       end(.cancelled, unfilledLots: open)
-      cancelReason = reason
+      cancelCause = reason
     case .expired(_, let open): end(.expired, unfilledLots: open)
     case .rejected(_, let reason, let other):
       end(.rejected, unfilledLots: openLots)
-      rejectReason = reason
+      rejectCause = reason
       refersTo = other == dot ? .none : other
     case .refreshed, .instrumentDefined, .done: return
     }
@@ -144,7 +144,7 @@ import Primitives
   }
 }
 
-extension OrderEvent {
+extension EngineEvent {
   /// The orders whose state it changes, or the entry that it answers.
   package var subjects: (first: Dot?, second: Dot?) {
     switch self {

@@ -60,20 +60,20 @@ public struct TransferRecord: Hashable, Sendable, ByteRecord {
   public var entry: Dot
   public var stamp: Stamp
   /// Nil if the money moved.
-  public var rejection: RejectReason?
+  public var rejectCause: RejectCause?
 
-  public init(_ transfer: Transfer, entry: Dot, stamp: Stamp, rejection: RejectReason?) {
-    (self.transfer, self.entry, self.stamp, self.rejection) = (transfer, entry, stamp, rejection)
+  package init(_ transfer: Transfer, entry: Dot, stamp: Stamp, rejection: RejectCause?) {
+    (self.transfer, self.entry, self.stamp, rejectCause) = (transfer, entry, stamp, rejection)
   }
 
   /// The account that it has paid, if it is a payment that took effect.
-  var payee: AccountID? { if case .payment(let to) = transfer.kind, rejection == nil { to } else { nil } }
+  var payee: AccountID? { if case .payment(let to) = transfer.kind, rejectCause == nil { to } else { nil } }
 
   /// Whether the account has made it, or was paid by it.
   package func concerns(_ account: AccountID) -> Bool { transfer.account == account || payee == account }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(field(\.transfer), entry: field(\.entry), stamp: field(\.stamp), rejection: field(\.rejection))
+    try self.init(field(\.transfer), entry: field(\.entry), stamp: field(\.stamp), rejection: field(\.rejectCause))
   }
 }
 

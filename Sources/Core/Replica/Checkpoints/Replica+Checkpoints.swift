@@ -123,7 +123,9 @@ extension Replica {
   /// - Parameters:
   ///   - entry: as it lies in `batch`.
   ///   - events: what it did.
-  @inline(__always) mutating func takeFinal(_ entry: UnsafePointer<PackedEntry>, of batch: Batch, _ events: EventRun) {
+  @inline(__always) mutating func takeFinal(
+    _ entry: UnsafePointer<PackedEntry>, of batch: Batch, _ events: EngineEvents
+  ) {
     var events = events
     let dot = entry.pointee.entryDot
     let isLate = entry.pointee.entryStamp <= audit.checkpoints.closedThrough && !seam(.openCheckpoint, true)

@@ -36,7 +36,7 @@ struct BulkRejections: Sendable {
     return newest.last.origin == dot.origin && next.first <= dot
   }
 
-  mutating func finalized(_ dot: Dot, events: some Sequence<OrderEvent>) {
+  mutating func finalized(_ dot: Dot, events: some Sequence<EngineEvent>) {
     while let next = stretches.first, next.last < dot { stretches.removeFirst() }
     guard let next = stretches.first, next.first <= dot else { return }
     for event in events {
@@ -45,12 +45,12 @@ struct BulkRejections: Sendable {
   }
 
   /// An entry that was cut off with the end of its log, and is not written again.
-  mutating func reject(_ dot: Dot, _ reason: RejectReason) {
+  mutating func reject(_ dot: Dot, _ reason: RejectCause) {
     guard let stretch = stretches.first(where: { $0.first <= dot && dot <= $0.last }) else { return }
     report(dot, reason, .none, to: stretch.session)
   }
 
-  private mutating func report(_ dot: Dot, _ reason: RejectReason, _ other: Dot, to session: SessionID) {
+  private mutating func report(_ dot: Dot, _ reason: RejectCause, _ other: Dot, to session: SessionID) {
     var report = OrderReport(entry: dot, state: .rejected)
     report.reason = reason.rawValue
     report.other = other

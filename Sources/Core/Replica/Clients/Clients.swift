@@ -66,7 +66,7 @@ extension Replica {
     }
     if !submission.commands.allSatisfy(\.isOfFirstRules) {
       guard mayLogMoney else { return refuse(view.rules == .first ? .olderProgram : .notReady) }
-      guard !submission.commands.contains(where: { $0.clientOrderIDsMax != nil }) || mayLogIDLimit else {
+      guard !submission.commands.contains(where: { $0.setsIDLimit }) || mayLogIDLimit else {
         return refuse(.olderProgram)
       }
     }
@@ -269,11 +269,11 @@ extension Replica {
   }
 }
 
-extension Command {
+extension EngineCommand {
   var isOrder: Bool {
     switch self {
     case .order: true
-    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick: false
+    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 
@@ -282,7 +282,7 @@ extension Command {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
-    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick: .zero
+    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: .zero
     }
   }
 }

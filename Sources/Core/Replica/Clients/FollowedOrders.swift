@@ -12,7 +12,7 @@ public struct SessionID: Hashable, Comparable, Sendable {
 public struct OrderReport: Hashable, Sendable {
   public var entry: Dot
   public var state: EntryState
-  /// Raw value of the `RejectReason` or `CancelReason`; 0 for none.
+  /// Raw value of the `RejectCause` or `CancelCause`; 0 for none.
   public var reason: UInt8 = 0
   /// The other order concerned, such as the first one of a repeat.
   public var other = Dot.none
@@ -39,7 +39,7 @@ public struct OrderReport: Hashable, Sendable {
 /// again, unchanged, once all of them are final.
 struct FollowedOrders: Sendable {
   private enum Happening: Equatable, Sendable {
-    case event(OrderEvent)
+    case event(EngineEvent)
     /// The command took effect.
     case done
   }
@@ -98,7 +98,7 @@ struct FollowedOrders: Sendable {
   }
 
   /// A void cancel ends like the final entry `copy`, which has these events.
-  mutating func finishCancel(_ dot: Dot, as copy: Dot, _ events: [OrderEvent]) {
+  mutating func finishCancel(_ dot: Dot, as copy: Dot, _ events: [EngineEvent]) {
     guard tracked[dot] != nil else { return }
     var end = Happening.done
     for case .rejected(copy, let reason, let order) in events {
@@ -109,7 +109,7 @@ struct FollowedOrders: Sendable {
   }
 
   /// A void entry that cannot take effect any more: that is the last its client hears of it.
-  mutating func reject(_ dot: Dot, _ reason: RejectReason) {
+  mutating func reject(_ dot: Dot, _ reason: RejectCause) {
     guard tracked[dot] != nil else { return }
     edit(dot) {
       $0.now = [.event(.rejected(entry: dot, reason: reason, order: .none))]
@@ -133,7 +133,7 @@ struct FollowedOrders: Sendable {
   }
 
   /// An entry was applied with these events.
-  mutating func applied(_ dot: Dot, events: some Sequence<OrderEvent>) {
+  mutating func applied(_ dot: Dot, events: some Sequence<EngineEvent>) {
     guard !tracked.isEmpty else { return }
     var isRejected = false
     for event in events {
@@ -146,7 +146,7 @@ struct FollowedOrders: Sendable {
   }
 
   /// An entry was rolled back. Entries must be rolled back newest first.
-  mutating func undone(_ dot: Dot, events: [OrderEvent]) {
+  mutating func undone(_ dot: Dot, events: [EngineEvent]) {
     guard !tracked.isEmpty else { return }
     if let entry = tracked[dot], entry.now.last == .done { edit(dot) { $0.now.removeLast() } }
     for event in events.reversed() {
@@ -161,7 +161,7 @@ struct FollowedOrders: Sendable {
   }
 
   /// The events of an entry became final: what they ended need not be followed after the next reports.
-  mutating func finalized(_ dot: Dot, events: some Sequence<OrderEvent>) {
+  mutating func finalized(_ dot: Dot, events: some Sequence<EngineEvent>) {
     guard !tracked.isEmpty else { return }
     if let entry = tracked[dot], !entry.isOrder {
       if entry.now.last == .done { edit(dot) { $0.finalCount += 1 } }
@@ -266,7 +266,7 @@ struct FollowedOrders: Sendable {
 extension OrderReport {
   /// Updates the report of an order with one of its events.
   /// - Parameter isNew: whether a fill is news to the client.
-  package mutating func apply(_ event: OrderEvent, of dot: Dot, isNew: Bool) {
+  package mutating func apply(_ event: EngineEvent, of dot: Dot, isNew: Bool) {
     if case .instrumentDefined = event { return state = .done }
     if case .done = event { return state = .done }
     if case .triggered = event { return }

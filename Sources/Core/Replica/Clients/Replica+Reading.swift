@@ -179,9 +179,9 @@ extension Replica {
 
   /// The tentative events that change an order, of entries with a key above `position`.
   /// - Complexity: O(tentative events).
-  package func tentativeEvents(of dot: Dot, after position: OrderKey) -> [(event: OrderEvent, cause: OrderState.Cause)]
+  package func tentativeEvents(of dot: Dot, after position: OrderKey) -> [(event: EngineEvent, cause: OrderState.Cause)]
   {
-    var found: [(event: OrderEvent, cause: OrderState.Cause)] = []
+    var found: [(event: EngineEvent, cause: OrderState.Cause)] = []
     for index in orderedLog.tailIndex(above: position)..<orderedLog.tail.count {
       for event in orderedLog.events(ofTail: index) {
         let (first, second) = event.subjects

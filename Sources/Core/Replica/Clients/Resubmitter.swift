@@ -93,7 +93,7 @@ struct Resubmitter: Sendable {
 
   /// A command has become final, in any log.
   /// - Returns: the void entry that it is a copy of, if that was still left.
-  mutating func finalized(_ command: Command, at stamp: Stamp) -> Dot? {
+  mutating func finalized(_ command: EngineCommand, at stamp: Stamp) -> Dot? {
     var found: Dot?
     for index in tails.indices {
       let dot = tails[index].finish(copiedAs: command, at: stamp, wasSent: index == 0 && request != nil)
@@ -258,7 +258,7 @@ extension Replica {
   }
 
   /// A copy as this node would log it now, with its stamp.
-  private func stamped(_ item: VoidCommands.Item) -> (Command, Stamp) {
+  private func stamped(_ item: VoidCommands.Item) -> (EngineCommand, Stamp) {
     let stamp = max(clock.proposal(after: item.stamp), clock.proposal(after: item.command.targetStamp))
     guard case .order(var order) = item.command else { return (item.command, stamp) }
     // An order that was stamped far ahead has no known age.
@@ -268,7 +268,7 @@ extension Replica {
   }
 
   /// Puts a command of this node's own into the open batch.
-  mutating func log(_ command: Command, at stamp: Stamp) -> Dot {
+  mutating func log(_ command: EngineCommand, at stamp: Stamp) -> Dot {
     guard let me else { preconditionFailure("only a member writes") }
     clock.merge(stamp)
     if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
@@ -287,7 +287,7 @@ extension Replica {
   }
 
   /// An entry becomes final while void commands wait for their copies.
-  mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [OrderEvent]) {
+  mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [EngineEvent]) {
     guard case .command(let command) = entry.payload, let void = own.voidTails.finalized(command, at: entry.stamp)
     else { return }
     if case .cancel = command { clients.orders.finishCancel(void, as: dot, events) }

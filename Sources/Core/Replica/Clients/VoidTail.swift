@@ -20,12 +20,12 @@ struct VoidTail: Sendable {
     case cancel(AccountID, OrderReference)
     case cancelAll(CancelAll)
 
-    init?(_ command: Command) {
+    init?(_ command: EngineCommand) {
       switch command {
       case .order(let order) where !order.firstDot.isNone: self = .order(order.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
-      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick: return nil
+      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return nil
       }
     }
   }
@@ -87,7 +87,7 @@ struct VoidTail: Sendable {
   }
 
   /// - Returns: nil for a command that leaves no trace in the log.
-  private mutating func copy(of command: Command, _ dot: Dot, _ stamp: Stamp) -> VoidCommands.Item? {
+  private mutating func copy(of command: EngineCommand, _ dot: Dot, _ stamp: Stamp) -> VoidCommands.Item? {
     switch command {
     case .order(var order):
       let first = order.voidAge == Order.voidAgeMax ? .zero : order.firstStamp(at: stamp)
@@ -107,7 +107,7 @@ struct VoidTail: Sendable {
     case .cancelAll(var all):
       if all.firstStamp == .zero { all.firstStamp = stamp }
       return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick: return nil
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return nil
     }
   }
 
@@ -136,7 +136,7 @@ struct VoidTail: Sendable {
   /// Finishes the commands that a final entry is a copy of.
   /// - Parameter wasSent: whether a writer was asked for copies since the start.
   /// - Returns: the void entry, if there was one.
-  mutating func finish(copiedAs command: Command, at stamp: Stamp, wasSent: Bool) -> Dot? {
+  mutating func finish(copiedAs command: EngineCommand, at stamp: Stamp, wasSent: Bool) -> Dot? {
     guard let key = Key(command), let left = placesByKey[key]?.filter({ !items[$0].isDone }), let first = left.first
     else {
       return nil
@@ -174,13 +174,13 @@ struct VoidTail: Sendable {
   }
 }
 
-extension Command {
+extension EngineCommand {
   /// Whether it can still take effect after its entry became void.
   var isResubmittable: Bool {
     switch self {
     case .order(let order): order.isResubmittable
     case .cancel: true
-    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick: false
+    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 }

@@ -24,7 +24,7 @@ struct FinalHistory: ~Copyable {
 
   /// Takes the next final entry and its events.
   /// - Returns: the difference, if the entry attests something that the log does not lead to.
-  mutating func take(_ dot: Dot, _ entry: Entry, _ events: some Sequence<OrderEvent>) -> HistoryDifference? {
+  mutating func take(_ dot: Dot, _ entry: Entry, _ events: some Sequence<EngineEvent>) -> HistoryDifference? {
     keeper.take(dot, entry)
     for case .filled(let fill) in events {
       fills += 1

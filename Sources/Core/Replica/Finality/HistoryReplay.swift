@@ -182,7 +182,7 @@ extension [LogBase] {
 /// Receives the results of a replay. Events are valid only during the call.
 package protocol HistoryObserver {
   /// An entry was applied, and this is what it did.
-  mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) throws
+  mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) throws
   /// A second was closed.
   mutating func closed(_ checkpoint: Checkpoint, isAttested: Bool) throws
   /// Whether `reached` is to be called with the snapshot of a checkpoint, which costs O(book).
@@ -195,7 +195,7 @@ package protocol HistoryObserver {
 }
 
 extension HistoryObserver {
-  package mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EventRun, isFinal: Bool) throws {}
+  package mutating func applied(_ dot: Dot, _ entry: Entry, _ events: EngineEvents, isFinal: Bool) throws {}
   package mutating func closed(_ checkpoint: Checkpoint, isAttested: Bool) throws {}
   package func wantsState(of number: UInt64) -> Bool { false }
   package mutating func reached(_ snapshot: Snapshot) throws {}

@@ -100,7 +100,7 @@ struct OrderedLog: ~Copyable {
   }
 
   /// Events of the tail's record at `index`, for immediate use.
-  func events(ofTail index: Int) -> EventRun {
+  func events(ofTail index: Int) -> EngineEvents {
     tape.run(from: tail[index].tapeStart, to: tapeEnd(ofTail: index))
   }
 

@@ -18,7 +18,7 @@ extension Replica {
   /// The version that a peer's program needs to follow this cluster.
   public var rulesNeeded: Rules { orderedLog.engine.hasSetIDLimit ? .idLimit : view.rules }
 
-  /// Whether every member is linked, and every linked node can read `Command.rememberIDs`.
+  /// Whether every member is linked, and every linked node can read `EngineCommand.rememberIDs`.
   public var mayLogIDLimit: Bool {
     view.rules >= .writers && view.members.allSatisfy { $0 == me || peer(of: $0) != nil }
       && gossip.connectedPeers.allSatisfy { peers.rules(of: $0) ?? .first >= .idLimit }

@@ -1,0 +1,50 @@
+import Primitives
+
+/// A request that a program submits to the book. It never gets another case: other requests are methods of the client.
+public enum Command: Hashable, Sendable {
+  case instrument(Instrument)
+  case order(Order)
+  case cancel(Cancel)
+  case amend(Amend)
+  case cancelAll(CancelAll)
+  case transfer(Transfer)
+  case change(InstrumentChange)
+  case cancelAfter(CancelAfter)
+  /// Nothing but its stamp. A node logs one when something is due in an idle book; clients cannot.
+  case tick
+
+  /// The command as every reader of its bytes sees it: fields that have no meaning in it are cleared.
+  public var canonical: Command { EngineCommand(self).canonical.nearest }
+}
+
+extension EngineCommand {
+  @inlinable package init(_ command: Command) {
+    switch command {
+    case .instrument(let value): self = .instrument(value)
+    case .order(let value): self = .order(value)
+    case .cancel(let value): self = .cancel(value)
+    case .amend(let value): self = .amend(value)
+    case .cancelAll(let value): self = .cancelAll(value)
+    case .transfer(let value): self = .transfer(value)
+    case .change(let value): self = .change(value)
+    case .cancelAfter(let value): self = .cancelAfter(value)
+    case .tick: self = .tick
+    }
+  }
+
+  /// The same command in the public enum, or else the case with the closest meaning.
+  package var nearest: Command {
+    switch self {
+    case .instrument(let value): .instrument(value)
+    case .order(let value): .order(value)
+    case .cancel(let value): .cancel(value)
+    case .amend(let value): .amend(value)
+    case .cancelAll(let value): .cancelAll(value)
+    case .transfer(let value): .transfer(value)
+    case .change(let value): .change(value)
+    case .cancelAfter(let value): .cancelAfter(value)
+    case .tick: .tick
+    case .rememberIDs: .change(InstrumentChange(instrument: .none))
+    }
+  }
+}

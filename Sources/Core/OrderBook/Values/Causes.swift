@@ -1,0 +1,82 @@
+/// Why a command had no effect. The raw value is part of wires and files.
+public struct RejectCause: OpenEnum {
+  public let rawValue: UInt8
+  @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+  public static let unknownInstrument = Self(rawValue: 1)
+  public static let invalidPrice = Self(rawValue: 2)
+  public static let invalidQuantity = Self(rawValue: 3)
+  /// The client order id is taken by an order of other content.
+  public static let duplicateID = Self(rawValue: 4)
+  /// Same id, same content: the first order stands, this one is another name for it.
+  public static let repeated = Self(rawValue: 5)
+  /// The client's time is so old that its id may have been remembered and forgotten since.
+  public static let stale = Self(rawValue: 6)
+  public static let unknownOrder = Self(rawValue: 7)
+  public static let notOwner = Self(rawValue: 8)
+  public static let notOpen = Self(rawValue: 9)
+  /// Post-only, and it would have traded. Its client order id is taken all the same: a repeat gets this answer too.
+  public static let wouldTrade = Self(rawValue: 10)
+  public static let invalidExpiry = Self(rawValue: 11)
+  public static let invalidDisplay = Self(rawValue: 12)
+  public static let invalidStop = Self(rawValue: 13)
+  /// The combination of type, time-in-force and flags means nothing.
+  public static let invalidCombination = Self(rawValue: 14)
+  /// The symbol was defined before, by another entry.
+  public static let instrumentExists = Self(rawValue: 15)
+  public static let tooManyInstruments = Self(rawValue: 16)
+  /// The entry became void, because the others continued without its node, and cannot take effect any more.
+  public static let sealed = Self(rawValue: 17)
+  /// The book never gives it. As a `RejectReason` it stands for a cause that this version does not know.
+  public static let unsupported = Self(rawValue: 18)
+  /// The client's time is further ahead of the entry's stamp than clocks may differ.
+  public static let clientTimeAhead = Self(rawValue: 19)
+  /// Price × quantity is 2^96 or more: sums of such values over a book's life might not fit 128 bits.
+  public static let notionalOverflow = Self(rawValue: 20)
+  /// The account's free balance does not cover the order, amend or transfer.
+  public static let insufficientFunds = Self(rawValue: 21)
+  /// The order is worth less than the instrument's minimum, or its quote value buys no lot.
+  public static let belowMinimum = Self(rawValue: 22)
+  /// The instrument is cancel-only or delisted.
+  public static let notTrading = Self(rawValue: 23)
+  /// An amount is 0 or above `Amount.max`, or a deposit would take all balances together above that.
+  public static let invalidAmount = Self(rawValue: 24)
+  /// A transfer has no id, or pays its own account.
+  public static let invalidTransfer = Self(rawValue: 25)
+  /// See `Instrument.isValid`.
+  public static let invalidInstrument = Self(rawValue: 26)
+  /// Only a funded instrument has fees and a minimum.
+  public static let notFunded = Self(rawValue: 27)
+  public static let tooManyAssets = Self(rawValue: 28)
+  public static let tooManyTransfers = Self(rawValue: 29)
+  public static let tooManyCancelAfters = Self(rawValue: 30)
+
+  public static let additions: [(value: Self, name: String, nearest: RejectReason)] = []
+  public static let fallback = RejectReason.unsupported
+}
+
+/// Why an order left the book without being filled.
+public struct CancelCause: OpenEnum {
+  public let rawValue: UInt8
+  @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+  public static let requested = Self(rawValue: 1)
+  /// Remainder of an immediate-or-cancel order.
+  public static let immediateOrCancel = Self(rawValue: 2)
+  /// A fill-or-kill order that could not be filled whole.
+  public static let fillOrKill = Self(rawValue: 3)
+  /// Remainder of a market order.
+  public static let market = Self(rawValue: 4)
+  public static let selfTrade = Self(rawValue: 5)
+  public static let cancelAll = Self(rawValue: 6)
+  /// A cancel came first.
+  public static let tombstone = Self(rawValue: 7)
+  /// Remainder of a market buy that has spent all that was free.
+  public static let insufficientFunds = Self(rawValue: 8)
+  public static let delisted = Self(rawValue: 9)
+  /// The account did not renew its cancel-after in time.
+  public static let cancelAfter = Self(rawValue: 10)
+
+  public static let additions: [(value: Self, name: String, nearest: CancelReason)] = []
+  public static let fallback = CancelReason.cancelAll
+}

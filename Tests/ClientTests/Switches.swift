@@ -1,0 +1,1 @@
+../Dependent/Sources/switches/Switches.swift
