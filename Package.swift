@@ -14,7 +14,10 @@ let isCI = Context.environment["RIALTO_CI"] != nil
 let warnings: [SwiftSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
 let testable: [SwiftSetting] = isTestable ? [.unsafeFlags(["-enable-testing"], .when(configuration: .release))] : []
 let unoptimised: [SwiftSetting] = isTestable ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : []
-let strict = warnings + testable
+// The engine's and the wire's public types are deprecated only for a package that has fetched this one. SwiftPM shows
+// no warnings from within such a dependency, whereas each use in a checkout of its own would give one.
+let isDependency = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts" && !isTestable
+let strict = warnings + testable + (isDependency ? [.define("RIALTO_DEPENDENCY")] : [])
 let cold = strict + (isCI ? [] : unoptimised)
 let tests = warnings + unoptimised
 let strictC: [CSetting] = isCI ? [.treatAllWarnings(as: .error)] : []

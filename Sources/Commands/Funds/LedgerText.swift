@@ -119,5 +119,7 @@ extension Transfer {
 }
 
 extension TransferRecord {
-  var json: JSONLine { transfer.json(state: rejectCause == nil ? "done" : "rejected", reason: rejectCause, record: self) }
+  var json: JSONLine {
+    transfer.json(state: rejectCause == nil ? "done" : "rejected", reason: rejectCause, record: self)
+  }
 }

@@ -73,7 +73,8 @@ extension NodeServer {
 
   /// Whether the request has only added orders that wait for more. If so, a turn is set for them.
   private func gathers(allOf request: Request, after waitingBefore: Int) -> Bool {
-    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.engineCommands.count else {
+    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.engineCommands.count
+    else {
       return false
     }
     return gathersOrders()
