@@ -93,10 +93,12 @@ let package = Package(
     // Shells: they interpret effects.
     .target(name: "Resources", dependencies: ["CMemory"], swiftSettings: strict),
     .target(
-      name: "Storage", dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSQLite", "Resources"],
+      name: "Storage",
+      dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSodium", "CSQLite", "Resources"],
       swiftSettings: strict),
     .target(
-      name: "Wire", dependencies: ["Primitives", "CTLS", nioCore], path: "Sources/Protocol/Wire", swiftSettings: strict),
+      name: "Wire", dependencies: ["Primitives", "COpenSSL", "CTLS", nioCore], path: "Sources/Protocol/Wire",
+      swiftSettings: strict),
     .target(
       name: "Transport", dependencies: ["Primitives", "Wire", nioCore, nioPosix], path: "Sources/Protocol/Transport",
       swiftSettings: strict),

@@ -82,6 +82,14 @@ struct SignatureTests {
         == "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54")
   }
 
+  @Test func aCodeDoesNotDependOnTheOneBefore() {
+    let hmac = HMAC()
+    let first = hmac.code(of: [[1, 2, 3]], secret: [7])
+    let ofNothing = hmac.code(of: [], secret: [])
+    #expect(ofNothing.description == "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad")
+    #expect(hmac.code(of: [[1], [], [2, 3]], secret: [7]) == first)
+  }
+
   @Test func demoKeysNameTheirAccounts() throws {
     #expect(try demo.key("demo-18446744073709551615", for: .trade).account == AccountID(.max))
     for unknown in ["demo-", "demo-07", "demo-+7", "demo-18446744073709551616", "Demo-7", "x"] {

@@ -1,22 +1,36 @@
+import COpenSSL
 import Primitives
 
-/// HMAC-SHA256, as RFC 2104 defines it. Belongs to one thread.
+/// HMAC-SHA256, as RFC 2104 defines it, from OpenSSL. Belongs to one thread.
 package final class HMAC {
-  private let sha = SHA256()
+  /// Kept from code to code, because it is costly to create.
+  private let context: OpaquePointer?
 
-  package init() {}
+  package init() {
+    let algorithm = EVP_MAC_fetch(nil, "HMAC", nil)
+    precondition(algorithm != nil, "libcrypto offers no HMAC")
+    defer { EVP_MAC_free(algorithm) }
+    context = EVP_MAC_CTX_new(algorithm)
+    // The parameter only borrows its texts, so it is built and used within one call.
+    func set(_ name: UnsafePointer<CChar>, _ value: UnsafePointer<CChar>) -> Bool {
+      let parameter = OSSL_PARAM_construct_utf8_string(name, UnsafeMutablePointer(mutating: value), 0)
+      return EVP_MAC_CTX_set_params(context, [parameter, OSSL_PARAM_construct_end()]) == 1
+    }
+    guard context != nil, set("digest", "SHA256") else { preconditionFailure("HMAC could not be set up") }
+  }
+
+  deinit { EVP_MAC_CTX_free(context) }
 
   package func code(of payload: [ArraySlice<UInt8>], secret: [UInt8]) -> Hash256 {
-    var block = secret.count > 64 ? sha.hash(secret).bytes : secret
-    block += repeatElement(0, count: 64 - block.count)
-    sha.begin()
-    sha.update(block.map { $0 ^ 0x36 })
-    for part in payload { part.withUnsafeBytes { sha.update($0) } }
-    let inner = sha.finish()
-    sha.begin()
-    sha.update(block.map { $0 ^ 0x5c })
-    sha.update(inner)
-    return sha.finish()
+    // Without a key, OpenSSL would use the previous one. Keys are padded with zeros, so one zero equals none.
+    var done = EVP_MAC_init(context, secret.isEmpty ? [0] : secret, max(1, secret.count), nil)
+    for part in payload { done &= part.withUnsafeBufferPointer { EVP_MAC_update(context, $0.baseAddress, $0.count) } }
+    return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Hash256.byteCount) { code in
+      var count = 0
+      done &= EVP_MAC_final(context, code.baseAddress, &count, code.count)
+      precondition(done == 1, "HMAC failed")
+      return Hash256(bytes: UnsafeRawBufferPointer(start: code.baseAddress, count: count))
+    }
   }
 }
 

@@ -10,7 +10,7 @@ package struct HistoryMark: Hashable, Sendable {
 }
 
 /// The steps of a fetch of older history, in their order.
-package enum HistoryPart: UInt8, CaseIterable, Sendable {
+package enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
   /// The true rows of the orders that a snapshot gave.
   case seededOrders
   case orders, quoteOrders, fills, fillFees, rejections, instrumentChanges, cancelAfters
@@ -57,7 +57,7 @@ package struct HistoryPage: Hashable, Sendable {
   /// A page ends with the row that passes this size.
   static let bytesTarget = 200_000
   static let textBytesMax = 1_024
-  private static let columnsMax: UInt64 = 64
+  private static let columnsMax = 64
 
   enum Value: Hashable, Sendable {
     case null
@@ -77,121 +77,65 @@ package struct HistoryPage: Hashable, Sendable {
 
 // MARK: - Bytes. `docs/internals/history.md` has the layouts.
 
-extension HistoryFetch {
-  var bytes: [UInt8] {
-    var writer = ByteWriter()
-    writer.write(part.rawValue)
-    writer.write(after)
-    writer.write(reaches)
-    return writer.bytes
-  }
-
-  init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      HistoryFetch(part: try reader.readPart(), after: try reader.readCursor(), reaches: try reader.readMark())
-    }
+extension FieldCoder {
+  /// Numbers and stamps are small enough that SQLite's integers hold them and their successors.
+  fileprivate mutating func number(_ get: (Record) -> UInt64) throws(CodecError) -> UInt64 {
+    try varint(get, "number or stamp", in: 0...UInt64(Int64.max) - 1)
   }
 }
 
-extension HistoryRequest {
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
-    writer.write(part.rawValue)
-    writer.write(after)
-    writer.writeVarint(since.value)
-    writer.write(through)
-    writer.writeVarint(UInt64(dots.count))
-    for (before, dot) in zip([0] + dots, dots) { writer.writeSigned(dot &- before) }
-    return writer.bytes
-  }
-
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      var request = HistoryRequest(
-        part: try reader.readPart(), after: try reader.readCursor(), since: try reader.readStamp(),
-        through: try reader.readMark())
-      for _ in 0..<(try reader.readVarint("dots", max: UInt64(Self.dotBytesMax))) {
-        request.dots.append((request.dots.last ?? 0) &+ (try reader.readSigned("dot")))
-      }
-      return request
-    }
+extension HistoryMark: ByteRecord {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(fills: field.number(\.fills), stamp: Stamp(field.number(\.stamp.value)))
   }
 }
 
-extension HistoryPage {
-  package var bytes: [UInt8] {
-    var writer = ByteWriter()
-    writer.write(begins)
-    writer.writeVarint(position.value)
-    writer.write(next == nil ? 0 : 1)
-    if let next { writer.write(next) }
-    writer.writeVarint(UInt64(rows.count))
-    for row in rows {
-      writer.writeVarint(UInt64(row.count))
-      for value in row {
-        switch value {
-        case .null: writer.write(0)
-        case .integer(let value):
-          writer.write(1)
-          writer.writeSigned(value)
-        case .text(let text):
-          writer.write(2)
-          writer.writePrefixed(text)
-        }
-      }
-    }
-    return writer.bytes
-  }
-
-  package init(bytes: [UInt8]) throws(CodecError) {
-    self = try bytes.decode { (reader) throws(CodecError) in
-      var page = HistoryPage(begins: try reader.readMark(), position: try reader.readStamp())
-      if try reader.readVarint("has next", max: 1) == 1 { page.next = try reader.readCursor() }
-      for _ in 0..<(try reader.readVarint("rows", max: UInt64(Self.bytesTarget))) {
-        var row: [Value] = []
-        for _ in 0..<(try reader.readVarint("columns", max: Self.columnsMax)) {
-          switch try reader.readVarint("type of value", max: 2) {
-          case 0: row.append(.null)
-          case 1: row.append(.integer(try reader.readSigned("integer")))
-          default: row.append(.text(try reader.readPrefixed("text", max: Self.textBytesMax)))
-          }
-        }
-        page.rows.append(row)
-      }
-      return page
-    }
+extension HistoryCursor: ByteRecord {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(stamp: field(\.stamp), entry: field(\.entry), key: field(\.key))
   }
 }
 
-extension ByteWriter {
-  fileprivate mutating func write(_ cursor: HistoryCursor) {
-    for value in [cursor.stamp, cursor.entry, cursor.key] { writeSigned(value) }
-  }
-
-  fileprivate mutating func write(_ mark: HistoryMark) {
-    writeVarint(mark.fills)
-    writeVarint(mark.stamp.value)
+extension HistoryFetch: ByteRecord, ByteMessage {
+  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(part: field(\.part), after: field(\.after), reaches: field(\.reaches))
   }
 }
 
-extension ByteReader {
-  /// Numbers and stamps stay below this, so that SQLite's integers hold them and their successors.
-  private static var numberMax: UInt64 { UInt64(Int64.max) - 1 }
+extension HistoryRequest: ByteRecord, ByteMessage {
+  private var distances: [Int64] { zip(dots, [0] + dots).map { $0 &- $1 } }
 
-  fileprivate mutating func readPart() throws(CodecError) -> HistoryPart {
-    guard let part = HistoryPart(rawValue: try readByte("part")) else { throw .invalid(field: "part") }
-    return part
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      part: field(\.part), after: field(\.after), since: Stamp(field.number(\.since.value)), through: field(\.through))
+    for step in try field.list(\.distances, "dots", max: Self.dotBytesMax) { dots.append((dots.last ?? 0) &+ step) }
+  }
+}
+
+extension HistoryPage: ByteRecord, ByteMessage {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(begins: field(\.begins), position: Stamp(field.number(\.position.value)), next: field(\.next))
+    func row(_ reader: inout ByteReader) throws(CodecError) -> [Value] {
+      try reader.readList("columns", max: Self.columnsMax)
+    }
+    rows = try field.isReading ? field.reader.readList("rows", max: Self.bytesTarget, row) : field.write(\.rows)
+  }
+}
+
+extension HistoryPage.Value: ByteCodable {
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .null: writer.write(0)
+    case .integer(let value): writer.writeKind(1, value)
+    case .text(let text): writer.writeKind(2, text)
+    }
   }
 
-  fileprivate mutating func readCursor() throws(CodecError) -> HistoryCursor {
-    HistoryCursor(stamp: try readSigned("cursor"), entry: try readSigned("cursor"), key: try readSigned("cursor"))
-  }
-
-  fileprivate mutating func readStamp() throws(CodecError) -> Stamp {
-    Stamp(try readVarint("stamp", max: Self.numberMax))
-  }
-
-  fileprivate mutating func readMark() throws(CodecError) -> HistoryMark {
-    HistoryMark(fills: try readVarint("fills", max: Self.numberMax), stamp: try readStamp())
+  init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readVarint("type of value", max: 2) {
+    case 0: self = .null
+    case 1: self = .integer(try reader.readField())
+    default: self = .text(try reader.readPrefixed("text", max: HistoryPage.textBytesMax))
+    }
   }
 }

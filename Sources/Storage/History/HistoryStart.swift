@@ -5,7 +5,7 @@ import Primitives
 /// The tables have every fill and rejection after `mark`, and every order that was open after it. They may have older
 /// rows too, with gaps, while those are being dropped or fetched.
 /// - Source: `docs/internals/history.md`.
-package struct HistoryStart: Hashable, Sendable {
+package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start
   /// Some orders may be as a snapshot gave them, without a stamp.
   var lacksStamps = false
