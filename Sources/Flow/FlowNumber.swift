@@ -1,8 +1,8 @@
 import OrderBook
 
 /// A number as a file writes it, exactly: `digits` times ten to the power of `exponent`.
-package struct FlowNumber: Equatable {
-  package enum Flaw: Error {
+struct FlowNumber: Equatable {
+  enum Flaw: Error {
     case malformed
     /// It lies between two counts.
     case offGrid
@@ -29,7 +29,7 @@ package struct FlowNumber: Equatable {
   /// Whether programs that round a number to a few digits write it like this. It is exact if it has all its digits.
   private var mayBeRounded = false
 
-  package init(isNegative: Bool = false, digits: UInt128, exponent: Int) {
+  init(isNegative: Bool = false, digits: UInt128, exponent: Int) {
     self.isNegative = isNegative
     self.digits = digits
     self.exponent = exponent
@@ -86,7 +86,7 @@ package struct FlowNumber: Equatable {
 
   /// How many increments it is, or how many ones.
   /// - Returns: a magnitude of at most `FlowFile.integerMax`.
-  package func count(of increment: Increment?) throws(Flaw) -> Int64 {
+  func count(of increment: Increment?) throws(Flaw) -> Int64 {
     let count = try magnitude(of: increment)
     guard count <= UInt128(FlowFile.integerMax) else { throw .outOfRange }
     return isNegative ? -Int64(count) : Int64(count)

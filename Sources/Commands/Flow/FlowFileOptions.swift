@@ -111,23 +111,13 @@ extension FlowUnits {
         Output.note("\(instrument.symbol) keeps its own terms: \(found.terms.joined(separator: ", "))")
       }
     }
-    guard tick.map({ $0.isSame(as: instrument.tick) }) ?? true, lot.map({ $0.isSame(as: instrument.lot) }) ?? true
+    guard (tick ?? instrument.tick).units == instrument.tick.units,
+      (lot ?? instrument.lot).units == instrument.lot.units
     else {
       let sizes = [instrument.tick, instrument.lot].map { $0.decimal(Int64(1)) }
       throw CommandError(
         "\(instrument.symbol) has a tick of \(sizes[0]) and a lot of \(sizes[1]), and the file was read with others",
         advice: "run it again with --tick \(sizes[0]) --lot \(sizes[1]); nothing was sent")
     }
-  }
-}
-
-extension Increment {
-  /// Whether both are the same number: 0.10 is 0.1.
-  fileprivate func isSame(as other: Increment) -> Bool {
-    let digits = max(scale, other.scale)
-    func scaled(_ increment: Increment) -> UInt128 {
-      (increment.scale..<digits).reduce(UInt128(increment.mantissa)) { value, _ in value * 10 }
-    }
-    return scaled(self) == scaled(other)
   }
 }

@@ -1,4 +1,3 @@
-import Flow
 import OrderBook
 
 /// Why a decimal on the command line is not a price or quantity of an instrument.
@@ -22,19 +21,14 @@ extension Increment {
   /// How many increments `text` is: digits, perhaps with a point among them; nothing is rounded.
   /// - Parameter max: the largest count allowed; the smallest is 1.
   func count(of text: String, max: Int64) throws(GridError) -> Int64 {
-    let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
-    let isPlain = parts.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy { (48...57).contains($0) } }
-    guard isPlain else { throw .malformed(text) }
-    var fraction = parts.count == 2 ? parts[1] : ""
-    while fraction.last == "0" { fraction.removeLast() }
-    do throws(FlowNumber.Flaw) {
-      guard let digits = UInt128(parts[0] + fraction) else { throw .outOfRange }
-      let count = try FlowNumber(digits: digits, exponent: -fraction.count).count(of: self)
-      guard (1...max).contains(count) else { throw .outOfRange }
-      return count
-    } catch {
-      if error == .offGrid { throw .offGrid(text, increment: decimal(Int64(1))) }
-      throw .outOfRange(text, max: decimal(max))
+    guard let number = DecimalText(text), number.isPlain else { throw .malformed(text) }
+    let offGrid = GridError.offGrid(text, increment: decimal(Int64(1)))
+    guard let units = number.units(decimals: Int(scale)) else {
+      throw number.significand != nil && number.decimals > scale ? offGrid : .outOfRange(text, max: decimal(max))
     }
+    let (count, rest) = units.quotientAndRemainder(dividingBy: UInt128(mantissa))
+    guard rest == 0 else { throw offGrid }
+    guard count > 0, count <= min(max, 1 << 62) else { throw .outOfRange(text, max: decimal(max)) }
+    return Int64(count)
   }
 }

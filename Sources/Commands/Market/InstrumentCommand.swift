@@ -140,12 +140,7 @@ struct InstrumentCommand: AsyncParsableCommand {
   }
 
   static func increment(_ text: String, _ option: String) throws -> Increment {
-    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-    let decimals = parts.count == 2 ? String(parts[1]) : ""
-    guard parts.count <= 2, decimals.count <= Int(Increment.scaleMax),
-      let mantissa = UInt64(String(parts[0]) + decimals),
-      let increment = Increment(mantissa: mantissa, scale: UInt8(decimals.count))
-    else {
+    guard let increment = DecimalText(String(text.trimmingPrefix("+")))?.increment else {
       throw CommandError("\(option) \(text) is not a positive decimal with at most \(Increment.scaleMax) decimals")
     }
     return increment

@@ -1,3 +1,5 @@
+import OrderBook
+
 /// Numbers below zero on a command line.
 ///
 /// ArgumentParser takes `-17` for an option of that name, so `--price -17` would be a `--price` without a value. No
@@ -28,8 +30,7 @@ enum NegativeNumbers {
   /// Whether `text` is a decimal below zero, or minus zero.
   static func contain(_ text: String) -> Bool {
     guard let first = text.first, first == "-" || first == minus else { return false }
-    let parts = text.dropFirst().split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
-    return parts.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy { (48...57).contains($0) } }
+    return DecimalText(String(text.dropFirst()))?.isPlain == true
   }
 
   /// Whether ArgumentParser would take a number for an option.

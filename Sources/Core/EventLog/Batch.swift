@@ -39,6 +39,10 @@ public final class Batch: Sendable {
   public var lastKey: OrderKey { OrderKey(stamp: lastStamp, origin: origin) }
   public var head: Head { Head(sequence: lastSequence, hash: hash) }
 
+  package func entry(at sequence: UInt64) -> Entry? {
+    firstSequence <= sequence && sequence <= lastSequence ? entries[Int(sequence - firstSequence)] : nil
+  }
+
   /// The batch as it travels and as it is kept: `SealedBatch` with these fields.
   public var sealed: SealedBatch { SealedBatch(bytes: bytes, view: view, signature: signature) }
 }

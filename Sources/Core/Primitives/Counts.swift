@@ -40,3 +40,18 @@ extension BinaryInteger {
     return noun.dropLast() + "ies"
   }
 }
+
+extension [UInt8] {
+  /// Appends a number's digits and a separator, without making a `String`.
+  @inlinable package mutating func appendDecimal(_ value: some FixedWidthInteger, then separator: Unicode.Scalar) {
+    if value < 0 { append(UInt8(ascii: "-")) }
+    let start = count
+    var rest = value.magnitude
+    repeat {
+      append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10))
+      rest /= 10
+    } while rest > 0
+    withUnsafeMutableBufferPointer { $0[start...].reverse() }
+    append(UInt8(ascii: separator))
+  }
+}

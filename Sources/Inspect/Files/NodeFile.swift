@@ -113,10 +113,7 @@ public final class NodeFile {
   /// An entry of the log; nil if it is not there.
   public func entry(_ dot: Dot) throws -> Entry? {
     let found = try store.batches(of: dot.origin, from: dot.sequence, through: dot.sequence, bytesMax: 1)
-    guard let sealed = found.first, let batch = try? Batch.decode(sealed, previous: .zero, SHA256()),
-      batch.firstSequence <= dot.sequence, dot.sequence <= batch.lastSequence
-    else { return nil }
-    return batch.entries[Int(dot.sequence - batch.firstSequence)]
+    return found.first.flatMap { try? Batch.decode($0, previous: .zero, SHA256()) }?.entry(at: dot.sequence)
   }
 
   /// Where the logs begin to be kept, by place.

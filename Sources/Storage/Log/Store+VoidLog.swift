@@ -27,10 +27,8 @@ extension Store {
   /// The entry that a dot named before its origin was sealed before it; nil if there is none here.
   /// - Complexity: O(log rows + bytes of its batch).
   public func voidEntry(_ dot: Dot) throws(StoreError) -> Entry? {
-    guard let row = try voidRow(of: dot.origin, at: dot.sequence, .sealed),
-      let batch = LogRow.voidBatches([row], after: nil, sha).first, dot.sequence <= batch.lastSequence
-    else { return nil }
-    return batch.entries[Int(dot.sequence - batch.firstSequence)]
+    guard let row = try voidRow(of: dot.origin, at: dot.sequence, .sealed) else { return nil }
+    return LogRow.voidBatches([row], after: nil, sha).first?.entry(at: dot.sequence)
   }
 
   private func voidRow(

@@ -104,24 +104,8 @@ extension TransferRecord {
 extension SQLiteStatement {
   /// Any amount of 128 bits: a refused transfer may name more than `Amount.max`. Nil if the text is none.
   func amount(_ column: CInt) -> Amount? {
-    var (units, decimals): (UInt128, Int?) = (0, nil)
-    func append(_ digit: UInt8) -> Bool {
-      guard digit < 10, units <= (.max - UInt128(digit)) / 10 else { return false }
-      units = units * 10 + UInt128(digit)
-      return true
-    }
-    let text = raw(column)
-    for byte in text {
-      if byte == UInt8(ascii: "."), decimals == nil {
-        decimals = 0
-      } else {
-        guard append(byte &- UInt8(ascii: "0")) else { return nil }
-        decimals = decimals.map { $0 + 1 }
-      }
-    }
-    let missing = Amount.decimals - (decimals ?? 0)
-    guard !text.isEmpty, missing >= 0, (0..<missing).allSatisfy({ _ in append(0) }) else { return nil }
-    return Amount(units: units)
+    guard let number = DecimalText(utf8: raw(column)), number.fractionDigits <= Amount.decimals else { return nil }
+    return number.units(decimals: Amount.decimals).map(Amount.init(units:))
   }
 
   /// Zero for NULL.
@@ -129,5 +113,4 @@ extension SQLiteStatement {
     guard let rate = UInt32(exactly: int(column)).flatMap(FeeRate.init(billionths:)) else { throw damaged(name) }
     return rate
   }
-
 }

@@ -46,10 +46,8 @@ extension Store {
       line.removeAll(keepingCapacity: true)
       appendName(row, dot: 1, clientOrderID: 5, to: &line)
       appendName(row, dot: 2, clientOrderID: 6, to: &line)
-      line.appendDecimal(row.int(3))
-      line.append(UInt8(ascii: ","))
-      line.appendDecimal(row.int(4))
-      line.append(UInt8(ascii: "\n"))
+      line.appendDecimal(row.int(3), then: ",")
+      line.appendDecimal(row.int(4), then: "\n")
       state.update(line)
       state.number = row.bits(0)
     }
@@ -61,30 +59,13 @@ extension Store {
   /// With the comma after it.
   private func appendName(_ row: SQLiteStatement, dot: CInt, clientOrderID: CInt, to line: inout [UInt8]) {
     if row.isNull(clientOrderID) {
-      line.appendDecimal(row.int(dot) / AuditDot.originFactor)
-      line.append(UInt8(ascii: "-"))
-      line.appendDecimal(row.int(dot) % AuditDot.originFactor)
+      line.appendDecimal(row.int(dot) / AuditDot.originFactor, then: "-")
+      line.appendDecimal(row.int(dot) % AuditDot.originFactor, then: ",")
     } else if row.isInteger(clientOrderID) {
-      line.appendDecimal(row.int(clientOrderID))
+      line.appendDecimal(row.int(clientOrderID), then: ",")
     } else {
       line.append(contentsOf: row.raw(clientOrderID))
-    }
-    line.append(UInt8(ascii: ","))
-  }
-}
-
-extension [UInt8] {
-  /// Decimal digits, without a `String` between: this runs four times a fill.
-  mutating func appendDecimal(_ value: Int64) {
-    if value < 0 { append(UInt8(ascii: "-")) }
-    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-      var (rest, first) = (value.magnitude, 20)
-      repeat {
-        first -= 1
-        digits[first] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
-        rest /= 10
-      } while rest > 0
-      append(contentsOf: UnsafeBufferPointer(rebasing: digits[first..<20]))
+      line.append(UInt8(ascii: ","))
     }
   }
 }

@@ -240,10 +240,10 @@ package struct Replay: ~Copyable {
         rejections.add(reason, operations[Int(entry.sequence - Self.firstSequence)])
       }
       guard case .filled(let fill) = event else { continue }
-      appendDecimal(fileID(fill.maker), then: UInt8(ascii: ","))
-      appendDecimal(fileID(fill.taker), then: UInt8(ascii: ","))
-      appendDecimal(UInt64(fill.priceTicks), then: UInt8(ascii: ","))
-      appendDecimal(UInt64(fill.quantityLots), then: UInt8(ascii: "\n"))
+      lines.appendDecimal(fileID(fill.maker), then: ",")
+      lines.appendDecimal(fileID(fill.taker), then: ",")
+      lines.appendDecimal(fill.priceTicks, then: ",")
+      lines.appendDecimal(fill.quantityLots, then: "\n")
     }
   }
 
@@ -264,17 +264,6 @@ package struct Replay: ~Copyable {
       start = end
     }
     return Array(text.utf8)
-  }
-
-  private mutating func appendDecimal(_ value: UInt64, then separator: UInt8) {
-    let start = lines.count
-    var rest = value
-    repeat {
-      lines.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10))
-      rest /= 10
-    } while rest > 0
-    lines[start...].reverse()
-    lines.append(separator)
   }
 
   /// `side,price,orders,qty`: bids best first, then asks best first.

@@ -136,22 +136,11 @@ private func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
 /// - Returns: the number times 10^`decimals`.
 private func parseDecimal(_ text: some StringProtocol, decimals: Int, max: UInt128) throws(DecimalError) -> UInt128 {
   let isNegative = text.utf8.first == UInt8(ascii: "-")
-  let parts = Array(text.utf8.dropFirst(isNegative ? 1 : 0))
-    .split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-  let zero = UInt8(ascii: "0")
-  guard parts.count <= 2, !parts.joined().isEmpty, parts.joined().allSatisfy({ $0 &- zero < 10 }) else {
+  guard let number = Array(text.utf8.dropFirst(isNegative ? 1 : 0)).withUnsafeBytes(DecimalText.init(utf8:)) else {
     throw .notANumber
   }
   if isNegative { throw .negative }
-  var fraction = parts.count == 2 ? parts[1] : []
-  while fraction.last == zero { fraction.removeLast() }
-  guard fraction.count <= decimals else { throw .tooPrecise(decimalsMax: decimals) }
-  var count: UInt128 = 0
-  for digit in parts[0] + fraction + repeatElement(zero, count: decimals - fraction.count) {
-    guard count <= max / 10, count * 10 + UInt128(digit - zero) <= max else {
-      throw .tooLarge(max: trimmedDecimal(max, decimals: decimals))
-    }
-    count = count * 10 + UInt128(digit - zero)
-  }
-  return count
+  guard number.decimals <= decimals else { throw .tooPrecise(decimalsMax: decimals) }
+  if let units = number.units(decimals: decimals), units <= max { return units }
+  throw .tooLarge(max: trimmedDecimal(max, decimals: decimals))
 }
