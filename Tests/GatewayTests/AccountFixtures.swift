@@ -36,7 +36,7 @@ extension AccountOrder {
     return order
   }
 
-  func cancelled(_ reason: CancelReason = .requested, at milliseconds: UInt64 = 3) -> AccountOrder {
+  func cancelled(_ reason: CancelCause = .requested, at milliseconds: UInt64 = 3) -> AccountOrder {
     var order = self
     order.detail.openLots = 0
     order.detail.status = .cancelled

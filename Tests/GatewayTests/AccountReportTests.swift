@@ -58,15 +58,21 @@ struct AccountReportTests {
   }
 
   @Test(arguments: [
-    (RejectReason.wouldTrade, "WOULD_MATCH_IMMEDIATELY"), (.duplicateID, "DUPLICATE_ID"),
+    (RejectCause.wouldTrade, "WOULD_MATCH_IMMEDIATELY"), (.duplicateID, "DUPLICATE_ID"),
     (.invalidPrice, "INVALID_PRICE"),
   ])
-  func rejectionsHaveReasons(_ reason: RejectReason, _ word: String) {
+  func rejectionsHaveReasons(_ reason: RejectCause, _ word: String) {
     var order = Self.order
     order.detail.status = .rejected
     order.detail.reason = reason.rawValue
     #expect(
       Self.report(AccountEvent(.rejected, order)).contains("\"x\":\"REJECTED\",\"X\":\"REJECTED\",\"r\":\"\(word)\""))
+  }
+
+  @Test func onlyAnUnknownCauseGetsTheGeneralError() {
+    for cause in RejectCause.allCases + [RejectCause(rawValue: 200)] {
+      #expect((cause.apiError == .rejected("The book rejected it: \(cause).")) == !cause.isKnown, "\(cause)")
+    }
   }
 
   @Test func balancesAreTold() {

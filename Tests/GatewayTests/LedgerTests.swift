@@ -13,7 +13,7 @@ struct LedgerTests {
   }
 
   /// `Market.bitcoin` with fees of 0.1 % and 0.2 %, and a minimum of 5.
-  private static func funded(_ dot: String = "0-1", _ status: InstrumentStatus = .trading) throws -> Listing {
+  private static func funded(_ dot: String = "0-1", _ status: TradingStatus = .trading) throws -> Listing {
     var instrument = Market.bitcoin.instrument
     instrument.funding = try Funding(
       base: Asset("BTC")!, quote: usd, makerFee: FeeRate(decimal: "0.001"), takerFee: FeeRate(decimal: "0.002"),
@@ -21,7 +21,7 @@ struct LedgerTests {
     return Listing(dot: Dot(dot)!, instrument: instrument, status: status)
   }
 
-  private static func unfunded(_ dot: String, _ symbol: String, _ status: InstrumentStatus = .trading) -> Listing {
+  private static func unfunded(_ dot: String, _ symbol: String, _ status: TradingStatus = .trading) -> Listing {
     Listing(dot: Dot(dot)!, instrument: Instrument(symbol: Symbol(symbol)!), status: status)
   }
 

@@ -112,12 +112,12 @@ struct OrderAnswerTests {
 
   @Test(
     arguments: [
-      (CancelReason.requested, "CANCELED", nil), (.cancelAll, "CANCELED", nil), (.tombstone, "CANCELED", nil),
+      (CancelCause.requested, "CANCELED", nil), (.cancelAll, "CANCELED", nil), (.tombstone, "CANCELED", nil),
       (.immediateOrCancel, "EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED"),
       (.fillOrKill, "EXPIRED", "UNFILLED_FOK_ORDER_EXPIRED"), (.market, "EXPIRED", "INSUFFICIENT_LIQUIDITY"),
       (.selfTrade, "EXPIRED_IN_MATCH", nil),
-    ] as [(CancelReason, String, String?)])
-  func endingsHaveReasons(_ reason: CancelReason, _ status: String, _ expiryReason: String?) {
+    ] as [(CancelCause, String, String?)])
+  func endingsHaveReasons(_ reason: CancelCause, _ status: String, _ expiryReason: String?) {
     let order = Self.partlyFilled.cancelled(reason)
     #expect(order.ending.status == status)
     #expect(order.ending.expiryReason == expiryReason)

@@ -20,12 +20,12 @@ enum APINames {
     "DECREMENT": .decrement,
   ]
   static let responseTypes: [String: OrderRequest.ResponseType] = ["ACK": .ack, "RESULT": .result, "FULL": .full]
-  static let symbolStatuses: [String: InstrumentStatus] = [
+  static let symbolStatuses: [String: TradingStatus] = [
     "TRADING": .trading, "HALT": .cancelOnly, "BREAK": .delisted,
   ]
 
-  static func word(_ status: InstrumentStatus) -> String {
-    switch status {
+  static func word(_ status: TradingStatus) -> String {
+    switch status.nearest {
     case .trading: "TRADING"
     case .cancelOnly: "HALT"
     case .delisted: "BREAK"
@@ -72,7 +72,7 @@ enum APINames {
   }
 }
 
-extension RejectReason {
+extension RejectCause {
   /// How clients are told that the book has rejected an order, a cancel or an amend.
   var apiError: APIError {
     switch self {
@@ -104,6 +104,7 @@ extension RejectReason {
     case .tooManyTransfers: .rejected("The cluster has reached its limit of transfers.")
     case .tooManyCancelAfters: .rejected("Too many accounts have a cancel-after. Retry later.")
     case .unsupported: .unavailable("The book rejected it: \(self).")
+    default: .rejected("The book rejected it: \(self).")
     }
   }
 }

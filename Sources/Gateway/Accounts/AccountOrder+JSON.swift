@@ -73,12 +73,12 @@ extension AccountOrder {
     case .expired: ("EXPIRED", "GOOD_TILL_DATE")
     case .rejected: ("REJECTED", nil)
     case .cancelled:
-      switch detail.cancelReason {
+      switch detail.cancelCause?.nearest {
       case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")
       case .fillOrKill: ("EXPIRED", "UNFILLED_FOK_ORDER_EXPIRED")
       case .market: ("EXPIRED", "INSUFFICIENT_LIQUIDITY")
       case .selfTrade: ("EXPIRED_IN_MATCH", nil)
-      case .insufficientFunds: ("EXPIRED", RejectReason.insufficientFunds.word)
+      case .insufficientFunds: ("EXPIRED", RejectCause.insufficientFunds.word)
       case .delisted: ("EXPIRED", "EXCHANGE_CANCELED")
       case .requested, .cancelAll, .tombstone, .cancelAfter, nil: ("CANCELED", nil)
       }
@@ -90,7 +90,7 @@ extension AccountOrder {
 
   /// The lots that self-trade prevention removed, including the remainder if it ended the order.
   var preventedLotsInAll: Int64 {
-    preventedLots + (detail.cancelReason == .selfTrade ? detail.quantityLots - detail.filledLots : 0)
+    preventedLots + (detail.cancelCause == .selfTrade ? detail.quantityLots - detail.filledLots : 0)
   }
 
   /// Milliseconds since 1970 at which the order entered the book; -1 while a stop waits.

@@ -369,13 +369,13 @@ final class AccountSession: @unchecked Sendable {
   func take(_ updates: [OrderUpdate], _ connection: Int) {
     guard connection == self.connection else { return }
     for update in updates {
-      let (isCutOff, isCorrection) = (update.rejectReason == .sealed, update.flags.contains(.correction))
+      let (isCutOff, isCorrection) = (update.rejectCause == .sealed, update.flags.contains(.correction))
       if !watchers.isEmpty, isCutOff || isCorrection || !update.flags.contains(.final),
         let order = self[.dot(update.entry)]?.after(update)
       {
         sessions.trading?.assumeIsolated { $0.notifyWatchers(of: self, order, isCorrection: isCorrection) }
       }
-      if isCutOff { removeTentative(update.entry)?.refuse(RejectReason.sealed.apiError) }
+      if isCutOff { removeTentative(update.entry)?.refuse(RejectCause.sealed.apiError) }
     }
   }
 

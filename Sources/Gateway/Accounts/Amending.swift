@@ -56,7 +56,7 @@ extension Trading {
     let (entry, wasSentBefore) = try await submit(.amend(amend), market, within: within, try await session(account))
       .finalEntry()
     // A cancel-after that was due ends the order just before the amend.
-    if entry.rejection == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
+    if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
       return change.order.amended(market, by: entry.entry)
     }
     // The amend that was lost may have had its effect, and the order ended since.

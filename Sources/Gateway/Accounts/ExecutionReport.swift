@@ -12,7 +12,7 @@ struct ExecutionReport: Sendable {
   var sentMilliseconds: UInt64
 
   private var order: AccountOrder { event.order }
-  private var wasPrevented: Bool { event.kind == .prevented || order.detail.cancelReason == .selfTrade }
+  private var wasPrevented: Bool { event.kind == .prevented || order.detail.cancelCause == .selfTrade }
 
   /// `x`.
   private var happened: String {
@@ -44,7 +44,7 @@ struct ExecutionReport: Sendable {
       json["C"] = wasCancelled ? order.name : ""
       json["x"] = happened
       json["X"] = order.status
-      json["r"] = detail.rejectReason?.word ?? "NONE"
+      json["r"] = detail.rejectCause?.word ?? "NONE"
       json["i"] = order.dot.orderNumber
       json["l"] = market.quantity(event.trade?.quantityLots ?? 0)
       json["z"] = market.quantity(detail.filledLots)
@@ -78,7 +78,7 @@ extension AccountTrade {
   var value: UInt128 { UInt128(priceTicks.magnitude) * UInt128(quantityLots.magnitude) }
 }
 
-extension RejectReason {
+extension RejectCause {
   /// The reason in capitals: `INVALID_PRICE`.
   var word: String {
     if self == .wouldTrade { return "WOULD_MATCH_IMMEDIATELY" }

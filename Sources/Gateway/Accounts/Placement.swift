@@ -22,7 +22,7 @@ final class Placement: Sendable {
   /// The order's state after its own entry, with the trades of that entry.
   /// - Returns: nil unless the entry is final and the book has taken the order.
   func answer(ifTakenBy completion: Submission.Completion) -> Answer? {
-    guard case .final(let entry, _) = completion, let state = entry.ownOrder, state.detail.rejectReason == nil else {
+    guard case .final(let entry, _) = completion, let state = entry.ownOrder, state.detail.rejectCause == nil else {
       return nil
     }
     var trades: [AccountTrade] = []

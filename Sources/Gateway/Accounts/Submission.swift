@@ -21,7 +21,7 @@ final class Submission: @unchecked Sendable {
     }
   }
 
-  let command: Command
+  let command: EngineCommand
   /// The instrument that it concerns.
   let symbol: Symbol
   /// The client's name for a cancel, if it gave one.
@@ -43,7 +43,7 @@ final class Submission: @unchecked Sendable {
 
   /// - Parameter waiter: called once, in the middle of the session's work. It must not call the session.
   init(
-    _ command: Command, _ symbol: Symbol, name: String? = nil, withinMilliseconds: UInt64,
+    _ command: EngineCommand, _ symbol: Symbol, name: String? = nil, withinMilliseconds: UInt64,
     waiter: @escaping (Completion) -> Void
   ) {
     self.command = command

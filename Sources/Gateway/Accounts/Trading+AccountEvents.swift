@@ -60,7 +60,7 @@ extension Trading {
   private func report(_ update: FundsUpdate, in session: AccountSession) {
     guard !session.followers.isEmpty else { return }
     let now = catalog.milliseconds
-    for record in update.transfers where record.rejection == nil {
+    for record in update.transfers where record.rejectCause == nil {
       let decimals = catalog.assets.decimals(of: record.transfer.asset.description)
       session.publish(.balanceUpdate(record, of: session.account, decimals: decimals, sentMilliseconds: now))
     }
@@ -74,7 +74,7 @@ extension Trading {
     guard !session.followers.isEmpty else { return }
     var assets: [String] = []
     let now = catalog.milliseconds
-    for event in entry.events where event.order.detail.rejectReason != .repeated {
+    for event in entry.events where event.order.detail.rejectCause != .repeated {
       guard let market = catalog.markets[event.order.instrumentName] else { continue }
       let report = ExecutionReport(
         event: event, stamp: entry.stamp, cancel: cancel, number: accounts.nextReport(), sentMilliseconds: now)

@@ -99,7 +99,7 @@ extension Trading {
     let known = Set(final.map(\.dot))
     // A repeat is not a separate order.
     let orders =
-      final.filter { $0.detail.rejectReason != .repeated }
+      final.filter { $0.detail.rejectCause != .repeated }
       + tentative.filter { !known.contains($0.dot) }.sorted { $0.isOlder(than: $1) }
     let page = window.isFromEnd ? orders.suffix(window.count) : orders.prefix(window.count)
     if let last = page.last { accounts.all[account]?.lastListed = last.dot }

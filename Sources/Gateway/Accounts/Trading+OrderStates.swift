@@ -48,7 +48,7 @@ extension Trading {
     guard !session.watchers.isEmpty else { return }
     var seen: Set<Dot> = []
     let last = entry.events.reversed().map(\.order).filter { seen.insert($0.dot).inserted }
-    for order in last.reversed() where order.detail.rejectReason != .repeated { notifyWatchers(of: session, order) }
+    for order in last.reversed() where order.detail.rejectCause != .repeated { notifyWatchers(of: session, order) }
   }
 
   /// Sends watchers an order's current state.
@@ -95,9 +95,9 @@ extension AccountOrder {
 
   /// Why it ended, unless it was filled or its account cancelled it.
   private var reason: String? {
-    if detail.cancelReason == .delisted { return "DELISTED" }
-    if detail.cancelReason == .cancelAfter { return "CANCEL_AFTER" }
-    return detail.rejectReason?.word ?? ending.expiryReason
+    if detail.cancelCause == .delisted { return "DELISTED" }
+    if detail.cancelCause == .cancelAfter { return "CANCEL_AFTER" }
+    return detail.rejectCause?.word ?? ending.expiryReason
   }
 }
 

@@ -146,7 +146,7 @@ extension Trading {
     let ended = try? await ask(session.account) { (client) throws(ClientError) in
       try await client.finalOrder(.client(id))?.order
     }
-    if let ended, ended.detail.rejectReason == nil,
+    if let ended, ended.detail.rejectCause == nil,
       ended.detail.stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds > catalog.milliseconds
     {
       return ended
@@ -159,7 +159,7 @@ extension Trading {
   private func original(
     repeatedBy entry: AccountEntry, _ account: AccountID
   ) async throws(APIError) -> (AccountOrder, [AccountTrade]) {
-    guard let order = entry.ownOrder, let reason = order.detail.rejectReason else { throw .timeout }
+    guard let order = entry.ownOrder, let reason = order.detail.rejectCause else { throw .timeout }
     guard reason == .repeated else { throw reason.apiError }
     // The order exists, so no error may say that nothing has happened.
     let first = try? await ask(account) { (client) throws(ClientError) in
@@ -173,7 +173,7 @@ extension Trading {
       guard let lack = found?.lack else { throw .timeout }
       throw .duplicate(of: order.refersTo, because: lack)
     }
-    if let reason = first.order.detail.rejectReason { throw reason.apiError }
+    if let reason = first.order.detail.rejectCause { throw reason.apiError }
     return first
   }
 
@@ -221,7 +221,7 @@ extension Trading {
     guard wasSentBefore else { throw .unknownToCancel }
     // The cancel that was lost may have done it.
     guard let end = try? await find([.dot(order.dot)], of: account) else { throw .timeout }
-    guard end.detail.cancelReason == .requested else { throw .unknownToCancel }
+    guard end.detail.cancelCause == .requested else { throw .unknownToCancel }
     return end.cancelled(market, by: name)
   }
 

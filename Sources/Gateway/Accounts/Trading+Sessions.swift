@@ -218,7 +218,7 @@ extension Trading {
   /// Submits a command, and waits until it is final.
   /// - Parameter hold: a closure, since Swift 6.3 miscompiles async calls with 128-bit arguments.
   func submit(
-    _ command: Command, _ market: Market, name: String? = nil, holding hold: @autoclosure () -> Hold = (0, 0),
+    _ command: EngineCommand, _ market: Market, name: String? = nil, holding hold: @autoclosure () -> Hold = (0, 0),
     within milliseconds: UInt64,
     _ session: AccountSession
   ) async -> Submission.Completion {

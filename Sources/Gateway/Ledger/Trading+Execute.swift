@@ -11,7 +11,7 @@ extension Trading {
     let account = try call.signer()
     try access.refuseReplay(call.parameters, of: account)
     let outcome = try await execute(.cancelAfter(CancelAfter(account: account, milliseconds: timeout)), as: account)
-    if let rejection = outcome.rejection { throw rejection.apiError }
+    if let rejection = outcome.rejectCause { throw rejection.apiError }
     let start = outcome.acceptance.stamp.milliseconds
     return JSON.object { json in
       json[time: "time"] = start
@@ -19,7 +19,7 @@ extension Trading {
     }
   }
 
-  func execute(_ command: Command, as account: AccountID) async throws(APIError) -> FinalOutcome {
+  func execute(_ command: EngineCommand, as account: AccountID) async throws(APIError) -> FinalOutcome {
     try await execute(as: account) { (client) throws(ClientError) in try await client.execute(command) }
   }
 

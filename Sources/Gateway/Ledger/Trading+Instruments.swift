@@ -12,11 +12,11 @@ extension Trading {
     let instrument = try Instrument(call.parameters)
     try access.refuseReplay(call.parameters, of: try call.signer())
     let outcome = try await execute(.instrument(instrument), as: try call.signer())
-    if let rejection = outcome.rejection, rejection != .instrumentExists { throw rejection.apiError }
+    if let rejection = outcome.rejectCause, rejection != .instrumentExists { throw rejection.apiError }
     try? await marketData.synchronize(withInstruments: true)
-    guard outcome.rejection != nil else { return try listing(of: outcome.acceptance.dot) }
+    guard outcome.rejectCause != nil else { return try listing(of: outcome.acceptance.dot) }
     guard let known = catalog.markets[instrument.symbol], known.instrument == instrument else {
-      throw RejectReason.instrumentExists.apiError
+      throw RejectCause.instrumentExists.apiError
     }
     return known.listing
   }
@@ -24,7 +24,9 @@ extension Trading {
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
     let change = try InstrumentChange(call.parameters, of: try await marketData.market(call).dot)
     try access.refuseReplay(call.parameters, of: try call.signer())
-    if let rejection = try await execute(.change(change), as: try call.signer()).rejection { throw rejection.apiError }
+    if let rejection = try await execute(.change(change), as: try call.signer()).rejectCause {
+      throw rejection.apiError
+    }
     // The change has happened, so no error may say that nothing has.
     do { try await marketData.synchronize(withInstruments: true) } catch { throw .timeout }
     return try listing(of: change.instrument)
@@ -56,13 +58,13 @@ extension Instrument {
     funding = try Funding(
       base: base, quote: quote, makerFee: parameters.feeRate("makerFee") ?? .zero,
       takerFee: parameters.feeRate("takerFee") ?? .zero, minNotional: parameters.minNotional() ?? .zero)
-    guard isValid else { throw RejectReason.invalidInstrument.apiError }
+    guard isValid else { throw RejectCause.invalidInstrument.apiError }
   }
 }
 
 extension InstrumentChange {
   init(_ parameters: Parameters, of instrument: Dot) throws(APIError) {
-    let statuses = Dictionary(uniqueKeysWithValues: InstrumentStatus.allCases.map { ($0.ownWord, $0) })
+    let statuses = Dictionary(uniqueKeysWithValues: TradingStatus.allCases.map { ($0.ownWord, $0) })
     let badStatus = APIError.invalid("status", because: "Send TRADING, CANCEL_ONLY or DELISTED.")
     try self.init(
       instrument: instrument, status: parameters.word("status", statuses, else: badStatus),
@@ -86,15 +88,9 @@ extension Parameters {
   }
 }
 
-extension InstrumentStatus {
+extension TradingStatus {
   /// As Rialto's own routes call it.
-  fileprivate var ownWord: String {
-    switch self {
-    case .trading: "TRADING"
-    case .cancelOnly: "CANCEL_ONLY"
-    case .delisted: "DELISTED"
-    }
-  }
+  fileprivate var ownWord: String { self == .cancelOnly ? "CANCEL_ONLY" : description.uppercased() }
 }
 
 extension Market {

@@ -15,7 +15,7 @@ extension Trading {
         json["repeated"] = outcome.isRepeat
       }
     }
-    guard let rejection = outcome.rejection else { return json ?? .raw("{}") }
+    guard let rejection = outcome.rejectCause else { return json ?? .raw("{}") }
     var error = rejection == .duplicateID ? .duplicateTransfer : rejection.apiError
     error.data = json
     throw error
@@ -142,8 +142,8 @@ extension TransferRecord {
     if case .payment(let to) = transfer.kind { json["toAccount"] = to.value } else { json["toAccount"] = nil }
     json["asset"] = transfer.asset.description
     json["amount"] = transfer.amount.description
-    json["status"] = rejection == nil ? "DONE" : "REJECTED"
-    json["reason"] = rejection?.word
+    json["status"] = rejectCause == nil ? "DONE" : "REJECTED"
+    json["reason"] = rejectCause?.word
     json[time: "time"] = stamp.milliseconds
     json["entry"] = entry.description
   }

@@ -9,7 +9,7 @@ struct Market: Hashable, Sendable {
   let name: String
   let base: String
   let quote: String
-  var status = InstrumentStatus.trading
+  var status = TradingStatus.trading
 
   /// Changes of prices may be below zero.
   func price(_ ticks: Int64) -> String {
@@ -95,7 +95,7 @@ struct Markets: Sendable {
         Market(
           dot: listing.dot, instrument: instrument, name: name,
           base: instrument.funding?.base.description ?? pair?.base ?? symbol,
-          quote: instrument.funding?.quote.description ?? pair?.quote ?? "XXX", status: listing.status))
+          quote: instrument.funding?.quote.description ?? pair?.quote ?? "XXX", status: listing.tradingStatus))
     }
     all = includingDelisted.filter { $0.status != .delisted }
   }

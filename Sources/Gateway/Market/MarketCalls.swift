@@ -96,7 +96,7 @@ extension MarketData {
 }
 
 extension Parameters {
-  fileprivate func symbolStatus() throws(APIError) -> InstrumentStatus? {
+  fileprivate func symbolStatus() throws(APIError) -> TradingStatus? {
     try word("symbolStatus", APINames.symbolStatuses, else: .symbolStatus)
   }
 

@@ -24,6 +24,9 @@ import Primitives
 /// Over TLS a proof also signs the session's binding, so a relay between the two cannot let it pass. There both sides
 /// add evidence to it, a client sends a proof frame of evidence alone, and the welcome begins with a reply to that: see
 /// `HandshakeGate`. On a plain connection, a relay can read and alter everything after the proofs.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct Handshake: Sendable {
   /// A step for the caller to perform. Steps come in order.
   public enum Action: Equatable, Sendable {

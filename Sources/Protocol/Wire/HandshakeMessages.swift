@@ -29,6 +29,9 @@ public enum PeerRole: UInt8, Hashable, Sendable, CaseIterable {
 /// member: public key 32 bytes · boot number u64 · listen address prefixed
 /// client: account varint · name prefixed
 /// ```
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public struct Hello: Equatable, Sendable {
   public static let magic: [UInt8] = Array("RLTO".utf8)
   public static let formatVersion: UInt16 = 1

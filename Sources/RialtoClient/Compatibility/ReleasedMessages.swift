@@ -1,12 +1,18 @@
 // Serves programs written against 0.1.0 and 0.3.0. These enums are frozen. `Request` and `Response` have the codecs.
 
 /// The frame types that 0.3.0 knows between a client and a node.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public enum ClientFrame: UInt8, Sendable, CaseIterable {
   case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates
   case accepted = 0x40, refused, updates, answer, marketSnapshot, marketChange, pong, goodbye
 }
 
 /// A message from a client to a node, as 0.3.0 knows it.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public enum ClientRequest: Equatable, Sendable {
   case submit(SubmitRequest)
   case query(request: UInt64, ClientQuery)
@@ -63,6 +69,9 @@ public enum ClientRequest: Equatable, Sendable {
 }
 
 /// A message from a node to a client, as 0.3.0 knows it.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public enum NodeMessage: Equatable, Sendable {
   case accepted([AcceptedRun])
   case refused(RefusedRun)

@@ -1,6 +1,9 @@
 // Serves programs written against 0.1.0 and 0.3.0. These enums are frozen. `Query` and `QueryAnswer` have the codecs.
 
 /// A question to a node, as 0.3.0 knows it.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public enum ClientQuery: Hashable, Sendable, ByteCodable {
   case book(Symbol, depth: Int, ReadLevel)
   case order(OrderReference, ReadLevel)
@@ -62,6 +65,9 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
 }
 
 /// The answer to a `ClientQuery` or a `SubscribeRequest`, as 0.3.0 knows it.
+#if RIALTO_DEPENDENCY
+  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
+#endif
 public enum ClientAnswer: Equatable, Sendable, ByteCodable {
   case book(BookAnswer)
   case order(OrderDetail)
