@@ -21,6 +21,10 @@ package struct PresentState: Sendable {
     package var fills = 32_768
     /// More ended orders, and more trades, of each followed account.
     package var ofFollowed = 500
+    /// Many followed accounts share this number equally.
+    var ofAllFollowed = 262_144
+    var followed = 0
+    var ofFollowedNow: Int { min(ofFollowed, ofAllFollowed / max(followed, 1)) }
   }
 
   package var bounds = Bounds()
@@ -49,7 +53,7 @@ package struct PresentState: Sendable {
 
   // MARK: Final entries
 
-  /// The effect of an entry on the orders of one followed account.
+  /// The effect of an entry on the orders of one account.
   package struct Change: Sendable {
     package struct Step: Sendable {
       package let event: EngineEvent
@@ -62,6 +66,8 @@ package struct PresentState: Sendable {
     /// By its name, if it places an order.
     package let entry: Dot
     package let stamp: Stamp
+    /// The entry's place among all final entries, from 1.
+    package let number: UInt64
     package internal(set) var steps: [Step] = []
     /// The entry is the account's own, places no order, and had no effect.
     package internal(set) var rejection: (reason: RejectCause, order: Dot)?
@@ -77,13 +83,24 @@ package struct PresentState: Sendable {
     package internal(set) var changesListings = false
     /// Changes from here on are of the entry at hand.
     fileprivate var entryStart = 0
+    /// By account, the place of its last change that was not the first of an entry.
+    fileprivate var places: [AccountID: Int] = [:]
+    /// How many more changes and steps may be told before only followed accounts are.
+    fileprivate var room = 0
+    /// How many entries were final before the run.
+    package fileprivate(set) var entriesBefore: UInt64 = 0
+
+    /// Whether `changes` are those of all accounts, and not only of the followed ones.
+    package var isOfAllAccounts: Bool { room > 0 }
   }
 
   /// Takes final entries, and passes over those that it has taken.
+  /// - Parameter room: the news are of all accounts if they have fewer changes and steps than this.
   /// - Precondition: the run leaves no gap after `position`.
   /// - Complexity: O(events).
-  package mutating func take(_ run: AppliedRun) -> News {
+  package mutating func take(_ run: AppliedRun, room: Int = 0) -> News {
     var news = News()
+    (news.room, news.entriesBefore, bounds.followed) = (room, entries, followedFills.count)
     run.items.withUnsafeBufferPointer { items in
       guard let first = items.baseAddress else { return }
       run.withEvents(of: items.indices) { all in
@@ -124,7 +141,7 @@ package struct PresentState: Sendable {
     } else if item.pointee.packed.otherPlace != nil {
       placed = placeOther(item)
     }
-    if !followedFills.isEmpty { tellAuthor(of: item, &news) }
+    if news.room > 0 || !followedFills.isEmpty { tellAuthor(of: item, &news) }
     guard !events.words.isEmpty else { return }
     let cause = item.pointee.cause
     var events = events
@@ -163,14 +180,14 @@ package struct PresentState: Sendable {
   @inline(__always) private mutating func take(
     _ event: @autoclosure () -> EngineEvent, of slot: Int?, _ cause: OrderState.Cause, _ news: inout News
   ) {
-    if let slot, update(slot, by: event(), cause) { tell(event(), of: slot, cause, trade: nil, &news) }
+    if let slot, update(slot, by: event(), cause, news.room) { tell(event(), of: slot, cause, trade: nil, &news) }
   }
 
   /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
   @inline(never) private mutating func tellAuthor(of item: Item, _ news: inout News) {
-    guard let author = item.pointee.trader.flatMap({ orders.owner($0) }), orders.owners[author].isFollowed else {
-      return
-    }
+    guard let author = item.pointee.trader,
+      news.room > 0 || orders.owner(author).map({ orders.owners[$0].isFollowed }) == true
+    else { return }
     _ = change(of: author, by: item.pointee.cause, &news)
   }
 
@@ -222,36 +239,42 @@ package struct PresentState: Sendable {
     let trade = OwnedFill(stored, maker: owner(of: maker), taker: owner(of: taker))
     record(trade, maker: Int(orders.links[maker].owner), taker: Int(orders.links[taker].owner))
     orders.records[maker].count(stored)
-    if update(maker, by: event, cause) { tell(event, of: maker, cause, trade: trade, &news) }
+    if update(maker, by: event, cause, news.room) { tell(event, of: maker, cause, trade: trade, &news) }
     orders.records[taker].count(stored)
-    if update(taker, by: event, cause) { tell(event, of: taker, cause, trade: trade, &news) }
+    if update(taker, by: event, cause, news.room) { tell(event, of: taker, cause, trade: trade, &news) }
   }
 
-  /// - Returns: whether the order has changed, and its account is followed.
-  @inline(__always) private mutating func update(_ slot: Int, by event: EngineEvent, _ cause: OrderState.Cause) -> Bool
-  {
+  /// - Returns: whether the order has changed, and the news must tell that.
+  @inline(__always) private mutating func update(
+    _ slot: Int, by event: EngineEvent, _ cause: OrderState.Cause, _ room: Int
+  ) -> Bool {
     guard !orders.records[slot].state.status.isTerminal else { return false }
     orders.records[slot].state.apply(event, by: cause)
     orders.touch(slot, entry: entries)
     if orders.records[slot].state.status.isTerminal { orders.retire(slot) }
-    return !followedFills.isEmpty && orders.owners[Int(orders.links[slot].owner)].isFollowed
+    return room > 0 || !followedFills.isEmpty && orders.owners[Int(orders.links[slot].owner)].isFollowed
   }
 
   @inline(never) private mutating func tell(
     _ event: EngineEvent, of slot: Int, _ cause: OrderState.Cause, trade: OwnedFill?, _ news: inout News
   ) {
-    let owner = Int(orders.links[slot].owner)
     var order = orders.records[slot]
     order.state.refersTo = name(of: order.state.refersTo)
-    let place = change(of: owner, by: cause, &news)
+    let place = change(of: order.state.order.account, by: cause, &news)
+    news.room -= 1
     news.changes[place].steps.append(Change.Step(event: event, order: order, trade: trade))
   }
 
   /// - Returns: the place of the account's change by the entry at hand, which is added if it is not there.
-  private func change(of owner: Int, by cause: OrderState.Cause, _ news: inout News) -> Int {
-    let account = orders.owners[owner].account
-    if let known = news.changes[news.entryStart...].firstIndex(where: { $0.account == account }) { return known }
-    news.changes.append(Change(account: account, entry: name(of: cause.entry), stamp: cause.stamp))
+  private func change(of account: AccountID, by cause: OrderState.Cause, _ news: inout News) -> Int {
+    if news.changes.count > news.entryStart {
+      // Most entries concern only their author, who comes first.
+      if news.changes[news.entryStart].account == account { return news.entryStart }
+      if let known = news.places[account], known >= news.entryStart { return known }
+      news.places[account] = news.changes.count
+    }
+    news.room -= 1
+    news.changes.append(Change(account: account, entry: name(of: cause.entry), stamp: cause.stamp, number: entries))
     return news.changes.count - 1
   }
 
@@ -297,7 +320,7 @@ package struct PresentState: Sendable {
     guard orders.owners[owner].isFollowed else { return }
     let account = orders.owners[owner].account
     followedFills[account]?.fills.append(trade)
-    if followedFills[account]?.fills.count ?? 0 > bounds.ofFollowed { followedFills[account]?.forgetOldest() }
+    if followedFills[account]?.fills.count ?? 0 > bounds.ofFollowedNow { followedFills[account]?.forgetOldest() }
   }
 
   // MARK: Following
