@@ -12,7 +12,7 @@ public actor Gateway {
   nonisolated let loop: any EventLoop
   nonisolated let executor: LoopExecutor
 
-  let chooser: NodeChooser
+  let upstream: Upstream
   nonisolated let marketData: MarketData
   nonisolated let trading: Trading
   nonisolated let access: Access
@@ -31,11 +31,11 @@ public actor Gateway {
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
     executor = LoopExecutor(loop)
-    chooser = NodeChooser(configuration, loop: loop)
-    marketData = MarketData(configuration, chooser, on: executor)
-    access = Access(configuration, chooser)
-    trading = Trading(configuration, chooser, marketData, access, on: executor)
-    cluster = ClusterReporter(configuration, chooser, marketData, on: executor)
+    upstream = Upstream(configuration, loop: loop)
+    marketData = MarketData(configuration, upstream, on: executor)
+    access = Access(configuration, upstream)
+    trading = Trading(configuration, upstream, marketData, access, on: executor)
+    cluster = ClusterReporter(configuration, upstream, marketData, on: executor)
     origins = OriginPolicy(trusted: configuration.origins, access: access)
   }
 
@@ -55,6 +55,7 @@ public actor Gateway {
   private func open() async throws -> Address {
     let (listener, address) = try await HTTPListener.open(configuration.listen, for: self)
     self.listener = listener
+    upstream.connection.start()
     await marketData.start { [cluster, trading] id in
       await cluster.survey.keep(to: id)
       await trading.noteNewNode()
@@ -72,9 +73,9 @@ public actor Gateway {
   private func close() async {
     await listener?.close()
     listener = nil
+    await trading.stop()
     await marketData.stop()
     await cluster.stop()
-    await trading.stop()
   }
 
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
@@ -85,16 +86,16 @@ public actor Gateway {
   /// For connections from now on.
   package func setTLS(_ tls: TLSContext) { access.setTLS(tls) }
 
-  /// A connection to the node that this gateway uses. It ends when the gateway moves to another.
+  /// A lane of this gateway's connection. It ends when the gateway moves to another.
   package func connectToNode() async throws -> RialtoClient {
-    try await chooser.connect(account: AccountID(0)).client
+    try await upstream.connection.openLane()
   }
 
   // MARK: Operations
 
   /// - Throws: 503 and why, if an order could not become final through this gateway.
   func readiness() async throws(APIError) -> JSON {
-    let obstacle = await chooser.obstacle()
+    let obstacle = await upstream.obstacle(moves: configuration.isInNode)
     guard listener?.isClosing == false else { throw .notReady("This gateway is stopping.") }
     if let reason = obstacle ?? access.obstacle { throw .notReady(reason) }
     let client = try await marketData.connectedClient()

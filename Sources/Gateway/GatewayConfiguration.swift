@@ -10,7 +10,7 @@ public struct GatewayConfiguration: Sendable {
   public var nodes: [Address]
   /// The gateway runs in the process of its only node. While that is no writer, it uses a member that is.
   package var isInNode = false
-  /// How long an account waits for the node that the gateway leaves. Then it connects as after a loss.
+  /// The patience of its `SharedConnection`.
   package var moveMilliseconds: UInt64 = 1_000
   /// The keys that may sign requests; nil accepts the demo keys.
   public var keys: [AccountKey]?

@@ -30,7 +30,7 @@ extension ClientError {
   static let mismatchedAnswer = protocolViolation("the answer does not match the question")
 
   /// Whether the connection has ended, and a new one may do better.
-  var isLoss: Bool {
+  package var isLoss: Bool {
     switch self {
     case .connectionLost, .goodbye: true
     case .connectFailed, .connectTimedOut, .refused, .closed, .timedOut, .requestRefused, .void, .protocolViolation,

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The channel's side of a connection: handshake, frames, timers; what is said is the session's concern.
+/// The channel's side of a connection: handshake, frames, timers; what is said is the sessions' concern.
 final class ClientHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -9,7 +9,7 @@ final class ClientHandler: ChannelInboundHandler {
     /// Can transition to: `ready`, `ended`.
     case handshake(Handshake)
     /// Can transition to: `ended`.
-    case ready(ClientSession)
+    case ready(ClientLanes)
     case ended
   }
 
@@ -18,6 +18,11 @@ final class ClientHandler: ChannelInboundHandler {
     Refusal(.version, "the other side does not speak TLS: is it a node, and one of a version that knows keys?"))
 
   private var phase: Phase
+  private var lastLane: UInt64 = 0
+  private var isFlushScheduled = false
+  /// That of `ClientLanes`, also after the end.
+  var toldPosition: FeedPosition? { if case .ready(let lanes) = phase { lanes.toldPosition } else { lastPosition } }
+  private var lastPosition: FeedPosition?
   private var splitter = FrameSplitter()
   private var context: ChannelHandlerContext?
   /// The end of the patience with the handshake, then the next tick.
@@ -51,10 +56,43 @@ final class ClientHandler: ChannelInboundHandler {
   // MARK: Calls
 
   /// Everything that callers asked since the last turn goes out in one write.
-  func drain() {
-    guard case .ready(let session) = phase, let outbox else { return }
-    session.take(outbox.take(), nowMilliseconds: Self.now())
-    pumpAndFlush(session)
+  func drain(lane: UInt64) {
+    guard case .ready(let lanes) = phase else { return }
+    lanes.takeCalls(of: lane, nowMilliseconds: Self.now())
+    if lane == 0 { flush() } else { flushLater() }
+  }
+
+  /// Lets the other lanes of this turn join the write.
+  private func flushLater() {
+    guard !exchange(&isFlushScheduled, with: true) else { return }
+    context?.eventLoop.assumeIsolated().execute {
+      self.isFlushScheduled = false
+      self.flush()
+    }
+  }
+
+  /// - Returns: nil after the end.
+  func openLane(
+    for account: AccountID, onUpdates: @escaping ([OrderUpdate]) -> Void
+  ) -> (id: UInt64, outbox: Outbox, ended: EventLoopFuture<Void>)? {
+    guard case .ready(let lanes) = phase, let loop = context?.eventLoop else { return nil }
+    lastLane += 1
+    let (id, bound, ended) = (lastLane, NIOLoopBound(self, eventLoop: loop), loop.makePromise(of: Void.self))
+    let outbox = Outbox(eventLoop: loop) { bound.value.drain(lane: id) }
+    lanes.add(ClientLanes.Lane(id: id, account: account, makeSession(onUpdates), outbox) { ended.succeed() })
+    return (id, outbox, ended.futureResult)
+  }
+
+  private func makeSession(_ onUpdates: @escaping ([OrderUpdate]) -> Void) -> ClientSession {
+    ClientSession(
+      nowMilliseconds: Self.now(), requestTimeoutMilliseconds: UInt64(timeouts.requestMilliseconds),
+      onUpdates: onUpdates)
+  }
+
+  func end(lane: UInt64, _ error: ClientError) {
+    guard lane != 0, case .ready(let lanes) = phase else { return end(error) }
+    lanes.end(lane, error)
+    flushLater()
   }
 
   /// Ends the connection and everything that waits for it; called for any reason, acts once.
@@ -66,10 +104,9 @@ final class ClientHandler: ChannelInboundHandler {
     outbox?.end(error)
     switch last {
     case .handshake: established.fail(error)
-    case .ready(let session):
-      session.take(outbox?.take() ?? [], nowMilliseconds: Self.now())
-      session.failAll(error)
-      onEnd()
+    case .ready(let lanes):
+      lastPosition = lanes.toldPosition
+      lanes.endAll(error)
     case .ended: break
     }
     // The outbox holds on to this handler; neither outlives the connection.
@@ -77,14 +114,10 @@ final class ClientHandler: ChannelInboundHandler {
     context?.close(promise: nil)
   }
 
-  private func pumpAndFlush(_ session: ClientSession) {
-    guard let context else { return }
-    if context.channel.isWritable { session.pump() }
-    outbox?.release(session.released)
-    session.released = 0
-    guard session.output.count > 0 else { return }
-    let buffer = context.channel.allocator.buffer(bytes: session.output.bytes)
-    session.output.bytes.removeAll(keepingCapacity: session.output.count <= Limits.clientFrameBytesMax)
+  func flush() {
+    guard case .ready(let lanes) = phase, let context,
+      let buffer = lanes.takeOutput(hasRoom: context.channel.isWritable, as: { ByteBuffer(bytes: $0) })
+    else { return }
     context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
   }
 
@@ -134,8 +167,8 @@ final class ClientHandler: ChannelInboundHandler {
           let actions = frame.body.withUnsafeReadableBytes { handshake.receive(type: frame.type, body: $0) }
           phase = .handshake(handshake)
           perform(actions, context)
-        case .ready(let session):
-          try session.receive(try Response.decode(frame), nowMilliseconds: Self.now())
+        case .ready(let lanes):
+          try lanes.receive(try Response.decode(frame), nowMilliseconds: Self.now())
         case .ended: return
         }
       }
@@ -147,12 +180,12 @@ final class ClientHandler: ChannelInboundHandler {
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {
-    if case .ready(let session) = phase { pumpAndFlush(session) }
+    flush()
     context.fireChannelReadComplete()
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
-    if case .ready(let session) = phase, context.channel.isWritable { pumpAndFlush(session) }
+    if context.channel.isWritable { flush() }
     context.fireChannelWritabilityChanged()
   }
 
@@ -184,23 +217,23 @@ final class ClientHandler: ChannelInboundHandler {
 
   private func becomeReady(_ result: Handshake.Established, _ context: ChannelHandlerContext) {
     splitter.bytesMax = PeerRole.client.frameBytesMax
-    let session = ClientSession(
-      nowMilliseconds: Self.now(), requestTimeoutMilliseconds: UInt64(timeouts.requestMilliseconds),
-      onUpdates: onUpdates)
-    phase = .ready(session)
+    guard let outbox else { return }
+    // The node knows this lane's account from the handshake.
+    let first = ClientLanes.Lane(id: 0, account: AccountID(0), makeSession(onUpdates), outbox, onEnd: onEnd)
+    phase = .ready(ClientLanes(first: first))
     schedule(in: Self.tickMilliseconds, context) { $0.tick() }
     established.succeed(result)
   }
 
   private func tick() {
-    guard case .ready(let session) = phase, let context else { return }
+    guard case .ready(let lanes) = phase, let context else { return }
     do throws(ClientError) {
-      try session.tick(nowMilliseconds: Self.now())
+      try lanes.tick(nowMilliseconds: Self.now())
     } catch {
       end(error)
       return
     }
-    pumpAndFlush(session)
+    flush()
     schedule(in: Self.tickMilliseconds, context) { $0.tick() }
   }
 }

@@ -38,4 +38,6 @@ public enum ClientLimits {
   public static let addressesPerNameMax = 32
   /// Trades or transfers that a stream fetches from history after a reconnect; beyond it the stream fails.
   public static let missedRowsMax = 262_144
+  /// Lanes of one connection, besides that of its handshake.
+  package static let lanesMax = 65_536
 }

@@ -11,7 +11,7 @@
 package enum Request: Equatable, Sendable {
   package enum Kind: UInt8 {
     case features = 0x05
-    case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates
+    case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates, lane, closeLane, followAccount
   }
 
   /// Only as the first frame after the handshake.
@@ -25,6 +25,13 @@ package enum Request: Equatable, Sendable {
   case ping(nonce: UInt64)
   /// They are on at first.
   case ownUpdates(Bool)
+  /// The following frames are of this lane. If it is new, the node opens it for the account.
+  case lane(UInt64, AccountID)
+  /// Ends the current lane. The client also answers a lane's goodbye with it.
+  case closeLane
+  /// A subscription to the account's orders whose updates are followed by their `position`. If the node has all of the
+  /// account's entries after that many final ones, it begins with those; otherwise with the open orders.
+  case followAccount(request: UInt64, after: UInt64?)
 
   /// Appends the whole frame.
   package func write(to writer: inout ByteWriter) {
@@ -37,6 +44,13 @@ package enum Request: Equatable, Sendable {
     case .unsubscribe(let subscription): frame(.unsubscribe) { $0.writeVarint(subscription) }
     case .ping(let nonce): frame(.ping) { $0.writeFixed(nonce) }
     case .ownUpdates(let isOn): frame(.ownUpdates) { $0.write(isOn) }
+    case .lane(let lane, let account): frame(.lane) { $0.writeFields(lane, account) }
+    case .closeLane: frame(.closeLane) { _ in }
+    case .followAccount(let request, let after):
+      frame(.followAccount) {
+        $0.writeVarint(request)
+        $0.writeOptional(after) { $0.writeVarint($1) }
+      }
     }
   }
 
@@ -53,6 +67,12 @@ package enum Request: Equatable, Sendable {
     case .unsubscribe: .unsubscribe(subscription: try reader.readVarint("subscription"))
     case .ping: .ping(nonce: try reader.readFixed("nonce"))
     case .ownUpdates: .ownUpdates(try reader.readFlag("own updates"))
+    case .lane: try .lane(reader.readVarint("lane"), reader.readField())
+    case .closeLane: .closeLane
+    case .followAccount:
+      try .followAccount(
+        request: reader.readVarint("request number"),
+        after: reader.readFlag("resumes") ? reader.readVarint("entries") : nil)
     case nil: throw .unknown(field: "request type", value: UInt64(type))
     }
   }
@@ -61,7 +81,7 @@ package enum Request: Equatable, Sendable {
   /// - Returns: nil if the frame is broken, or has no request number.
   package static func refusal(type: UInt8, body: UnsafeRawBufferPointer, _ error: CodecError) -> RefusedRun? {
     switch (error, Kind(rawValue: type)) {
-    case (.truncated, _), (.trailing, _), (_, .unsubscribe), (_, .ping), (_, .ownUpdates): return nil
+    case (.truncated, _), (.trailing, _), (_, .unsubscribe), (_, .ping), (_, .ownUpdates), (_, .lane): return nil
     default: break
     }
     var (reader, count) = (ByteReader(body), 1)
@@ -84,7 +104,7 @@ extension RequestRefusal {
 /// A message from a node to a client.
 package enum Response: Equatable, Sendable {
   package enum Kind: UInt8 {
-    case accepted = 0x40, refused, updates, answer, marketSnapshot, marketChange, pong, goodbye
+    case accepted = 0x40, refused, updates, answer, marketSnapshot, marketChange, pong, goodbye, lane, position
   }
 
   case accepted([AcceptedRun])
@@ -94,8 +114,13 @@ package enum Response: Equatable, Sendable {
   case marketSnapshot(MarketSnapshot)
   case marketChange(MarketChange)
   case pong(nonce: UInt64)
-  /// The node closes after it. At most `Limits.reasonBytesMax` bytes; longer text is cut.
+  /// It ends the lane; on lane 0, the connection. At most `Limits.reasonBytesMax` bytes; longer text is cut.
   case goodbye(String)
+  /// The following frames are of this lane.
+  case lane(UInt64)
+  /// A `followAccount` has been told everything up to here; subscription 0 means those of all lanes. Nil says that what
+  /// it was told may be wrong.
+  case position(subscription: UInt64, FeedPosition?)
   /// A frame of a later program. A client skips it.
   case unknown(type: UInt8, [UInt8])
 
@@ -112,6 +137,12 @@ package enum Response: Equatable, Sendable {
     case .marketChange(let change): frame(.marketChange) { change.write(to: &$0) }
     case .pong(let nonce): frame(.pong) { $0.writeFixed(nonce) }
     case .goodbye(let text): frame(.goodbye) { $0.writeText(text.clipped(utf8Max: Limits.reasonBytesMax)) }
+    case .lane(let lane): frame(.lane) { $0.writeVarint(lane) }
+    case .position(let subscription, let position):
+      frame(.position) {
+        $0.writeVarint(subscription)
+        $0.writeOptional(position) { $1.write(to: &$0) }
+      }
     case .unknown(let type, let body): writer.writeFrame(type: type) { $0.write(body) }
     }
   }
@@ -130,6 +161,11 @@ package enum Response: Equatable, Sendable {
     case .marketChange: .marketChange(try MarketChange(from: &reader))
     case .pong: .pong(nonce: try reader.readFixed("nonce"))
     case .goodbye: .goodbye(try reader.readText("goodbye", max: Limits.reasonBytesMax))
+    case .lane: .lane(try reader.readVarint("lane"))
+    case .position:
+      try .position(
+        subscription: reader.readVarint("subscription"), reader.readFlag("is valid") ? FeedPosition(from: &reader) : nil
+      )
     case nil where (0x40...0x5f).contains(type): .unknown(type: type, try reader.readBytes(reader.remaining, "body"))
     case nil: throw .unknown(field: "message type", value: UInt64(type))
     }

@@ -1,6 +1,6 @@
 import DequeModule
 
-/// Tracks the unanswered requests of one connection: calls and messages in, frames out. No NIO, no clock.
+/// Tracks the unanswered requests of one lane: calls and messages in, frames out. No NIO, no clock.
 ///
 /// Belongs to the event loop of its connection. Frames gather in `output` until the handler sends them.
 final class ClientSession {
@@ -31,7 +31,7 @@ final class ClientSession {
   /// A subscription that is answered again and again, under one request number.
   private struct Feed {
     let id: UInt64
-    let tell: (Result<[UInt8], ClientError>) -> Void
+    let tell: (Result<FeedMessage, ClientError>) -> Void
   }
 
   private enum Waiting {
@@ -95,6 +95,8 @@ final class ClientSession {
   }
 
   var inFlight: Int { submits.inFlight + questions.count }
+  /// Whether nothing can time out.
+  var isIdle: Bool { inFlight == 0 && waiting.isEmpty && pings.isEmpty && executions.isEmpty }
 
   private func takeNumber() -> UInt64 {
     defer { nextRequest += 1 }
@@ -134,7 +136,7 @@ extension ClientSession {
         if let subscription = subscriptions[id], subscription.number == nil { begin(subscription, deadline) { _ in } }
       case .unsubscribe(let id):
         if let subscription = subscriptions.removeValue(forKey: id) { rest(subscription) }
-      case .follow(let id, let content, let tell, let reply):
+      case .follow(let id, let request, let tell, let reply):
         released += 1
         let number = takeNumber()
         feeds[number] = Feed(id: id, tell: tell)
@@ -145,7 +147,7 @@ extension ClientSession {
           }
           reply.resolve(result.map { _ in })
         }
-        write(.subscribe(SubscribeRequest(request: number, symbol: nil, content: content)))
+        write(request(number))
       case .unfollow(let id):
         for number in feeds.filter({ $0.value.id == id }).keys {
           feeds[number] = nil
@@ -251,7 +253,7 @@ extension ClientSession {
       if let question = questions.removeValue(forKey: number) {
         question.answer(.success(answer))
       } else if case .record(let bytes) = answer {
-        feeds[number]?.tell(.success(bytes))
+        feeds[number]?.tell(.success(.update(bytes)))
       }
     case .marketSnapshot(let snapshot):
       guard let subscription = subscriptionByNumber[snapshot.subscription] else { return }
@@ -265,7 +267,8 @@ extension ClientSession {
       if !subscription.mailbox.put(.change(change)) { rest(subscription) }
     case .pong(let nonce): pings.removeValue(forKey: nonce)?.answer(.success(.done))
     case .goodbye(let text): throw .goodbye(text)
-    case .unknown: break
+    case .position(let number, let position): feeds[number]?.tell(.success(.position(position)))
+    case .lane, .unknown: break
     }
   }
 
@@ -337,9 +340,8 @@ extension ClientSession {
 // MARK: - Time and end
 
 extension ClientSession {
-  /// Called every 250 ms.
-  /// - Throws: what ends the connection.
-  func tick(nowMilliseconds now: UInt64) throws(ClientError) {
+  /// Fails the calls whose time is up.
+  func expire(nowMilliseconds now: UInt64) {
     let late = ClientError.timedOut(milliseconds: Int64(requestTimeoutMilliseconds))
     submits.expire(nowMilliseconds: now, late)
     while let next = waiting.first, next.deadlineMilliseconds <= now {
@@ -350,6 +352,12 @@ extension ClientSession {
     expire(\.pings, now, late)
     executions.expire(nowMilliseconds: now)
     adjustUpdates()
+  }
+
+  /// Called every 250 ms for the first lane, which watches the connection.
+  /// - Throws: what ends the connection.
+  func tick(nowMilliseconds now: UInt64) throws(ClientError) {
+    expire(nowMilliseconds: now)
     let silence = now - min(now, lastHeardMilliseconds)
     if silence >= Self.silenceMillisecondsLost {
       throw .connectionLost(reason: "nothing was heard from the node for \(silence) ms")

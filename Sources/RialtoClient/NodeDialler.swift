@@ -1,7 +1,7 @@
 import NIOCore
 import NIOPosix
 
-/// One connection after its handshake.
+/// One lane of a connection after its handshake.
 struct NodeLink: Sendable {
   let address: Address
   let welcome: Welcome
@@ -10,11 +10,41 @@ struct NodeLink: Sendable {
   /// The node's.
   let features: Features
   let channel: any Channel
-  let outbox: Outbox
+  var outbox: Outbox
+  var ended: EventLoopFuture<Void>
   fileprivate let handler: NIOLoopBound<ClientHandler>
+  fileprivate var lane: UInt64 = 0
 
-  /// On the event loop: ends the connection, and fails the calls that wait for it.
-  func end(_ error: ClientError) { handler.value.end(error) }
+  /// How many accounts the connection takes. The node allows more lanes, since some belong to no account.
+  var lanesMax: Int { features.contains(.lanes) ? ClientLimits.lanesMax / 2 : Self.connectionsAsLanesMax }
+
+  // MARK: On the event loop
+
+  var toldPosition: FeedPosition? { handler.value.toldPosition }
+
+  /// Ends the lane, and fails the calls that wait for it. Lane 0 ends the connection.
+  func end(_ error: ClientError) { handler.value.end(lane: lane, error) }
+
+  func writeNow() {
+    outbox.drainNow()
+    handler.value.flush()
+  }
+
+  /// - Parameter then: gets a client that ends with the connection; called on the event loop.
+  func openLane(
+    for account: AccountID, _ dialler: NodeDialler, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void,
+    then: @escaping @Sendable (Result<RialtoClient, ClientError>) -> Void
+  ) {
+    guard features.contains(.lanes) else {
+      return connectAsLane(for: account, dialler, onUpdates: onUpdates, then: then)
+    }
+    guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else {
+      return then(.failure(outbox.endReason ?? .closed))
+    }
+    var link = self
+    (link.lane, link.outbox, link.ended) = opened
+    then(.success(RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))))
+  }
 }
 
 /// Opens the connections of one account.
@@ -27,13 +57,13 @@ struct NodeDialler: Sendable {
     let established: EventLoopFuture<Handshake.Established>
   }
 
-  let account: AccountID
+  var account: AccountID
   let name: String
   /// Nil takes any cluster.
   var clusterID: Hash256?
   let group: any EventLoopGroup
   let timeouts: ClientTimeouts
-  let credential: Credential?
+  var credential: Credential?
   /// The client names them besides `Features.client`.
   var features: Features = []
 
@@ -68,7 +98,8 @@ struct NodeDialler: Sendable {
     }
     let link = NodeLink(
       address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID,
-      features: established.features, channel: opened.channel, outbox: opened.outbox, handler: opened.handler)
+      features: established.features, channel: opened.channel, outbox: opened.outbox, ended: opened.channel.closeFuture,
+      handler: opened.handler)
     return RialtoClient(.direct(link), account: account, updates: updates)
   }
 
@@ -90,7 +121,7 @@ struct NodeDialler: Sendable {
             handshake: handshake, address: address, timeouts: timeouts, established: established,
             onUpdates: { updates.take($0) }, onEnd: { updates.finish() })
           let bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
-          let outbox = Outbox(eventLoop: channel.eventLoop) { bound.value.drain() }
+          let outbox = Outbox(eventLoop: channel.eventLoop) { bound.value.drain(lane: 0) }
           handler.outbox = outbox
           handler.awaitsTLS = overTLS
           try channel.pipeline.syncOperations.addHandler(handler)

@@ -10,8 +10,10 @@ enum ClientCall: Sendable {
   /// The reader of this subscription was too slow, and is back.
   case restart(id: UInt64)
   case unsubscribe(id: UInt64)
-  /// The callback gets the bytes of each update, and finally the error that ends them.
-  case follow(id: UInt64, SubscribeRequest.Content, @Sendable (Result<[UInt8], ClientError>) -> Void, Reply<Void>)
+  /// The request is made from its number. The callback gets each message, and finally the error that ends them.
+  case follow(
+    id: UInt64, _ request: @Sendable (UInt64) -> Request, @Sendable (Result<FeedMessage, ClientError>) -> Void,
+    Reply<Void>)
   case unfollow(id: UInt64)
   case ping(Reply<Void>)
   case ownUpdates(Bool)
@@ -27,6 +29,12 @@ enum ClientCall: Sendable {
     case .restart, .unsubscribe, .unfollow, .ownUpdates: 0
     }
   }
+}
+
+/// What a subscription to final events brings.
+enum FeedMessage: Sendable {
+  case update([UInt8])
+  case position(FeedPosition?)
 }
 
 /// Carries calls to the event loop: many calls, one turn of the loop, one write.

@@ -61,10 +61,16 @@ extension RialtoClient {
     }
     guard let reconnect else { return found }
     dialler.clusterID = found.clusterID
-    let router = CallRouter(first: found, policy: reconnect, timeouts: dialler.timeouts, updates: updates)
-    let supervisor = ConnectionSupervisor(router: router, addresses: addresses, policy: reconnect) {
-      [dialler] address throws(ClientError) in try await dialler.connect(to: address, onUpdates: take)
+    let connection = MovingConnection(first: found, dialler, reconnect)
+    let router = CallRouter(account, connection, updates)
+    let nodes = KnownNodes(.any { addresses }, dialler) { dialler, address throws(ClientError) in
+      let client = try await dialler.connect(to: address, onUpdates: take)
+      guard client.keepsMoney || !router.latestLink.features.contains(.money) else {
+        throw .refused(Refusal(.version, "the node at \(address) keeps no money; upgrade it"))
+      }
+      return client
     }
+    let supervisor = ConnectionSupervisor(connection, nodes)
     Task { await supervisor.run() }
     return RialtoClient(.reconnecting(router), account: account, updates: updates)
   }

@@ -31,7 +31,7 @@ public final class RialtoClient: Sendable {
   public let account: AccountID
   /// Whether the node's version knows balances, funded instruments, instrument changes, quote orders and cancel-after.
   /// If not, this library refuses them as `unsupported`.
-  public let keepsMoney: Bool
+  public var keepsMoney: Bool { features.contains(.money) }
 
   let route: Route
   private let outbox: Outbox
@@ -47,7 +47,7 @@ public final class RialtoClient: Sendable {
     case .direct(let direct): (link, outbox) = (direct, direct.outbox)
     case .reconnecting(let router): (link, outbox) = (router.latestLink, router.outbox)
     }
-    (clusterID, keepsMoney) = (link.clusterID, link.features.contains(.money))
+    clusterID = link.clusterID
   }
 
   deinit {
@@ -87,7 +87,7 @@ public final class RialtoClient: Sendable {
   public var updatesDropped: UInt64 { ownUpdates.dropped }
 
   /// Whether the connection stands, as far as is known.
-  public var isConnected: Bool { link.channel.isActive }
+  public var isConnected: Bool { !isClosed && link.channel.isActive }
 
   /// Whether every further call fails: the client was closed, or has lost its connection and does not reconnect.
   public var isClosed: Bool { outbox.endReason != nil }
@@ -95,7 +95,7 @@ public final class RialtoClient: Sendable {
   /// Closes the connection. Calls that wait for an answer fail with `ClientError.closed`.
   public func close() async {
     try? await link.channel.eventLoop.submit { [route] in route.end() }.get()
-    try? await link.channel.closeFuture.get()
+    try? await link.ended.get()
   }
 }
 
@@ -142,10 +142,6 @@ extension RialtoClient {
     for position in commands.indices { onOutcome(position, outcome) }
   }
 
-  /// Writes the calls so far without waiting for the end of the event loop's turn.
-  /// - Precondition: called on the event loop, and not from a callback of this client.
-  package func writeNow() { outbox.drainNow() }
-
   /// As the public method, for any command.
   package func execute(
     _ command: EngineCommand, timeoutMilliseconds: UInt64 = 10_000
@@ -158,7 +154,7 @@ extension RialtoClient {
   }
 
   /// A node ends the connection if it cannot decode a command.
-  private func isKnownToNode(_ commands: [EngineCommand]) -> Bool {
+  func isKnownToNode(_ commands: [EngineCommand]) -> Bool {
     keepsMoney || commands.allSatisfy(\.isOfFirstRules)
   }
 
@@ -377,7 +373,13 @@ extension RialtoClient {
   ) async throws(ClientError) -> UInt64 {
     guard keepsMoney || content.isDisjoint(with: [.funds, .catalog]) else { throw .requestRefused(.keepsNoMoney) }
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
-    try await call { .follow(id: id, content, tell, $0) }
+    let take: @Sendable (Result<FeedMessage, ClientError>) -> Void = { result in
+      if case .success(.update(let bytes)) = result { tell(.success(bytes)) }
+      if case .failure(let error) = result { tell(.failure(error)) }
+    }
+    try await call { reply in
+      .follow(id: id, { .subscribe(SubscribeRequest(request: $0, symbol: nil, content: content)) }, take, reply)
+    }
     return id
   }
 

@@ -47,7 +47,7 @@ import Wire
     try await withDroppedThird(probationMicroseconds: 600_000_000) { cluster, instrument in
       let client = try await cluster.connect("n3")
       let gateway = try await RialtoClient.connect(
-        to: cluster.address("n3"), account: AccountID(1), name: RialtoClient.reroutingName)
+        to: cluster.address("n3"), account: AccountID(1), name: Hello.reroutingName)
       let server = try cluster.server("n3")
       func isHolding() async throws -> Bool { try await server.loop.submit { server.orders.isHolding }.get() }
       async let held = client.submit([.limit(instrument, .buy, 7, 1)])

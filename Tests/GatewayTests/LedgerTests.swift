@@ -152,24 +152,4 @@ struct LedgerTests {
     #expect([29, 44, 100].map { bids.lots(worth: $0, after: 0) } == [2, 5, 17])
     #expect(bids.lots(worth: 20, after: 2) == 3)
   }
-
-  @Test func aSecondNodeRepeatsNoTransfer() {
-    func update(_ time: UInt64, transfers: [UInt64]) -> FundsUpdate {
-      let records = transfers.map { time in
-        TransferRecord(
-          Transfer(.deposit, Amount(units: 1), Self.usd, account: AccountID(7), id: TransferID(time)), entry: .none,
-          stamp: Stamp(milliseconds: time), rejection: nil)
-      }
-      return FundsUpdate(stamp: Stamp(milliseconds: time), balances: [], transfers: records)
-    }
-    var (old, new) = (FundsSubscription(), FundsSubscription())
-    var part = update(5, transfers: [3])
-    part.isTruncated = true
-    let told = [old.take(update(1, transfers: [])), old.take(part), old.take(update(5, transfers: [5]))]
-    #expect(told == [nil, nil, update(5, transfers: [3, 5])])
-    _ = new.take(update(2, transfers: []))
-    new.follow(old)
-    let later = [new.take(update(4, transfers: [3])), new.take(update(7, transfers: [5, 6]))]
-    #expect(later == [nil, update(7, transfers: [6])])
-  }
 }

@@ -6,7 +6,7 @@ import RialtoClient
 /// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
 final class Access: @unchecked Sendable {
   private let configuration: GatewayConfiguration
-  private let chooser: NodeChooser
+  private let upstream: Upstream
   private var logger: Logger { configuration.logger }
 
   private(set) var keys: KeyRing
@@ -27,8 +27,8 @@ final class Access: @unchecked Sendable {
   /// The last fault of the certificate that was logged.
   private var loggedCertificateFault: String?
 
-  init(_ configuration: GatewayConfiguration, _ chooser: NodeChooser) {
-    (self.configuration, self.chooser) = (configuration, chooser)
+  init(_ configuration: GatewayConfiguration, _ upstream: Upstream) {
+    (self.configuration, self.upstream) = (configuration, upstream)
     (keys, awaitsKeys, tls) = (KeyRing(configuration.keys), configuration.awaitsKeys, configuration.tls)
     (limits, accountLimits) = (RateLimits(configuration), AccountLimits.of(configuration.keys ?? []))
   }
@@ -58,7 +58,7 @@ final class Access: @unchecked Sendable {
 
   /// Why this gateway cannot tell yet which keys are valid; nil if it can.
   private var keysObstacle: String? {
-    awaitsKeys ? chooser.fault?.text ?? "This gateway has not got the cluster's account keys yet." : nil
+    awaitsKeys ? upstream.fault?.text ?? "This gateway has not got the cluster's account keys yet." : nil
   }
 
   /// - Throws: as `KeyRing.key`; but 503 while no keys have arrived, so that a client retries and keeps its key.

@@ -5,7 +5,7 @@ import RialtoClient
 struct ListenKeys {
   static let minutes: Int64 = 60
   /// Nobody gets a new one beyond these, until some have ended.
-  static let countMax = 10_000
+  static let countMax = 65_536
 
   private var all: [String: (owner: AccountKey, until: NIODeadline)] = [:]
   /// By the owner's key, which has one at a time.

@@ -22,7 +22,8 @@ struct AccountBook: Sendable {
     case off
     /// The totals of earlier trades have been requested; these trades have arrived since.
     case waits([(instrument: InstrumentName, trade: AccountTrade)])
-    case on
+    /// The totals include the trades up to this number, whose events may still come.
+    case on(after: UInt64)
   }
 
   private(set) var orders: [Dot: AccountOrder] = [:]
@@ -56,7 +57,7 @@ struct AccountBook: Sendable {
       counting = .off
       trades.append((instrument, trade))
       if trades.count <= Self.tradesWaitingMax { counting = .waits(trades) }
-    case .on: count(trade, instrument)
+    case .on(let last): if trade.number > last { count(trade, instrument) }
     }
   }
 
@@ -122,7 +123,7 @@ struct AccountBook: Sendable {
     guard case .waits(let trades) = counting else { return isCounted }
     for holding in sums { positions[.dot(holding.instrument), default: .none].traded = holding }
     for (instrument, trade) in trades where trade.number > last { count(trade, instrument) }
-    counting = .on
+    counting = .on(after: last)
     return true
   }
 

@@ -1,8 +1,8 @@
 import RialtoClient
 
-/// One account at one node: its open orders, and its commands that are not final yet.
+/// One account: its open orders, and its commands that are not final yet.
 ///
-/// Belongs to the gateway's event loop. Its connection lives there as well, and calls it directly.
+/// Belongs to the gateway's event loop. Its lane lives there as well, and calls it directly.
 final class AccountSession: @unchecked Sendable {
   /// Entries that are in the log and not final; beyond it new orders are refused.
   static let tentativeMax = 65_536
@@ -23,39 +23,20 @@ final class AccountSession: @unchecked Sendable {
   /// The last order of the last list of all its orders.
   var lastListed = Dot.none
 
-  // Connection
-  /// Connects, and reconnects after a loss.
-  var connectionTask: Task<Void, Never>?
-  private(set) var client: RialtoClient?
-  /// Number of the current connection. Late messages from earlier ones are ignored.
-  private(set) var connection = 0
-  /// All open orders are known.
-  private(set) var isReady = false
-  /// Whether the last connection became ready.
-  private(set) var wasReady = false
-  private(set) var isClosed = false
-  private var opening: [AccountOrder] = []
+  private var lane: AccountLane?
+  private(set) var phase = SessionPhase.opening
+  /// How often the book has begun with the node's open orders.
+  private(set) var openings = 0
   private var readyWaiters: [CheckedContinuation<APIError?, Never>] = []
-  private var interruptionWaiter: CheckedContinuation<ClientError?, Never>?
-  private var loss = ClientError.closed
-  /// Commands are held back, because the node has refused one or the gateway is moving.
-  private var isPaused = false
-  /// The newest connection whose node the gateway has left.
-  private var left: Int?
-  /// The connection that takes over, while the gateway moves.
-  private var successor: Successor?
-  /// The entries that the current connection repeats from the one before.
-  private var overlap: EntryOverlap?
-  /// The last entry that was received, and whether more of it follows.
-  private var lastEntry = (dot: Dot.none, isTruncated: false)
 
-  private(set) var followers: [any AccountFollower] = []
+  private(set) var followers: [any AccountFollower] = [] { didSet { countFollowed() } }
   /// Streams that also receive the tentative states of orders.
-  private(set) var watchers: [any OrderWatcher] = []
+  private(set) var watchers: [any OrderWatcher] = [] { didSet { countFollowed() } }
+  private(set) var isFollowed = false
   /// News that is held back until the instrument of an entry is known.
   var unreported: [AccountNews] = []
   /// The subscription to the account's money. It begins with the first follower, since it costs the node time.
-  var funds: FundsSubscription?
+  var funds: FundsFollower?
 
   /// Everything up to here is final, and was received before the last tick.
   var finalStamp = Stamp.zero
@@ -65,219 +46,114 @@ final class AccountSession: @unchecked Sendable {
   private var tentative: [Dot: Submission] = [:]
   /// The first tentative order with each client order id. Later ones repeat it.
   private var firstTentative: [ClientOrderID: Dot] = [:]
-  /// Orders that hold funds back, and that the node has not answered yet.
+  /// The current node has not answered them yet.
   private var unanswered: [ObjectIdentifier: Submission] = [:]
   /// The commands of this turn of the event loop. They count as sent, and go to the connection in one call.
-  private var outgoing: (client: RialtoClient, connection: Int, submissions: [Submission])?
-  /// Waits for the next connection.
-  private(set) var unsent: [Submission] = []
+  private var outgoing: [Submission] = []
   private(set) var counts = Counts()
   private var countsAtTick = Counts()
 
   /// Totals since the session began.
   struct Counts {
     var submissions: UInt64 = 0
-    /// Attempts to submit, and those that have an outcome.
-    var sent: UInt64 = 0
-    var answered: UInt64 = 0
     var entries: UInt64 = 0
   }
 
   init(_ account: AccountID, _ sessions: AccountSessions) {
     self.account = account
     self.sessions = sessions
+    lane = sessions.upstream.connection.open(account) { [self] in
+      take($0)
+    } onEvent: { [self] in
+      take($0)
+    }
   }
 
-  // MARK: Connection
+  // MARK: Life cycle
+
+  /// Nil once the session is closed.
+  var client: RialtoClient? { lane?.client }
+  var isReady: Bool { phase == .ready }
 
   /// Resumes `waiter` when the session is ready, or with the reason why it cannot be.
   func whenReady(_ waiter: CheckedContinuation<APIError?, Never>) {
-    if isReady { return waiter.resume(returning: nil) }
-    if isClosed { return waiter.resume(returning: .closing) }
-    readyWaiters.append(waiter)
-  }
-
-  /// Resumes `waiter` with the error when the connection is lost, or with nil when the session is paused.
-  func whenInterrupted(_ waiter: CheckedContinuation<ClientError?, Never>) {
-    if client == nil { return waiter.resume(returning: loss) }
-    if isPaused { waiter.resume(returning: nil) } else { interruptionWaiter = waiter }
-  }
-
-  func begin(_ client: RialtoClient) {
-    if !isClosed { self.client = client }
-    wasReady = false
-  }
-
-  private func becomeReady() {
-    book = AccountBook(opening)
-    opening = []
-    (isReady, wasReady) = (true, true)
-    resumeReadyWaiters(nil)
-    sendUnsent()
-  }
-
-  private func sendUnsent() {
-    for submission in exchange(&unsent, with: []).sorted(by: { $0.number < $1.number }) { send(submission) }
-  }
-
-  func resumeReadyWaiters(_ error: APIError?) {
-    for waiter in readyWaiters { waiter.resume(returning: error) }
-    readyWaiters = []
-  }
-
-  /// Queues the commands that were not final, to be sent again. Client order ids keep orders from executing twice.
-  func loseConnection(_ error: ClientError) {
-    connection = (successor?.connection ?? connection) + 1
-    (client, successor, overlap, funds) = (nil, nil, nil, nil)
-    (isReady, isPaused, lastEntry) = (false, false, (.none, false))
-    book = AccountBook()
-    opening = []
-    finalStamp = .zero
-    loseFollowers()
-    requeueAwaited()
-    (tentative, firstTentative) = ([:], [:])
-    loss = error
-    interruptionWaiter.take()?.resume(returning: error)
-  }
-
-  private func requeueAwaited() {
-    for (dot, submission) in tentative where submission.isAwaited {
-      _ = removeTentative(dot)
-      submission.wasSentBefore = true
-      unsent.append(submission)
+    switch phase {
+    case .opening, .moving: readyWaiters.append(waiter)
+    case .ready: waiter.resume(returning: nil)
+    case .closed: waiter.resume(returning: .closing)
     }
   }
 
-  func close() {
-    guard !isClosed else { return }
-    isClosed = true
-    resumeReadyWaiters(.closing)
-    loseConnection(.closed)
-    giveUpUnsent { _ in true }
-  }
+  func close() { take(.ended(.closed)) }
 
-  private func giveUpUnsent(where isOver: (Submission) -> Bool) {
-    for submission in unsent where isOver(submission) {
-      submission.refuse(.unavailable("No node is reachable."))
+  private func take(_ event: AccountFeedEvent) {
+    for action in phase.take(event) {
+      switch action {
+      case .loseFollowers: loseFollowers()
+      case .replaceOrders(let orders, let through):
+        (book, changed, finalStamp, openings) = (AccountBook(orders), max(changed, through), .zero, openings + 1)
+      case .apply(let entries): for entry in entries { take(entry) }
+      case .dropTentative(let areVoid):
+        for (dot, submission) in tentative where submission.isAwaited || !areVoid || !sessions.listsVoidOrders {
+          _ = removeTentative(dot)
+          // The lane sends it again.
+          if submission.isAwaited { unanswered[ObjectIdentifier(submission)] = submission }
+        }
+      case .admitRequests: for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: nil) }
+      case .close(let error):
+        let refusal = error == .closed ? .closing : sessions.upstream.unreachable(error.cause)
+        for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: refusal) }
+        lane.take()?.close()
+        sessions.remove(self)
+      }
     }
-    unsent.removeAll { !$0.isAwaited }
-  }
-
-  // MARK: Moving
-
-  /// Holds commands back until `resume`, `completeMove` or the next connection.
-  private func pause() {
-    isPaused = true
-    interruptionWaiter.take()?.resume(returning: nil)
-  }
-
-  func resume() {
-    isPaused = mustMove
-    sendUnsent()
-  }
-
-  /// The gateway has left the node of this connection.
-  func leave(_ connection: Int) {
-    left = max(left ?? connection, connection)
-    if mustMove { pause() }
-  }
-
-  var mustMove: Bool { left == connection }
-
-  /// - Returns: the number of the connection that will take over.
-  func beginMove() -> Int {
-    successor = Successor(connection: connection + 1)
-    noteFormerNode()
-    return connection + 1
-  }
-
-  private func noteFormerNode() { sessions.trading?.marketData.assumeIsolated { $0.noteFormerNode(at: changed) } }
-
-  /// The stamp that the old node must reach: then its entries meet the successor's, and its commands are final or void.
-  /// - Returns: nil until the successor has subscribed and the old node has answered all commands.
-  /// - Throws: if the move has failed.
-  func stampToMove(to connection: Int) throws(ClientError) -> Stamp? {
-    guard let successor, successor.connection == connection else { throw loss }
-    guard isReady, let start = successor.start, counts.answered == counts.sent else { return nil }
-    return tentative.values.reduce(max(start, changed)) { max($0, $1.acceptance?.stamp ?? .zero) }
-  }
-
-  /// Continues on the successor, without a gap or a repeat for followers. Void commands that a client waits for are
-  /// sent again. Void orders that were answered stay listed until the old node has resubmitted or rejected them.
-  /// - Precondition: all entries up to `stamp`, from `stampToMove`, have been received.
-  func completeMove(to client: RialtoClient, _ number: Int, through stamp: Stamp) throws(ClientError) {
-    guard let next = successor, next.connection == number, !lastEntry.isTruncated else { throw .closed }
-    (self.client, connection, successor) = (client, number, nil)
-    overlap = EntryOverlap(stamp: max(stamp, changed), last: lastEntry.dot)
-    if !watchers.isEmpty { client.setUpdates(true) }
-    for entry in next.entries { take(entry) }
-    let earlier = exchange(&funds, with: next.funds)
-    funds?.follow(earlier)
-    // The first follower came during the move.
-    if funds == nil, client.keepsMoney, !followers.isEmpty { loseFollowers() }
-    for update in next.fundsUpdates { if let news = funds?.news(in: update) { notifyFollowers(.funds(news)) } }
-    requeueAwaited()
-    resume()
   }
 
   // MARK: Sending
 
   /// Why no new order can be taken; nil if one can.
   var refusal: APIError? {
-    if tentative.count >= Self.tentativeMax { return .unavailable("Too many orders of the account are not final yet.") }
+    if tentative.count + unanswered.count >= Self.tentativeMax {
+      return .unavailable("Too many orders of the account are not final yet.")
+    }
     if book.orders.count >= Self.openOrdersMax { return .unavailable("The account has too many open orders.") }
     return nil
   }
 
   func send(_ submission: Submission) {
-    guard !isClosed else { return submission.refuse(.closing) }
-    if submission.number == 0 {
-      counts.submissions += 1
-      submission.number = counts.submissions
-    }
-    guard isReady, !isPaused, let client else { return unsent.append(submission) }
-    counts.sent += 1
-    if submission.hold != (0, 0) { unanswered[ObjectIdentifier(submission)] = submission }
-    if outgoing?.connection != connection {
-      flush()
-      outgoing = (client, connection, [])
-      sessions.loop.execute { [self] in flush() }
-    }
-    outgoing?.submissions.append(submission)
+    counts.submissions += 1
+    submission.number = counts.submissions
+    unanswered[ObjectIdentifier(submission)] = submission
+    if outgoing.isEmpty { sessions.loop.execute { [self] in flush() } }
+    outgoing.append(submission)
   }
 
   /// Writes the commands of this turn before its end, if they are many. The nodes then work on them while the gateway
   /// reads more; otherwise each side would wait for the other.
   /// - Precondition: not called from a callback of the connection.
   func sendEarlyIfMany() {
-    guard let client = outgoing?.client, outgoing?.submissions.count ?? 0 >= Self.outgoingMax else { return }
+    guard outgoing.count >= Self.outgoingMax else { return }
     flush()
-    client.writeNow()
+    lane?.writeNow()
   }
 
   private func flush() {
-    guard let (client, connection, submissions) = outgoing.take() else { return }
-    client.submit(submissions.map(\.command)) { [self] in take($1, submissions[$0], connection) }
+    let submissions = exchange(&outgoing, with: [])
+    guard let lane, !submissions.isEmpty else {
+      for submission in submissions { submission.refuse(.unavailable("No node is reachable.")) }
+      return
+    }
+    let waiter = FinalityWaiter(
+      awaits: { submissions[$0].isAwaited }, noteRepeat: { submissions[$0].wasSentBefore = true })
+    lane.submit(submissions.map(\.command), for: waiter) { [self] in take($1, submissions[$0]) }
   }
 
-  private func take(_ outcome: Outcome, _ submission: Submission, _ connection: Int) {
-    let isCurrent = connection == self.connection
-    counts.answered += 1
+  private func take(_ outcome: Outcome, _ submission: Submission) {
     unanswered[ObjectIdentifier(submission)] = nil
     switch outcome {
-    case .accepted(let acceptance) where isCurrent: take(acceptance, submission)
-    case .refused(let refusal):
-      submission.refusals += 1
-      guard refusal.mayBeTakenElsewhere, submission.refusals < sessions.attemptsMax else {
-        return submission.refuse(.refused(refusal))
-      }
-      if isCurrent { pause() }
-      send(submission)
-    case .unknown(.timedOut): submission.end(.failed(.timeout))
-    case .accepted, .unknown:
-      submission.wasSentBefore = true
-      // While a connection ends it seems ready.
-      if isCurrent { unsent.append(submission) } else { send(submission) }
+    case .accepted(let acceptance): take(acceptance, submission)
+    case .refused(let refusal): submission.refuse(.refused(refusal))
+    case .unknown: submission.end(.failed(.timeout))
     }
   }
 
@@ -312,36 +188,7 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: Updates from the node
 
-  func take(_ result: Result<[UInt8], ClientError>, _ connection: Int) {
-    do {
-      if connection == successor?.connection { try successor?.take(try AccountUpdate(bytes: try result.get())) }
-      guard connection == self.connection else { return }
-      switch try AccountUpdate(bytes: try result.get()) {
-      case .open(let orders, let isTruncated, _, let through):
-        opening += orders
-        changed = max(changed, through)
-        if !isTruncated { becomeReady() }
-      case .entries(let entries): for entry in entries { take(entry) }
-      }
-    } catch {
-      loseConnection(error as? ClientError ?? .protocolViolation("\(error)"))
-    }
-  }
-
-  func take(funds result: Result<[UInt8], ClientError>, _ connection: Int) {
-    do {
-      if connection == successor?.connection { try successor?.take(try FundsUpdate(bytes: try result.get())) }
-      guard connection == self.connection else { return }
-      let update = try FundsUpdate(bytes: try result.get())
-      if let news = funds?.take(update) { notifyFollowers(.funds(news)) }
-    } catch {
-      loseConnection(error as? ClientError ?? .protocolViolation("\(error)"))
-    }
-  }
-
   private func take(_ received: AccountEntry) {
-    if overlap?.contains(received) == true { return }
-    overlap = nil
     var entry = received
     // The entry's own order may expire at once, if it was void and comes again after its date.
     func isOld(_ event: AccountEvent) -> Bool {
@@ -350,8 +197,7 @@ final class AccountSession: @unchecked Sendable {
     if entry.events.contains(where: isOld) { entry.events.removeAll(where: isOld) }
     counts.entries += 1
     sessions.isFinalityStopped = false
-    (changed, lastEntry) = (entry.stamp, (entry.entry, entry.isTruncated))
-    if successor != nil { noteFormerNode() }
+    changed = entry.stamp
     for event in entry.events { book.take(event) }
     let submission = entry.isTruncated ? tentative[entry.entry] : removeTentative(entry.entry)
     if isFollowed {
@@ -366,8 +212,7 @@ final class AccountSession: @unchecked Sendable {
   }
 
   /// Handles tentative states, and entries that were dropped from a sealed log. `AccountUpdate` brings all the rest.
-  func take(_ updates: [OrderUpdate], _ connection: Int) {
-    guard connection == self.connection else { return }
+  private func take(_ updates: [OrderUpdate]) {
     for update in updates {
       let (isCutOff, isCorrection) = (update.rejectCause == .sealed, update.flags.contains(.correction))
       if !watchers.isEmpty, isCutOff || isCorrection || !update.flags.contains(.final),
@@ -388,7 +233,11 @@ final class AccountSession: @unchecked Sendable {
     followers.removeAll { $0 === sink }
   }
 
-  private var isFollowed: Bool { !followers.isEmpty || !watchers.isEmpty }
+  private func countFollowed() {
+    guard isFollowed == (followers.isEmpty && watchers.isEmpty) else { return }
+    isFollowed.toggle()
+    sessions.followed += isFollowed ? 1 : -1
+  }
 
   /// Tentative updates cost the node time, so it sends them only while somebody watches.
   func watch(_ stream: any OrderWatcher) {
@@ -414,6 +263,7 @@ final class AccountSession: @unchecked Sendable {
   /// Disconnects all followers, since they would miss events.
   func loseFollowers() {
     unreported = []
+    funds.take()?.cancel()
     for follower in exchange(&followers, with: []) { follower.lose() }
     for stream in watchers { stream.close() }
   }
@@ -438,7 +288,7 @@ final class AccountSession: @unchecked Sendable {
   var ordersInFlight: [Submission] {
     var seen: Set<ClientOrderID> = []
     // If several orders share an id, any one of them may take effect.
-    return (Array(tentative.values) + unanswered.values + unsent).sorted { $0.hold > $1.hold }.filter { submission in
+    return (Array(tentative.values) + unanswered.values).sorted { $0.hold > $1.hold }.filter { submission in
       submission.clientOrderID.map { book[.client($0)] == nil && seen.insert($0).inserted } ?? false
     }
   }
@@ -460,9 +310,14 @@ final class AccountSession: @unchecked Sendable {
   /// Called every `AccountSessions.tickMilliseconds`.
   /// - Returns: whether a command has waited for a whole tick, or waits while nothing becomes final.
   func tick(_ now: Int64) -> Bool {
-    giveUpUnsent { $0.deadlineMilliseconds <= now }
     let before = exchange(&countsAtTick, with: counts)
-    return counts.answered < before.sent
+    guard !tentative.isEmpty || !unanswered.isEmpty else { return false }
+    // The book rejects a void order that comes again so late.
+    let oldest = now - Int64(Limits.clientOrderIDWindowMilliseconds)
+    for (dot, submission) in tentative where submission.deadlineMilliseconds < oldest && !sessions.isFinalityStopped {
+      _ = removeTentative(dot)
+    }
+    return unanswered.values.contains { $0.number <= before.submissions }
       || tentative.values.contains {
         $0.isAwaited && ($0.number <= before.submissions || counts.entries == before.entries)
       }
@@ -481,5 +336,5 @@ final class AccountSession: @unchecked Sendable {
   }
 
   /// Whether it can be closed without affecting a client.
-  var isIdle: Bool { tentative.isEmpty && unsent.isEmpty && readyWaiters.isEmpty && !isFollowed }
+  var isIdle: Bool { tentative.isEmpty && unanswered.isEmpty && readyWaiters.isEmpty && !isFollowed }
 }

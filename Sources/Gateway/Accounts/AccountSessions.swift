@@ -5,8 +5,8 @@ import RialtoClient
 ///
 /// Belongs to the gateway's event loop.
 final class AccountSessions: @unchecked Sendable {
-  /// Each has a connection. At the limit the longest idle one is closed; if none is idle, new ones are refused.
-  static let sessionsMax = 512
+  /// Followers may fill only so many eighths of the sessions, so that a customer can always cancel.
+  private static let followedEighthsMax = 7
   /// A session is closed after this long without a request.
   static let idleMillisecondsMax: Int64 = 300_000
   static let tickMilliseconds: Int64 = 250
@@ -14,8 +14,12 @@ final class AccountSessions: @unchecked Sendable {
   private static let timerMilliseconds: Int64 = 16
 
   private(set) weak var trading: Trading?
-  /// How often a command or a connection is tried before its client is refused.
-  let attemptsMax: Int
+  let upstream: Upstream
+  /// Whether an answered order stays listed after a move has shown that it is void. The gateway's own node is alive,
+  /// and will resubmit or reject it.
+  let listsVoidOrders: Bool
+  /// How many sessions have a follower or a watcher.
+  var followed = 0
   private(set) var all: [AccountID: AccountSession] = [:]
   /// No majority is connected: nothing is worth waiting for.
   var isFinalityStopped = false
@@ -26,9 +30,8 @@ final class AccountSessions: @unchecked Sendable {
   /// The last generated client order id. Its upper half tells gateways apart, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
-  init(_ loop: any EventLoop, attemptsMax: Int) {
-    self.loop = loop
-    self.attemptsMax = attemptsMax
+  init(_ loop: any EventLoop, _ upstream: Upstream, listsVoidOrders: Bool) {
+    (self.loop, self.upstream, self.listsVoidOrders) = (loop, upstream, listsVoidOrders)
   }
 
   func makeClientOrderID() -> ClientOrderID {
@@ -44,13 +47,19 @@ final class AccountSessions: @unchecked Sendable {
 
   // MARK: Sessions
 
-  /// - Throws: `unavailable` if there are too many.
+  func checkRoom(toFollow session: AccountSession) throws(APIError) {
+    guard !session.isFollowed, followed >= upstream.connection.accountsMax / 8 * Self.followedEighthsMax else { return }
+    throw .unavailable("Too many accounts are followed at this gateway.")
+  }
+
+  /// At the limit it closes the session that has been idle longest.
+  /// - Throws: `unavailable` if none is idle.
   func add(_ account: AccountID, of trading: Trading) throws(APIError) -> AccountSession {
     self.trading = trading
-    if all.count >= Self.sessionsMax {
+    if all.count >= upstream.connection.accountsMax {
       let idle = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
       guard let idle else { throw .unavailable("Too many accounts are in use.") }
-      close(idle)
+      idle.close()
     }
     let session = AccountSession(account, self)
     all[account] = session
@@ -63,8 +72,7 @@ final class AccountSessions: @unchecked Sendable {
     return session
   }
 
-  func close(_ session: AccountSession) {
-    session.close()
+  func remove(_ session: AccountSession) {
     guard all[session.account] === session else { return }
     all[session.account] = nil
     if all.isEmpty {
@@ -86,14 +94,14 @@ final class AccountSessions: @unchecked Sendable {
     }
   }
 
-  /// - Returns: a session in which a request has waited for long.
-  func tick() -> AccountSession? {
+  /// - Returns: whether a request has waited for long.
+  func tick() -> Bool {
     let now = Uptime.milliseconds
-    var stuck: AccountSession?
-    for session in Array(all.values) {
-      if session.tick(now) { stuck = session }
-      if session.isIdle, now - session.lastUsedMilliseconds > Self.idleMillisecondsMax { close(session) }
+    var isStuck = false
+    for session in all.values {
+      if session.tick(now) { isStuck = true }
+      if now - session.lastUsedMilliseconds > Self.idleMillisecondsMax, session.isIdle { session.close() }
     }
-    return stuck
+    return isStuck
   }
 }

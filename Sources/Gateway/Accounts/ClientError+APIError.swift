@@ -29,25 +29,4 @@ extension APIError {
 
 extension ClientError {
   var refusalCode: RequestRefusalCode? { if case .requestRefused(let refusal) = self { refusal.code } else { nil } }
-
-  var isLostConnection: Bool {
-    switch self {
-    case .connectionLost, .goodbye, .closed: true
-    case .connectFailed, .connectTimedOut, .refused, .timedOut, .requestRefused, .void, .protocolViolation,
-      .tooManyWaiting, .cancelled:
-      false
-    }
-  }
-}
-
-extension RequestRefusal {
-  /// Whether the cause is the node's state rather than the command.
-  var mayBeTakenElsewhere: Bool {
-    switch code {
-    case .notReady, .shuttingDown, .storage, .rebuilding: true
-    case .tailFull, .stampAhead, .malformed, .busy, .unknownSymbol, .notFound, .tooMany, .unsupported, .wrongAccount,
-      .timedOut, .notADemo:
-      false
-    }
-  }
 }

@@ -36,8 +36,6 @@ final class Submission: @unchecked Sendable {
   var wasSentBefore = false
   /// Its place among its session's commands, from 1; 0 until the session has it.
   var number: UInt64 = 0
-  /// How often a node refused it because of the state that it was in.
-  var refusals = 0
   /// The events received so far, if its entry arrives in parts.
   var events: [AccountEvent] = []
 

@@ -13,19 +13,12 @@ extension Trading {
   func sessionForFollower(_ account: AccountID) async throws(APIError) -> AccountSession {
     while true {
       let session = try await sessionWithBalances(account)
-      guard let client = session.client, client.keepsMoney, session.funds?.through == nil else { return session }
-      let connection = session.connection
-      do throws(ClientError) {
-        if session.funds == nil {
-          session.funds = FundsSubscription()
-          _ = try await client.follow(.funds) { session.take(funds: $0, connection) }
-        }
-        // The first update comes before this answer.
-        _ = try await client.funds()
-      } catch {
-        if session.connection == connection { session.loseConnection(error) }
-        throw APIError(reading: error)
-      }
+      try accounts.checkRoom(toFollow: session)
+      guard let client = session.client, client.keepsMoney else { return session }
+      let funds = session.funds ?? FundsFollower(client, for: session, self)
+      session.funds = funds
+      if let error = await funds.waitForStart() { throw APIError(reading: error) }
+      if session.funds === funds { return session }
     }
   }
 

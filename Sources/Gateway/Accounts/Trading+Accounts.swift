@@ -60,7 +60,7 @@ extension Trading {
     while true {
       let session = try await session(account)
       if session.book.isCounted { return session }
-      let connection = session.connection
+      let openings = session.openings
       session.beginCounting()
       try await marketData.synchronize(withInstruments: true)
       var (sums, last): ([AccountHolding], UInt64) = ([], 0)
@@ -68,8 +68,8 @@ extension Trading {
       if !catalog.markets.includingDelisted.allSatisfy(\.isFunded) {
         (sums, last) = try await ask(account) { (client) throws(ClientError) in try await client.holdings() }
       }
-      // After a reconnect the counting has to start again.
-      guard session.connection == connection else { continue }
+      // After missed entries the counting has to start again.
+      guard session.openings == openings, session.phase != .closed else { continue }
       guard session.count(sums, through: last) else { throw .timeout }
       return session
     }
@@ -88,13 +88,7 @@ extension Trading {
         && $0.detail.stamp.milliseconds <= window.until
     }
     let final = try await ask(account) { (client) throws(ClientError) in
-      do throws(ClientError) {
-        return try await client.finalOrders(of: market.dot, window)
-      } catch {
-        // A node of an earlier version lists by number only.
-        guard error.refusalCode == .unsupported else { throw error }
-        return try await client.finalOrders(of: market.dot, asked)
-      }
+      try await client.finalOrders(of: market.dot, client.features.contains(.ordersByTime) ? window : asked)
     }
     let known = Set(final.map(\.dot))
     // A repeat is not a separate order.

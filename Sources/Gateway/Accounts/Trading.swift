@@ -4,23 +4,24 @@ import RialtoClient
 actor Trading {
   let configuration: GatewayConfiguration
   let executor: LoopExecutor
-  let chooser: NodeChooser
+  let upstream: Upstream
   let marketData: MarketData
   let access: Access
   let accounts: AccountSessions
+  /// Asks the node why commands are late.
+  var examination: Task<Void, Never>?
 
   var catalog: MarketCatalog { marketData.catalog }
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
   init(
-    _ configuration: GatewayConfiguration, _ chooser: NodeChooser, _ marketData: MarketData, _ access: Access,
+    _ configuration: GatewayConfiguration, _ upstream: Upstream, _ marketData: MarketData, _ access: Access,
     on executor: LoopExecutor
   ) {
     (self.configuration, self.executor) = (configuration, executor)
-    (self.chooser, self.marketData, self.access) = (chooser, marketData, access)
-    accounts = AccountSessions(
-      executor.loop, attemptsMax: configuration.isInNode ? NodeChooser.writersMax : configuration.nodes.count)
+    (self.upstream, self.marketData, self.access) = (upstream, marketData, access)
+    accounts = AccountSessions(executor.loop, upstream, listsVoidOrders: configuration.isInNode)
   }
 
   /// Orders may become final there, whatever the last node said.

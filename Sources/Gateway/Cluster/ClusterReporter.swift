@@ -35,7 +35,7 @@ actor ClusterReporter {
   private static let actionsMax = 4
 
   private let executor: LoopExecutor
-  private let chooser: NodeChooser
+  private let upstream: Upstream
   private let marketData: MarketData
   /// The node in whose process the gateway runs.
   private let home: Address?
@@ -52,9 +52,9 @@ actor ClusterReporter {
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
   init(
-    _ configuration: GatewayConfiguration, _ chooser: NodeChooser, _ marketData: MarketData, on executor: LoopExecutor
+    _ configuration: GatewayConfiguration, _ upstream: Upstream, _ marketData: MarketData, on executor: LoopExecutor
   ) {
-    (self.chooser, self.marketData, self.executor) = (chooser, marketData, executor)
+    (self.upstream, self.marketData, self.executor) = (upstream, marketData, executor)
     home = configuration.isInNode ? configuration.nodes[0] : nil
     // A local cluster names its nodes. Their first addresses would stay as unreachable nodes after a restart.
     let seeds = configuration.demo == nil || configuration.isInNode ? configuration.nodes : []
@@ -65,7 +65,7 @@ actor ClusterReporter {
   var reportedAddress: Address { home ?? marketData.assumeIsolated { $0.node } }
 
   private func reportedNode() async -> RialtoClient? {
-    if let client = await marketData.client(at: home) { client } else { await chooser.homeClient() }
+    if let client = await marketData.client(at: home) { client } else { await upstream.connection.home() }
   }
 
   /// Queries the reported node.
@@ -74,7 +74,7 @@ actor ClusterReporter {
   ) async throws(APIError) -> Value {
     guard let client = await reportedNode() else {
       let refusal = await marketData.refusal
-      throw .notReady(chooser.fault?.text ?? refusal)
+      throw .notReady(upstream.fault?.text ?? refusal)
     }
     do { return try await question(client) } catch { throw .notReady("\(error)") }
   }

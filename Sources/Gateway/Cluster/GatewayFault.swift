@@ -31,12 +31,12 @@ enum GatewayFault: Sendable {
   }
 }
 
-extension NodeChooser {
+extension Upstream {
   /// The answer to a request that finds no node.
-  nonisolated func unreachable(_ reason: String) -> APIError {
+  func unreachable(_ reason: String) -> APIError {
     fault.map { .notReady($0.text) } ?? .unavailable(reason)
   }
 
   /// The error of the liveness probe; nil unless only a restart helps.
-  nonisolated var livenessError: APIError? { fault == .restored ? .notReady(GatewayFault.restored.text) : nil }
+  var livenessError: APIError? { fault == .restored ? .notReady(GatewayFault.restored.text) : nil }
 }

@@ -15,7 +15,7 @@ extension Gateway {
       return try await readiness()
     case ("live", 1):
       try expect(.GET)
-      if let error = chooser.livenessError { throw error }
+      if let error = upstream.livenessError { throw error }
       return Self.liveness
     case ("status", 1):
       try expect(.GET)
@@ -55,6 +55,8 @@ extension Gateway {
       try access.countRequest(of: connection.address)
       let key = try caller(request, names.contains("orders") ? .read : .anybody).key
       let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
+      try listener?.checkRoomToListen()
+      if let session { try trading.accounts.checkRoom(toFollow: session) }
       response = HTTPResponse(type: "text/event-stream", [])
       response["Cache-Control"] = "no-store"
       // nginx would hold events back until its buffer is full.

@@ -1,5 +1,6 @@
 import COpenSSL
 import NIOHTTP1
+import RialtoClient
 
 /// Upgrades of connections to WebSockets.
 extension Gateway {
@@ -14,8 +15,10 @@ extension Gateway {
     let parts = request.path.split(separator: "/").map(String.init)
     let query = Parameters(Form(request.query).pairs)
     let session: any SocketSession
+    var accounts: [AccountID] = []
     try access.countRequest(of: connection.address)
     if let reason = access.shortageForOrders { throw .unavailable(reason) }
+    try listener?.checkRoomToListen()
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
@@ -24,6 +27,7 @@ extension Gateway {
       names = names.map { $0.replacing(" ", with: "+") }
       if let name = names.first(where: Stream.isImpossible) { throw .noStream(name) }
       guard names.count <= StreamSession.streamsMax else { throw .invalid("streams") }
+      accounts = names.compactMap { access.listenKeys.owner(of: $0)?.account }
       session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
     case "ws-api" where parts == ["ws-api", "v3"]:
       try origins.check(request, status: 403)
@@ -34,13 +38,16 @@ extension Gateway {
     }
     let answer = Self.answer(to: try Self.handshakeKey(of: request))
     let unit = try request.timeUnit(ofSocket: query)
-    guard session is StreamSession, marketData.assumeIsolated({ $0.isResting }) else {
+    let wakesMarket = session is StreamSession && marketData.assumeIsolated { $0.isResting }
+    guard wakesMarket || !accounts.isEmpty else {
       return connection.upgrade(to: session, unit, answer: answer)
     }
-    // The client expects every event from the answer on, so the gateway must follow the market first.
+    // The client expects every event from the answer on, so the gateway must follow market and accounts first.
     connection.holdForUpgrade()
-    Task {
-      try? await marketData.synchronizeBooks()
+    Task { [accounts] in
+      if wakesMarket { try? await marketData.synchronizeBooks() }
+      // After a failure the socket tries again, and closes with the reason.
+      for account in accounts { if (try? await trading.sessionForFollower(account)) == nil { break } }
       connection.upgrade(to: session, unit, answer: answer)
     }
   }

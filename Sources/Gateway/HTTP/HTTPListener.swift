@@ -19,7 +19,8 @@ protocol ListenerConnection: AnyObject {
 final class HTTPListener: @unchecked Sendable {
   /// Further ones are closed as they come. A node beside the gateway needs files, too.
   private let connectionsMax = min(
-    ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2), HTTPListener.filesMax / 2)
+    ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2),
+    HTTPListener.filesMax - min(HTTPListener.filesMax / 2, 4_096))
   /// The limit on bytes queued for all slow clients together. Beyond it the connections with the most are closed.
   static let waitingBytesMax = ControlGroup.own.fit(512 * 1024 * 1024, parts: 8)
   /// The same near the memory limit.
@@ -37,6 +38,11 @@ final class HTTPListener: @unchecked Sendable {
   var date = HTTPDate.Clock()
 
   var connectionCount: Int { connections.count }
+
+  /// The last eighth of the connections is kept for requests, so that a customer can always cancel.
+  func checkRoomToListen() throws(APIError) {
+    if connections.count > connectionsMax / 8 * 7 { throw .unavailable("This gateway has too many sockets.") }
+  }
 
   func count(_ status: Int) { answers[status, default: 0] += 1 }
 

@@ -23,33 +23,13 @@ extension Trading {
     try await execute(as: account) { (client) throws(ClientError) in try await client.execute(command) }
   }
 
-  /// Sends a command over an account's connection. It tries another node only if the command has had no effect.
+  /// Sends a command on an account's lane.
   /// - Throws: -1007 if its outcome is unknown.
   func execute<Value: Sendable>(
     as account: AccountID, _ send: (RialtoClient) async throws(ClientError) -> Value
   ) async throws(APIError) -> Value {
-    var attempts = 0
-    while true {
-      let session = try await session(account)
-      guard let client = session.client else { continue }
-      do throws(ClientError) {
-        return try await send(client)
-      } catch {
-        attempts += 1
-        guard error.mayBeTakenElsewhere, attempts < accounts.attemptsMax else { throw APIError(executing: error) }
-      }
-      await chooser.review()
-      let end = Uptime.milliseconds + MarketData.nodeTimeoutMilliseconds
-      repeat { try? await Task.sleep(for: .milliseconds(10)) } while session.mustMove && Uptime.milliseconds < end
-    }
-  }
-}
-
-extension ClientError {
-  fileprivate var mayBeTakenElsewhere: Bool {
-    if case .requestRefused(let refusal) = self { return refusal.mayBeTakenElsewhere }
-    if case .void = self { return true }
-    return false
+    let client = try await client(of: account)
+    do { return try await send(client) } catch { throw APIError(executing: error) }
   }
 }
 

@@ -7,14 +7,11 @@ actor MarketData {
   /// How long a request waits for a node before it is refused.
   static let nodeTimeoutMilliseconds: Int64 = 2_000
   private static let reconnectMilliseconds: Int64 = 250
-  /// How long a request waits for a new node to reach what accounts saw at the one before.
-  private static let formerNodeMilliseconds: UInt64 = 500
 
   nonisolated let catalog = MarketCatalog()
   private let executor: LoopExecutor
-  private let chooser: NodeChooser
+  private let upstream: Upstream
   private let logger: Logger
-  private let nodeCount: Int
 
   /// Nil while the gateway looks for a node that answers.
   private(set) var client: RialtoClient?
@@ -24,9 +21,8 @@ actor MarketData {
   private(set) var node: Address
   /// Why there is none.
   private(set) var refusal = "No node has answered yet."
-  /// The last connection ended because the gateway chose another node.
+  /// A working lane has ended, and the next one has not failed yet.
   private var isMoving = false
-  private var stampOfFormerNode: Stamp?
   private var connectionTask: Task<Void, Never>?
   private var timer: RepeatedTask?
 
@@ -52,9 +48,9 @@ actor MarketData {
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
-  init(_ configuration: GatewayConfiguration, _ chooser: NodeChooser, on executor: LoopExecutor) {
-    (self.chooser, self.executor) = (chooser, executor)
-    (logger, node, nodeCount) = (configuration.logger, configuration.nodes[0], configuration.nodes.count)
+  init(_ configuration: GatewayConfiguration, _ upstream: Upstream, on executor: LoopExecutor) {
+    (self.upstream, self.executor) = (upstream, executor)
+    (logger, node) = (configuration.logger, configuration.nodes[0])
   }
 
   /// The book is empty if the node has not told one.
@@ -68,15 +64,14 @@ actor MarketData {
   // MARK: The connection
 
   var isRunning: Bool { connectionTask?.isCancelled == false }
-  var unreachable: APIError { chooser.unreachable(refusal) }
+  var unreachable: APIError { upstream.unreachable(refusal) }
 
   /// - Parameter address: nil for any node.
   func client(at address: Address?) -> RialtoClient? { address ?? node == node ? client : nil }
 
-  /// Connects to the chosen node in the background, and again whenever the connection ends.
+  /// Opens a lane in the background, and another whenever that ends.
   /// - Parameter onConnect: takes the id of the cluster, whenever a node has answered.
-  func start(onConnect: @escaping @Sendable (Hash256) async -> Void) async {
-    await chooser.start()
+  func start(onConnect: @escaping @Sendable (Hash256) async -> Void) {
     connectionTask = Task { await keepMarketConnected(onConnect) }
     let round = TimeAmount.milliseconds(Self.roundMilliseconds)
     timer = executor.loop.scheduleRepeatedTask(initialDelay: round, delay: round) { [weak self] _ in
@@ -88,42 +83,33 @@ actor MarketData {
   func stop() async {
     connectionTask?.cancel()
     timer?.cancel()
-    let client = self.client.take()
+    client = nil
     refusal = "This gateway is stopping."
     wakeCandleReaders()
-    await chooser.close()
-    await client?.close()
+    await upstream.connection.close()
     await connectionTask?.value
   }
 
   private func keepMarketConnected(_ onConnect: @Sendable (Hash256) async -> Void) async {
-    var attempts = 0
     while !Task.isCancelled {
-      attempts += 1
       let (ends, end) = AsyncStream.makeStream(of: ClientError.self)
       var reached: RialtoClient?
       do throws(ClientError) {
-        let (client, address) = try await chooser.connect(account: AccountID(0))
+        let client = try await upstream.connection.openLane()
         reached = client
         await onConnect(client.clusterID)
         try await followMarket(client, end)
-        (self.client, self.end, node, reached) = (client, end, address, nil)
-        logger.info("market connected", metadata: ["node": "\(address)"])
+        (self.client, self.end, node, reached) = (client, end, client.address, nil)
+        logger.info("market connected", metadata: ["node": "\(node)"])
         for await error in ends { throw error }
       } catch {
-        if refusal != "\(error)" { logger.info("market not connected", metadata: ["reason": "\(error)"]) }
-        refusal = "\(error)"
-        // Only the chooser closes the connection, when it has found a better node.
-        isMoving = error == .closed
+        if refusal != error.cause { logger.info("market not connected", metadata: ["reason": "\(error.cause)"]) }
+        (refusal, isMoving) = (error.cause, client != nil)
       }
       let ended = client.take() ?? reached
       tape.disconnect()
       await ended?.close()
-      if isMoving { continue }
-      await chooser.review(avoidsChosen: reached != nil)
-      if attempts % nodeCount == 0 {
-        try? await Task.sleep(for: .milliseconds(Self.reconnectMilliseconds))
-      }
+      if !isMoving { try? await Task.sleep(for: .milliseconds(Self.reconnectMilliseconds)) }
     }
   }
 
@@ -338,9 +324,6 @@ actor MarketData {
 
   // MARK: Up to now
 
-  /// Accounts saw this stamp at a node which the gateway is leaving. The market must not show less.
-  func noteFormerNode(at stamp: Stamp) { stampOfFormerNode = max(stampOfFormerNode ?? .zero, stamp) }
-
   /// - Throws: 503 and why, if there is no connection and the gateway is not just moving to another node.
   func connectedClient() async throws(APIError) -> RialtoClient {
     if isMoving, client == nil { try? await synchronize() }
@@ -396,9 +379,6 @@ actor MarketData {
           if wantsInstruments {
             wantsInstruments = false
             catalog.take(try await client.listings(level: .tentative))
-          }
-          if let stamp = stampOfFormerNode.take() {
-            _ = try await client.finalStamp(level: .atLeast(stamp, waitMilliseconds: Self.formerNodeMilliseconds))
           }
           await beginMarketDataIfNeeded(client)
           try await client.ping()

@@ -104,7 +104,7 @@ package final class ProbeServer: Sendable {
       return send(response)
     }
     if isLive {
-      if let error = state.withLock({ $0.gateway })?.chooser.livenessError { return send(HTTPResponse(error)) }
+      if let error = state.withLock({ $0.gateway })?.upstream.livenessError { return send(HTTPResponse(error)) }
       return send(HTTPResponse(200, Gateway.liveness))
     }
     let (gateway, reason) = state.withLock { state in

@@ -22,6 +22,8 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private var labelsUntil: NIODeadline? = .now() + .seconds(StreamSession.labelSeconds)
   /// By listen key.
   private var accounts: [String: AccountSink] = [:]
+  /// Ends once all of them deliver events.
+  private var beginning: Task<Void, Never>?
 
   init(_ address: ClientAddress, _ names: [String], isCombined: Bool) {
     self.address = address
@@ -122,9 +124,10 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       self?.isCombined == true ? event.wrapped(in: name) : event.frame
     }
     accounts[name] = sink
-    Task {
+    beginning = Task { [earlier = beginning] in
       // Without the account's events the client has to reconnect.
       do { try await sink.begin(gateway.trading) } catch { socket.close(.unknown(1013), "try again later") }
+      await earlier?.value
     }
   }
 
@@ -165,6 +168,16 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
         }
         result = .raw(isCombined ? "true" : "false")
       default: throw ControlError("unknown method")
+      }
+      guard !names.contains(where: Self.isWord) else {
+        // The client expects every report from the reply on.
+        follow(names, gateway)
+        Task { [beginning, id] in
+          await beginning?.value
+          gateway.assertIsolated()
+          reply("result", .raw("null"), id: id)
+        }
+        return
       }
       reply("result", result, id: id)
       // Clients discard events that arrive before this reply.

@@ -22,12 +22,14 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let candles = Features(rawValue: 1 << 7)
   /// The node knows requests about the cluster's account keys.
   package static let sharedKeys = Features(rawValue: 1 << 8)
+  /// The node serves many accounts on one connection, and resumes their streams.
+  package static let lanes = Features(rawValue: 1 << 9)
 
   /// Every client of this program names these.
   package static let client: Features = [.namesFeatures, .money]
   /// Every node of this program names these.
   package static let node: Features = [
-    .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys,
+    .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes,
   ]
 
   package let rawValue: UInt64

@@ -10,8 +10,6 @@ extension RialtoClient {
     ]
     return told.contains(feature)
   }
-
-  package static let reroutingName = Hello.reroutingName
 }
 
 extension NodeDialler {

@@ -1,5 +1,5 @@
+import DequeModule
 import NIOCore
-import Synchronization
 
 /// A call that a `CallRouter` may send more than once.
 protocol RoutedCall: AnyObject {
@@ -15,59 +15,43 @@ protocol RoutedCall: AnyObject {
   func giveUp(_ end: ClientError?)
 }
 
-/// Passes a reconnecting client's calls to its current connection, and keeps those that need another attempt.
+/// Passes one account's calls to its lane at the current node, and keeps those that need another attempt.
 ///
-/// Its state belongs to the event loop, which all of the client's connections share.
+/// Its state belongs to the event loop of its `MovingConnection`.
 final class CallRouter: @unchecked Sendable {
-  private static let tickMilliseconds: Int64 = 250
-  private static let ticksPerReview = 4
-
-  /// An element asks the supervisor to look at the node. It ends with the router.
-  let reviews: AsyncStream<Void>
-  let timeouts: ClientTimeouts
-  /// Why the last search found no node.
-  var lastFailure: String?
   /// Commands that the current connection has not answered yet.
   var commandsInFlight = 0
   /// The ticket of the newest command that a node has accepted, and the highest stamp that one has got.
   var accepted = (ticket: UInt64(0), stamp: Stamp.zero)
   /// Commands get later stamps than those that earlier nodes accepted, so that a move keeps their order.
   private(set) var stampFloor = Stamp.zero
+  /// The newest stamp that a node has told as final.
+  var toldStamp = Stamp.zero
   /// By id, the market subscriptions that every connection must have.
   var markets: [UInt64: RoutedMarket] = [:]
 
-  private let policy: ReconnectPolicy
-  private let loop: any EventLoop
+  private let account: AccountID
+  private let connection: MovingConnection
   private let updates: OwnUpdates
-  private let reviewRequests: AsyncStream<Void>.Continuation
-  private let latest: Mutex<NodeLink>
   private var inbox: Outbox?
   /// Nil between two nodes, and after the end.
-  private var connection: RialtoClient?
-  private var lostAt = NIODeadline.now()
+  private var lane: RialtoClient?
+  private var isOpeningLane = false
   private var queue: [any RoutedCall] = []
+  /// Those that a `FinalityWaiter` may still wait for.
+  private var awaited: Deque<RoutedSubmission> = []
   /// New commands join the queue, so that they overtake none that waits there.
   private var holdsCommands = false
-  /// The current node has refused a call since the supervisor last looked.
-  private var wasRefused = false
-  private var wantsUpdates = true
-  private var wantsRejections = false
-  private var nextTicket: UInt64 = 1
-  private var timer: RepeatedTask?
-  private var ticks = 0
+  private var wantsUpdates: Bool
+  private var wantsRejections: Bool
   private(set) var endReason: ClientError?
 
-  init(first: RialtoClient, policy: ReconnectPolicy, timeouts: ClientTimeouts, updates: OwnUpdates) {
-    (self.policy, self.timeouts, self.updates) = (policy, timeouts, updates)
-    loop = first.link.channel.eventLoop
-    latest = Mutex(first.link)
-    (reviews, reviewRequests) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-    inbox = Outbox(eventLoop: loop) { [weak self] in self?.drain() }
-    loop.execute {
-      self.adopt(first)
-      let tick = TimeAmount.milliseconds(Self.tickMilliseconds)
-      self.timer = self.loop.scheduleRepeatedTask(initialDelay: tick, delay: tick) { _ in self.tick() }
-    }
+  /// - Precondition: the connection has had a node.
+  init(_ account: AccountID, _ connection: MovingConnection, _ updates: OwnUpdates) {
+    (self.account, self.connection, self.updates) = (account, connection, updates)
+    (wantsUpdates, wantsRejections) = (!connection.isShared, connection.isShared)
+    inbox = Outbox(eventLoop: connection.loop) { [weak self] in self?.drain() }
+    if connection.isShared { connection.add(self) } else { connection.loop.execute { connection.add(self) } }
   }
 
   // MARK: From any thread
@@ -79,13 +63,12 @@ final class CallRouter: @unchecked Sendable {
   }
 
   /// The connection in use, or the last one.
-  var latestLink: NodeLink { latest.withLock { $0 } }
-
-  /// - Returns: nil if the event loop has been shut down.
-  @discardableResult
-  func onLoop<Value: Sendable>(_ body: @escaping @Sendable (CallRouter) -> Value) async -> Value? {
-    try? await loop.submit { body(self) }.get()
+  var latestLink: NodeLink {
+    guard let link = connection.latestLink else { preconditionFailure("the initialiser asks for one") }
+    return link
   }
+
+  var timeouts: ClientTimeouts { connection.dialler.timeouts }
 
   // MARK: Calls
 
@@ -104,10 +87,10 @@ final class CallRouter: @unchecked Sendable {
           reply.resolve(.failure(.requestRefused(RequestRefusal(.unsupported, text))))
         }
       case .ping(let reply): read(reply) { .ping($0) }
-      case .follow(let id, let content, let tell, let reply):
+      case .follow(let id, let request, let tell, let reply):
         read(reply) { attempt in
           // A feed that fails before it has begun is asked for again, and its reader learns nothing of that.
-          .follow(id: id, content, { if attempt.hasSucceeded { tell($0) } }, attempt)
+          .follow(id: id, request, { if attempt.hasSucceeded { tell($0) } }, attempt)
         }
       case .subscribe(let id, let symbol, let content, let mailbox, let reply):
         let market = RoutedMarket(id: id, symbol: symbol, content: content, mailbox: mailbox, reply, self)
@@ -132,27 +115,33 @@ final class CallRouter: @unchecked Sendable {
   }
 
   /// - Returns: the first of `count` consecutive tickets.
-  func takeTickets(_ count: Int) -> UInt64 {
-    defer { nextTicket += UInt64(count) }
-    return nextTicket
-  }
+  func takeTickets(_ count: Int) -> UInt64 { connection.takeTickets(count) }
 
   /// The deadline of a call that is made now.
   var deadline: NIODeadline { .now() + .milliseconds(timeouts.requestMilliseconds) }
 
-  /// The current connection, unless it has ended.
-  private var link: NodeLink? { connection.flatMap { $0.isClosed ? nil : $0.link } }
+  /// The current lane, unless it has ended.
+  var link: NodeLink? { lane.flatMap { $0.isClosed ? nil : $0.link } }
 
-  private func route(_ call: any RoutedCall) {
+  func route(_ call: any RoutedCall) {
     if let endReason { return call.giveUp(endReason) }
     guard let link, !(call.isCommand && holdsCommands) else { return queue.append(call) }
     call.send(on: link)
   }
 
+  func route(_ submission: RoutedSubmission, for waiter: FinalityWaiter) {
+    submission.waiter = waiter
+    while awaited.first?.isAwaited == false { awaited.removeFirst() }
+    awaited.append(submission)
+    route(submission)
+  }
+
   /// Whether another attempt may do better than the one that has failed so.
-  func mayRetry(after error: ClientError) -> Bool {
+  func mayRetry(_ call: any RoutedCall, after error: ClientError) -> Bool {
     guard endReason == nil else { return false }
+    if case .void = error { return connection.isShared }
     guard case .requestRefused(let refusal) = error else { return error.isLoss }
+    guard call.ticket >= connection.ticketMin else { return false }
     return refusal.blamesNode || refusal.code == .stampAhead && stampFloor != .zero && isNewConnection
   }
 
@@ -163,28 +152,35 @@ final class CallRouter: @unchecked Sendable {
   func requeue(_ call: any RoutedCall, after error: ClientError) {
     queue.append(call)
     if call.isCommand { holdsCommands = true }
-    if !error.isLoss { wasRefused = true }
-    reviewRequests.yield()
+    connection.noteFailure(error)
   }
+
+  /// Whether it needs a `retry`.
+  var isWaiting: Bool { holdsCommands || !queue.isEmpty || lane == nil }
 
   /// Sends the queue again, in the order of the calls. Commands wait until the earlier ones are answered.
   func retry() {
-    expire()
-    guard link != nil else {
-      reviewRequests.yield()
-      return
+    guard isWaiting, endReason == nil else { return }
+    tick(.now())
+    guard let node = connection.node else {
+      return giveUp(connection.lastFailure.map { .connectionLost(reason: $0) }) { $0.ticket < connection.ticketMin }
     }
+    guard lane != nil else { return openLane(at: node) }
     if commandsInFlight == 0 { holdsCommands = false }
     for call in exchange(&queue, with: []).sorted(by: { $0.ticket < $1.ticket }) { route(call) }
-    if holdsCommands { reviewRequests.yield() }
+    if holdsCommands { connection.requestReview() }
   }
 
-  private func expire() {
-    let now = NIODeadline.now()
-    let late = queue.filter { $0.deadline <= now }
-    guard !late.isEmpty else { return }
-    queue.removeAll { $0.deadline <= now }
-    for call in late.sorted(by: { $0.ticket < $1.ticket }) { call.giveUp(nil) }
+  func tick(_ now: NIODeadline) {
+    if !awaited.isEmpty { awaited = Deque(awaited.lazy.filter(\.isAwaited)) }
+    giveUp(nil) { $0.deadline <= now }
+  }
+
+  private func giveUp(_ end: ClientError?, where isOver: (any RoutedCall) -> Bool) {
+    let over = queue.filter(isOver)
+    guard !over.isEmpty else { return }
+    queue.removeAll(where: isOver)
+    for call in over.sorted(by: { $0.ticket < $1.ticket }) { call.giveUp(end) }
   }
 
   /// The refusal of a command that no node has seen.
@@ -193,61 +189,57 @@ final class CallRouter: @unchecked Sendable {
     return RequestRefusal(.notReady, "the command was not sent: \(end == .closed ? "the client was closed" : cause)")
   }
 
-  // MARK: Connections
-
-  /// The connection, and whether calls were refused or still wait; nil after the end.
-  var situation: (RialtoClient?, Bool)? {
-    noticeLoss()
-    guard endReason == nil else { return nil }
-    return (connection, exchange(&wasRefused, with: false) || holdsCommands || !queue.isEmpty)
-  }
+  // MARK: Moving
 
   /// Stops sending commands.
-  /// - Returns: whether all that were sent are answered.
-  func holdCommands() -> Bool {
+  /// - Returns: whether all that were sent are answered and, with `untilFinal`, no longer awaited.
+  func holdCommands(untilFinal: Bool) -> Bool {
     holdsCommands = true
-    return commandsInFlight == 0
+    return commandsInFlight == 0 && !(untilFinal && awaited.contains { $0.ticket <= accepted.ticket && $0.isAwaited })
   }
 
-  func move(to next: RialtoClient, because reason: String) {
-    guard endReason == nil else { return }
-    link?.end(.connectionLost(reason: "the client left \(latestLink.welcome.nodeName) (\(reason))"))
-    noticeLoss()
-    adopt(next)
-    if !wantsUpdates || wantsRejections {
-      if wantsRejections { _ = next.link.outbox.put(.ownRejections(Reply())) }
-      _ = next.link.outbox.put(.ownUpdates(wantsUpdates))
+  /// Holds commands back until `endCatchingUp`.
+  func beginCatchingUp() { (holdsCommands, commandsInFlight) = (true, commandsInFlight + 1) }
+
+  func endCatchingUp(hasSucceeded: Bool) {
+    commandsInFlight -= 1
+    if hasSucceeded { retry() }
+  }
+
+  private func openLane(at node: RialtoClient) {
+    guard connection.isShared else { return attach(node) }
+    guard !exchange(&isOpeningLane, with: true) else { return }
+    node.link.openLane(for: account, connection.dialler, onUpdates: { [updates] in updates.take($0) }) {
+      [self] result in
+      isOpeningLane = false
+      switch result {
+      case .success(let opened): if endReason == nil { attach(opened) }
+      case .failure(.refused(let refusal)) where refusal.code != .notReady: end(.refused(refusal))
+      case .failure: connection.requestReview()
+      }
     }
-    policy.onEvent?(.reconnected(next.address))
-    retry()
   }
 
-  private func adopt(_ next: RialtoClient) {
+  private func attach(_ next: RialtoClient) {
+    (lane, stampFloor) = (next, accepted.stamp)
     let link = next.link
-    (connection, stampFloor, wasRefused, lastFailure) = (next, accepted.stamp, false, nil)
-    latest.withLock { $0 = link }
-    link.channel.closeFuture.whenComplete { [weak self] _ in self?.noticeLoss() }
-  }
-
-  private func noticeLoss() {
-    guard let link = connection?.link, let error = link.outbox.endReason else { return }
-    (connection, lostAt) = (nil, .now())
-    updates.renew()
-    policy.onEvent?(.disconnected(link.address, error))
-    reviewRequests.yield()
-  }
-
-  private func tick() {
-    expire()
-    ticks += 1
-    if ticks % Self.ticksPerReview == 0 { reviewRequests.yield() }
-    guard connection == nil, let limit = policy.giveUpAfterMilliseconds, .now() - lostAt >= .milliseconds(limit) else {
-      return
+    if !wantsUpdates || wantsRejections {
+      if wantsRejections { _ = link.outbox.put(.ownRejections(Reply())) }
+      _ = link.outbox.put(.ownUpdates(wantsUpdates))
     }
-    let cause = lastFailure.map { " (\($0))" } ?? ""
-    let error = ClientError.connectionLost(reason: "no node of the cluster was reached for \(limit) ms\(cause)")
-    end(error)
-    policy.onEvent?(.gaveUp(error))
+    retry()
+    link.ended.whenComplete { [weak self] _ in
+      if let error = self?.lane?.link.outbox.endReason { self?.detach(error) }
+    }
+  }
+
+  /// Ends the lane, and queues what must be sent again on the next one.
+  func detach(_ error: ClientError) {
+    guard let link = lane.take()?.link else { return }
+    link.end(error)
+    for submission in awaited { submission.doubtAccepted(error) }
+    updates.renew()
+    connection.requestReview()
   }
 
   /// Ends the client and everything that waits for it; acts once.
@@ -255,11 +247,11 @@ final class CallRouter: @unchecked Sendable {
     guard endReason == nil else { return }
     endReason = error
     outbox.end(error)
-    timer.take()?.cancel()
-    connection.take()?.link.end(error)
-    for call in exchange(&queue, with: []).sorted(by: { $0.ticket < $1.ticket }) { call.giveUp(error) }
+    connection.remove(self, error)
+    lane.take()?.link.end(error)
+    for submission in exchange(&awaited, with: []) { submission.doubtAccepted(error) }
+    giveUp(error) { _ in true }
     drain()
     updates.finish()
-    reviewRequests.finish()
   }
 }

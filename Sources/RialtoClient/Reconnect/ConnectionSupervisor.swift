@@ -1,77 +1,134 @@
-/// Watches a reconnecting client's node, and gives its router a better one when that fails.
-struct ConnectionSupervisor: Sendable {
+/// Watches the node of a `MovingConnection`, and moves the connection to a better one when that fails.
+actor ConnectionSupervisor {
   /// A node that is being left has this long to answer the commands that it has. It holds them for up to 3 s.
-  private static let drainMillisecondsMax = 4_000
+  private static let drainMillisecondsMax: Int64 = 4_000
   /// After this many rounds of refusals, a node is left although its status says that it is ready.
   private static let refusedRoundsMax = 2
+  /// The pauses of a shared connection stop growing after so many attempts, at 320 ms.
+  private static let sharedAttemptsMax = 4
 
-  let router: CallRouter
-  let addresses: [Address]
-  let policy: ReconnectPolicy
-  let connect: NodeSearch.Connect
+  private let connection: MovingConnection
+  private let nodes: KnownNodes
+  /// Set for a shared connection: see `SharedConnection.init`.
+  private let patienceMilliseconds: Int64?
+  private let onMove: @Sendable (_ from: Address, _ to: Address, _ reason: String) -> Void
+  private var running: Task<Bool, Never>?
+  /// How often the node has refused calls although it says that it is ready.
+  private var refusedRounds = 0
+  private var troubleBegan: ContinuousClock.Instant?
+  private var isStopped = false
 
-  /// Ends with the router.
+  init(
+    _ connection: MovingConnection, _ nodes: KnownNodes, patienceMilliseconds: Int64? = nil,
+    onMove: @escaping @Sendable (Address, Address, String) -> Void = { _, _, _ in }
+  ) {
+    (self.connection, self.nodes) = (connection, nodes)
+    (self.patienceMilliseconds, self.onMove) = (patienceMilliseconds, onMove)
+  }
+
+  private var silenceMilliseconds: Int64 { connection.policy.silenceMilliseconds }
+
+  /// Ends with the connection.
   func run() async {
-    var (attempts, refusedRounds) = (0, 0)
-    for await _ in router.reviews {
-      if await review(&refusedRounds) {
-        (attempts, refusedRounds) = (0, 0)
+    var attempts = 0
+    for await _ in connection.reviews {
+      if await review() {
+        attempts = 0
         continue
       }
       try? await Task.sleep(for: ReconnectPolicy.pause(afterAttempts: attempts))
-      attempts += 1
-      await router.onLoop { $0.retry() }
+      if !connection.isShared || attempts < Self.sharedAttemptsMax { attempts += 1 }
+      await connection.onLoop { $0.retry() }
     }
   }
 
-  /// - Parameter refusedRounds: how often the node has refused calls although it says that it is ready.
+  /// Returns once no review runs, or will.
+  func stop() async {
+    isStopped = true
+    running?.cancel()
+    _ = await running?.value
+  }
+
+  /// Moves to a better node if one is needed. Calls that overlap share one review.
   /// - Returns: whether nothing was wrong. A move counts as an attempt, so that failing nodes are not tried in a rush.
-  private func review(_ refusedRounds: inout Int) async -> Bool {
-    guard let (current, wasRefused) = await router.onLoop({ $0.situation }) ?? nil else { return true }
-    var condition = NodeCondition(fitness: .silent)
-    if let current { condition = await .of(current, timeoutMilliseconds: policy.silenceMilliseconds) }
-    if condition.fitness == .ready || condition.observes, !wasRefused { return true }
-    if condition.fitness == .ready {
+  @discardableResult
+  func review() async -> Bool {
+    guard !isStopped else { return true }
+    let task = running ?? Task { await examine() }
+    running = task
+    return await task.value
+  }
+
+  private func examine() async -> Bool {
+    defer { running = nil }
+    guard let situation = await connection.onLoop({ $0.takeSituation() }) ?? nil else { return true }
+    let current = situation.node
+    var condition = NodeCondition(fitness: .silent, reason: "the connection failed")
+    if let current { condition = await .of(current, timeoutMilliseconds: silenceMilliseconds) }
+    if let home = await nodes.homeToReturn(from: current, condition) {
+      await move(to: home, from: condition)
+      return false
+    }
+    if condition.fitness == .ready || condition.observes && !connection.isShared, !situation.wasRefused {
+      if situation.isWaiting { return false }
+      if troubleBegan.take() != nil { await connection.onLoop { $0.ticketMin = 0 } }
+      refusedRounds = 0
+      return true
+    }
+    let began = troubleBegan ?? .now
+    troubleBegan = began
+    // One account's refusals must not move all accounts.
+    if condition.fitness == .ready, !connection.isShared {
       refusedRounds += 1
       guard refusedRounds > Self.refusedRoundsMax else { return false }
       condition = NodeCondition(fitness: .reads, reason: "it keeps refusing requests")
     }
     // A silent connection may be the only thing that is wrong with its node.
-    let findings = await search(except: condition.fitness == .silent ? nil : current?.address)
-    let isLost = current?.isClosed ?? true
-    guard let best = findings.best, best.condition.fitness > (isLost ? .silent : condition.fitness) else {
-      let cause = findings.failure?.cause
-      await router.onLoop { $0.lastFailure = cause }
+    let left = condition.fitness == .silent ? nil : current?.address
+    let findings = condition.fitness == .ready ? nil : await search(except: left)
+    if let best = findings?.best, best.condition.fitness > (current?.isClosed ?? true ? .silent : condition.fitness) {
+      await move(to: best.client, from: condition)
       return false
     }
-    if condition.fitness != .silent { await drain() }
-    refusedRounds = 0
-    let reason = condition.reason
-    await router.onLoop { $0.move(to: best.client, because: reason) }
+    let isHopeless = patienceMilliseconds.map { began.duration(to: .now) >= .milliseconds($0) } ?? false
+    await connection.onLoop { [cause = findings?.failure?.cause] in
+      $0.lastFailure = cause
+      if isHopeless { $0.ticketMin = situation.ticket }
+    }
     return false
   }
 
   /// Ends with the first node that is ready. A node that hangs delays the choice among the others only briefly.
   private func search(except left: Address?) async -> NodeSearch.Findings {
-    let needsMoney = router.latestLink.features.contains(.money)
     let search = NodeSearch(
-      addresses, statusMilliseconds: policy.silenceMilliseconds,
-      resolve: { await NodeSearch.addresses(of: $0).filter { $0 != left } },
-      connect: { address throws(ClientError) in
-        let client = try await connect(address)
-        guard client.keepsMoney || !needsMoney else {
-          throw .refused(Refusal(.version, "the node at \(address) keeps no money; upgrade it"))
-        }
-        return client
-      })
+      await nodes.addresses, statusMilliseconds: silenceMilliseconds,
+      resolve: { $0 == left ? [] : await NodeSearch.addresses(of: $0).filter { $0 != left } },
+      connect: { [nodes] address throws(ClientError) in try await nodes.connect(to: address) })
     await search.wait { $0.best != nil }
-    return await search.wait(milliseconds: policy.silenceMilliseconds) { $0.best?.condition.fitness == .ready }
+    let findings = await search.wait(milliseconds: silenceMilliseconds) { $0.best?.condition.fitness == .ready }
+    return connection.latestLink == nil ? await search.waitForEarlier() : findings
+  }
+
+  private func move(to next: RialtoClient, from condition: NodeCondition) async {
+    if condition.fitness != .silent { await drain(untilFinal: condition.fitness == .ready) }
+    (refusedRounds, troubleBegan) = (0, nil)
+    let seen = await connection.onLoop { $0.leave(because: condition.reason) } ?? .zero
+    if let patienceMilliseconds, seen != .zero {
+      // Then the new node shows no less than the old one did, and each accepted command is final or void.
+      _ = try? await next.finalStamp(level: .atLeast(seen, waitMilliseconds: UInt64(patienceMilliseconds)))
+    }
+    if let old = connection.latestLink?.address, old != next.address { onMove(old, next.address, condition.reason) }
+    let isPolled = await nodes.settle(at: next)
+    await connection.onLoop {
+      $0.isPolled = isPolled
+      $0.move(to: next)
+    }
   }
 
   /// Holds new commands back until the node has answered the others, so that none of them ends in doubt.
-  private func drain() async {
-    let deadline = ContinuousClock.now + .milliseconds(Self.drainMillisecondsMax)
-    while await router.onLoop({ $0.holdCommands() }) == false, .now < deadline {
+  private func drain(untilFinal: Bool) async {
+    let deadline = ContinuousClock.now + .milliseconds(patienceMilliseconds ?? Self.drainMillisecondsMax)
+    while await connection.onLoop({ $0.holdCommands(untilFinal: untilFinal) }) == false, .now < deadline {
       try? await Task.sleep(for: .milliseconds(2))
     }
   }

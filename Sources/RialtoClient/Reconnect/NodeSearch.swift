@@ -19,6 +19,7 @@ struct NodeCondition: Sendable {
   var reason = ""
   /// It is not ready only because it is an observer.
   var observes = false
+  var status: NodeStatus?
 
   /// Asks the node. One that answers a ping but withholds its status counts as ready.
   static func of(_ client: RialtoClient, timeoutMilliseconds: Int64) async -> NodeCondition {
@@ -33,10 +34,10 @@ struct NodeCondition: Sendable {
     defer { timer.cancel() }
     do {
       let status = try await question.value
-      guard let reason = status.notReadyReason else { return NodeCondition(fitness: .ready) }
+      guard let reason = status.notReadyReason else { return NodeCondition(fitness: .ready, status: status) }
       return NodeCondition(
         fitness: status.serves ? .reads : .answers, reason: reason,
-        observes: !status.isOutOfService && !status.isFinalityStopped)
+        observes: !status.isOutOfService && !status.isFinalityStopped, status: status)
     } catch ClientError.requestRefused(let refusal) where refusal.blamesNode {
       return NodeCondition(fitness: .answers, reason: refusal.text)
     } catch {
@@ -157,11 +158,17 @@ package struct NodeSearch: Sendable {
       .choice()
   }
 
-  func choice() async throws(ClientError) -> RialtoClient {
-    await wait { $0.best?.condition.fitness == .ready }
+  /// Gives the nodes before the best one in the list a moment to answer.
+  @discardableResult
+  func waitForEarlier() async -> Findings {
     await wait(milliseconds: Self.earlierMilliseconds) {
       $0.running[..<($0.best?.position ?? 0)].allSatisfy { $0 == 0 }
     }
+  }
+
+  func choice() async throws(ClientError) -> RialtoClient {
+    await wait { $0.best?.condition.fitness == .ready }
+    await waitForEarlier()
     let findings = await wait(milliseconds: Self.othersMilliseconds) { _ in false }
     guard !Task.isCancelled else { throw .cancelled }
     guard let best = findings.best else { throw findings.failure ?? .cancelled }

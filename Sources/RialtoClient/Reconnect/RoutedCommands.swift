@@ -1,5 +1,17 @@
 import NIOCore
 
+/// The caller of commands who waits for their final entries. Until it has them, they are sent again after each move,
+/// whether or not they were accepted, and get another outcome. Both functions take a command's position.
+package struct FinalityWaiter {
+  let awaits: (Int) -> Bool
+  /// An earlier copy may have taken effect.
+  let noteRepeat: (Int) -> Void
+
+  package init(awaits: @escaping (Int) -> Bool, noteRepeat: @escaping (Int) -> Void) {
+    (self.awaits, self.noteRepeat) = (awaits, noteRepeat)
+  }
+}
+
 /// One `submit` call of a reconnecting client. It belongs to the router's event loop.
 final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
@@ -15,6 +27,8 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   /// By position, the outcome so far. Once it is `unknown`, only an acceptance replaces it.
   private var outcomes: [Outcome?]
   private var unfinished: Int
+  /// A call with one has not come through the outbox: its caller bounds what waits.
+  var waiter: FinalityWaiter?
 
   init(_ commands: [EngineCommand], after: Stamp, _ sink: SubmitBatch.Sink, _ router: CallRouter) {
     (self.commands, self.after, self.sink, self.router) = (commands, after, sink, router)
@@ -26,8 +40,12 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
 
   func send(on link: NodeLink) {
     if case .reply(let reply) = sink, reply.isResolved { return giveUp(.cancelled) }
+    var all = exchange(&waiting, with: []).sorted()
+    if let waiter {
+      all.removeAll { !waiter.awaits($0) }
+      for position in all where outcomes[position]?.doubt != nil { waiter.noteRepeat(position) }
+    }
     // A command must not take effect after a later one: that one may be its cancel.
-    let all = exchange(&waiting, with: []).sorted()
     let positions = Array(all.drop { ticket + UInt64($0) < router.accepted.ticket })
     for position in all.dropLast(positions.count) { finish(position, nil) }
     guard !positions.isEmpty else { return }
@@ -54,9 +72,25 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     case .unknown(let cause):
       error = cause
       outcomes[position] = outcome
-      guard commands[position].isIdempotent else { return finish(position, nil) }
+      guard commands[position].isIdempotent || waiter != nil else { return finish(position, nil) }
     }
-    guard router.mayRetry(after: error) else { return finish(position, nil) }
+    guard router.mayRetry(self, after: error) else { return finish(position, nil) }
+    requeue(position, after: error)
+  }
+
+  var isAwaited: Bool { waiter.map { commands.indices.contains(where: $0.awaits) } ?? false }
+
+  /// The node that accepted some of the commands is gone, so they may be void.
+  func doubtAccepted(_ error: ClientError) {
+    for position in commands.indices where waiter?.awaits(position) == true {
+      guard case .accepted = outcomes[position] else { continue }
+      outcomes[position] = .unknown(error)
+      router.accepted.ticket = min(router.accepted.ticket, ticket + UInt64(position))
+      requeue(position, after: error)
+    }
+  }
+
+  private func requeue(_ position: Int, after error: ClientError) {
     waiting.append(position)
     if waiting.count == 1 { router.requeue(self, after: error) }
   }
@@ -69,7 +103,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     let outcome = outcomes[position] ?? .refused(router.unsentRefusal(end))
     outcomes[position] = outcome
     unfinished -= 1
-    if unfinished == 0 { router.outbox.release(commands.count) }
+    if unfinished == 0, waiter == nil { router.outbox.release(commands.count) }
     switch sink {
     case .callback(let tell): tell(position, outcome)
     case .reply(let reply):
@@ -121,7 +155,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
     case .failure(let error):
       lastError = error
       if error.isLoss { doubt = error }
-      guard router.mayRetry(after: error), doubt == nil || command.isIdempotent else { return giveUp(nil) }
+      guard router.mayRetry(self, after: error), doubt == nil || command.isIdempotent else { return giveUp(nil) }
       router.requeue(self, after: error)
     }
   }

@@ -27,7 +27,7 @@ final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   }
 
   private func take(_ result: Result<Value, ClientError>) {
-    guard case .failure(let error) = result, router.mayRetry(after: error) else { return finish(result) }
+    guard case .failure(let error) = result, router.mayRetry(self, after: error) else { return finish(result) }
     lastError = error
     router.requeue(self, after: error)
   }
@@ -93,7 +93,7 @@ final class RoutedMarket: RoutedCall, @unchecked Sendable {
   private func take(_ error: ClientError) {
     // A node that has fallen silent lets a new attempt time out.
     let isLate = reply == nil && error == .timedOut(milliseconds: router.timeouts.requestMilliseconds)
-    if isLate || router.mayRetry(after: error) { router.requeue(self, after: error) } else { giveUp(error) }
+    if isLate || router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(error) }
   }
 
   func giveUp(_ end: ClientError?) {

@@ -7,20 +7,22 @@ import RialtoClient
 import Transport
 import Wire
 
-/// One client connection as the node sees it.
+/// One account on a client connection, as the node sees it.
 final class ClientSession {
-  /// Subscriptions that one connection may have.
+  /// Subscriptions that one session may have.
   static let subscriptionsMax = 64
+  /// Unsent bytes of all lanes of a connection together.
+  private static let sharedQueueBytesMax = 8 * Limits.clientQueueBytesMax
 
   let id: SessionID
-  let connection: Connection
+  let lane: UInt64
+  let link: ClientLink
   let account: AccountID
-  let name: String
   /// Nil if it may do everything.
   let key: AccountKey?
   /// The client's. They do not change after its first frame.
   private(set) var features: Features
-  private var hasSpoken = false
+  private var hasSpoken: Bool
   /// Its withdrawals were paid out before a restore.
   var booksPaidOut = false
   private(set) var wantsReports = true
@@ -33,22 +35,23 @@ final class ClientSession {
   private var arrivals = Arrivals()
   /// The copy of the node's present that the client fetches piece by piece.
   private var present: [UInt8] = []
-  private let outbox: Outbox
+  /// At most this much of the connection's queue is its own.
+  private var unsentBytes = 0
   private let logger: Logger
 
-  fileprivate init(
-    id: SessionID, _ connection: Connection, account: AccountID, name: String, _ outbox: Outbox, _ logger: Logger
-  ) {
-    (self.id, self.connection, self.account, self.name) = (id, connection, account, name)
-    (self.outbox, self.logger) = (outbox, logger)
-    key = if case .account(let key)? = connection.authenticator?.principal { key } else { nil }
-    features = connection.established?.features ?? []
+  init(id: SessionID, lane: UInt64, of link: ClientLink, account: AccountID, _ features: Features, _ logger: Logger) {
+    (self.id, self.lane, self.link, self.account) = (id, lane, link, account)
+    (self.features, self.logger, hasSpoken) = (features, logger, lane != 0)
+    key = if case .account(let key)? = link.connection.authenticator?.principal { key } else { nil }
   }
+
+  var connection: Connection { link.connection }
+  var name: String { link.name }
 
   /// The only account whose money it may see; nil for an admin, and in an open cluster.
   var confinement: AccountID? { key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account } }
 
-  fileprivate func close() { (isClosed, present) = (true, []) }
+  func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
   func subscribeToRejections() { wantsRejections = true }
 
@@ -87,26 +90,22 @@ final class ClientSession {
 
   // MARK: Sending
 
-  func send(_ message: Response) {
-    guard !isDropped else { return }
-    var writer = ByteWriter(reserving: 256)
-    message.write(to: &writer)
-    write(writer.bytes)
-  }
+  func send(_ message: Response) { send { message.write(to: &$0) } }
 
-  private func write(_ bytes: [UInt8]) {
-    outbox.write(ByteBuffer(bytes: bytes), toClient: connection)
-    if !connection.isWritable { dropIfSlow() }
+  func send(reserving: Int = 256, _ frames: (inout ByteWriter) -> Void) {
+    guard !isDropped, !isClosed else { return }
+    unsentBytes += link.write(onLane: lane, reserving: reserving, frames)
+    if !connection.isWritable { dropIfSlow() } else if link.lanes.count > 1 { unsentBytes = 0 }
   }
 
   func send(_ reports: [OrderReport]) {
     // The replica still reports on orders that arrived before reports were turned off.
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
-    var writer = ByteWriter(reserving: 64 * reports.count)
     let knowsMoney = features.contains(.money)
-    writer.write(updates: reports.map { knowsMoney ? $0.update : $0.update.withoutMoney })
-    write(writer.bytes)
+    send(reserving: 64 * reports.count) {
+      $0.write(updates: reports.map { knowsMoney ? $0.update : $0.update.withoutMoney })
+    }
   }
 
   func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {
@@ -115,19 +114,23 @@ final class ClientSession {
 
   /// A client that does not read must not make the node buffer without limit.
   func dropIfSlow() {
-    guard connection.queuedBytes > Limits.clientQueueBytesMax else { return }
+    guard !connection.isWritable, !isDropped else { return }
+    let queued = connection.queuedBytes
+    unsentBytes = min(unsentBytes, queued)
+    if queued > Self.sharedQueueBytesMax {
+      link.lanes[0]?.drop("too slow: \(Self.sharedQueueBytesMax >> 20) MiB wait to be read")
+    }
+    guard unsentBytes > Limits.clientQueueBytesMax else { return }
     logger.warning("slow client dropped", metadata: ["client": "\(name)"])
     drop("too slow: \(Limits.clientQueueBytesMax >> 20) MiB wait to be read")
   }
 
-  /// Sends the reason and closes the connection.
+  /// Sends the reason and ends the lane. Lane 0 closes the connection.
   func drop(_ reason: String) {
     guard !isDropped else { return }
     isDropped = true
-    var writer = ByteWriter()
-    Response.goodbye(reason).write(to: &writer)
-    connection.write(ByteBuffer(bytes: writer.bytes))
-    connection.close(reason: reason)
+    link.write(onLane: lane) { Response.goodbye(reason).write(to: &$0) }
+    if lane == 0 { connection.close(reason: reason) }
   }
 }
 
@@ -145,48 +148,6 @@ struct ClientCall {
   /// - Parameter answer: nil if it is too long for a frame.
   func answerIfFits(_ answer: QueryAnswer?) {
     if let answer { self.answer(answer) } else { refuse(.tooMany, "the answer is too long for a frame") }
-  }
-}
-
-/// The open sessions of a node. A client connection's `tag` is its session id.
-final class ClientSessions {
-  /// Clients ping when idle.
-  static let silenceMilliseconds: Int64 = 60_000
-
-  private let outbox: Outbox
-  private let logger: Logger
-  private var sessions: [SessionID: ClientSession] = [:]
-  private var lastID: UInt64 = 0
-
-  init(outbox: Outbox, logger: Logger) { (self.outbox, self.logger) = (outbox, logger) }
-
-  var all: some Collection<ClientSession> { sessions.values }
-
-  subscript(id: SessionID) -> ClientSession? { sessions[id] }
-
-  subscript(connection: Connection) -> ClientSession? {
-    sessions[SessionID(connection.tag)].flatMap { $0.connection === connection ? $0 : nil }
-  }
-
-  func open(_ connection: Connection, account: AccountID, name: String) {
-    lastID += 1
-    connection.tag = lastID
-    let id = SessionID(lastID)
-    sessions[id] = ClientSession(id: id, connection, account: account, name: name, outbox, logger)
-    logger.debug("client connected", metadata: ["client": "\(name)", "account": "\(account)"])
-  }
-
-  func close(_ session: ClientSession) {
-    session.close()
-    sessions[session.id] = nil
-  }
-
-  func dropAll(_ reason: String) { for session in all { session.drop(reason) } }
-
-  func dropSilent(at now: NIODeadline) {
-    for session in all where now - session.connection.lastRead > .milliseconds(Self.silenceMilliseconds) {
-      session.drop("nothing heard for \(Self.silenceMilliseconds / 1000) s; send pings when idle")
-    }
   }
 }
 

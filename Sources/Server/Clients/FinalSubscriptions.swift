@@ -1,166 +1,216 @@
+import NIOCore
 import OrderBook
 import Present
 import Primitives
+import Replica
 import RialtoClient
 
 /// Subscriptions to final events: the orders or the funds of an account, the catalog, or all trades.
 final class FinalSubscriptions {
-  /// Updates that may wait for a slow connection, besides its account's open orders.
-  private static let updatesWaitingMax = 4_096
-  /// A connection gets no more updates while it has this much queued.
-  private static let queuedBytesMax = Limits.clientQueueBytesMax / 4
+  private typealias Subscription = Follower.Subscription
 
-  private final class Subscription {
-    let call: ClientCall
-    let content: SubscribeRequest.Content
-    /// Each is set only for its content.
-    var funds: FundsFeed?
-    var catalog: CatalogFeed?
-    /// Updates that wait for room on the connection: open orders may be many.
-    var waiting: ArraySlice<any ByteMessage> = []
-    var waitingMax = FinalSubscriptions.updatesWaitingMax
-
-    init(_ call: ClientCall, _ content: SubscribeRequest.Content) { (self.call, self.content) = (call, content) }
-
-    /// The account whose changes it needs from the present.
-    var account: AccountID? { content == .accountOrders || content == .funds ? call.session.account : nil }
-
-    func queue(_ updates: [AccountUpdate]) {
-      for update in updates { waiting.append(call.session.features.contains(.money) ? update : update.withoutMoney) }
-    }
-  }
+  /// How often a connection with lanes learns its position. Without that, the stream of an idle account could not
+  /// resume: its own position would be older than any node's `RecentEntries`.
+  private static let positionInterval = TimeAmount.milliseconds(100)
 
   private let present: NodePresent
-  /// Those of orders come first, so that a connection gets its events before the balances that follow from them.
-  private var subscriptions: [Subscription] = []
-  /// Whether a follower of funds or of the catalog needs a look at the final book.
-  private(set) var awaitsLedger = false
+  private var recent = RecentEntries()
+  private var followers: [SessionID: Follower] = [:]
+  /// The subscriptions to orders and funds, and those to the tape and the catalog.
+  private var ofAccount: [AccountID: [Subscription]] = [:]
+  private var ofMarket: [Subscription] = []
+  /// They need a look at the final book.
+  private var stale: [ObjectIdentifier: Subscription] = [:]
+  /// The followers whose updates wait, in turn.
+  private var turns: [Follower] = []
+  private var nextPosition = NIODeadline.distantPast
 
   init(present: NodePresent) { self.present = present }
 
-  func count(of session: ClientSession) -> Int { subscriptions.count { $0.call.session === session } }
+  /// Whether a follower of funds or of the catalog needs a look at the final book.
+  var awaitsLedger: Bool { !stale.isEmpty }
+  /// For the present's next run.
+  var room: Int { recent.room }
+
+  private var position: FeedPosition {
+    FeedPosition(entries: present.state.entries, stamp: present.state.position.stamp)
+  }
+
+  func count(of session: ClientSession) -> Int { followers[session.id]?.subscriptions.count ?? 0 }
 
   /// Confirms the subscription, and sends the state that its changes start from.
+  /// - Parameter after: see `Request.followAccount`.
   /// - Precondition: `content` is one of `accountOrders`, `tape`, `funds` and `catalog`.
-  func add(_ call: ClientCall, _ content: SubscribeRequest.Content) {
-    let subscription = Subscription(call, content)
-    if let account = subscription.account { present.follow(account) }
-    let (state, account) = (present.state, call.session.account)
-    if content == .accountOrders {
-      let orders = state.openOrders(of: account).map { AccountOrder($0, state.symbol(of: $0.state.order.instrument)) }
-      subscription.queue(AccountUpdate.open(orders, state.fills, through: state.position.stamp))
-      subscription.waitingMax += subscription.waiting.count
+  func add(_ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool, after: UInt64?) {
+    guard call.isOpen else { return }
+    let (subscription, session) = (Subscription(call, content, isResumable: isResumable), call.session)
+    let follower = followers[session.id] ?? Follower(session)
+    followers[session.id] = follower
+    follower.subscriptions.append(subscription)
+    if subscription.isOfAccount {
+      present.follow(session.account)
+      ofAccount[session.account, default: []].append(subscription)
+    } else {
+      ofMarket.append(subscription)
     }
-    if content == .funds { subscription.funds = FundsFeed(account: account) }
-    if content == .catalog { subscription.catalog = CatalogFeed() }
-    awaitsLedger = awaitsLedger || content == .funds || content == .catalog
-    subscriptions.insert(subscription, at: content == .accountOrders ? 0 : subscriptions.count)
+    noteIfStale(subscription)
     call.answer(.subscribed)
-    if content == .tape { call.answer(.record(TapeUpdate(through: state.fills).bytes)) }
-    sendWaiting()
+    if content == .tape { call.answer(.record(TapeUpdate(through: present.state.fills).bytes)) }
+    guard content == .accountOrders else { return }
+    let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }
+    let updates = missed.map(AccountUpdate.entries(inParts:)) ?? openOrders(of: session.account)
+    follower.queue(updates, through: position, for: subscription)
+    while follower.sendNext() {}
+    if follower.isWaiting { _ = turn(of: subscription) }
+  }
+
+  private func openOrders(of account: AccountID) -> [AccountUpdate] {
+    let state = present.state
+    let orders = state.openOrders(of: account).map { AccountOrder($0, state.symbol(of: $0.state.order.instrument)) }
+    return AccountUpdate.open(orders, state.fills, through: state.position.stamp)
   }
 
   /// - Parameter number: nil for all subscriptions of the session.
   func remove(_ session: ClientSession, _ number: UInt64? = nil) {
-    remove { $0.call.session === session && (number == nil || $0.call.number == number) }
+    guard let follower = followers[session.id] else { return }
+    for ended in follower.subscriptions where number == nil || ended.call.number == number {
+      follower.subscriptions.removeAll { $0 === ended }
+      stale[ObjectIdentifier(ended)] = nil
+      if ended.isOfAccount {
+        ofAccount[session.account]?.removeAll { $0 === ended }
+      } else {
+        ofMarket.removeAll { $0 === ended }
+      }
+    }
+    if ofAccount[session.account]?.isEmpty == true {
+      ofAccount[session.account] = nil
+      present.unfollow(session.account)
+    }
+    if follower.subscriptions.isEmpty { followers.removeValue(forKey: session.id)?.discard() }
   }
 
+  /// Called when the present is wrong, or is about to be replaced.
   /// - Returns: the sessions that had subscribed.
   @discardableResult
   func removeAll() -> [ClientSession] {
-    defer { remove { _ in true } }
-    return subscriptions.map(\.call.session)
-  }
-
-  private func remove(where isMeant: (Subscription) -> Bool) {
-    let accounts = subscriptions.filter(isMeant).compactMap(\.account)
-    subscriptions.removeAll(where: isMeant)
-    for account in accounts where !subscriptions.contains(where: { $0.account == account }) {
-      present.unfollow(account)
+    recent.forget()
+    return Array(followers.values).map { follower in
+      follower.withdrawPositions()
+      remove(follower.session)
+      return follower.session
     }
   }
 
   /// Another present has replaced `before`. A client whose open orders differ in it must subscribe again.
   func resubscribe(after before: PresentState) {
-    for subscription in subscriptions {
-      guard let account = subscription.account else { continue }
+    recent.forget()
+    for (account, subscriptions) in ofAccount {
       present.follow(account)
-      guard subscription.content == .accountOrders,
-        present.state.openOrders(of: account) != before.openOrders(of: account)
-      else { continue }
-      subscription.call.session.drop("this node has learned more about the account's orders; reconnect")
-    }
-  }
-
-  func publish(_ news: PresentState.News) {
-    guard !subscriptions.isEmpty else { return }
-    var entries: [AccountID: [AccountEntry]] = [:]
-    for change in news.changes {
-      guard let entry = AccountEntry(change, symbol: { present.state.symbol(of: $0) }) else { continue }
-      entries[change.account, default: []].append(entry)
-    }
-    for subscription in subscriptions where subscription.content == .accountOrders {
-      guard let entries = entries[subscription.call.session.account] else { continue }
-      subscription.queue(AccountUpdate.entries(inParts: entries))
-    }
-    noteLedgerChanges(news)
-    var fills = subscriptions.contains { $0.content == .tape } ? news.fills[...] : []
-    sendWaiting()
-    while let last = fills.prefix(TapeUpdate.tradesMax).last {
-      let bytes = TapeUpdate(through: last.number, trades: Array(fills.prefix(TapeUpdate.tradesMax))).bytes
-      fills = fills.dropFirst(TapeUpdate.tradesMax)
-      for subscription in subscriptions where subscription.content == .tape {
-        subscription.call.answer(.record(bytes))
+      guard present.state.openOrders(of: account) != before.openOrders(of: account) else { continue }
+      for session in subscriptions.filter({ $0.content == .accountOrders }).map(\.call.session) {
+        followers[session.id]?.withdrawPositions()
+        session.drop("this node has learned more about the account's orders; reconnect")
       }
     }
   }
 
+  func publish(_ news: PresentState.News) {
+    let position = position
+    recent.beginRun(news.entriesBefore...position.entries, at: position.stamp, isWhole: news.isOfAllAccounts)
+    var entries: [AccountID: [AccountEntry]] = [:]
+    for change in news.changes {
+      guard let entry = AccountEntry(change, symbol: { present.state.symbol(of: $0) }) else { continue }
+      recent.add(entry, of: change.account, number: change.number)
+      if ofAccount[change.account] != nil { entries[change.account, default: []].append(entry) }
+    }
+    guard !followers.isEmpty else { return }
+    for (account, entries) in entries {
+      for subscription in ofAccount[account] ?? [] where subscription.content == .accountOrders {
+        turn(of: subscription)?.queue(AccountUpdate.entries(inParts: entries), through: position, for: subscription)
+      }
+    }
+    noteLedgerChanges(news)
+    var fills = ofMarket.contains { $0.content == .tape } ? news.fills[...] : []
+    sendWaiting()
+    while let last = fills.prefix(TapeUpdate.tradesMax).last {
+      let bytes = TapeUpdate(through: last.number, trades: Array(fills.prefix(TapeUpdate.tradesMax))).bytes
+      fills = fills.dropFirst(TapeUpdate.tradesMax)
+      for subscription in ofMarket where subscription.content == .tape { subscription.call.answer(.record(bytes)) }
+    }
+  }
+
+  // MARK: The ledger
+
   private func noteLedgerChanges(_ news: PresentState.News) {
-    var accounts: Set<AccountID> = []
-    for change in news.changes
+    func note(_ account: AccountID?, _ record: TransferRecord? = nil) {
+      for subscription in account.flatMap({ ofAccount[$0] }) ?? [] {
+        if let record { subscription.funds?.take([record]) } else { subscription.funds?.isStale = true }
+        noteIfStale(subscription)
+      }
+    }
+    for change in ofAccount.isEmpty ? [] : news.changes
     where change.steps.contains(where: { present.state.isFunded($0.order.state.order.instrument) }) {
-      accounts.insert(change.account)
+      note(change.account)
     }
-    if news.fills.contains(where: { $0.fees != .none }) { accounts.insert(.fees) }
-    guard !accounts.isEmpty || !news.transfers.isEmpty || news.changesListings else { return }
-    for subscription in subscriptions {
-      subscription.funds?.take(news.transfers)
+    if ofAccount[.fees] != nil, news.fills.contains(where: { $0.fees != .none }) { note(.fees) }
+    for record in news.transfers {
+      note(record.transfer.from, record)
+      if record.transfer.to != record.transfer.from { note(record.transfer.to, record) }
+    }
+    guard !news.transfers.isEmpty || news.changesListings else { return }
+    for subscription in ofMarket {
       subscription.catalog?.take(news.transfers)
-      if accounts.contains(subscription.call.session.account) { subscription.funds?.isStale = true }
       if news.changesListings { subscription.catalog?.isStale = true }
-      if subscription.funds?.isStale == true || subscription.catalog?.isStale == true { awaitsLedger = true }
+      noteIfStale(subscription)
     }
+  }
+
+  private func noteIfStale(_ subscription: Subscription) {
+    guard subscription.funds?.isStale == true || subscription.catalog?.isStale == true else { return }
+    stale[ObjectIdentifier(subscription)] = subscription
   }
 
   /// Queues the changes of funds and of the catalog, and sends nothing.
   /// - Parameter book: with exactly the entries that have been published.
   func look(at book: borrowing MatchingEngine, stamp: Stamp) {
-    guard exchange(&awaitsLedger, with: false) else { return }
-    for subscription in subscriptions {
-      if subscription.funds?.isStale == true, let updates = subscription.funds?.look(at: book, stamp: stamp) {
-        for update in updates { subscription.waiting.append(update) }
-      }
-      if subscription.catalog?.isStale == true, let updates = subscription.catalog?.look(at: book) {
-        for update in updates { subscription.waiting.append(update) }
-      }
+    for subscription in exchange(&stale, with: [:]).values {
+      let funds = subscription.funds?.look(at: book, stamp: stamp)
+      let catalog = subscription.catalog?.look(at: book)
+      for update in funds ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
+      for update in catalog ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
     }
   }
 
-  /// Sends the waiting updates, as far as the connections have room.
+  // MARK: Sending
+
+  /// The subscription's follower, which gets a turn to send.
+  private func turn(of subscription: Subscription) -> Follower? {
+    guard let follower = followers[subscription.call.session.id] else { return nil }
+    if !exchange(&follower.hasTurn, with: true) { turns.append(follower) }
+    return follower
+  }
+
+  /// Sends the waiting updates, as far as the connections have room. Followers take turns, so that an account with many
+  /// delays no other on its connection.
   func sendWaiting() {
-    for subscription in subscriptions where !subscription.waiting.isEmpty {
-      let call = subscription.call
-      guard subscription.waiting.count <= subscription.waitingMax else {
-        call.session.drop("too slow: \(subscription.waiting.count) updates wait to be read")
-        continue
+    var blocked: [Follower] = []
+    while !turns.isEmpty {
+      for follower in exchange(&turns, with: []) {
+        let hasSent = follower.sendNext()
+        follower.hasTurn = follower.isWaiting
+        if follower.hasTurn, hasSent { turns.append(follower) } else if follower.hasTurn { blocked.append(follower) }
       }
-      while call.isOpen, call.session.connection.queuedBytes < Self.queuedBytesMax,
-        let update = subscription.waiting.popFirst()
-      {
-        call.answer(.record(update.bytes))
+    }
+    turns = blocked
+  }
+
+  func namePosition(to sessions: some Collection<ClientSession>, at now: NIODeadline) {
+    guard now >= nextPosition, !ofAccount.isEmpty else { return }
+    nextPosition = now + Self.positionInterval
+    for session in sessions where session.link.lanes.count > 1 && session.link.waitingEvents == 0 {
+      if exchange(&session.link.toldPosition, with: position) != position {
+        session.send(.position(subscription: 0, position))
       }
-      // An empty slice would keep its whole buffer alive.
-      if subscription.waiting.isEmpty { subscription.waiting = [] }
     }
   }
 }

@@ -9,24 +9,38 @@ import Wire
 /// Routes the requests of clients.
 extension NodeServer {
   func closeSession(_ connection: Connection) {
-    guard let session = sessions[connection] else { return }
+    guard let link = sessions[connection]?.link else { return }
+    // One pass over the reads serves all lanes.
+    for session in Array(link.lanes.values) { close(session) }
+    reads.removeClosed()
+  }
+
+  private func close(_ session: ClientSession) {
     sessions.close(session)
     market.remove(session)
     followers.remove(session)
-    reads.remove(session)
     if !phase.isStopping { input(.sessionClosed(session.id)) }
   }
 
   func receiveRequest(_ frame: Frame, on connection: Connection) {
-    guard let session = sessions[connection], !session.isDropped else { return }
-    guard let request = session.decode(frame) else { return scheduleTurn() }
+    guard let (request, session) = sessions.request(in: frame, on: connection) else {
+      if frame.type != Request.Kind.lane.rawValue { scheduleTurn() }
+      return
+    }
     session.dropIfSlow()
     let waitingBefore = orders.waitingCommands
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
     switch request {
-    case .features: break
+    case .features, .lane: break
+    case .closeLane:
+      guard session.lane != 0 else { return session.drop("the client has closed its first lane") }
+      close(session)
+      reads.removeClosed()
+    case .followAccount(let number, let after):
+      let request = SubscribeRequest(request: number, symbol: nil, content: .accountOrders)
+      subscribe(request, ClientCall(session: session, number: number), isResumable: true, after: after)
     case .submit(let submit): receive(submit, session)
     case .query(let number, let query): receive(query, ClientCall(session: session, number: number))
     case .subscribe(let request): subscribe(request, ClientCall(session: session, number: request.request))
@@ -107,7 +121,9 @@ extension NodeServer {
 
   // MARK: Subscriptions
 
-  private func subscribe(_ request: SubscribeRequest, _ call: ClientCall) {
+  private func subscribe(
+    _ request: SubscribeRequest, _ call: ClientCall, isResumable: Bool = false, after: UInt64? = nil
+  ) {
     let (session, content) = (call.session, request.content)
     if content == .ownRejections {
       session.subscribeToRejections()
@@ -127,7 +143,7 @@ extension NodeServer {
     if content.isDisjoint(with: [.levels, .trades]) {
       if let fetchingRefusal { return call.refuse(fetchingRefusal) }
       collectFinal()
-      return followers.add(call, content)
+      return followers.add(call, content, isResumable: isResumable, after: after)
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.
     publishMarket()

@@ -133,6 +133,7 @@ extension NodeServer {
     }
     if market.isRoundDue { publishMarket() }
     followers.sendWaiting()
+    followers.namePosition(to: sessions.all, at: .now())
     outbox.flush()
   }
 }

@@ -73,8 +73,8 @@ final class NodePresent {
   func markUnsaved() { needsSaving = true }
   func saveIfNeeded(to disk: NodeDisk) { if needsSaving, disk.save(state) { needsSaving = false } }
 
-  func take(_ run: AppliedRun) -> PresentState.News {
-    let news = state.take(run)
+  func take(_ run: AppliedRun, room: Int = 0) -> PresentState.News {
+    let news = state.take(run, room: room)
     switch exchange(&completion, with: .waiting(until: .distantFuture)) {
     case .waiting(let until): completion = .waiting(until: until)
     case .asking(let entries, var kept):

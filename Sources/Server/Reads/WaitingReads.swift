@@ -61,8 +61,8 @@ final class WaitingReads {
     nextLook = end + .nanoseconds((end - now).nanoseconds * Self.restFactor)
   }
 
-  func remove(_ session: ClientSession) {
-    waiting.removeAll { $0.read.call.session === session }
-    ofBook.removeAll { $0.call.session === session }
+  func removeClosed() {
+    waiting.removeAll { !$0.read.call.isOpen }
+    ofBook.removeAll { !$0.call.isOpen }
   }
 }

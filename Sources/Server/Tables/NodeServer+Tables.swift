@@ -14,7 +14,7 @@ extension NodeServer {
     let run = replica.takeFinalRun()
     if run.rewind != nil { return rebuildTables(run) }
     present.bounds.areTablesNear = tables.backlog.isKeeping
-    let news = present.take(run)
+    let news = present.take(run, room: followers.room)
     market.collect(run)
     if news.changesListings { market.requestRound() }
     if !tables.append(run) { replica.reuse(consume run) }

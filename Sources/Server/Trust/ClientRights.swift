@@ -10,7 +10,8 @@ extension Request {
     case .submit(let submit): submit.engineCommands.contains { $0.needsAdmin(for: acting) } ? .admin : .trade
     case .query(_, let query): query.scopes(of: key, for: acting)
     case .subscribe(let subscribe): subscribe.content.isDisjoint(with: [.accountOrders, .funds]) ? [] : .read
-    case .features, .unsubscribe, .ping, .ownUpdates: []
+    case .features, .unsubscribe, .ping, .ownUpdates, .lane, .closeLane: []
+    case .followAccount: .read
     }
   }
 
@@ -18,9 +19,9 @@ extension Request {
   var numbers: (first: UInt64, count: Int) {
     switch self {
     case .submit(let submit): (submit.firstRequest, submit.engineCommands.count)
-    case .query(let number, _), .unsubscribe(let number): (number, 1)
+    case .query(let number, _), .unsubscribe(let number), .followAccount(let number, _): (number, 1)
     case .subscribe(let subscribe): (subscribe.request, 1)
-    case .features, .ping, .ownUpdates: (0, 1)
+    case .features, .ping, .ownUpdates, .lane, .closeLane: (0, 1)
     }
   }
 }

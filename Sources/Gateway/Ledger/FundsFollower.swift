@@ -1,0 +1,52 @@
+import RialtoClient
+
+/// Passes the changes of an account's final money on to its session. The library resumes them after a move.
+final class FundsFollower: Sendable {
+  private typealias Updates = AsyncThrowingStream<FundsUpdate, any Error>
+
+  private let start: Task<Updates, any Error>
+  private let reader: Task<Void, Never>
+
+  init(_ client: RialtoClient, for session: AccountSession, _ trading: Trading) {
+    let start = Task(executorPreference: trading.executor) {
+      let updates = try await client.fundsUpdates()
+      // The first update has all balances and no change.
+      _ = try await Self.nextWhole(of: updates)
+      return updates
+    }
+    self.start = start
+    reader = Task(executorPreference: trading.executor) { await Self.read(start, for: session, trading) }
+  }
+
+  private static func read(
+    _ start: Task<Updates, any Error>, for session: AccountSession, _ trading: isolated Trading
+  ) async {
+    while let update = try? await nextWhole(of: start.value), !Task.isCancelled {
+      trading.publish(.funds(update), in: session)
+    }
+    if !Task.isCancelled { session.loseFollowers() }
+  }
+
+  private static func nextWhole(of updates: Updates) async throws -> FundsUpdate? {
+    var whole = FundsUpdate(stamp: .zero, balances: [])
+    for try await part in updates {
+      whole.stamp = part.stamp
+      whole.balances += part.balances
+      whole.transfers += part.transfers
+      if !part.isTruncated { return whole }
+    }
+    return nil
+  }
+
+  /// Returns once every later change will be told, or with the reason why not.
+  func waitForStart() async -> ClientError? {
+    if case .failure(let error) = await start.result { error as? ClientError ?? .cancelled } else { nil }
+  }
+
+  func cancel() {
+    reader.cancel()
+    start.cancel()
+  }
+
+  func waitForEnd() async { await reader.value }
+}

@@ -1,0 +1,100 @@
+/// The sessions that share one connection. Lane 0 is the session of the handshake. No NIO, no clock.
+///
+/// In each direction, a `lane` frame says whose the following frames are.
+final class ClientLanes {
+  final class Lane {
+    let id: UInt64
+    let account: AccountID
+    let session: ClientSession
+    let outbox: Outbox
+    fileprivate let onEnd: () -> Void
+    fileprivate var isActive = false
+
+    init(id: UInt64, account: AccountID, _ session: ClientSession, _ outbox: Outbox, onEnd: @escaping () -> Void) {
+      (self.id, self.account, self.session, self.outbox, self.onEnd) = (id, account, session, outbox, onEnd)
+    }
+  }
+
+  private var lanes: [UInt64: Lane]
+  /// Those that may have something to write.
+  private var active: [Lane] = []
+  /// Nil if that lane has ended.
+  private var reading: Lane?
+  private var writing: UInt64 = 0
+  private var output = ByteWriter()
+  /// The node has told every lane's account everything up to here.
+  private(set) var toldPosition: FeedPosition?
+
+  init(first: Lane) { (lanes, reading) = ([0: first], first) }
+
+  func add(_ lane: Lane) { lanes[lane.id] = lane }
+
+  private func activate(_ lane: Lane) { if !exchange(&lane.isActive, with: true) { active.append(lane) } }
+
+  func takeCalls(of id: UInt64, nowMilliseconds now: UInt64) {
+    guard let lane = lanes[id] else { return }
+    lane.session.take(lane.outbox.take(), nowMilliseconds: now)
+    activate(lane)
+  }
+
+  /// - Throws: what ends the connection.
+  func receive(_ message: Response, nowMilliseconds now: UInt64) throws(ClientError) {
+    if case .lane(let id) = message { return reading = lanes[id] }
+    if case .position(0, let position) = message { return toldPosition = position }
+    guard let lane = reading else { return }
+    activate(lane)
+    do throws(ClientError) {
+      try lane.session.receive(message, nowMilliseconds: now)
+    } catch {
+      guard lane.id != 0 else { throw error }
+      end(lane.id, error)
+    }
+  }
+
+  /// - Throws: what ends the connection.
+  func tick(nowMilliseconds now: UInt64) throws(ClientError) {
+    for lane in lanes.values where lane.id == 0 || !lane.session.isIdle {
+      activate(lane)
+      if lane.id == 0 { try lane.session.tick(nowMilliseconds: now) } else { lane.session.expire(nowMilliseconds: now) }
+    }
+  }
+
+  /// Collects the frames of all lanes.
+  /// - Parameter hasRoom: whether commands and questions may be sent.
+  /// - Returns: nil if there are none.
+  func takeOutput<Buffer>(hasRoom: Bool, as copy: ([UInt8]) -> Buffer) -> Buffer? {
+    for lane in exchange(&active, with: []) {
+      let session = lane.session
+      lane.isActive = false
+      if hasRoom { session.pump() } else if !session.isIdle { activate(lane) }
+      lane.outbox.release(exchange(&session.released, with: 0))
+      guard session.output.count > 0 else { continue }
+      if exchange(&writing, with: lane.id) != lane.id { Request.lane(lane.id, lane.account).write(to: &output) }
+      output.write(session.output.bytes)
+      // There may be thousands of other lanes.
+      session.output.bytes.removeAll(
+        keepingCapacity: session.output.count <= (lane.id == 0 ? Limits.clientFrameBytesMax : 256))
+    }
+    guard output.count > 0 else { return nil }
+    defer { output.bytes.removeAll(keepingCapacity: output.count <= Limits.clientFrameBytesMax) }
+    return copy(output.bytes)
+  }
+
+  /// Fails everything that waits for a lane, and tells the node.
+  func end(_ id: UInt64, _ error: ClientError) {
+    guard let lane = lanes.removeValue(forKey: id) else { return }
+    if reading === lane { reading = nil }
+    lane.outbox.end(error)
+    lane.session.take(lane.outbox.take(), nowMilliseconds: 0)
+    lane.session.failAll(error)
+    lane.session.output = ByteWriter()
+    Request.closeLane.write(to: &lane.session.output)
+    activate(lane)
+    lane.onEnd()
+  }
+
+  func endAll(_ error: ClientError) {
+    for id in lanes.keys.sorted() { end(id, error) }
+    active = []
+  }
+}

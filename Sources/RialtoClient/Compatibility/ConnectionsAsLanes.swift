@@ -1,0 +1,25 @@
+// Serves nodes of 0.1.0 and 0.3.0, which have no lanes: each account needs a connection of its own. They name no
+// positions either, so an `AccountFeed` begins again after a move to one or from one.
+
+extension NodeLink {
+  /// Such a node must keep room for its other clients.
+  static let connectionsAsLanesMax = 512
+
+  func connectAsLane(
+    for account: AccountID, _ dialler: NodeDialler, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void,
+    then: @escaping @Sendable (Result<RialtoClient, ClientError>) -> Void
+  ) {
+    var own = dialler
+    (own.account, own.clusterID, own.credential) = (account, clusterID, dialler.credential?.expecting(nodeKey))
+    Task { [own] in
+      do throws(ClientError) {
+        let client = try await own.connect(to: address, onUpdates: onUpdates)
+        // A lane ends with its connection.
+        ended.whenComplete { [weak client] _ in client?.link.end(outbox.endReason ?? .closed) }
+        channel.eventLoop.execute { then(.success(client)) }
+      } catch {
+        channel.eventLoop.execute { then(.failure(error)) }
+      }
+    }
+  }
+}

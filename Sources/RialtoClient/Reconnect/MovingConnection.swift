@@ -1,0 +1,172 @@
+import NIOCore
+import Synchronization
+
+/// The connection that a `ConnectionSupervisor` moves from node to node, and the routers of the accounts that use it.
+///
+/// Its state belongs to the event loop, which all of its connections share.
+final class MovingConnection: @unchecked Sendable {
+  private static let tickMilliseconds: Int64 = 250
+  private static let ticksPerReview = 4
+
+  struct Situation: Sendable {
+    let node: RialtoClient?
+    /// The node has refused a call since the supervisor last looked.
+    let wasRefused: Bool
+    /// Calls wait for another attempt.
+    let isWaiting: Bool
+    /// Later calls have this ticket or a higher one.
+    let ticket: UInt64
+  }
+
+  /// An element asks the supervisor to look at the node. It ends with the connection.
+  let reviews: AsyncStream<Void>
+  let loop: any EventLoop
+  let dialler: NodeDialler
+  let policy: ReconnectPolicy
+  /// Each router has a lane of its own. Otherwise there is one router, which uses the connection itself.
+  let isShared: Bool
+  /// Why the last search found no node.
+  var lastFailure: String?
+  /// Whether the node is looked at every second, and not only when a call fails.
+  var isPolled = true
+  /// Calls with a lower ticket have waited in vain for a better node. The next refusal ends them.
+  var ticketMin: UInt64 = 0
+  /// Nil between two nodes, and after the end.
+  private(set) var node: RialtoClient?
+  private(set) var endReason: ClientError?
+
+  private let reviewRequests: AsyncStream<Void>.Continuation
+  private let latest: Mutex<NodeLink?>
+  private var routers: [ObjectIdentifier: CallRouter] = [:]
+  private var lostAt = NIODeadline.now()
+  private var wasRefused = false
+  private var nextTicket: UInt64 = 1
+  private var timer: RepeatedTask?
+  private var ticks = 0
+
+  /// - Parameter first: nil for a shared connection, which begins without a node.
+  init(first: RialtoClient?, _ dialler: NodeDialler, _ policy: ReconnectPolicy) {
+    (self.dialler, self.policy, loop, isShared) = (dialler, policy, dialler.group.next(), first == nil)
+    latest = Mutex(first?.link)
+    (reviews, reviewRequests) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    loop.execute {
+      if let first { self.use(first) }
+      let tick = TimeAmount.milliseconds(Self.tickMilliseconds)
+      self.timer = self.loop.scheduleRepeatedTask(initialDelay: tick, delay: tick) { _ in self.tick() }
+    }
+  }
+
+  // MARK: From any thread
+
+  /// The connection in use, or the last one.
+  var latestLink: NodeLink? { latest.withLock { $0 } }
+
+  func requestReview() { reviewRequests.yield() }
+
+  /// - Returns: nil if the event loop has been shut down.
+  @discardableResult
+  func onLoop<Value: Sendable>(_ body: @escaping @Sendable (MovingConnection) -> Value) async -> Value? {
+    try? await loop.submit { body(self) }.get()
+  }
+
+  // MARK: For routers
+
+  func add(_ router: CallRouter) {
+    routers[ObjectIdentifier(router)] = router
+    if let endReason { router.end(endReason) } else { router.retry() }
+  }
+
+  func remove(_ router: CallRouter, _ error: ClientError) {
+    routers[ObjectIdentifier(router)] = nil
+    if !isShared { end(error) }
+  }
+
+  /// - Returns: the first of `count` consecutive tickets.
+  func takeTickets(_ count: Int) -> UInt64 {
+    defer { nextTicket += UInt64(count) }
+    return nextTicket
+  }
+
+  func noteFailure(_ error: ClientError) {
+    if !error.isLoss { wasRefused = true }
+    requestReview()
+  }
+
+  // MARK: For the supervisor
+
+  /// - Returns: nil after the end.
+  func takeSituation() -> Situation? {
+    noticeLoss()
+    guard endReason == nil else { return nil }
+    return Situation(
+      node: node, wasRefused: exchange(&wasRefused, with: false), isWaiting: routers.values.contains { $0.isWaiting },
+      ticket: nextTicket)
+  }
+
+  /// Sends the calls that wait again.
+  func retry() {
+    for router in Array(routers.values) { router.retry() }
+    if node == nil { requestReview() }
+  }
+
+  /// Stops sending commands.
+  /// - Returns: whether all that were sent are answered and, with `untilFinal`, no longer awaited.
+  func holdCommands(untilFinal: Bool) -> Bool {
+    routers.values.count { !$0.holdCommands(untilFinal: untilFinal) } == 0
+  }
+
+  /// - Returns: the newest stamp that any node has given or told.
+  func leave(because reason: String) -> Stamp {
+    if let link = node?.link {
+      link.end(.connectionLost(reason: "the client left \(link.welcome.nodeName) (\(reason))"))
+    }
+    noticeLoss()
+    return routers.values.reduce(.zero) { max($0, $1.accepted.stamp, $1.toldStamp) }
+  }
+
+  func move(to next: RialtoClient) {
+    guard endReason == nil else { return }
+    use(next)
+    for router in Array(routers.values.dropFirst(next.link.lanesMax)) { router.end(.tooManyWaiting) }
+    policy.onEvent?(.reconnected(next.address))
+    retry()
+  }
+
+  private func use(_ next: RialtoClient) {
+    let link = next.link
+    (node, wasRefused, lastFailure, ticketMin) = (next, false, nil, 0)
+    latest.withLock { $0 = link }
+    link.ended.whenComplete { [weak self] _ in self?.noticeLoss() }
+  }
+
+  private func noticeLoss() {
+    guard let link = node?.link, let error = link.outbox.endReason else { return }
+    (node, lostAt) = (nil, .now())
+    for router in Array(routers.values) { router.detach(error) }
+    policy.onEvent?(.disconnected(link.address, error))
+    requestReview()
+  }
+
+  private func tick() {
+    let now = NIODeadline.now()
+    for router in routers.values { router.tick(now) }
+    ticks += 1
+    if isPolled, ticks % Self.ticksPerReview == 0 { requestReview() }
+    guard node == nil, let limit = policy.giveUpAfterMilliseconds, now - lostAt >= .milliseconds(limit) else { return }
+    let cause = lastFailure.map { " (\($0))" } ?? ""
+    let error = ClientError.connectionLost(reason: "no node of the cluster was reached for \(limit) ms\(cause)")
+    end(error)
+    policy.onEvent?(.gaveUp(error))
+  }
+
+  /// Ends all routers and everything that waits for them; acts once.
+  func end(_ error: ClientError) {
+    guard endReason == nil else { return }
+    endReason = error
+    timer.take()?.cancel()
+    let link = node.take()?.link
+    for router in Array(routers.values) { router.end(error) }
+    link?.end(error)
+    reviewRequests.finish()
+  }
+}

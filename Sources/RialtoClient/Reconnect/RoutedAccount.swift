@@ -1,0 +1,141 @@
+import NIOCore
+
+/// A place in the final order of entries, which is the same at every node.
+package struct FeedPosition: Hashable, Sendable, ByteRecord {
+  /// How many entries are final up to here.
+  package var entries: UInt64
+  /// That of the last one.
+  package var stamp: Stamp
+
+  package init(entries: UInt64, stamp: Stamp) { (self.entries, self.stamp) = (entries, stamp) }
+
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(entries: field(\.entries), stamp: field(\.stamp))
+  }
+}
+
+/// What a `SharedConnection` tells about an account.
+package enum AccountFeedEvent: Equatable, Sendable {
+  /// All open orders. If it is not the first event, entries were missed.
+  case opened([AccountOrder], through: Stamp)
+  case entries([AccountEntry])
+  /// The connection is moving. `resumed`, `opened` or `ended` follows.
+  case interrupted
+  /// The entries since the interruption have been told, each once.
+  case resumed
+  case ended(ClientError)
+}
+
+/// Joins an account's subscriptions at successive nodes. It passes updates on only when the node has named their
+/// position, so that it always knows where to resume.
+struct AccountFeed {
+  /// The reader has everything up to here; nil if it must begin again.
+  private(set) var position: FeedPosition?
+  /// The current subscription has told its first position.
+  private(set) var isLive = false
+  private var opening: (orders: [AccountOrder], through: Stamp)?
+  private var held: [AccountEntry] = []
+
+  /// - Returns: whether the update is whole.
+  mutating func take(_ update: AccountUpdate) -> Bool {
+    switch update {
+    case .open(let orders, let isTruncated, _, let through):
+      if opening == nil { opening = ([], through) }
+      opening?.orders += orders
+      return !isTruncated
+    case .entries(let entries):
+      if held.isEmpty { held = entries } else { held += entries }
+      return entries.last?.isTruncated != true
+    }
+  }
+
+  /// - Parameter reached: nil if the node names no positions.
+  mutating func release(at reached: FeedPosition?) -> [AccountFeedEvent] {
+    position = reached
+    let entries: [AccountFeedEvent] = held.isEmpty ? [] : [.entries(exchange(&held, with: []))]
+    let wasLive = exchange(&isLive, with: true)
+    if let (orders, through) = opening.take() { return [.opened(orders, through: through)] + entries }
+    return wasLive ? entries : entries + [.resumed]
+  }
+
+  /// The node has withdrawn what it told, so nothing can be joined to that.
+  mutating func distrust() { position = nil }
+
+  /// - Parameter told: the last position that the node named for all lanes of the connection.
+  mutating func interrupt(told: FeedPosition?) -> [AccountFeedEvent] {
+    if isLive, let told, told.entries > position?.entries ?? .max { position = told }
+    (opening, held) = (nil, [])
+    return exchange(&isLive, with: false) ? [.interrupted] : []
+  }
+}
+
+/// An `AccountFeed` of a reconnecting client. It belongs to the router's event loop.
+final class RoutedAccount: RoutedCall, @unchecked Sendable {
+  let ticket: UInt64
+  private(set) var deadline: NIODeadline
+  var isCommand: Bool { false }
+
+  private let tell: (AccountFeedEvent) -> Void
+  private let router: CallRouter
+  private var feed = AccountFeed()
+  private var link: NodeLink?
+  private var lastError: ClientError?
+
+  init(_ tell: @escaping (AccountFeedEvent) -> Void, _ router: CallRouter) {
+    (self.tell, self.router) = (tell, router)
+    (ticket, deadline) = (router.takeTickets(1), router.deadline)
+  }
+
+  func send(on link: NodeLink) {
+    self.link = link
+    // The entries that were missed show which commands need not be sent again.
+    router.beginCatchingUp()
+    let attempt = Reply<Void> { if case .failure(let error) = $0 { self.fail(error) } }
+    let request: @Sendable (UInt64) -> Request = { [after = feed.position?.entries] in
+      link.features.contains(.lanes)
+        ? .followAccount(request: $0, after: after)
+        : .subscribe(SubscribeRequest(request: $0, symbol: nil, content: .accountOrders))
+    }
+    let call = ClientCall.follow(id: 0, request, { self.take($0) }, attempt)
+    if let error = link.outbox.put(call) { fail(error) }
+  }
+
+  private func take(_ result: Result<FeedMessage, ClientError>) {
+    do throws(ClientError) {
+      switch try result.get() {
+      case .position(let position?): release(at: position)
+      case .position(nil): feed.distrust()
+      case .update(let bytes):
+        if feed.take(try AccountUpdate(received: bytes)), link?.features.contains(.lanes) == false { release(at: nil) }
+      }
+    } catch {
+      fail(error)
+    }
+  }
+
+  private func release(at position: FeedPosition?) {
+    guard link != nil else { return }
+    let wasLive = feed.isLive
+    for event in feed.release(at: position) {
+      if case .entries(let entries) = event, let last = entries.last { router.toldStamp = last.stamp }
+      tell(event)
+    }
+    if !wasLive { router.endCatchingUp(hasSucceeded: true) }
+  }
+
+  private func fail(_ error: ClientError) {
+    guard let link = link.take() else { return }
+    if feed.isLive { deadline = router.deadline } else { router.endCatchingUp(hasSucceeded: false) }
+    lastError = error
+    feed.interrupt(told: link.toldPosition).forEach(tell)
+    router.toldStamp = max(router.toldStamp, feed.position?.stamp ?? .zero)
+    if router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(error) }
+  }
+
+  func giveUp(_ end: ClientError?) {
+    let error = end ?? lastError ?? .timedOut(milliseconds: router.timeouts.requestMilliseconds)
+    // No command may be sent whose result nobody would learn.
+    router.end(error)
+    tell(.ended(error))
+  }
+}

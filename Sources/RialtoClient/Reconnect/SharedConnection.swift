@@ -1,0 +1,136 @@
+import NIOCore
+
+/// One connection for any number of accounts, which moves to another node as a client with a `ReconnectPolicy` does.
+///
+/// Each account has a lane: its own request numbers, subscriptions, queues and limits, at both ends. Use it only on its
+/// event loop.
+package final class SharedConnection: @unchecked Sendable {
+  package enum Event: Sendable {
+    /// A node was dialled; with the error if that failed.
+    case dialled(Address, ClientError?)
+    case moved(from: Address, to: Address, reason: String)
+  }
+
+  private let connection: MovingConnection
+  private let nodes: KnownNodes
+  private let supervisor: ConnectionSupervisor
+  private var supervision: Task<Void, Never>?
+
+  /// - Parameters:
+  ///   - patienceMilliseconds: how long a move waits for the old node's answers, and then for the new node to catch
+  ///     up. Once no node has been ready for this long, calls fail after one search.
+  ///   - onEvent: called on any thread.
+  package init(
+    to choice: NodeChoice, name: String, credential: Credential?, on loop: any EventLoop, patienceMilliseconds: Int64,
+    onEvent: @escaping @Sendable (Event) -> Void
+  ) {
+    let policy = ReconnectPolicy(giveUpAfterMilliseconds: nil)
+    var dialler = NodeDialler(
+      account: AccountID(0), name: name, group: loop,
+      timeouts: ClientTimeouts(connectMilliseconds: policy.silenceMilliseconds, requestMilliseconds: 10_000),
+      credential: credential)
+    dialler.features.insert(.reroutes)
+    connection = MovingConnection(first: nil, dialler, policy)
+    nodes = KnownNodes(choice, dialler) { dialler, address throws(ClientError) in
+      do throws(ClientError) {
+        let client = try await dialler.connect(to: address, onUpdates: nil)
+        onEvent(.dialled(address, nil))
+        return client
+      } catch {
+        onEvent(.dialled(address, error))
+        throw error
+      }
+    }
+    supervisor = ConnectionSupervisor(connection, nodes, patienceMilliseconds: patienceMilliseconds) {
+      onEvent(.moved(from: $0, to: $1, reason: $2))
+    }
+  }
+
+  package func start() {
+    supervision = Task.detached { [supervisor] in await supervisor.run() }
+    connection.requestReview()
+  }
+
+  /// Returns once nothing of it needs the event loop any more.
+  package nonisolated(nonsending) func close() async {
+    connection.end(.closed)
+    supervision?.cancel()
+    await nodes.close()
+    await supervisor.stop()
+    await supervision?.value
+  }
+
+  /// How many accounts the node serves at once.
+  package var accountsMax: Int { connection.latestLink?.lanesMax ?? 0 }
+
+  /// The connection's own lane, for questions about the node. If there is no node, it searches once.
+  @discardableResult
+  package nonisolated(nonsending) func node() async throws(ClientError) -> RialtoClient {
+    // A review that is under way may have begun before the loss.
+    for _ in 0..<2 where connection.node?.isClosed ?? true {
+      await supervisor.review()
+      if connection.lastFailure != nil { break }
+    }
+    if let node = connection.node { return node }
+    throw connection.endReason ?? .connectionLost(reason: connection.lastFailure ?? "no node answers")
+  }
+
+  /// A connection to the home, whichever node is used.
+  package nonisolated(nonsending) func home() async -> RialtoClient? {
+    if let node = connection.node, node.address == nodes.home { node } else { await nodes.probeOfHome() }
+  }
+
+  /// Asks the node for its status.
+  /// - Parameter moves: if the node is not ready, looks for a better one, and asks that.
+  /// - Returns: with the reason why an order could not become final there, if there is one.
+  package nonisolated(nonsending) func examine(moves: Bool) async -> (status: NodeStatus?, obstacle: String?) {
+    let node: RialtoClient
+    do { node = try await self.node() } catch { return (nil, connection.lastFailure ?? error.cause) }
+    let condition = await NodeCondition.of(node, timeoutMilliseconds: connection.policy.silenceMilliseconds)
+    if condition.fitness == .ready { return (condition.status, nil) }
+    if moves { await supervisor.review() }
+    if connection.node !== node, moves || node.isClosed { return await examine(moves: false) }
+    return (condition.status, "\(node.welcome.nodeName): \(condition.reason)")
+  }
+
+  /// A client of account 0 that ends when the connection leaves its node.
+  package nonisolated(nonsending) func openLane() async throws(ClientError) -> RialtoClient {
+    let link = try await node().link
+    return try await withCheckedContinuation { continuation in
+      link.openLane(for: AccountID(0), connection.dialler, onUpdates: { _ in }) { continuation.resume(returning: $0) }
+    }.get()
+  }
+
+  /// Follows an account from now on.
+  /// - Parameter onUpdates: at first, only the final rejections among the lane's own updates.
+  /// - Precondition: `node` has succeeded once.
+  package func open(
+    _ account: AccountID, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void,
+    onEvent: @escaping (AccountFeedEvent) -> Void
+  ) -> AccountLane {
+    let updates = OwnUpdates(callback: onUpdates)
+    let router = CallRouter(account, connection, updates)
+    router.route(RoutedAccount(onEvent, router))
+    return AccountLane(client: RialtoClient(.reconnecting(router), account: account, updates: updates), router: router)
+  }
+}
+
+/// An account on a `SharedConnection`. Use it only on that connection's event loop.
+package struct AccountLane {
+  package let client: RialtoClient
+  fileprivate let router: CallRouter
+
+  /// Sends commands, and sends them again after a move for as long as the waiter awaits their final entries.
+  package func submit(
+    _ commands: [EngineCommand], for waiter: FinalityWaiter, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
+  ) {
+    guard client.isKnownToNode(commands) else { return client.submit(commands, onOutcome: onOutcome) }
+    router.route(RoutedSubmission(commands, after: .zero, .callback(onOutcome), router), for: waiter)
+  }
+
+  /// Writes the commands so far without waiting for the end of the event loop's turn.
+  /// - Precondition: not called from a callback of the connection.
+  package func writeNow() { router.link?.writeNow() }
+
+  package func close() { router.end(.closed) }
+}

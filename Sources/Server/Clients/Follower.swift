@@ -1,0 +1,100 @@
+import DequeModule
+import Primitives
+import Resources
+import RialtoClient
+
+/// One session's subscriptions to final events, and their updates that wait for room on its connection.
+final class Follower {
+  /// Updates that may wait, besides the account's open orders.
+  static let updatesWaitingMax = 4_096
+  /// For all lanes of a connection together. The lane whose update exceeds it is dropped.
+  private static let eventsWaitingMax = ControlGroup.own.fit(2_097_152, unitBytes: 512, parts: 4)
+  /// A connection gets no more updates while it has this much queued.
+  private static let queuedBytesMax = Limits.clientQueueBytesMax / 4
+
+  final class Subscription {
+    let call: ClientCall
+    let content: SubscribeRequest.Content
+    /// Whether its updates are followed by their position.
+    let isResumable: Bool
+    /// Each is set only for its content.
+    var funds: FundsFeed?
+    var catalog: CatalogFeed?
+
+    init(_ call: ClientCall, _ content: SubscribeRequest.Content, isResumable: Bool) {
+      (self.call, self.content, self.isResumable) = (call, content, isResumable)
+      if content == .funds { funds = FundsFeed(account: call.session.account) }
+      if content == .catalog { catalog = CatalogFeed() }
+    }
+
+    /// Whether it needs its account's changes from the present.
+    var isOfAccount: Bool { content == .accountOrders || content == .funds }
+  }
+
+  private struct Update {
+    let call: ClientCall
+    let message: (any ByteMessage)?
+    let weight: Int
+    var position: FeedPosition?
+  }
+
+  let session: ClientSession
+  var subscriptions: [Subscription] = []
+  /// Whether `FinalSubscriptions` has it among those that wait for their turn.
+  var hasTurn = false
+  private var waiting: Deque<Update> = []
+  private var openingParts = 0
+
+  init(_ session: ClientSession) { self.session = session }
+
+  var isWaiting: Bool { !waiting.isEmpty }
+
+  func queue(_ message: (any ByteMessage)?, weight: Int = 1, for subscription: Subscription) {
+    waiting.append(Update(call: subscription.call, message: message, weight: weight))
+    session.link.waitingEvents += weight
+  }
+
+  func queue(_ updates: [AccountUpdate], through position: FeedPosition, for subscription: Subscription) {
+    var parts = 0
+    for update in updates {
+      var weight = 1
+      if case .entries(let entries) = update { weight = entries.reduce(0) { $0 + $1.weight } } else { parts += 1 }
+      queue(session.features.contains(.money) ? update : update.withoutMoney, weight: weight, for: subscription)
+    }
+    openingParts = max(openingParts, parts)
+    guard subscription.isResumable else { return }
+    if updates.isEmpty { queue(nil, for: subscription) }
+    waiting[waiting.count - 1].position = position
+  }
+
+  /// Sends one update if the connection has room. A session that is too far behind is dropped.
+  /// - Returns: whether it has.
+  func sendNext() -> Bool {
+    let isCrowding = session.link.waitingEvents > Self.eventsWaitingMax && waiting.count > 1
+    if waiting.count > Self.updatesWaitingMax + openingParts || isCrowding {
+      session.drop("too slow: \(waiting.count) updates wait to be read")
+    }
+    if session.isDropped { discard() }
+    guard session.connection.isWritable || session.connection.queuedBytes < Self.queuedBytesMax,
+      let update = waiting.popFirst()
+    else { return false }
+    session.link.waitingEvents -= update.weight
+    // An empty queue would keep its whole buffer.
+    if waiting.isEmpty { waiting = [] }
+    session.send { writer in
+      let number = update.call.number
+      if let message = update.message { Response.answer(request: number, .record(message.bytes)).write(to: &writer) }
+      if let position = update.position { Response.position(subscription: number, position).write(to: &writer) }
+    }
+    return true
+  }
+
+  func discard() { session.link.waitingEvents -= exchange(&waiting, with: []).reduce(0) { $0 + $1.weight } }
+
+  /// Keeps the client from resuming what this node has told it.
+  func withdrawPositions() {
+    for subscription in subscriptions where subscription.isResumable {
+      session.send(.position(subscription: subscription.call.number, nil))
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import DequeModule
+import OrderBook
+import Primitives
+import Resources
+import RialtoClient
+
+/// The newest final entries of all accounts. A stream that comes from another node resumes from them.
+struct RecentEntries {
+  static let millisecondsMax: UInt64 = 30_000
+  /// Above this rate nothing is kept: it would cost throughput, and be overwritten before a client has moved.
+  static let entriesPerSecondMax: UInt64 = 32_768
+
+  private struct Kept {
+    let account: AccountID
+    let number: UInt64
+    let entry: AccountEntry
+    /// The place of the account's entry before it.
+    let previous: Int?
+  }
+
+  private let eventsMax: Int
+  private var kept: Deque<Kept> = []
+  private var events = 0
+  /// Places count from the first entry that was ever kept.
+  private var firstPlace = 0
+  private var newest: [AccountID: Int] = [:]
+  /// Nothing is lacking after the final entry with this number; nil while nothing is kept.
+  private var start: UInt64?
+  /// The current second of stamp time, and the final entries in it and in the second before.
+  private var load = (second: UInt64(0), entries: UInt64(0), before: UInt64(0))
+
+  init(eventsMax: Int = ControlGroup.own.fit(65_536, unitBytes: 512, parts: 32)) { self.eventsMax = eventsMax }
+
+  /// The `room` for the present's next run.
+  var room: Int { max(load.entries, load.before) > Self.entriesPerSecondMax ? 0 : eventsMax }
+
+  /// Begins a run of final entries.
+  /// - Parameters:
+  ///   - numbers: from that of the entry before it to that of its last one.
+  ///   - isWhole: `add` will get all of its entries.
+  mutating func beginRun(_ numbers: ClosedRange<UInt64>, at stamp: Stamp, isWhole: Bool) {
+    let second = stamp.milliseconds / 1_000
+    if second != load.second { load = (second, 0, second == load.second + 1 ? load.entries : 0) }
+    load.entries += numbers.upperBound - numbers.lowerBound
+    if isWhole { start = start ?? numbers.lowerBound } else { forget() }
+  }
+
+  mutating func add(_ entry: AccountEntry, of account: AccountID, number: UInt64) {
+    guard start != nil else { return }
+    let previous = newest.updateValue(firstPlace + kept.count, forKey: account)
+    kept.append(Kept(account: account, number: number, entry: entry, previous: previous))
+    events += entry.weight
+    while let oldest = kept.first,
+      events > eventsMax || oldest.entry.stamp.milliseconds + Self.millisecondsMax < entry.stamp.milliseconds
+    {
+      if newest[oldest.account] == firstPlace { newest[oldest.account] = nil }
+      kept.removeFirst()
+      (start, events, firstPlace) = (oldest.number, events - oldest.entry.weight, firstPlace + 1)
+    }
+  }
+
+  mutating func forget() {
+    if start != nil { (kept, events, newest, start) = ([], 0, [:], nil) }
+  }
+
+  /// An account's entries after the final entry with this number, oldest first.
+  /// - Parameter end: the number of this node's last final entry.
+  /// - Returns: nil if some may be lacking, or if this node has not come so far.
+  func entries(of account: AccountID, after number: UInt64, end: UInt64) -> [AccountEntry]? {
+    guard start ?? end <= number, number <= end else { return nil }
+    var (found, next): ([AccountEntry], Int?) = ([], newest[account])
+    while let place = next, place >= firstPlace, kept[place - firstPlace].number > number {
+      found.append(kept[place - firstPlace].entry)
+      next = kept[place - firstPlace].previous
+    }
+    return found.reversed()
+  }
+}
+
+extension AccountEntry {
+  /// The room that it takes, in events.
+  var weight: Int { max(events.count, 1) }
+}

@@ -1,0 +1,55 @@
+import Testing
+
+@testable import RialtoClient
+
+/// An account's entries, when one subscription takes over from another.
+struct AccountFeedTests {
+  private static let open = AccountUpdate.open([], isTruncated: false, trades: 0, through: .zero)
+  /// Two entries share a stamp, and the third comes in two parts.
+  private static let entries = [(1, 10, false), (2, 20, false), (3, 20, true), (3, 20, false), (4, 30, false)].map {
+    AccountEntry(entry: Dot(origin: OriginIndex(0), sequence: $0), stamp: Stamp($1), isTruncated: $2)
+  }
+
+  private func at(_ entries: UInt64) -> FeedPosition { FeedPosition(entries: entries, stamp: .zero) }
+
+  private func liveFeed() -> AccountFeed {
+    var feed = AccountFeed()
+    _ = feed.take(Self.open)
+    #expect(feed.release(at: at(0)) == [.opened([], through: .zero)])
+    return feed
+  }
+
+  @Test func everyEntryComesOnceWhereverTheConnectionEnds() throws {
+    // Each part, and after each whole entry its position.
+    let frames = Self.entries.flatMap { $0.isTruncated ? [($0, false)] : [($0, false), ($0, true)] }
+    for end in 0...frames.count {
+      var (feed, events) = (liveFeed(), [AccountFeedEvent]())
+      for (entry, isPosition) in frames[..<end] {
+        if isPosition { events += feed.release(at: at(entry.entry.sequence)) } else { _ = feed.take(.entries([entry])) }
+      }
+      #expect(feed.interrupt(told: nil) == [.interrupted])
+      let after = try #require(feed.position).entries
+      _ = feed.take(.entries(Self.entries.filter { $0.entry.sequence > after }))
+      events += feed.release(at: at(4))
+      let told = events.flatMap { event -> [AccountEntry] in if case .entries(let some) = event { some } else { [] } }
+      #expect(told == Self.entries && events.last == .resumed, "after \(end) frames")
+    }
+  }
+
+  @Test func thePositionOfTheConnectionCountsOnlyOnceTheFeedHasCaughtUp() {
+    var feed = liveFeed()
+    _ = feed.interrupt(told: at(7))
+    #expect(feed.position == at(7))
+    #expect(feed.interrupt(told: at(9)).isEmpty)
+    #expect(feed.position == at(7))
+  }
+
+  @Test func whatANodeHasWithdrawnIsNotResumed() {
+    var feed = liveFeed()
+    feed.distrust()
+    _ = feed.interrupt(told: at(7))
+    #expect(feed.position == nil)
+    _ = feed.take(Self.open)
+    #expect(feed.release(at: at(8)) == [.opened([], through: .zero)])
+  }
+}

@@ -1,0 +1,33 @@
+import RialtoClient
+import Testing
+
+@testable import Gateway
+
+struct SessionPhaseTests {
+  private let opened = AccountFeedEvent.opened([], through: Stamp(5))
+  private let replace = SessionPhase.Action.replaceOrders([], through: Stamp(5))
+
+  @Test func followersStayWhenTheFeedResumes() {
+    var phase = SessionPhase.opening
+    #expect(phase.take(opened) == [replace, .admitRequests])
+    #expect(phase.take(.interrupted) == [])
+    #expect(phase.take(.entries([])) == [.apply([])])
+    #expect(phase == .moving)
+    #expect(phase.take(.resumed) == [.dropTentative(areVoid: true), .admitRequests])
+    #expect(phase == .ready)
+  }
+
+  @Test func followersAreClosedWhenEntriesWereMissed() {
+    var phase = SessionPhase.moving
+    #expect(phase.take(opened) == [.loseFollowers, .dropTentative(areVoid: false), replace, .admitRequests])
+    #expect(phase == .ready)
+  }
+
+  @Test func nothingFollowsTheEnd() {
+    for var phase in [SessionPhase.opening, .ready, .moving] {
+      #expect(phase.take(.ended(.closed)) == [.loseFollowers, .close(.closed)])
+      for event in [opened, .interrupted, .resumed, .ended(.closed)] { #expect(phase.take(event) == []) }
+      #expect(phase == .closed)
+    }
+  }
+}
