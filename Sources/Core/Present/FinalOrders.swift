@@ -155,7 +155,11 @@ struct FinalOrders: Sendable {
       let slot = ended.removeFirst()
       if ended.count > Self.lookahead { prefetch(Int(ended[Self.lookahead]), Int(ended[Self.lookahead / 2])) }
       let owner = links[Int(slot)].owner
-      if owners[Int(owner)].isFollowed { spare(slot, of: owner, atMost: bounds.ofFollowedNow) } else { forget(Int(slot)) }
+      if owners[Int(owner)].isFollowed {
+        spare(slot, of: owner, atMost: bounds.ofFollowedNow)
+      } else {
+        forget(Int(slot))
+      }
     }
   }
 
