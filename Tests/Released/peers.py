@@ -1,0 +1,239 @@
+"""Runs the program beside released ones: peers.py RIALTO RELEASED..."""
+
+import concurrent.futures
+import contextlib
+import hmac
+import itertools
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.parse
+from pathlib import Path
+
+from raw import PATIENCE_SECONDS, TEXT, Connection, ask, frame, now, signed, succeed, wait_for
+
+NODES = ("n1", "n2", "n3")
+ACCOUNTS = (1, 2, 3, 4)
+ORDER = {"symbol": "BTCUSD", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1"}
+
+
+class Cluster:
+    """Three nodes and their gateways, on loopback and in one directory."""
+
+    def __init__(self, directory, is_secure):
+        self.directory = Path(directory)
+        self.secure = ("--secure", "--keys", "keys") if is_secure else ()
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("RIALTO_")}
+        self.processes, self.addresses, self.keys = {}, {}, {}
+
+    def found(self, program):
+        self.rialto(program, "genesis", *(f"--member={n}={self.rialto(program, 'key', n).strip()}" for n in NODES))
+        for account in (0, *ACCOUNTS):
+            options = ("--keys", "keys", "--out", f"{account}.key", *(() if account else ("--scopes", "admin")))
+            self.rialto(program, "account", "add", f"a{account}", "--account", account, *options)
+            self.keys[account] = (self.directory / f"{account}.key").read_text().split()[:2]
+        if self.secure:
+            self.environment["RIALTO_KEY_FILE"] = "0.key"
+        for name in NODES:
+            self.start_node(program, name)
+        self.wait_until_ready(program)
+        self.rialto(program, "instrument", "define", "BTC-USD", at="n1")
+        wait_for("BTC-USD", lambda: all("BTC" in self.rialto(program, "instrument", "list", at=n) for n in NODES))
+
+    def run(self, program, *arguments, at=None):
+        command = [program, *map(str, arguments), *(("--to", self.addresses[at]) if at else ())]
+        options = {"capture_output": True, "text": True, "timeout": PATIENCE_SECONDS}
+        return subprocess.run(command, cwd=self.directory, env=self.environment, check=False, **options)
+
+    def rialto(self, program, *arguments, at=None):
+        done = self.run(program, *arguments, at=at)
+        assert done.returncode == 0, done
+        return done.stdout
+
+    def start(self, name, *command):
+        with open(self.directory / f"{name}.log", "a") as log:
+            self.processes[name] = subprocess.Popen(
+                [*command, "--json"], cwd=self.directory, env=self.environment, stdout=subprocess.PIPE, stderr=log
+            )
+        line = self.processes[name].stdout.readline()
+        assert line, f"{name} did not start"
+        return json.loads(line)
+
+    def start_node(self, program, name):
+        peers = [f"--peer={address}" for other, address in self.addresses.items() if other != name]
+        options = ("--genesis", "genesis.json", "--listen", self.addresses.get(name, "127.0.0.1:0"), *self.secure)
+        self.addresses[name] = self.start(name, program, "node", "--data", name, *options, *peers)["address"]
+
+    def start_gateway(self, program, name, nodes):
+        options = ("--to", ",".join(self.addresses[node] for node in nodes), *(self.secure or ("--keys", "keys")))
+        http = self.start(name, program, "gateway", "--http", "127.0.0.1:0", *options)["http"]
+        depth = b"GET /api/v3/depth?symbol=BTCUSD HTTP/1.1\r\nHost: node\r\n\r\n"
+        wait_for("the gateway knows the instrument", lambda: ask(http, depth)[0] == 200)
+        return http
+
+    def stop(self, name):
+        self.processes[name].terminate()
+        self.processes[name].communicate(timeout=PATIENCE_SECONDS)
+        del self.processes[name]
+
+    def statuses(self, program):
+        return [json.loads(self.run(program, "status", "--json", at=name).stdout)["nodes"][0] for name in NODES]
+
+    def wait_until_ready(self, program):
+        wait_for("three members", lambda: all(s["ready"] and len(s["members"]) == 3 for s in self.statuses(program)))
+
+    def request(self, account, method, path, **parameters):
+        key, secret = self.keys[account]
+        return signed(method, path, key, parameters, secret)
+
+
+@contextlib.contextmanager
+def cluster_of(program, is_secure):
+    with tempfile.TemporaryDirectory() as directory:
+        cluster = Cluster(directory, is_secure)
+        try:
+            cluster.found(program)
+            yield cluster
+        except BaseException:
+            for log in sorted(cluster.directory.glob("*.log")):
+                print(f"--- {log.name}", *log.read_text().splitlines()[-20:], sep="\n", file=sys.stderr)
+            raise
+        finally:
+            for process in cluster.processes.values():
+                process.kill()
+                process.communicate()
+
+
+def trade_by_commands(cluster, program):
+    def order(node, account, *arguments):
+        return cluster.rialto(program, "order", *arguments, "--account", account, "--json", at=node)
+
+    final = ("--wait-final", "60s")
+    order("n1", 1, "place", "sell", 3, "--price", 100, "--client-id", "maker", *final)
+    assert '"filled"' in order("n2", 2, "place", "buy", 1, "--price", 100, *final)
+    order("n2", 1, "amend", "--client-id", "maker", "--price", 101, *final)
+    order("n1", 1, "cancel", "--client-id", "maker", *final)
+    assert '"cancelled"' in order("n1", 1, "show", "--client-id", "maker")
+    assert "100" in cluster.rialto(program, "trades", "BTC-USD", at="n1")
+    assert "maker" in cluster.rialto(program, "log", cluster.addresses["n1"])
+
+
+def trade_by_gateway(cluster, program):
+    """Each account trades once and cancels once. Its stream has exactly its own reports, in order."""
+    http = cluster.start_gateway(program, "gateway", ["n3"])
+
+    def call(account, method, path, **parameters):
+        return succeed(http, cluster.request(account, method, path, **parameters))
+
+    with contextlib.ExitStack() as stack:
+        streams = {account: stack.enter_context(Connection(http)) for account in ACCOUNTS}
+        for account, stream in streams.items():
+            key, secret = cluster.keys[account]
+            terms = {"apiKey": key, "recvWindow": 60_000, "timestamp": now()}
+            terms["signature"] = hmac.new(secret.encode(), urllib.parse.urlencode(terms).encode(), "sha256").hexdigest()
+            request = {"id": 1, "method": "userDataStream.subscribe.signature", "params": terms}
+            stream.upgrade("/ws-api/v3")
+            stream.send(frame(TEXT, json.dumps(request).encode()))
+            assert stream.message()["status"] == 200
+        expected = {}
+        for account, side in zip(ACCOUNTS, itertools.cycle(("SELL", "BUY"))):
+            traded = call(account, "POST", "order", **ORDER, side=side, price=200)["orderId"]
+            resting = call(account, "POST", "order", **ORDER, side="BUY", price=10)["orderId"]
+            expected[account] = {traded: ["NEW", "TRADE"], resting: ["NEW", "CANCELED"]}
+            call(account, "DELETE", "order", symbol="BTCUSD", orderId=resting)
+        for account, stream in streams.items():
+            events, seen = (message["event"] for message in iter(stream.message, None)), {}
+            for report in itertools.islice((event for event in events if event["e"] == "executionReport"), 4):
+                seen.setdefault(report["i"], []).append(report["x"])
+            assert seen == expected[account], (account, seen)
+            listed = call(account, "GET", "allOrders", symbol="BTCUSD", orderId=min(seen))
+            assert [row["status"] for row in listed if row["orderId"] in seen] == ["FILLED", "CANCELED"], listed
+            assert float(call(account, "GET", "myTrades", symbol="BTCUSD")[-1]["price"]) == 200
+    candles = b"GET /api/v3/klines?symbol=BTCUSD&interval=1d HTTP/1.1\r\nHost: node\r\n\r\n"
+    wait_for("the candles have three trades", lambda: sum(row[8] for row in succeed(http, candles)) == 3)
+
+
+def read_newer_entries(cluster, new, old):
+    """0.1.0 cannot read a cancel-all of today. 0.3.0 can."""
+    cluster.rialto(new, "order", "cancel-all", "--account", 1, "--wait-final", "60s", at="n1")
+    done = cluster.run(old, "log", cluster.addresses["n1"])
+    if "0.1.0" in cluster.rialto(old, "--version"):
+        assert done.returncode != 0 and "upgrade this client" in done.stderr, done
+        print(f"  its log says: {done.stderr.splitlines()[0]}")
+    else:
+        assert done.returncode == 0, done
+
+
+def place_orders(cluster, http, account, placed, is_over):
+    """Repeats each order under its client order id until the gateway says that it is final."""
+    while not is_over.is_set():
+        name = f"order-{len(placed)}"
+
+        def is_final(name=name):
+            ask(http, cluster.request(account, "POST", "order", **ORDER, side="BUY", price=10, newClientOrderId=name))
+            status, order = ask(http, cluster.request(account, "GET", "order", symbol="BTCUSD", origClientOrderId=name))
+            return status == 200 and order["rialto"]["final"] and order["status"] == "NEW"
+
+        wait_for(f"{name} of account {account} is final", is_final)
+        placed.append(name)
+        time.sleep(0.01)
+
+
+def upgrade(cluster, new, old):
+    """An old gateway and a new one take orders all the while. In the end every node has each order once."""
+    gateways = [cluster.start_gateway(old, "old", ["n2"]), cluster.start_gateway(new, "new", NODES)]
+    placed, is_over = {account: [] for account in ACCOUNTS}, threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(len(ACCOUNTS)) as pool:
+        traders = [pool.submit(place_orders, cluster, gateways[a % 2], a, placed[a], is_over) for a in ACCOUNTS]
+
+        def wait_for_orders():
+            goals = {account: len(names) + 10 for account, names in placed.items()}
+            wait_for("more orders", lambda: all(len(placed[a]) >= goals[a] or t.done() for a, t in zip(goals, traders)))
+
+        try:
+            for name in NODES:
+                wait_for_orders()
+                cluster.stop(name)
+                cluster.start_node(new, name)
+                cluster.wait_until_ready(new)
+            deposit = ("funds", "deposit", 1, "USD", "--account", 1, "--id", "first")
+            wait_for("the cluster takes money", lambda: cluster.run(new, *deposit, at="n1").returncode == 0)
+            wait_for_orders()
+        finally:
+            is_over.set()
+    for trader in traders:
+        trader.result()
+    wait_for("the nodes agree", lambda: len({(s["book_hash"], s["entries"]) for s in cluster.statuses(new)}) == 1)
+    for name in NODES:
+        http = cluster.start_gateway(new, f"at-{name}", [name])
+        for account, names in placed.items():
+            orders = succeed(http, cluster.request(account, "GET", "openOrders", symbol="BTCUSD"))
+            assert sorted(order["clientOrderId"] for order in orders) == sorted(names), (name, account)
+            assert succeed(http, cluster.request(account, "GET", "myTrades", symbol="BTCUSD")), (name, account)
+    for name in NODES:
+        cluster.stop(name)
+        cluster.rialto(new, "verify", name)
+    return sum(map(len, placed.values()))
+
+
+def main(new, *released):
+    for old, is_secure in itertools.product(released, (False, True)):
+        print(f"{Path(old).name}, {'secure' if is_secure else 'open'} cluster", flush=True)
+        with cluster_of(new, is_secure) as cluster:
+            trade_by_commands(cluster, old)
+            trade_by_gateway(cluster, old)
+            print("  its commands and its gateway trade at new nodes")
+            read_newer_entries(cluster, new, old)
+        with cluster_of(old, is_secure) as cluster:
+            trade_by_commands(cluster, new)
+            trade_by_gateway(cluster, new)
+            print("  new commands and a new gateway trade at its nodes")
+            print(f"  an upgrade node by node kept all {upgrade(cluster, new, old)} orders", flush=True)
+
+
+if __name__ == "__main__":
+    main(*map(os.path.abspath, sys.argv[1:]))
