@@ -95,6 +95,7 @@ extension NodeServer {
       }
       return
     }
+    let wantsOnlyName = question.asksForAuthor { replica.end(ofSealed: $0) }
     let (commit, final) = (disk.journal.number, replica.finalThrough)
     waitForTables(call) {
       $0.filed >= commit
@@ -109,7 +110,7 @@ extension NodeServer {
         return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(
           question, through: final)
       } then: {
-        call.send($0 ?? .unavailable("not a question about a file"))
+        call.send($0 ?? .unavailable("not a question about a file"), checksBatches: !wantsOnlyName)
       }
     }
   }
@@ -200,7 +201,8 @@ extension NodeServer {
 }
 
 extension ClientCall {
-  fileprivate func send(_ answer: Answer) {
+  fileprivate func send(_ answer: Answer, checksBatches: Bool = true) {
+    if checksBatches, let refusal = answer.refusal(for: session.features) { return refuse(refusal) }
     let bytes = answer.bytes
     answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
   }

@@ -85,7 +85,7 @@ extension NodeServer {
       case .findings:
         call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
       case .log(let origin, let from, let through):
-        call.answer(try disk.logAnswer(origin, from: from, through: through))
+        call.answer(try disk.logAnswer(origin, from: from, through: through, for: call.session.features))
       case .fault(let fault): call.answer(try inject(fault))
       case .briefStatus:
         call.answerIfFits(QueryAnswer.status(briefStatus(isOnSameHost: call.session.connection.isOnSameHost)))
@@ -287,7 +287,9 @@ extension NodeServer {
 
 extension NodeDisk {
   /// Batches as they are on disk, as many as fit into a frame.
-  fileprivate func logAnswer(_ origin: OriginIndex, from: UInt64, through: UInt64) throws -> QueryAnswer {
+  fileprivate func logAnswer(
+    _ origin: OriginIndex, from: UInt64, through: UInt64, for features: Features
+  ) throws -> QueryAnswer {
     if let base = store.base(of: origin)?.head.sequence, from <= base {
       throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
@@ -295,6 +297,10 @@ extension NodeDisk {
     var batches: [LoggedBatch] = []
     var bytes = 0
     for sealed in stored.prefix(ClientLimits.batchesMax) {
+      if let advice = sealed.upgradeAdvice(for: features) {
+        if batches.isEmpty { throw RequestRefusal(.unsupported, advice) }
+        break
+      }
       let batch = LoggedBatch(view: sealed.view, signature: sealed.signature, bytes: sealed.bytes)
       bytes += batch.byteCountMax
       guard bytes <= ClientLimits.batchBytesTarget else { break }

@@ -1,0 +1,60 @@
+import EventLog
+import Inspect
+import OrderBook
+import Primitives
+import RialtoClient
+
+// Serves clients of 0.1.0 and 0.3.0, which take a batch with a newer entry for damage. A batch is signed, so the node
+// cannot translate it.
+
+extension EngineCommand {
+  /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
+  var featuresToRead: Features {
+    switch self {
+    case .instrument, .cancel, .amend: isOfFirstRules ? [] : .money
+    case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
+    case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs: .money
+    }
+  }
+}
+
+extension SealedBatch {
+  /// Tells a client with these features to upgrade; nil if it can decode the batch, or if nobody can.
+  func upgradeAdvice(for features: Features) -> String? {
+    guard !features.isSuperset(of: .client), let batch = try? Batch.decode(self, previous: .zero, SHA256()) else {
+      return nil
+    }
+    let place = batch.entries.firstIndex { entry in
+      switch entry.payload {
+      case .command(let command): !features.isSuperset(of: command.featuresToRead)
+      case .fill, .checkpoint: false
+      }
+    }
+    return place.map {
+      "this client is too old to read entry \(Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64($0))); "
+        + "upgrade this client to version \(NodeConfiguration.version) or later"
+    }
+  }
+}
+
+extension Answer {
+  /// Nil if a client with these features can decode the batches in it.
+  func refusal(for features: Features) -> RequestRefusal? {
+    let batches: [StoredBatch?] =
+      switch self {
+      case .batch(let batch), .damaged(let batch): [batch]
+      case .past(let entry): [entry?.batch]
+      default: []
+      }
+    // At `unsupported`, released commands would blame the node's version, or print nothing.
+    return batches.compactMap { $0?.sealed.upgradeAdvice(for: features) }.first.map { RequestRefusal(.malformed, $0) }
+  }
+}
+
+extension Question {
+  /// Whether it asks for the last batch of a sealed log. `rialto log` reads only the author's name from it.
+  func asksForAuthor(sealedEnd: (OriginIndex) -> UInt64?) -> Bool {
+    if case .batch(let origin, let sequence) = self { sealedEnd(origin) == sequence } else { false }
+  }
+}
