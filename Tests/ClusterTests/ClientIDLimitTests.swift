@@ -59,7 +59,6 @@ import Testing
       try await eventually("n2 takes orders") { (try? await cluster.connect("n2").status().ready) == true }
       try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])
       #expect(cluster.log.contains("starting from snapshot"))
-      // Version 0.2.0 would drop their snapshots as damaged.
       for name in ["n1", "n2"] {
         #expect(try Store.openReadOnly(directory: cluster.directory(name)).mark() == .idLimit)
       }

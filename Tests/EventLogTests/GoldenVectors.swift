@@ -313,7 +313,7 @@ enum GoldenVectors {
     }
   }
 
-  /// The commands that version 0.2.0 adds.
+  /// The commands that version 0.3.0 adds.
   private static let money: GoldenLog = {
     guard let btc = Asset("BTC"), let usd = Asset("USD"), let symbol = Symbol("BTC-USD"),
       let low = FeeRate(billionths: 1_000_000), let all = FeeRate(billionths: 1_000_000_000)

@@ -163,8 +163,6 @@ final class VirtualCluster {
 
   /// Nodes that know only the first rules at their next start.
   var olderPrograms: [Int]
-  /// Nodes that run version 0.2.0 at their next start.
-  var programsWithoutIDLimit: [Int] = []
   let fanout: Int
   let tentativeEntriesMax: Int
   let snapshotSeconds: UInt64
@@ -195,7 +193,6 @@ final class VirtualCluster {
       cluster: genesis.clusterID, records: records, name: "n\(index + 1)",
       listenAddress: "node\(index):1", seeds: [], bootMilliseconds: 1, seed: generator.next())
     configuration.rulesMax = rules
-    configuration.knowsIDLimit = !programsWithoutIDLimit.contains(index)
     configuration.gossip.fanout = fanout
     if !dropsLateWriters { configuration.writers.dropAfterMicroseconds = 60_000_000 }
     configuration.tentativeEntriesMax = tentativeEntriesMax

@@ -15,8 +15,7 @@ struct ClientIDsCommand: AsyncParsableCommand {
       a second. A million ids take 120 MB of memory on every node, and 25 to 70 MB of every snapshot.
 
       --max applies to the whole cluster, and the command waits until it is final. A lower number forgets the oldest \
-      ids at once; a higher one brings none back. Every member must be running. Afterwards, programs that do not have \
-      this command can neither join the cluster nor read its files.
+      ids at once; a higher one brings none back.
 
       Examples:
         rialto client-ids

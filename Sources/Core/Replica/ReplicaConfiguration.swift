@@ -19,10 +19,8 @@ public struct ReplicaConfiguration: Sendable {
   public var writers = WriterConfiguration()
   /// With `.first` the replica behaves as the programs do that know no others: for tests of upgrades.
   public var rulesMax = Rules.newest
-  /// Tests clear it to stand in for version 0.2.0.
-  package var knowsIDLimit = true
   /// The version that this node names to its peers.
-  var programVersion: Rules { rulesMax == .newest && knowsIDLimit ? .idLimit : rulesMax }
+  var programVersion: Rules { rulesMax == .newest ? .idLimit : rulesMax }
   /// Where this node listens, as others should dial it.
   public var listenAddress: String
   /// Addresses to try at the start; one that works is enough.

@@ -69,20 +69,11 @@ extension NodeServer {
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
     if let text = withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
-    if let text = idLimitRefusal(submit.engineCommands) { return refuse(.unsupported, text) }
     var runs = access.runsWithinLimits(submit, session) {
       replica.openOrders(of: account, asOf: replica.viewStamp).count + orders.count(of: account)
     }
     if let refusal = memory.refusal { runs = refuseOrders(in: runs, of: submit, session, with: refusal) }
     for run in runs { orders.add(run, of: submit, from: session) }
-  }
-
-  /// The replica refuses the same, but cannot name the nodes.
-  private func idLimitRefusal(_ commands: [EngineCommand]) -> String? {
-    guard !replica.mayLogIDLimit, commands.contains(where: { $0.setsIDLimit }) else { return nil }
-    let names = nodesToUpgrade(to: .idLimit)
-    return "the limit of client order ids can be set only while every member runs, and every node has a program that "
-      + "knows it" + (names.isEmpty ? "; try again in a moment" : "; start or upgrade \(names.joined(separator: ", "))")
   }
 
   /// Whether the request has only added orders that wait for more. If so, a turn is set for them.

@@ -170,7 +170,7 @@ extension NodeServer {
   }
 
   /// The voters that are away, and the linked nodes that have an older program.
-  func nodesToUpgrade(to rules: Rules) -> [String] {
+  private func nodesToUpgrade(to rules: Rules) -> [String] {
     let linked = links.all.compactMap { replica.origin(of: $0.peer) }
     let tieBreaker = roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
     let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {

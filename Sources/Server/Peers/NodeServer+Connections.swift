@@ -104,7 +104,7 @@ extension NodeServer: ConnectionOwner {
   /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the peer
   /// learns the reason when it dials again. It usually ends the link itself, at the first view that it cannot read.
   private func noteIfOutdated(_ peer: PeerIndex, _ link: Connection) {
-    guard let rules = replica.rules(of: peer), rules < replica.rulesNeeded else { return }
+    guard let rules = replica.rules(of: peer), rules < replica.viewValue.rules else { return }
     links.noteOutdated(link)
     dials.warn(
       "a peer is refused", "its program is too old for this cluster; upgrade it", about: link.remote?.host ?? "")

@@ -88,7 +88,7 @@ extension NodeServer {
     let now = NIODeadline.now()
     tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
     // A crash may have come between the entry and the mark.
-    if replica.rulesNeeded == .idLimit { disk.raiseMark(to: .idLimit) }
+    if replica.hasSetIDLimit { disk.raiseMark(to: .idLimit) }
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)

@@ -36,7 +36,7 @@ extension MatchingEngine {
     tape.append(.done(entry: dot))
   }
 
-  /// Whether an operator has set the limit. Version 0.2.0 can read neither that entry nor such a book.
+  /// Whether an operator has set the limit.
   package var hasSetIDLimit: Bool { ids.limit.setSecond != nil }
 
   /// - Parameter stamp: the present time; an idle book's own clock stands still.

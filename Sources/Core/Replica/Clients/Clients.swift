@@ -64,11 +64,8 @@ extension Replica {
     guard orderedLog.tentative + UInt64(own.openCount + count) <= UInt64(configuration.tentativeEntriesMax) else {
       return refuse(.tailFull)
     }
-    if !submission.commands.allSatisfy(\.isOfFirstRules) {
-      guard mayLogMoney else { return refuse(view.rules == .first ? .olderProgram : .notReady) }
-      guard !submission.commands.contains(where: { $0.setsIDLimit }) || mayLogIDLimit else {
-        return refuse(.olderProgram)
-      }
+    guard submission.commands.allSatisfy(\.isOfFirstRules) || mayLogMoney else {
+      return refuse(view.rules == .first ? .olderProgram : .notReady)
     }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }

@@ -8,7 +8,7 @@ extension Replica {
   // MARK: Messages
 
   mutating func receive(_ message: PeerMessage, from peer: PeerIndex) {
-    guard orderedLog.hasRecovered, peers.isLinked(peer), !cannotFollow(peer) else { return }
+    guard orderedLog.hasRecovered, peers.isLinked(peer) else { return }
     if case .heartbeat(let heartbeat) = message { receive(heartbeat, from: peer) }
     if let speaker = peers.markHeard(peer) { detect(.heard(speaker)) }
     switch message {

@@ -15,14 +15,8 @@ extension Replica {
   /// The newest rules that a peer's program knows; nil while it has said nothing.
   public func rules(of peer: PeerIndex) -> Rules? { peers.rules(of: peer) }
 
-  /// The version that a peer's program needs to follow this cluster.
-  public var rulesNeeded: Rules { orderedLog.engine.hasSetIDLimit ? .idLimit : view.rules }
-
-  /// Whether every member is linked, and every linked node can read `EngineCommand.rememberIDs`.
-  public var mayLogIDLimit: Bool {
-    view.rules >= .writers && view.members.allSatisfy { $0 == me || peer(of: $0) != nil }
-      && gossip.connectedPeers.allSatisfy { peers.rules(of: $0) ?? .first >= .idLimit }
-  }
+  /// Whether the book has a limit of client order ids, for which its file gets a mark.
+  package var hasSetIDLimit: Bool { orderedLog.engine.hasSetIDLimit }
 
   // MARK: Versions
 
@@ -34,7 +28,7 @@ extension Replica {
       send(.version(configuration.programVersion), to: peer)
     }
     let linkedBefore = micros - min(micros, Self.olderProgramMicroseconds)
-    if peers.takeOlderProgram(peer, than: rulesNeeded, linkedBefore: linkedBefore) { notify(.olderProgram(peer)) }
+    if peers.takeOlderProgram(peer, than: view.rules, linkedBefore: linkedBefore) { notify(.olderProgram(peer)) }
   }
 
   mutating func receive(version rules: Rules, from peer: PeerIndex) {
@@ -42,11 +36,6 @@ extension Replica {
     peers.hear(peer, knows: rules, isAnswer: false)
     send(.recall(recall(of: peer)), to: peer)
     if hasRetiredLogs { tellVector(to: peer) }
-  }
-
-  /// Whether a peer could read this cluster's views, but not its log. It must not join before its link is closed.
-  func cannotFollow(_ peer: PeerIndex) -> Bool {
-    peers.rules(of: peer).map { $0 > .first && $0 < rulesNeeded } ?? false
   }
 
   /// A heartbeat has come. A newer program would have named its version before.
