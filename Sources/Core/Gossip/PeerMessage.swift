@@ -18,7 +18,7 @@ import Primitives
 /// 0x15 vector     version vector of what is held
 /// 0x16 addresses  count varint, address records
 /// 0x17 served     origin varint, last sequence varint: ends the answer to a request
-/// 0x17 version    65,535 varint, 2^62 + rules varint: an older node takes it for `served` of an unknown origin
+/// 0x17 version    65,535 varint, 2^62 + rules varint
 /// 0x1d prune      count varint, origins varint: "announce their batches to me, I get them sooner from others"
 /// 0x18–0x1b       failure detection, see `DetectorMessage`
 /// 0x1c word       a heartbeat with speaker, and its signature 64: passed on to those who do not hear the speaker
@@ -79,10 +79,6 @@ public enum PeerMessage: Hashable, Sendable {
     public static let logs: UInt8 = 0x2F
   }
 
-  /// A version travels as a `served` that no log can cause, because older nodes end a link at an unknown frame type.
-  private static let versionOrigin = OriginIndex(UInt32(UInt16.max))
-  private static let versionSequence: UInt64 = 1 << 62
-
   public var frameType: UInt8 {
     switch self {
     case .batch: FrameType.batch
@@ -127,7 +123,7 @@ public enum PeerMessage: Hashable, Sendable {
     case .snapshot(let message): return message.body
     case .proof(let proof): proof.write(to: &writer)
     case .head(let head): head.write(to: &writer)
-    case .version(let rules): writer.writeFields(Self.versionOrigin, Self.versionSequence + UInt64(rules.rawValue))
+    case .version(let rules): Self.write(version: rules, to: &writer)
     case .recall(let recall): recall.write(to: &writer)
     case .offer(let offer): offer.write(to: &writer)
     case .voids(let voids): voids.write(to: &writer)
@@ -172,11 +168,5 @@ public enum PeerMessage: Hashable, Sendable {
     case FrameType.logs: .logs(try reader.readField())
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
-  }
-
-  private static func servedOrVersion(_ origin: OriginIndex, _ through: UInt64) -> PeerMessage {
-    guard origin == versionOrigin, through > versionSequence, let rules = UInt8(exactly: through - versionSequence)
-    else { return .served(origin: origin, through: through) }
-    return .version(Rules(rawValue: rules))
   }
 }

@@ -205,31 +205,6 @@ public struct SignedHeartbeat: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The head that an author's log will have with its next batch. Nodes of the first versions send it while they sync; it
-/// is read, and means nothing.
-public struct SignedHead: Hashable, Sendable, ByteRecord {
-  public var origin: OriginIndex
-  public var view: UInt64
-  public var head: Head
-  /// The stamp of the batch's last entry.
-  public var stamp: Stamp
-  public var signature: Signature
-
-  public init(origin: OriginIndex, view: UInt64, head: Head, stamp: Stamp, signature: Signature) {
-    self.origin = origin
-    self.view = view
-    self.head = head
-    self.stamp = stamp
-    self.signature = signature
-  }
-
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(
-      origin: field(\.origin), view: field(\.view), head: field(\.head), stamp: field(\.stamp),
-      signature: field(\.signature))
-  }
-}
-
 /// "I hold these heads; ask if you lack them."
 public struct Announcement: Hashable, Sendable, ByteRecord {
   /// Counts the announcements over this connection: a gap tells the receiver that frames are being lost.

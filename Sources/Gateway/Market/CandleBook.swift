@@ -56,7 +56,7 @@ struct CandleBook: Sendable {
   mutating func beginSeed() { sinceSeed = [] }
 
   /// - Parameter pages: by length, all candles that the node keeps, asked for since `beginSeed` on the connection that
-  ///   brings new trades. Empty if the node is of an earlier version: then everything is read from trades.
+  ///   brings new trades. Empty if the node keeps no candles: then everything is read from trades.
   mutating func endSeed(_ pages: [CandleLength: CandlePage]) {
     guard let newer = sinceSeed.take() else { return }
     needsSeed = false

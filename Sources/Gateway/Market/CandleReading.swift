@@ -72,25 +72,21 @@ extension MarketData {
 }
 
 extension RialtoClient {
-  /// By length, all candles that the node keeps of an instrument; none if it is of an earlier version.
+  /// By length, all candles that the node keeps of an instrument; none if it lacks that feature.
   fileprivate func keptCandles(of instrument: Dot) async throws(ClientError) -> [CandleLength: CandlePage] {
     var pages: [CandleLength: CandlePage] = [:]
-    do throws(ClientError) {
-      for length in CandleLength.allCases.reversed() {
-        // An instrument without a day's candle has no others.
-        if let days = pages[.day], days.candles.isEmpty {
-          pages[length] = days
-          continue
-        }
-        var page = try await candles(of: instrument, length, before: .max)
-        while page.older == .candles, let first = page.candles.first {
-          let more = try await candles(of: instrument, length, before: first.period)
-          (page.older, page.candles) = (more.older, more.candles + page.candles)
-        }
-        pages[length] = page
+    for length in CandleLength.allCases.reversed() where features.contains(.candles) {
+      // An instrument without a day's candle has no others.
+      if let days = pages[.day], days.candles.isEmpty {
+        pages[length] = days
+        continue
       }
-    } catch {
-      guard error.refusalCode == .unsupported || error.refusalCode == .wrongAccount else { throw error }
+      var page = try await candles(of: instrument, length, before: .max)
+      while page.older == .candles, let first = page.candles.first {
+        let more = try await candles(of: instrument, length, before: first.period)
+        (page.older, page.candles) = (more.older, more.candles + page.candles)
+      }
+      pages[length] = page
     }
     return pages
   }

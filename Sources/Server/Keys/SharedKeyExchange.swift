@@ -13,9 +13,8 @@ import Wire
 /// - Source: `docs/internals/keys.md`.
 final class SharedKeyExchange {
   static let frameType: UInt8 = 0x3e
-  /// Says that a node knows `frameType`, at which earlier versions would end the link. They ignore this message,
-  /// because no view has its origin.
-  private static let offer = PeerMessage.served(origin: OriginIndex(65_535), through: (1 << 61) + 1)
+  /// Says that a node takes `frameType`.
+  private static let offer = PeerMessage.keysOffer
   private static let offerBody = offer.body
   private static let pagesAtOnceMax = 4
   private static let receiptsOwedMax = 64

@@ -1,6 +1,6 @@
 import Primitives
 
-// The remainder of the first rules, which hold until every voter of a cluster has a newer program.
+// Serves nodes of 0.1.0. Their rules, the first, hold until every voter of a cluster has a newer program.
 //
 // Under them a silent member is removed, so three nodes often form a view of two. One node that was a member before
 // then has a vote besides the members: the tie-breaker. Source: `docs/internals/views.md`, rule 27.

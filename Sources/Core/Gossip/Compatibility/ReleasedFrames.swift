@@ -1,0 +1,47 @@
+import EventLog
+import Membership
+import Primitives
+
+/// Serves nodes of 0.1.0, which end a link at a frame type that they do not know. They ignore a `served` of an origin
+/// that no view has. So a node names its abilities in that form, and sends newer frames only to peers that did so, too.
+extension PeerMessage {
+  private static let noOrigin = OriginIndex(UInt32(UInt16.max))
+  private static let versionSequence: UInt64 = 1 << 62
+
+  /// The sender shares the cluster's account keys.
+  package static let keysOffer = served(origin: noOrigin, through: (1 << 61) + 1)
+
+  static func write(version rules: Rules, to writer: inout ByteWriter) {
+    writer.writeFields(noOrigin, versionSequence + UInt64(rules.rawValue))
+  }
+
+  static func servedOrVersion(_ origin: OriginIndex, _ through: UInt64) -> PeerMessage {
+    guard origin == noOrigin, through > versionSequence, let rules = UInt8(exactly: through - versionSequence)
+    else { return .served(origin: origin, through: through) }
+    return .version(Rules(rawValue: rules))
+  }
+}
+
+/// The head that an author's log will have with its next batch. Nodes of 0.1.0 send it, and it is ignored.
+public struct SignedHead: Hashable, Sendable, ByteRecord {
+  public var origin: OriginIndex
+  public var view: UInt64
+  public var head: Head
+  /// The stamp of the batch's last entry.
+  public var stamp: Stamp
+  public var signature: Signature
+
+  public init(origin: OriginIndex, view: UInt64, head: Head, stamp: Stamp, signature: Signature) {
+    self.origin = origin
+    self.view = view
+    self.head = head
+    self.stamp = stamp
+    self.signature = signature
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), view: field(\.view), head: field(\.head), stamp: field(\.stamp),
+      signature: field(\.signature))
+  }
+}
