@@ -58,7 +58,7 @@ import Testing
       #expect(try await rialto("flow", "random", "--to", address, "--count", "200").code == 0)
       let shown = try await eventually("all agree") { () -> String? in
         let output = try await rialto("top", "--dir", cluster.path).output
-        return output.contains("3 of 3 nodes agree") && output.contains("BTC-USD") ? output : nil
+        return output.contains("all agree") && output.contains("3/3 write") && output.contains("BTC-USD") ? output : nil
       }
       #expect(shown.contains("\nask ") && shown.contains("\nbid ") && !shown.contains("\u{1b}"), "\(shown)")
       #expect(try await answered("--to", address, "--json").json()["agreement"] as? Bool == true)

@@ -32,7 +32,7 @@ struct ClusterReportTests {
   @Test func nodesAreComparedAtTheCheckpointThatAllHave() {
     let report = ClusterReport(
       [Self.node("n10", 21), Self.node("n2", 20), Self.node("n1", 21)], home: "n2", isDemo: false)
-    #expect(report.checkpoint == 20 && report.agrees && report.home?.name == "n2")
+    #expect(report.agreement.checkpoint == 20 && report.agreement.holds && report.home?.name == "n2")
     #expect(report.nodes.map(\.name) == ["n1", "n2", "n10"])
     #expect(report.nodes.map(\.isMember) == [true, true, false])
     #expect(report.nodes.allSatisfy { $0.bookHash == Self.checkpoint(20).bookHash.description })
@@ -41,7 +41,7 @@ struct ClusterReportTests {
   @Test func aNodeThatIsBehindDoesNotHoldTheOthersBack() {
     let report = ClusterReport(
       [Self.node("n1", 30), Self.node("n2", 30), Self.node("n3", 9)], home: nil, isDemo: false)
-    #expect(report.checkpoint == 30 && report.agrees)
+    #expect(report.agreement.checkpoint == 30 && report.agreement.holds)
     #expect(report.nodes.map(\.verdict) == [.agrees, .agrees, .behind])
     #expect(verdicts(Self.node("n1", 30), Self.node("n2", nil)) == ["agrees", "behind"])
     #expect(verdicts(Self.node("n1", nil), .init(name: "n2", state: .down)) == ["agrees", "unknown"])
@@ -55,14 +55,15 @@ struct ClusterReportTests {
     #expect(verdicts(Self.node("n1", 20, history: 1), Self.node("n2", 20)) == ["differs", "differs"])
     // Being behind hides no difference.
     #expect(verdicts(Self.node("n1", 23), Self.node("n2", 23), Self.node("n3", 20, history: 1)).last == "differs")
-    #expect(!ClusterReport([Self.node("n1", 20, history: 1), Self.node("n2", 20)], home: nil, isDemo: false).agrees)
+    #expect(
+      !ClusterReport([Self.node("n1", 20, history: 1), Self.node("n2", 20)], home: nil, isDemo: false).agreement.holds)
   }
 
   @Test func aNodeThatRebuildsItsBookIsNoAgreement() {
     var ill = Self.node("n2", nil)
     ill.reading?.status.health = "rebuilding"
     let report = ClusterReport([Self.node("n1", 20), ill], home: nil, isDemo: false)
-    #expect(!report.agrees && report.nodes[1].bookHash == nil)
+    #expect(!report.agreement.holds && report.nodes[1].bookHash == nil)
   }
 
   /// Three nodes of which the third is no writer.

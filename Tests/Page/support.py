@@ -126,7 +126,7 @@ class Screen:
 
     def expect_healthy(self, count=3):
         expect(self("#members .badge")).to_have_text(["up"] * count)
-        expect(self("#agreement")).to_have_text(f"all {count} books agree")
+        expect(self("#agreement")).to_have_text("all agree")
 
     def expect_no_errors(self, allowed=None):
         """Chromium logs every refused or failed request as an error; `allowed` matches those that a test causes."""

@@ -1,7 +1,7 @@
 import EventLog
 import Flow
 import Foundation
-import Inspect
+import Gateway
 import RialtoClient
 import Server
 import Storage
@@ -190,8 +190,8 @@ struct ClusterRun {
       if Self.areAtRest(statuses) { break }
       try await Task.sleep(for: .milliseconds(convergence == nil ? 5 : 50))
     }
-    table.show(statuses, seconds: nil)
-    var checkpoint: Checkpoint?
+    table.show(statuses.map { NodeReading(status: $0) }, seconds: nil)
+    var checkpoint: CheckpointHashes?
     if convergence != nil {
       if !needsTables { checkpoint = try await commonCheckpoint(clients, since: last, fills: statuses.first?.fills) }
       if checkpoint == nil || options.json {
@@ -199,7 +199,9 @@ struct ClusterRun {
           clients, statuses, secondsMax: checkpoint == nil ? nil : Self.tradesHashSecondsMax)
       }
     }
-    var summary = ClusterSummary(statuses: statuses, convergence: convergence, checkpoint: checkpoint, report: report)
+    var summary = ClusterSummary(
+      statuses: statuses, agreement: try await Agreement(asking: clients, statuses), convergence: convergence,
+      checkpoint: checkpoint, report: report)
     if statuses.contains(where: { $0.assets ?? 0 > 0 }) {
       summary.audits = try await clients.mapAtOnce { try await Self.answer(of: $0) { try await $0.auditFunds() } }
     }
@@ -216,17 +218,13 @@ struct ClusterRun {
   /// The checkpoint that all nodes have closed over so many fills; nil if there is none in time, or they differ.
   private func commonCheckpoint(
     _ clients: [RialtoClient], since last: ContinuousClock.Instant, fills: UInt64?
-  ) async throws -> Checkpoint? {
+  ) async throws -> CheckpointHashes? {
     try await poll(seconds: Self.checkpointSecondsMax, everyMilliseconds: 50) {
-      var newest: [Checkpoint?] = []
-      for client in clients {
-        let answer = try await Self.answer(of: client) { try await $0.compare(.overview) }
-        if case .overview(let overview) = answer { newest.append(overview.checkpoint) }
-      }
       // The second of the last order has ended by then.
-      let isClosed = last.duration(to: .now) >= .milliseconds(Self.closedMilliseconds)
-      guard isClosed, newest.count == clients.count, let checkpoint = newest[0], checkpoint.fills == fills,
-        newest.allSatisfy({ $0 == checkpoint })
+      guard last.duration(to: .now) >= .milliseconds(Self.closedMilliseconds) else { return nil }
+      let agreement = try await Agreement(asking: clients, Self.statuses(clients))
+      guard agreement.isUnanimous, let checkpoint = agreement.nodes[0].checkpoint, checkpoint.fills == fills,
+        agreement.nodes.allSatisfy({ $0.reading.newestCheckpoint == checkpoint.number })
       else { return nil }
       return checkpoint
     }

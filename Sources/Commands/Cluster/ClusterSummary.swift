@@ -1,13 +1,14 @@
-import EventLog
+import Gateway
 import RialtoClient
 import Workloads
 
 struct ClusterSummary {
   var statuses: [NodeStatus]
+  var agreement: Agreement
   /// From the last acceptance until all books were the same; nil if they never were.
   var convergence: Duration?
   /// The same at all nodes, over all their fills; nil where the audit tables were compared instead.
-  var checkpoint: Checkpoint?
+  var checkpoint: CheckpointHashes?
   var report: FlowReport
   var seed: UInt64 = 0
   var kills = 0
@@ -22,12 +23,15 @@ struct ClusterSummary {
 
   private var auditLag: UInt64 { statuses.reduce(0) { $0 + $1.auditLag } }
 
+  /// More than agreement: all nodes have the same book and fills after the last order.
   var isConverged: Bool {
-    convergence != nil && Set(statuses.map(\.bookHash)).count == 1
+    convergence != nil && !agreement.hasFault && Set(statuses.map(\.bookHash)).count == 1
       && (checkpoint != nil || Set(statuses.map(\.tradesHash)).count == 1)
       && statuses.allSatisfy { $0.tentative == 0 && $0.bookMismatches == 0 }
   }
   var isGood: Bool { isConverged && missing == 0 && report.isGood && audit?.isConserved != false }
+
+  private var judgement: String { agreement.sentence(isAllWell: isConverged) }
 
   /// One that fails, if any does.
   private var audit: FundsAudit? { audits.first { !$0.isConserved } ?? audits.first }
@@ -48,7 +52,7 @@ struct ClusterSummary {
       "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
       "writers_dropped": statuses.compactMap(\.writersDropped).max(), "workload": report.workload.json,
-      "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved,
+      "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": judgement,
     ])
   }
 
@@ -86,16 +90,17 @@ struct ClusterSummary {
     }
     if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
     if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
+    Output.result(judgement)
     if isConverged, let convergence, let first = statuses.first {
       Output.result(
         "all \(statuses.count) nodes hold the same book \(first.bookHash.prefix(16))… and the same "
           + "\(first.fills.grouped) fills \(fillsHash(first).prefix(16))…, \(convergence.short) after the last order")
-    } else if convergence != nil, auditLag > 0 {
+    } else if convergence != nil, !agreement.hasFault, auditLag > 0 {
       Output.result(
         "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled audit tables: "
           + "keep the files with --dir and look at `rialto status`")
     } else {
-      Output.result("the nodes do NOT agree; keep their files with --dir and look at `rialto status`")
+      Output.result("the nodes did NOT converge; keep their files with --dir and look at `rialto status`")
     }
   }
 }

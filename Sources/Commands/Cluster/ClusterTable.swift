@@ -1,3 +1,4 @@
+import Gateway
 import RialtoClient
 import Workloads
 
@@ -13,41 +14,32 @@ struct ClusterTable: Sendable {
       // A look at busy nodes takes time: what counts is the clock.
       second = max(second + 1, Int(start.duration(to: .now).microseconds / 1_000_000) + 1)
       do { try await Task.sleep(until: start + .seconds(second)) } catch { return }
-      var statuses: [NodeStatus?] = []
+      var readings: [NodeReading] = []
       for name in cluster.names {
         let client = try? await cluster.connect(name, account: ClusterRun.account)
-        statuses.append(try? await client?.status())
+        if let client, let reading = await NodeReading(of: client) { readings.append(reading) }
         await client?.close()
       }
       if Task.isCancelled { return }
-      show(statuses, seconds: second)
+      show(readings, seconds: second)
     }
   }
 
-  func show(_ statuses: [NodeStatus?], seconds: Int?) {
+  func show(_ readings: [NodeReading], seconds: Int?) {
     var table = TextTable([
       (seconds.map { "\($0) s" } ?? "end", .left), ("entries", .right), ("orders", .right), ("fills", .right),
       ("lag ms", .right), ("book", .left), ("", .left),
     ])
-    let known = statuses.compactMap { $0 }
-    for (name, status) in zip(cluster.names, statuses) {
-      guard let status else {
+    let judged = Agreement(readings).nodes
+    for name in cluster.names {
+      guard let node = judged.first(where: { $0.reading.status.name == name }) else {
         table.add([name, "", "", "", "", "", "down"])
         continue
       }
-      // Books can be compared where the same entries have been applied.
-      let peers = known.filter {
-        $0.holdsSameEntries(as: status) && $0.applied == status.applied && $0.name != status.name
-      }
-      let agreement: String
-      if peers.contains(where: { $0.bookHash != status.bookHash }) {
-        agreement = "DIFFERS"
-      } else {
-        agreement = peers.count == statuses.count - 1 ? "= all" : peers.isEmpty ? "" : "= \(peers.count)"
-      }
+      let status = node.reading.status
       table.add([
         name, status.entries.grouped, status.orders.grouped, status.fills.grouped, status.lagMilliseconds.grouped,
-        String(status.bookHash.prefix(8)), agreement,
+        String(node.bookHash?.prefix(8) ?? "-"), node.verdict == .unknown ? "" : node.verdict.rawValue,
       ])
     }
     table.note()

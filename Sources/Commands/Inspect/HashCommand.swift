@@ -1,5 +1,5 @@
 import ArgumentParser
-import EventLog
+import Gateway
 import Inspect
 import RialtoClient
 
@@ -28,13 +28,13 @@ struct HashCommand: AsyncParsableCommand {
   private struct Row {
     var source: NodeSource
     var overview: Overview
-    var lagMilliseconds: UInt64
-    var health: String
-    /// It believes its book, as far as it knows.
-    var serves: Bool { NodeStatus.serves(health) }
-    var checkpoint: Checkpoint?
-    var isGood = false
-    var mark: String { isGood ? "✓" : checkpoint == nil && serves ? "-" : "✗" }
+    var status: NodeStatus
+    var lagMilliseconds: UInt64 { UInt64(max(0, status.lagMilliseconds)) }
+    var checkpoint: CheckpointHashes?
+    var newest: UInt64 = 0
+    var hasFault = false
+    var isGood: Bool { checkpoint != nil && !hasFault }
+    var mark: String { isGood ? "✓" : hasFault ? "✗" : "-" }
   }
 
   func run() async throws {
@@ -42,25 +42,26 @@ struct HashCommand: AsyncParsableCommand {
     try answers.tellFailures()
     let (unreachable, missing) = (answers.unreachable, cluster ? answers.missing : [])
     var rows = answers.rows.sorted(byName: \.overview.name)
-    let common = rows.map { $0.overview.checkpoint?.number ?? 0 }.min() ?? 0
-    for place in rows.indices where common > 0 {
-      guard case .checkpoint(let found) = try await rows[place].source.ask(.checkpoint(common)) else { continue }
-      rows[place].checkpoint = found
+    let agreement = try await Agreement(
+      asking: rows.map(\.source.client), rows.map(\.status), unreached: answers.unreached(isWhole: cluster))
+    // The table shows a checkpoint that even the nodes which are behind have closed.
+    let common = agreement.nodes.map { $0.reading.newestCheckpoint ?? 0 }.min() ?? 0
+    for (place, node) in agreement.nodes.enumerated() {
+      rows[place].checkpoint = node.reading[common]
+      rows[place].newest = node.reading.newestCheckpoint ?? 0
+      rows[place].hasFault = node.hasFault
     }
-    let hashes = rows.compactMap { $0.checkpoint?.hash }
-    // The most common hash; the first one wins a tie.
-    let reference = hashes.max { one, other in hashes.count { $0 == one } < hashes.count { $0 == other } }
-    for place in rows.indices {
-      let hash = rows[place].checkpoint?.hash
-      rows[place].isGood = hash != nil && hash == reference && rows[place].serves
-    }
+    let isGood = unreachable.isEmpty && missing.isEmpty && rows.allSatisfy(\.isGood)
+    let judgement = agreement.sentence(isAllWell: isGood)
     let line = JSONLine([
       "checkpoint": common, "nodes": rows.map(Self.json), "unreachable": unreachable,
-      "agreement": rows.allSatisfy(\.isGood), "missing_nodes": missing.map(\.json),
+      "agreement": rows.allSatisfy(\.isGood), "missing_nodes": missing.map(\.json), "compared": agreement.compared,
+      "judgement": judgement,
     ])
-    let verdict = Self.verdict(rows, common, unreached: max(unreachable.count, missing.count))
-    Output.result(asJSON: json, line, Self.table(rows).lines + (cluster ? answers.missingLines : []) + [verdict])
-    if !unreachable.isEmpty || !missing.isEmpty || !rows.allSatisfy(\.isGood) { throw ExitCode.notGood }
+    let remarks = (cluster ? answers.missingLines : []) + (common == 0 ? ["no common checkpoint yet"] : [])
+    let mark = agreement.hasFault ? "✗ " : isGood ? "✓ " : ""
+    Output.result(asJSON: json, line, Self.table(rows).lines + remarks + [mark + judgement])
+    if !isGood { throw ExitCode.notGood }
   }
 
   private func ask(_ client: RialtoClient, _ address: Address) async throws -> (Row, NodeStatus) {
@@ -69,8 +70,7 @@ struct HashCommand: AsyncParsableCommand {
       throw CommandError("\(address) does not answer questions about its history", advice: "upgrade it")
     }
     let status = try await client.status()
-    let lag = UInt64(max(0, status.lagMilliseconds))
-    return (Row(source: source, overview: overview, lagMilliseconds: lag, health: status.health), status)
+    return (Row(source: source, overview: overview, status: status), status)
   }
 
   /// At most 100 columns with names of up to nine characters: so hashes are short, and times without a fraction.
@@ -91,31 +91,12 @@ struct HashCommand: AsyncParsableCommand {
     return table
   }
 
-  private static func verdict(_ rows: [Row], _ common: UInt64, unreached: Int) -> String {
-    let wrong = rows.filter { !$0.isGood && $0.checkpoint != nil }.map(\.overview.name)
-    let lacking = rows.filter { $0.checkpoint == nil }.map(\.overview.name)
-    let unsound = rows.filter { !$0.serves }
-    if !unsound.isEmpty {
-      let names = unsound.map { "\($0.overview.name) is \($0.health)" }
-      return "✗ \(names.joined(separator: ", ")) and serves nothing: see rialto findings"
-    }
-    if common == 0 { return "no common checkpoint yet" }
-    if !wrong.isEmpty {
-      return "✗ \(wrong.joined(separator: ", ")) differs from the majority at checkpoint \(common): see rialto diff"
-    }
-    if !lacking.isEmpty {
-      return "\(lacking.joined(separator: ", ")) does not have checkpoint \(common): see rialto diff"
-    }
-    if unreached > 0 { return "all that were reached agree at checkpoint \(common); \(unreached) not reached" }
-    return "✓ all agree at checkpoint \(common)"
-  }
-
   private static func json(_ row: Row) -> JSONLine {
     let (overview, checkpoint) = (row.overview, row.checkpoint)
     return JSONLine([
       "name": overview.name, "address": row.source.address.description, "view": overview.view,
       "final_stamp": overview.finalStamp.description, "final_entries": overview.finalEntries,
-      "newest_checkpoint": overview.checkpoint?.number ?? 0, "checkpoint_hash": checkpoint?.hash.description,
+      "newest_checkpoint": row.newest, "checkpoint_hash": checkpoint?.hash.description,
       "log_hash": checkpoint?.logHash.description, "book_hash": checkpoint?.bookHash.description,
       "fills_hash": checkpoint?.fillsHash.description, "lag_ms": row.lagMilliseconds, "agrees": row.isGood,
     ])

@@ -1,18 +1,20 @@
 import ArgumentParser
+import Gateway
 import RialtoClient
 
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the state of nodes, and whether they agree.",
     discussion: """
-      With --cluster, all peers of the given nodes are asked too.
+      With --cluster, all peers of the given nodes are asked too. The nodes are compared at a checkpoint, as by \
+      `rialto hash`. The column `book` shows each book as it is now, so it differs while orders arrive.
 
       Examples:
         rialto status --to 127.0.0.1:7001
         rialto status --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 all nodes answered, none is missing, orders become final, origins are left, nodes with the same \
-      entries have the same book, and with --cluster every member writes; 1 otherwise; 2 error (no node answered, or \
+      Exit codes: 0 all nodes answered, none is missing, orders become final, origins are left, no node differs \
+      from the others, and with --cluster every member writes; 1 otherwise; 2 error (no node answered, or \
       they belong to two clusters).
       """)
 
@@ -28,7 +30,7 @@ struct StatusCommand: AsyncParsableCommand {
   func show(_ running: [RunningNode]? = nil, ended: [String] = []) async throws {
     var survey = try await survey(ended)
     // A node that has just started needs a moment, and one that has caught up may tell a book hash from before.
-    for _ in 0..<5 where !survey.agrees || survey.isSettling {
+    for _ in 0..<5 where !survey.found.isEmpty && !survey.agreement.holds || survey.isSettling {
       try await Task.sleep(for: .milliseconds(300))
       survey = try await self.survey(ended)
     }
@@ -41,8 +43,9 @@ struct StatusCommand: AsyncParsableCommand {
           return line
         },
         "unreachable": survey.answers.unreachable, "same_entries": survey.holdSameEntries,
-        "agreement": survey.agrees, "missing_nodes": survey.missing.map(\.json), "good": survey.isGood,
+        "agreement": survey.agreement.holds, "missing_nodes": survey.missing.map(\.json), "good": survey.isGood,
         "members": survey.writers?.members, "writers": survey.writers?.writers, "holding_up": survey.writers?.holdingUp,
+        "checkpoint": survey.agreement.checkpoint, "compared": survey.agreement.compared, "judgement": survey.judgement,
       ])
     } else {
       let http = (running ?? []).compactMap { node in node.http.map { "\(node.name) http://\($0)" } }
@@ -53,12 +56,11 @@ struct StatusCommand: AsyncParsableCommand {
   }
 
   private func survey(_ ended: [String]) async throws -> Survey {
-    let answers = try await nodes.ask(isWhole: cluster) { client, _ -> (Void, NodeStatus) in
-      let status = try await client.status()
-      await client.close()
-      return ((), status)
-    }
-    return Survey(answers, isCluster: cluster, ended: ended)
+    let answers = try await nodes.ask(isWhole: cluster) { client, _ in (client, try await client.status()) }
+    let agreement = try await Agreement(
+      asking: answers.rows, answers.nodes.map(\.status), unreached: answers.unreached(isWhole: cluster))
+    for client in answers.rows { await client.close() }
+    return Survey(answers, agreement, isCluster: cluster, ended: ended)
   }
 
   /// At most 100 columns, whatever nodes of short names and addresses have to say.
@@ -92,15 +94,17 @@ struct StatusCommand: AsyncParsableCommand {
 
 /// The nodes that were asked, and what they said.
 private struct Survey {
-  let answers: NodeAnswers<Void>
+  let answers: NodeAnswers<RialtoClient>
+  let agreement: Agreement
   let found: [(address: Address, status: NodeStatus)]
   let missing: [MissingNode]
   let writers: WriterSummary?
   /// Whether the whole cluster was asked.
   let isCluster: Bool
 
-  init(_ answers: NodeAnswers<Void>, isCluster: Bool, ended: [String]) {
+  init(_ answers: NodeAnswers<RialtoClient>, _ agreement: Agreement, isCluster: Bool, ended: [String]) {
     self.answers = answers
+    self.agreement = agreement
     self.isCluster = isCluster
     found = answers.nodes.sorted(byName: \.status.name)
     writers = WriterSummary(found.map(\.status))
@@ -111,7 +115,7 @@ private struct Survey {
   }
 
   var isGood: Bool {
-    guard answers.failures.isEmpty, missing.isEmpty, agrees, let writers else { return false }
+    guard answers.failures.isEmpty, missing.isEmpty, !agreement.hasFault, let writers else { return false }
     // A member that only follows is at work: it votes, serves reads, and its gateway trades through a writer.
     return isCluster ? unready.isEmpty && writers.isGood : unready.allSatisfy(\.onlyFollows) && writers.hasOriginsLeft
   }
@@ -127,21 +131,6 @@ private struct Survey {
   }
 
   var holdSameEntries: Bool { found.allSatisfy { $0.status.holdsSameEntries(as: found[0].status) } }
-
-  /// Nodes that hold and have applied the same entries have the same book. Trades are told from tables that may lag, so
-  /// their hash decides nothing here.
-  var agrees: Bool {
-    found.allSatisfy { $0.status.serves }
-      && found.indices.allSatisfy { left in
-        found.indices.allSatisfy { right in
-          let (one, other) = (found[left].status, found[right].status)
-          let areComparable =
-            one.holdsSameEntries(as: other) && one.applied == other.applied && one.applied == one.entries
-            && one.tentative == 0 && other.tentative == 0
-          return !areComparable || one.bookHash == other.bookHash
-        }
-      }
-  }
 
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
@@ -232,9 +221,7 @@ private struct Survey {
       return full.joined(separator: ", ")
         + ": the disk is full and orders are refused; free space, then restart the node"
     }
-    let ill = found.filter { !$0.status.serves }.map { "\($0.status.name) is \($0.status.health)" }
-    if !ill.isEmpty { return ill.joined(separator: ", ") + ": it refuses requests; see `rialto findings`" }
-    if !agrees { return "DISAGREEMENT: nodes with the same entries have different books" }
+    if agreement.hasFault { return judgement }
     if let replacement { return "REPLACED: " + replacement }
     if let lost = lostDisks {
       return
@@ -252,19 +239,9 @@ private struct Survey {
       ("NOT WRITING", idle),
     ]
     let lists = lacks.filter { !$1.isEmpty }.map { "\($0): \($1.joined(separator: ", "))" }
-    return ((writers?.hasOriginsLeft == false ? ["NO ORIGINS LEFT"] : []) + lists + [comparison]).joined(
+    return ((writers?.hasOriginsLeft == false ? ["NO ORIGINS LEFT"] : []) + lists + [judgement]).joined(
       separator: "; ")
   }
 
-  private var comparison: String {
-    let tentative = found.map(\.status.tentative).max() ?? 0
-    if tentative > 0, Set(found.map(\.status.bookHash)).count > 1 {
-      return "up to \(tentative.counted("entry")) \(tentative.are) not final yet; "
-        + "the books cannot be compared yet; try again"
-    }
-    if found.count == 1 { return isGood ? "one node" : "one node answered" }
-    guard holdSameEntries else { return "the nodes do not hold the same entries yet; try again" }
-    let silent = answers.failures.isEmpty ? "" : "; \(answers.failures.count) did not answer"
-    return isGood ? "all agree" : "the reachable nodes agree" + silent
-  }
+  var judgement: String { agreement.sentence(isAllWell: isGood) }
 }

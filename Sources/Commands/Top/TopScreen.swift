@@ -48,12 +48,7 @@ struct TopScreen {
       return names.isEmpty ? nil : names.joined(separator: ", ")
     }
     guard cluster.home != nil else { return StyledText(" NO NODE ANSWERS; trying again ", .alarm) }
-    if let names = names({ $0.verdict == .differs }) {
-      return StyledText(" DIFFERS: \(names); see `rialto diff` ", .alarm)
-    }
-    if let names = names({ $0.reading?.status.serves == false }) {
-      return StyledText(" NOT SOUND: \(names); see `rialto findings` ", .alarm)
-    }
+    if cluster.agreement.hasFault { return StyledText(" \(cluster.judgement) ", .alarm) }
     if let names = names({ $0.reading?.status.isFinalityStopped == true }) {
       return StyledText(" FINALITY HAS STOPPED at \(names) ", .alarm)
     }
@@ -68,11 +63,7 @@ struct TopScreen {
     if let names = names({ $0.reading?.status.onlyFollows == true }) {
       return StyledText("starting: \(names)", .yellow)
     }
-    let place = cluster.checkpoint.map { " at checkpoint \(Self.time($0 &* 1_000)) UTC" } ?? ""
-    let count = cluster.nodes.count { $0.verdict == .agrees }
-    return StyledText(
-      "\(count) of \(cluster.nodes.count.counted("node")) agree\(place)",
-      count == cluster.nodes.count ? .green : .yellow)
+    return StyledText(cluster.judgement, cluster.agreement.isUnanimous ? .green : .yellow)
   }
 
   private var members: [StyledText] {

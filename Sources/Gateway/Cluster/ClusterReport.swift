@@ -2,24 +2,10 @@ import RialtoClient
 
 /// All nodes of a cluster at one moment, and whether they agree.
 package struct ClusterReport: Sendable {
-  /// One node's answers.
-  package struct Reading: Sendable {
-    package var status: NodeStatus
-    /// The newest ones, ascending; none while its book is rebuilt.
-    package var checkpoints: [CheckpointHashes] = []
-    package var findings: [NodeFinding] = []
-  }
-
   package enum State: String, Sendable {
     case up, unreachable
     /// Only a demo cluster knows why a node does not answer.
     case paused, down
-  }
-
-  package enum Verdict: String, Sendable {
-    case agrees, differs, unknown
-    /// It lacks the checkpoint at which the others are compared.
-    case behind
   }
 
   package struct Node: Sendable {
@@ -28,30 +14,26 @@ package struct ClusterReport: Sendable {
     package var http: String?
     package var state: State
     /// Nil unless it is up.
-    package var reading: Reading?
+    package var reading: NodeReading?
     /// Whether the newest view has it.
     package internal(set) var isMember = false
     package internal(set) var isWriter = false
     package internal(set) var holdsUpFinality = false
     /// Whether the cluster counts on it and lacks it.
     package internal(set) var isMissing = false
-    package internal(set) var verdict = Verdict.unknown
-    /// At the checkpoint at which it was compared. Before the first checkpoint, of its book as it is now.
+    package internal(set) var verdict = Agreement.Verdict.unknown
+    /// At the checkpoint at which it was compared. Without one, of its book as it is now.
     package internal(set) var bookHash: String?
   }
 
-  /// Nodes close a checkpoint within milliseconds of each other. One that lacks more seconds than these is behind.
-  static let slackSeconds: UInt64 = 2
-
-  package private(set) var nodes: [Node]
+  package let nodes: [Node]
   /// The node whose events are shown; nil if none answers.
   package let home: NodeStatus?
   package let isDemo: Bool
   /// The newest view that any node is in.
   package let view: UInt64?
   package let writers: WriterSummary?
-  /// The checkpoint at which the nodes are compared: unlike their books, it stands still while orders arrive.
-  package let checkpoint: UInt64?
+  package let agreement: Agreement
 
   /// - Parameter home: name of the node whose events are wanted.
   package init(_ nodes: [Node], home: String?, isDemo: Bool) {
@@ -61,40 +43,29 @@ package struct ClusterReport: Sendable {
     let newest = statuses.max { $0.view < $1.view }
     view = newest?.view
     writers = WriterSummary(statuses)
-    let checkpoints = nodes.compactMap(\.reading?.checkpoints)
-    checkpoint = Self.common(checkpoints)
     let missing = MissingNode.among(statuses)
     let unlisted = missing.filter { node in !nodes.contains { $0.name == node.name } }
-    let nodes = nodes + unlisted.map { Node(name: $0.name, address: Address($0.address), state: .unreachable) }
-    self.nodes = nodes.sorted(byName: \.name)
-    // Before the first checkpoint, equal books are all there is to compare.
-    let areEqual = checkpoint == nil && Set(statuses.map(\.bookHash)).count == 1
-    for place in nodes.indices {
-      if areEqual, self.nodes[place].reading?.status.serves == true { self.nodes[place].verdict = .agrees }
-      self.nodes[place].isMember = newest?.members.contains(self.nodes[place].name) ?? false
-      self.nodes[place].isWriter = writers?.writers.contains(self.nodes[place].name) ?? false
-      self.nodes[place].holdsUpFinality = writers?.holdingUp.contains(self.nodes[place].name) ?? false
-      self.nodes[place].isMissing = missing.contains { $0.name == self.nodes[place].name }
-      self.nodes[place].judge(at: checkpoint, among: checkpoints.flatMap { $0 })
+    let absent = unlisted.map { Node(name: $0.name, address: Address($0.address), state: .unreachable) }
+    var nodes = (nodes + absent).sorted(byName: \.name)
+    agreement = Agreement(nodes.compactMap(\.reading), unreached: nodes.count - statuses.count)
+    var judged = agreement.nodes[...]
+    for (place, node) in nodes.enumerated() {
+      nodes[place].isMember = newest?.members.contains(node.name) == true
+      nodes[place].isWriter = writers?.writers.contains(node.name) == true
+      nodes[place].holdsUpFinality = writers?.holdingUp.contains(node.name) == true
+      nodes[place].isMissing = missing.contains { $0.name == node.name }
+      guard node.reading != nil, let own = judged.popFirst() else { continue }
+      (nodes[place].verdict, nodes[place].bookHash) = (own.verdict, own.bookHash)
     }
+    self.nodes = nodes
   }
 
-  /// The newest checkpoint that all nodes have, besides those that are behind.
-  private static func common(_ checkpoints: [[CheckpointHashes]]) -> UInt64? {
-    let ends = checkpoints.compactMap(\.last?.number)
-    guard let newest = ends.max() else { return nil }
-    return ends.filter { newest - $0 <= slackSeconds }.min()
-  }
+  package var judgement: String { agreement.sentence(isAllWell: isGood) }
 
-  /// Whether a node answers, and none has another history than the rest, or a book that it cannot trust.
-  package var agrees: Bool {
-    answers && !nodes.contains { $0.verdict == .differs || $0.reading?.status.serves == false }
-  }
-
-  /// Whether all nodes answer and agree, none is missing, every member writes and makes orders final, and origins
+  /// Whether all nodes answer, none differs or is missing, every member writes and makes orders final, and origins
   /// are left.
   package var isGood: Bool {
-    agrees && writers?.isGood == true
+    !agreement.hasFault && writers?.isGood == true
       && nodes.allSatisfy { !$0.isMissing && $0.reading?.status.isOutOfService == false }
   }
 
@@ -122,10 +93,8 @@ package struct ClusterReport: Sendable {
   }
 
   package var holdsSameEntries: Bool {
-    answers && nodes.allSatisfy { $0.reading.map { home?.holdsSameEntries(as: $0.status) == true } ?? true }
+    home != nil && nodes.allSatisfy { $0.reading.map { home?.holdsSameEntries(as: $0.status) == true } ?? true }
   }
-
-  private var answers: Bool { nodes.contains { $0.reading != nil } }
 
   /// The findings of all nodes, oldest first.
   package var findings: [(node: String, finding: NodeFinding)] {
@@ -134,27 +103,11 @@ package struct ClusterReport: Sendable {
   }
 }
 
-extension ClusterReport.Node {
-  /// - Parameter all: the checkpoints of all nodes, this one's included.
-  fileprivate mutating func judge(at common: UInt64?, among all: [CheckpointHashes]) {
-    guard let reading, reading.status.serves else { return }
-    guard let own = reading.checkpoints.first(where: { $0.number == common }) ?? reading.checkpoints.last else {
-      bookHash = reading.status.bookHash
-      if common != nil { verdict = .behind }
-      return
-    }
-    bookHash = own.bookHash.description
-    let versions = all.filter { $0.number == own.number }
-    // Without a majority for one version nobody knows which is right, and all of them differ.
-    let isOutvoted = 2 * versions.count { $0.hash == own.hash } <= versions.count
-    verdict = isOutvoted ? .differs : own.number == common ? .agrees : .behind
-  }
-}
-
 extension ClusterReport {
   package var json: JSONLine {
     JSONLine([
-      "node": home?.name, "view": view, "demo": isDemo, "checkpoint": checkpoint, "agreement": agrees,
+      "node": home?.name, "view": view, "demo": isDemo, "checkpoint": agreement.checkpoint,
+      "agreement": agreement.holds,
       "same_entries": holdsSameEntries, "good": isGood, "remarks": remarks, "members": nodes.map(\.json),
       "events": events,
       "findings": findings.map { node, finding in
@@ -164,7 +117,8 @@ extension ClusterReport {
         ])
       },
       "writers": writers?.writers, "holding_up": writers?.holdingUp, "rules": writers?.rules,
-      "origins": writers?.origins.used, "origins_max": writers?.origins.max,
+      "origins": writers?.origins.used, "origins_max": writers?.origins.max, "compared": agreement.compared,
+      "judgement": judgement,
     ])
   }
 }

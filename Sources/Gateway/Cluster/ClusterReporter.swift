@@ -129,12 +129,12 @@ actor ClusterReporter {
     while !streams.isEmpty, !Task.isCancelled {
       let next = ContinuousClock.now + .seconds(1)
       lastStatus = nil
-      if let client = await reportedNode(), let reading = await ClusterReport.Reading(of: client) {
+      if let client = await reportedNode(), let reading = await NodeReading(of: client) {
         let now = marketData.catalog.milliseconds
         let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
         lastStatus = status
         for stream in streams where stream.isWritable { stream.send(status) }
-        for (name, data) in changes.take(reading.status, reading.checkpoints, reading.findings) {
+        for (name, data) in changes.take(reading.status, reading.checkpoints ?? [], reading.findings) {
           let event = ServerEvent(name, at: now, JSON(data))
           for stream in streams { stream.send(event) }
         }

@@ -18,7 +18,7 @@ package actor ClusterSurvey {
     var name: String?
     var client: RialtoClient?
     /// Nil if the last question had no answer.
-    var reading: ClusterReport.Reading?
+    var reading: NodeReading?
     /// When the last question ended, with or without an answer.
     var asked: ContinuousClock.Instant?
     var isAsking = false
@@ -91,7 +91,12 @@ package actor ClusterSurvey {
         timeoutMilliseconds: Self.timeoutMilliseconds, requestTimeoutMilliseconds: Self.timeoutMilliseconds,
         credential: credential)
     }
-    var reading = if let client { await ClusterReport.Reading(of: client) } else { nil as ClusterReport.Reading? }
+    var reading: NodeReading?
+    if let client, let newest = await NodeReading(of: client) {
+      reading = await newest.reachingBack(to: targets.compactMap(\.reading)) {
+        try? await client.checkpoints(through: $0)
+      }
+    }
     cluster = cluster ?? client?.clusterID
     // A node of another cluster may have answered first meanwhile.
     if client?.clusterID != cluster { reading = nil }
@@ -160,16 +165,5 @@ extension NodeStatus {
   /// The other members, and the former ones that are missed.
   fileprivate var knownNodes: [(name: String, address: String)] {
     self.peers.map { ($0.name, $0.address) } + (self.dropped ?? []).map { ($0.name, $0.address) }
-  }
-}
-
-extension ClusterReport.Reading {
-  /// Asks a node; nil if it does not answer.
-  init?(of client: RialtoClient) async {
-    guard let status = try? await client.status() else { return nil }
-    // A node of an earlier version refuses this, and so does one that rebuilds its book.
-    let checkpoints = try? await client.checkpoints()
-    let findings = status.findingsTotal == 0 ? nil : try? await client.findings()
-    self.init(status: status, checkpoints: checkpoints ?? [], findings: findings ?? [])
   }
 }

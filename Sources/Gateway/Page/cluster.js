@@ -70,23 +70,23 @@ function roleOf({ writer, member, state }) {
 
 function drawMembers() {
   const up = cluster.members.filter(member => member.state === "up");
-  const agreeing = up.filter(member => member.verdict === "agrees").length;
+  // Screen readers announce the badge, so it leaves out the checkpoint, which changes every second.
+  const judgement = cluster.judgement.split(/ at checkpoint | on the present |: the |: it |;/)[0];
+  // A node without a hash cannot trust its book.
+  const hasFault = up.some(member => member.verdict === "differs" || !member.book_hash);
   const missing = cluster.members.filter(member => member.missing).map(member => member.name);
   const unready = up.filter(member => member.writer && member.not_ready && !member.starting).map(({ name }) => name);
   const idle = cluster.members.filter(member => member.member && !member.writer);
-  const [verdict, tone] = !cluster.agreement ? ["books differ", "bad"]
+  const [verdict, tone] = hasFault ? [judgement, "bad"]
     : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} cut off`, "warn"]
     : missing.length ? [`${missing.join(", ")} missing`, "bad"]
     : cluster.origins >= cluster.origins_max ? ["no origins left", "bad"]
     : unready.length ? [`${unready.join(", ")} not ready`, "bad"]
     : idle.length ? [`${idle.map(({ name }) => name).join(", ")} ${idleWord(idle)}`, "warn"]
-    : !agreeing && !cluster.checkpoint ? ["no checkpoint to compare yet", ""]
-    : agreeing === cluster.members.length ? [agreeing > 1 ? `all ${agreeing} books agree` : "one node", "good"]
-    : [`${agreeing} of ${cluster.members.length} books agree`, "warn"];
+    : [judgement, cluster.members.every(member => member.verdict === "agrees") ? "good" : "warn"];
   show(byId("agreement"), verdict, `badge live ${tone}`);
-  const compared = cluster.checkpoint ? ` · compared at checkpoint ${formatTime(cluster.checkpoint * 1000)}` : "";
   const counts = `${up.length} of ${cluster.members.length} up · ${cluster.writers?.length ?? 0} writing`;
-  show(byId("cluster-facts"), `view ${cluster.view} · ${counts}${compared}`);
+  show(byId("cluster-facts"), `view ${cluster.view} · ${counts} · ${cluster.judgement}`);
   showList(byId("remarks"), cluster.remarks, text => text, text => element("p", "note warn", text));
   set(byId("demo"), "hidden", !cluster.demo);
   set(byId("faults"), "hidden", !cluster.demo);

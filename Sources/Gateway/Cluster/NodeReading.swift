@@ -1,0 +1,37 @@
+import RialtoClient
+
+/// One node's answers about its state.
+package struct NodeReading: Sendable {
+  package var status: NodeStatus
+  /// Ascending: its newest ones, and those at which other nodes end. Nil if it does not tell them.
+  package var checkpoints: [CheckpointHashes]?
+  package var findings: [NodeFinding] = []
+
+  package init(status: NodeStatus, checkpoints: [CheckpointHashes]? = nil) {
+    (self.status, self.checkpoints) = (status, checkpoints)
+  }
+
+  /// Asks a node; nil if it does not answer.
+  package init?(of client: RialtoClient) async {
+    guard let status = try? await client.status() else { return nil }
+    // A node of version 0.1.0 refuses this, and so does one that rebuilds its book.
+    self.init(status: status, checkpoints: try? await client.checkpoints())
+    if status.findingsTotal > 0 { findings = (try? await client.findings()) ?? [] }
+  }
+
+  package var newestCheckpoint: UInt64? { checkpoints?.last?.number }
+  package subscript(_ number: UInt64?) -> CheckpointHashes? { checkpoints?.first { $0.number == number } }
+
+  /// Adds the checkpoints at which nodes end that are behind this one, so that those can be compared too.
+  /// - Parameter read: gives this node's newest checkpoints up to a number.
+  package func reachingBack(
+    to others: [NodeReading], _ read: @Sendable (UInt64) async -> [CheckpointHashes]?
+  ) async -> NodeReading {
+    var reading = self
+    for end in others.compactMap(\.newestCheckpoint).sorted(by: >) where end < reading.checkpoints?.first?.number ?? 0 {
+      guard let older = await read(end) else { break }
+      reading.checkpoints?.insert(contentsOf: older, at: 0)
+    }
+    return reading
+  }
+}
