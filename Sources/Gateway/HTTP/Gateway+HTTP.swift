@@ -57,12 +57,16 @@ extension Gateway {
     case .success(let answer):
       response = HTTPResponse(200, answer.json.converted(to: unit))
       if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = String(count) }
-    case .failure(let error):
-      access.note(error, from: connection.address)
-      response = HTTPResponse(error.converted(to: unit))
+      response["X-MBX-USED-WEIGHT-1M"] = String(access.limits.requests(of: connection.address))
+    case .failure(let error): response = refusal(error.converted(to: unit), to: connection.address)
     }
-    response["X-MBX-USED-WEIGHT-1M"] = String(access.limits.requests(of: connection.address))
-    origins.allow(request, isSigned: (operation?.permission ?? .anybody) != .anybody, &response)
+    send(response, to: request, isSigned: (operation?.permission ?? .anybody) != .anybody, on: connection)
+  }
+
+  nonisolated func send(
+    _ response: consuming HTTPResponse, to request: HTTPRequest, isSigned: Bool, on connection: HTTPConnection
+  ) {
+    origins.allow(request, isSigned: isSigned, &response)
     if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
     connection.finish(response)
   }
@@ -77,28 +81,14 @@ extension Gateway {
     }
   }
 
-  private func answerOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) async {
-    if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
-    let address = connection.address
-    var response: HTTPResponse
-    do throws(APIError) {
-      response =
-        request.method == .OPTIONS ? try origins.preflight(request) : await respondOutsideAPI(request, from: address)
-    } catch {
-      response = refusal(error, to: address)
-    }
-    if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
-    connection.finish(response)
-  }
-
   private static func methods(of path: String) -> String {
     var methods = ["GET", "POST", "PUT", "DELETE"].filter { Operation.byPath[path]?.operation($0) != nil }
     if methods.isEmpty { methods = [path.hasPrefix(ownPrefix + "demo/") ? "POST" : "GET"] }
     return (methods + (methods.contains("GET") ? ["HEAD"] : [])).joined(separator: ", ")
   }
 
-  /// Refuses a request that did not become a call. Its path may be unknown, so the weight header is always set.
-  func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
+  /// Counts an error, and makes its answer.
+  nonisolated func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
     access.note(error, from: address)
     var response = HTTPResponse(error)
     response["X-MBX-USED-WEIGHT-1M"] = "\(access.limits.requests(of: address))"
@@ -106,35 +96,35 @@ extension Gateway {
   }
 
   /// Answers paths outside the trading API: Rialto's own routes, the page and the metrics.
-  private func respondOutsideAPI(_ request: HTTPRequest, from address: ClientAddress) async -> HTTPResponse {
+  private func answerOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) async {
+    if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
     var response: HTTPResponse
-    var isSigned = false
     do throws(APIError) {
-      if request.path.hasPrefix(Self.ownPrefix) {
-        let path = request.path.dropFirst(Self.ownPrefix.count)
-        isSigned = path.hasPrefix("orders/")
-        // A load balancer's question is no client's, and must not be refused for its rate.
-        if path != "ready", path != "live" { try access.countRequest(of: address) }
-        response = HTTPResponse(200, try await answerOwn(path, request))
-      } else if Self.isSocketPath(request.path) {
-        throw .noUpgrade
-      } else {
-        let constant = Self.otherMarkets[request.path]
-        guard constant != nil || request.path == "/" || request.path == "/metrics" else {
-          throw MissingFeature.refusal(of: request.path)
-        }
-        guard request.method == .GET else { throw .otherMethod }
-        response =
-          if let constant { HTTPResponse(200, constant) } else if request.path == "/" { Page.response } else {
-            await metrics()
-          }
-      }
+      if request.method == .OPTIONS { return connection.finish(try origins.preflight(request)) }
+      response = try await respondOutsideAPI(request, from: connection.address)
     } catch {
-      access.note(error, from: address)
-      response = HTTPResponse(error)
+      response = refusal(error, to: connection.address)
     }
-    origins.allow(request, isSigned: isSigned, &response)
-    return response
+    send(response, to: request, isSigned: request.path.hasPrefix(Self.ownPrefix + "orders/"), on: connection)
+  }
+
+  private func respondOutsideAPI(
+    _ request: HTTPRequest, from address: ClientAddress
+  ) async throws(APIError) -> HTTPResponse {
+    if request.path.hasPrefix(Self.ownPrefix) {
+      let path = request.path.dropFirst(Self.ownPrefix.count)
+      // A load balancer's question is no client's, and must not be refused for its rate.
+      if path != "ready", path != "live" { try access.countRequest(of: address) }
+      return HTTPResponse(200, try await answerOwn(path, request))
+    }
+    if Self.isSocketPath(request.path) { throw .noUpgrade }
+    let constant = Self.otherMarkets[request.path]
+    guard constant != nil || request.path == "/" || request.path == "/metrics" else {
+      throw MissingFeature.refusal(of: request.path)
+    }
+    guard request.method == .GET else { throw .otherMethod }
+    if let constant { return HTTPResponse(200, constant) }
+    return request.path == "/" ? Page.response : await metrics()
   }
 
   /// Authenticates a request and parses its parameters.

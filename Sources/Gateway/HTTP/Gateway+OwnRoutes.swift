@@ -50,14 +50,13 @@ extension Gateway {
   func openEvents(_ request: HTTPRequest, on connection: HTTPConnection) async {
     let query = Form(request.query)
     let names = query.flags + query.pairs.filter { $0.1 != "false" }.map(\.0)
-    var response: HTTPResponse
     do throws(APIError) {
       try access.countRequest(of: connection.address)
       let key = try caller(request, names.contains("orders") ? .read : .anybody).key
       let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
       try listener?.checkRoomToListen()
       if let session { try trading.accounts.checkRoom(toFollow: session) }
-      response = HTTPResponse(type: "text/event-stream", [])
+      var response = HTTPResponse(type: "text/event-stream", [])
       response["Cache-Control"] = "no-store"
       // nginx would hold events back until its buffer is full.
       response["X-Accel-Buffering"] = "no"
@@ -75,13 +74,10 @@ extension Gateway {
         access.detach(connection)
         session?.unwatch(stream)
       }
-      return await cluster.add(stream)
+      await cluster.add(stream)
     } catch {
-      access.note(error, from: connection.address)
-      response = HTTPResponse(error)
-      origins.allow(request, isSigned: names.contains("orders"), &response)
+      send(refusal(error, to: connection.address), to: request, isSigned: names.contains("orders"), on: connection)
     }
-    connection.finish(response)
   }
 
   // MARK: Demo

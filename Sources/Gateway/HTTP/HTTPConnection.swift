@@ -157,7 +157,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     switch waiting.removeFirst() {
     case .refusal(let error):
       answered = nil
-      finish(gateway.assumeIsolated { $0.refusal(error, to: address) })
+      finish(gateway.refusal(error, to: address))
     case .request(let request):
       state = .answering
       answered = request.head

@@ -25,7 +25,7 @@ final class Feed {
   /// Whether a follower may have to be told of `now`.
   func isBehind(_ now: UInt64) -> Bool { sent < now }
 
-  /// - Parameter told: what it knows already; 0 for nothing.
+  /// - Parameter sent: what it knows already; 0 for nothing.
   /// - Returns: false if it follows already.
   @discardableResult
   func add(_ sink: any EventSink, sent: UInt64) -> Bool {

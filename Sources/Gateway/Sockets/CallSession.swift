@@ -81,11 +81,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
       limits: showsLimits ? gateway.access.limits.json(of: outcome.trader, address) : nil)
     for id in outcome.ended {
-      socket?.send(
-        JSON.object {
-          $0["subscriptionId"] = id
-          $0.member("event", .event("eventStreamTerminated", at: gateway.catalog.milliseconds))
-        })
+      socket?.send(Self.wrap(.event("eventStreamTerminated", at: gateway.catalog.milliseconds), of: id))
     }
     inFlight -= 1
     if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
@@ -173,6 +169,13 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   // MARK: Accounts
 
+  private static func wrap(_ event: JSON, of subscription: Int) -> JSON {
+    JSON.object {
+      $0["subscriptionId"] = subscription
+      $0.member("event", event)
+    }
+  }
+
   private func subscribe(
     _ key: AccountKey, belongsToLogon: Bool, _ gateway: isolated Gateway
   ) async throws(APIError) -> JSON {
@@ -180,14 +183,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     guard subscriptions.count < Self.subscriptionsMax, let socket else { throw .unavailable("Too many subscriptions.") }
     let id = subscribed
     subscribed += 1
-    let sink = AccountSink(key.account, socket) { event in
-      ByteBuffer(
-        frame: .text,
-        JSON.object {
-          $0["subscriptionId"] = id
-          $0.member("event", event.json)
-        })
-    }
+    let sink = AccountSink(key.account, socket) { ByteBuffer(frame: .text, Self.wrap($0.json, of: id)) }
     subscriptions[id] = (sink, belongsToLogon)
     do throws(APIError) {
       try await sink.begin(gateway.trading)
