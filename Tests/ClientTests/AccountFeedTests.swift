@@ -44,6 +44,31 @@ struct AccountFeedTests {
     #expect(feed.position == at(7))
   }
 
+  @Test func theFramesHaveTheirDocumentedBytes() throws {
+    let requests: [(Request, [UInt8])] = [
+      (.lane(300, AccountID(7)), [0x26, 0xac, 2, 7]), (.closeLane, [0x27]),
+      (.followAccount(request: 3, after: nil), [0x28, 3, 0]), (.followAccount(request: 3, after: 9), [0x28, 3, 1, 9]),
+    ]
+    let responses: [(Response, [UInt8])] = [
+      (.lane(5), [0x48, 5]), (.position(subscription: 3, nil), [0x49, 3, 0]),
+      (.position(subscription: 0, FeedPosition(entries: 9, stamp: Stamp(4))), [0x49, 0, 1, 9, 4]),
+    ]
+    for (request, bytes) in requests {
+      var writer = ByteWriter()
+      request.write(to: &writer)
+      #expect(Array(writer.bytes.dropFirst(4)) == bytes)
+      let read = try bytes.decode { reader throws(CodecError) in try Request.read(reader.readByte("type"), &reader) }
+      #expect(read == request)
+    }
+    for (response, bytes) in responses {
+      var writer = ByteWriter()
+      response.write(to: &writer)
+      #expect(Array(writer.bytes.dropFirst(4)) == bytes)
+      let read = try bytes.decode { reader throws(CodecError) in try Response.read(reader.readByte("type"), &reader) }
+      #expect(read == response)
+    }
+  }
+
   @Test func whatANodeHasWithdrawnIsNotResumed() {
     var feed = liveFeed()
     feed.distrust()

@@ -43,7 +43,7 @@ extension MarketData {
         isMissing = try await fillCandles(of: instrument)
       } catch {
         // The next connection may answer.
-        isMissing = (error.isLoss || error == .closed)
+        isMissing = error.isLoss || error == .closed
         if !isMissing { candleBooks[instrument]?.fail(APIError(reading: error)) }
         if isMissing { try? await Task.sleep(for: .milliseconds(Self.roundMilliseconds)) }
       }
