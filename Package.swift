@@ -161,7 +161,7 @@ let package = Package(
     .target(
       name: "Pipeline",
       dependencies: [
-        "EngineBenchmark", "Replica", "Runtime", "Simulator", "Storage", "Gossip", "Flow", "OrderBook", "EventLog",
+        "Measuring", "Replica", "Runtime", "Simulator", "Storage", "Gossip", "Flow", "OrderBook", "EventLog",
         "Membership",
         "Primitives", "Journal",
         "RialtoClient",
@@ -172,12 +172,16 @@ let package = Package(
     .target(
       name: "Load",
       dependencies: [
-        "Convergence", "EngineBenchmark", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "Flow", "OrderBook",
+        "Convergence", "Measuring", "PeerSystems", "Pipeline", "Workloads", "RialtoClient", "Flow", "OrderBook",
         "Primitives", "Wire", deque, nioCore,
       ],
       path: "Benchmarks/Load", swiftSettings: strict),
+    // Clocks, percentiles, the kernel's counters, sockets and errors, for all benchmarks.
     .target(
-      name: "EngineBenchmark", dependencies: ["CBenchmark", "OrderBook", "Primitives", "ReferenceBook"],
+      name: "Measuring", dependencies: ["Resources", nioCore], path: "Benchmarks/Measuring", swiftSettings: strict),
+    .target(
+      name: "EngineBenchmark",
+      dependencies: ["CBenchmark", "Measuring", "OrderBook", "Primitives", "ReferenceBook", "Workloads"],
       path: "Benchmarks/Engine", swiftSettings: strict),
     // Directories with long histories in them, for tests and figures.
     .target(
@@ -187,13 +191,13 @@ let package = Package(
       ],
       path: "Benchmarks/History", swiftSettings: strict),
     // Other replicated systems, to be measured in the same run.
-    .target(name: "PeerSystems", path: "Benchmarks/Peers", swiftSettings: strict),
+    .target(name: "PeerSystems", dependencies: ["Measuring"], path: "Benchmarks/Peers", swiftSettings: strict),
     // Pictures of figures, as SVG.
     .target(name: "Plots", path: "Benchmarks/Plots", swiftSettings: cold),
     // The dissemination core by itself: simulated, and behind the Maelstrom protocol.
     .target(
       name: "Convergence",
-      dependencies: ["Primitives", "OrderBook", "EventLog", "Membership", "Gossip", "Plots", heap],
+      dependencies: ["Primitives", "OrderBook", "EventLog", "Membership", "Gossip", "Measuring", "Plots", heap],
       path: "Benchmarks/Convergence", swiftSettings: strict),
     .target(name: "CBenchmark", path: "Benchmarks/EngineSupport", cSettings: strictC),
     .target(name: "ReferenceBook", path: "Benchmarks/ReferenceBook", cxxSettings: strictCXX),

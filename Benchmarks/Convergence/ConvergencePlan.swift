@@ -147,12 +147,6 @@ public struct ConvergenceOutcome: Sendable {
 
   public var missing: Int { knew.count { $0 == Self.never } }
 
-  /// - Parameter permille: 500 for the median.
-  public static func quantile(_ sorted: [UInt32], permille: Int) -> UInt32? {
-    guard !sorted.isEmpty else { return nil }
-    return sorted[min(sorted.count - 1, (sorted.count * permille + 999) / 1_000 - (permille == 0 ? 0 : 1))]
-  }
-
   /// Rounds that have begun when so much time has passed.
   public func rounds(_ microseconds: UInt32) -> UInt64 {
     (UInt64(microseconds) + plan.gossip.roundMicroseconds - 1) / plan.gossip.roundMicroseconds

@@ -1,5 +1,6 @@
 import EventLog
 import Gossip
+import Measuring
 import Membership
 import Primitives
 
@@ -45,12 +46,11 @@ struct NodeLog {
     heldStamp = batch.lastStamp
   }
 
-  mutating func keepOrphan(_ batch: SealedBatch, first: UInt64, last: UInt64, from source: PeerIndex) -> Bool {
+  mutating func keepOrphan(_ batch: SealedBatch, first: UInt64, last: UInt64, from source: PeerIndex) {
     let place = orphans.firstIndex { $0.first >= first } ?? orphans.count
     let isKnown = place < orphans.count && orphans[place].first == first
     if !isKnown { orphans.insert((first, last, batch, source), at: place) }
     if orphans.count > Limits.orphanBatchesPerOriginMax { orphans.removeLast() }
-    return !isKnown
   }
 
   mutating func takeOrphan() -> (batch: SealedBatch, source: PeerIndex)? {
@@ -62,12 +62,7 @@ struct NodeLog {
 
   /// Batches that cover `range`, at most so many bytes but one at least.
   func batches(_ range: LogRange, bytesMax: Int) -> ArraySlice<Batch> {
-    var low = 0
-    var high = batches.count
-    while low < high {
-      let middle = (low + high) / 2
-      if batches[middle].lastSequence < range.from { low = middle + 1 } else { high = middle }
-    }
+    let low = batches.partitionPoint { $0.lastSequence >= range.from }
     var end = low
     var bytes = 0
     while end < batches.count, batches[end].firstSequence <= range.through {
@@ -92,16 +87,8 @@ public struct GossipNode {
   private var lastStamp = Stamp.zero
   /// Batches taken in since the last `takeAccepted`, own ones included, in order.
   private var accepted: [Batch] = []
-  /// Payloads that came and were held already.
-  public private(set) var duplicates: UInt64 = 0
-  public private(set) var rounds: UInt64 = 0
 
-  private static let noSignature: Signature = {
-    guard let signature = Signature(bytes: Array(repeating: 0, count: Signature.byteCount)) else {
-      preconditionFailure("the size of a signature")
-    }
-    return signature
-  }()
+  private static let noSignature = Signature(bytes: Array(repeating: 0, count: Signature.byteCount))!
 
   /// - Parameters:
   ///   - me: the member that it is; nil for a node that only follows.
@@ -120,7 +107,6 @@ public struct GossipNode {
   public func held(_ origin: OriginIndex) -> UInt64 { logs[origin.int].held.sequence }
 
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) { gossip.linkUp(peer, isMember: isMember) }
-  public mutating func linkDown(_ peer: PeerIndex) { gossip.linkDown(peer) }
 
   /// The batches accepted since the last call.
   public mutating func takeAccepted() -> [Batch] { exchange(&accepted, with: []) }
@@ -191,14 +177,11 @@ public struct GossipNode {
     guard let header = try? BatchHeader(canonicalBytes: sealed.bytes), header.origin.int < logs.count else { return }
     let origin = header.origin
     guard header.lastSequence > held(origin), origin != me else {
-      duplicates += 1
       gossip.receiveDuplicate(origin, through: header.lastSequence, from: peer)
       return
     }
     guard header.firstSequence <= held(origin) + 1 else {
-      let isNew = logs[origin.int].keepOrphan(
-        sealed, first: header.firstSequence, last: header.lastSequence, from: peer)
-      if !isNew { duplicates += 1 }
+      logs[origin.int].keepOrphan(sealed, first: header.firstSequence, last: header.lastSequence, from: peer)
       gossip.offered([LogRange(origin: origin, from: header.firstSequence, through: header.lastSequence)], by: peer)
       return
     }
@@ -248,7 +231,6 @@ public struct GossipNode {
   public mutating func tick(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     endTurn(now, &actions)
     if let peer = gossip.roundPeer(nowMicroseconds: now) {
-      rounds += 1
       actions.append(.send(to: peer, .digest(digest(isAnswer: false))))
     }
   }

@@ -1,22 +1,10 @@
-import Foundation
 import Glibc
+import Measuring
 
 /// Stdin, stdout and the clock around a node.
 public struct MaelstromLoop {
   public static let tickMicroseconds: UInt64 = 10_000
   public static let lineBytesMax = 16 * 1_024 * 1_024
-
-  public enum Failure: Error, CustomStringConvertible {
-    case unreadable(Int32)
-    case lineTooLong
-
-    public var description: String {
-      switch self {
-      case .unreadable(let code): "stdin cannot be read (error \(code))"
-      case .lineTooLong: "a line on stdin has more than \(lineBytesMax) bytes"
-      }
-    }
-  }
 
   private var node: MaelstromNode
   private var pending: [UInt8] = []
@@ -28,36 +16,32 @@ public struct MaelstromLoop {
     output = write
   }
 
-  private static func now() -> UInt64 {
-    var time = timespec()
-    clock_gettime(CLOCK_MONOTONIC, &time)
-    return UInt64(time.tv_sec) * 1_000_000 + UInt64(time.tv_nsec) / 1_000
-  }
-
   /// Until stdin ends.
-  /// - Throws: `Failure`.
-  public mutating func run() throws(Failure) {
-    var nextTick = Self.now()
+  /// - Throws: `BenchError`.
+  public mutating func run() throws {
+    var nextTick = Timing.microseconds()
     var buffer = [UInt8](repeating: 0, count: 65_536)
     while true {
-      let now = Self.now()
+      let now = Timing.microseconds()
       if now >= nextTick {
         nextTick = now + Self.tickMicroseconds
         write(node.tick(nowMicroseconds: now))
       }
       var descriptor = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
-      let wait = Int32(clamping: (nextTick - min(nextTick, Self.now()) + 999) / 1_000)
+      let wait = Int32(clamping: (nextTick - min(nextTick, Timing.microseconds()) + 999) / 1_000)
       guard poll(&descriptor, 1, wait) > 0 else { continue }
       let count = read(STDIN_FILENO, &buffer, buffer.count)
       if count == 0 { return }
       if count < 0 {
         if errno == EINTR { continue }
-        throw .unreadable(errno)
+        throw BenchError.system("stdin cannot be read")
       }
       pending += buffer[..<count]
-      guard pending.count <= Self.lineBytesMax else { throw .lineTooLong }
-      let wall = UInt64(max(0, Date().timeIntervalSince1970 * 1_000))
-      write(node.receive(takeLines(), wallMilliseconds: wall, nowMicroseconds: Self.now()))
+      guard pending.count <= Self.lineBytesMax else {
+        throw BenchError("a line on stdin has over \(Self.lineBytesMax) bytes")
+      }
+      let wall = Timing.wallMicroseconds() / 1_000
+      write(node.receive(takeLines(), wallMilliseconds: wall, nowMicroseconds: Timing.microseconds()))
     }
   }
 

@@ -42,6 +42,14 @@ public enum RepairMeasurement {
       }
     }
 
+    /// Runs the timers of the node that lacks entries, and lets so much time pass.
+    mutating func tick(for microseconds: UInt64) {
+      var actions: [GossipAction] = []
+      nodes[1].tick(nowMicroseconds: now, &actions)
+      carryOut(actions, of: 1)
+      deliver(before: now + microseconds)
+    }
+
     /// Everything that arrives before `end`.
     mutating func deliver(before end: UInt64) {
       while next < queue.count, queue[next].time < end {
@@ -87,12 +95,7 @@ public enum RepairMeasurement {
     var outcome = Outcome(missing: missing, payloadBytes: payloadBytes)
     // Only the node that lacks it starts rounds: the time is from its first digest.
     let origin = OriginIndex(0)
-    while pair.nodes[1].held(origin) < missing, pair.now < microsecondsMax {
-      var actions: [GossipAction] = []
-      pair.nodes[1].tick(nowMicroseconds: pair.now, &actions)
-      pair.carryOut(actions, of: 1)
-      pair.deliver(before: pair.now + 1_000)
-    }
+    while pair.nodes[1].held(origin) < missing, pair.now < microsecondsMax { pair.tick(for: 1_000) }
     if pair.nodes[1].held(origin) == missing { outcome.repairedMicroseconds = pair.now }
     pair.deliver(before: pair.now + 50_000)
     outcome.bytes = pair.bytes
@@ -101,10 +104,7 @@ public enum RepairMeasurement {
     pair.deliver(before: pair.now + configuration.roundMicroseconds)
     pair.bytes = 0
     pair.frames = 0
-    var actions: [GossipAction] = []
-    pair.nodes[1].tick(nowMicroseconds: pair.now, &actions)
-    pair.carryOut(actions, of: 1)
-    pair.deliver(before: pair.now + 50_000)
+    pair.tick(for: 50_000)
     outcome.equalBytes = pair.bytes
     outcome.equalFrames = pair.frames
     return outcome

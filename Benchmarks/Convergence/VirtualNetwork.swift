@@ -1,5 +1,6 @@
 import Gossip
 import HeapModule
+import Measuring
 import Primitives
 
 /// Links with latency, loss and cuts, in virtual time. A link keeps the order of its frames.
@@ -39,13 +40,8 @@ struct VirtualNetwork {
     let neighbours = plan.topology.neighbours(count: plan.nodes, &generator)
     self.neighbours = neighbours
     self.generator = generator.split()
-    var place = [[Int32]](repeating: [], count: plan.nodes)
-    for node in 0..<plan.nodes {
-      place[node] = [Int32](repeating: -1, count: plan.nodes)
-      for (index, other) in neighbours[node].enumerated() { place[node][other] = Int32(index) }
-    }
     back = neighbours.indices.map { node in
-      neighbours[node].map { other in PeerIndex(UInt32(place[other][node])) }
+      neighbours[node].map { other in PeerIndex(UInt32(neighbours[other].partitionPoint { $0 >= node })) }
     }
     lastArrival = neighbours.map { Array(repeating: 0, count: $0.count) }
     var half = [Bool](repeating: false, count: plan.nodes)

@@ -1,3 +1,5 @@
+import Measuring
+
 /// Callgrind's counts within the two functions of `ProfiledRun`, read from its output.
 ///
 /// Names must hold their callers (`--separate-callers`): `function'caller'caller…`. So each count belongs to the one of
@@ -35,16 +37,22 @@ public struct CallgrindProfile: Hashable, Sendable {
   /// A name without the version that may follow it: `malloc@@GLIBC_2.2.5`.
   private static func unversioned(_ name: Substring) -> Substring { name.prefix { $0 != "@" } }
 
-  /// - Throws: `CallgrindError`, if the text is not callgrind's, or nothing was counted.
-  public init(_ text: String) throws(CallgrindError) {
+  /// - Throws: `BenchError`, if the text is not callgrind's, or nothing was counted.
+  public init(_ text: String) throws {
     var reader = Reader()
     for line in text.split(separator: "\n", omittingEmptySubsequences: false) { try reader.read(line) }
-    guard let summary = reader.summary else { throw .noSummary }
+    guard let summary = reader.summary else {
+      throw BenchError("callgrind's output has no summary: it did not end properly")
+    }
     applying = reader.applying
     takingLevels = reader.takingLevels
     let counted = applying.instructions + takingLevels.instructions
-    guard counted == summary else { throw .otherSum(counted: counted, summary: summary) }
-    guard applying.instructions > 0 else { throw .nothingCounted }
+    guard counted == summary else {
+      throw BenchError("callgrind's lines add up to \(counted) instructions, its summary says \(summary)")
+    }
+    guard applying.instructions > 0 else {
+      throw BenchError("callgrind counted nothing: it did not find the function to count within")
+    }
     allocators = reader.callers.map { Allocator(function: $0.key, calls: $0.value) }
       .sorted { ($1.calls, $0.function) < ($0.calls, $1.function) }
   }
@@ -70,7 +78,7 @@ public struct CallgrindProfile: Hashable, Sendable {
     private var isCallCost = false
     private var hasEvents = false
 
-    mutating func read(_ line: Substring) throws(CallgrindError) {
+    mutating func read(_ line: Substring) throws {
       lineNumber += 1
       if let name = line.value(of: "fn=") {
         current = try function(name)
@@ -83,7 +91,7 @@ public struct CallgrindProfile: Hashable, Sendable {
       } else if let first = line.first, first.isNumber || first == "+" || first == "-" || first == "*" {
         try countCost(line)
       } else if let events = line.value(of: "events: ") {
-        guard events == "Ir" else { throw .otherEvents(String(events)) }
+        guard events == "Ir" else { throw BenchError("callgrind counted '\(events)', not instructions alone") }
         hasEvents = true
       } else if let value = line.value(of: "summary: ") {
         guard let value = UInt64(value) else { throw damaged }
@@ -91,7 +99,7 @@ public struct CallgrindProfile: Hashable, Sendable {
       }
     }
 
-    private mutating func countCalls(_ count: UInt64) throws(CallgrindError) {
+    private mutating func countCalls(_ count: UInt64) throws {
       guard let caller = current, let callee = called else { throw damaged }
       guard callee.isAllocation, !caller.isAllocation else { return }
       if callee.isTakingLevels {
@@ -102,7 +110,7 @@ public struct CallgrindProfile: Hashable, Sendable {
       }
     }
 
-    private mutating func countCost(_ line: Substring) throws(CallgrindError) {
+    private mutating func countCost(_ line: Substring) throws {
       if isCallCost {
         isCallCost = false
         return
@@ -120,7 +128,7 @@ public struct CallgrindProfile: Hashable, Sendable {
     }
 
     /// `(number) name` the first time, `(number)` from then on; or the name alone.
-    private mutating func function(_ text: Substring) throws(CallgrindError) -> Function {
+    private mutating func function(_ text: Substring) throws -> Function {
       guard text.first == "(", let end = text.firstIndex(of: ")"),
         text[text.index(after: text.startIndex)..<end].allSatisfy(\.isNumber)
       else { return Self.function(named: text) }
@@ -143,27 +151,7 @@ public struct CallgrindProfile: Hashable, Sendable {
         isTakingLevels: names.contains { $0 == ProfiledRun.levelsFunction })
     }
 
-    private var damaged: CallgrindError { .damaged(line: lineNumber) }
-  }
-}
-
-/// Why callgrind's output says nothing.
-public enum CallgrindError: Error, Hashable, CustomStringConvertible {
-  case damaged(line: Int)
-  case otherEvents(String)
-  case noSummary
-  case otherSum(counted: UInt64, summary: UInt64)
-  case nothingCounted
-
-  public var description: String {
-    switch self {
-    case .damaged(let line): "line \(line) of callgrind's output makes no sense"
-    case .otherEvents(let events): "callgrind counted '\(events)', not instructions alone"
-    case .noSummary: "callgrind's output has no summary: it did not end properly"
-    case .otherSum(let counted, let summary):
-      "callgrind's lines add up to \(counted) instructions, its summary says \(summary)"
-    case .nothingCounted: "callgrind counted nothing: it did not find the function to count within"
-    }
+    private var damaged: BenchError { BenchError("line \(lineNumber) of callgrind's output makes no sense") }
   }
 }
 

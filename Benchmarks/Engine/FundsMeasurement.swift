@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 
@@ -90,30 +91,25 @@ public enum FundsMeasurement {
 
   /// - Precondition: `2 * accounts + payments <= Limits.transfersMax`; at least two accounts.
   public static func ledger(accounts: Int, seed: UInt64) -> LedgerSizeReport {
-    func time(_ work: () -> Void) -> UInt64 {
-      let start = CPUTime.now()
-      work()
-      return CPUTime.now() - start
-    }
     var report = LedgerSizeReport(accounts: accounts)
     var engine = MatchingEngine()
     var bank = Bank()
     var random = SeededGenerator(seed: seed)
-    let before = ProcessMemory.now()
-    report.depositNanoseconds = time { bank.fund(accounts: UInt64(accounts), &engine) } / UInt64(2 * accounts)
-    report.firstHashNanoseconds = time { _ = engine.bookHash() }
-    if let before, let after = ProcessMemory.now() {
-      report.bytesPerAccount = max(0, after.resident - before.resident) / accounts
+    let before = try? ProcessFigures()
+    report.depositNanoseconds = CPUTime.of { bank.fund(accounts: UInt64(accounts), &engine) } / UInt64(2 * accounts)
+    report.firstHashNanoseconds = CPUTime.of { _ = engine.bookHash() }
+    if let before, let after = try? ProcessFigures() {
+      report.bytesPerAccount = max(0, Int(after.residentBytes) - Int(before.residentBytes)) / accounts
     }
     for _ in 0..<payments {
       let payer = random.below(UInt64(accounts))
       let payee = (payer + 1 + random.below(UInt64(accounts - 1))) % UInt64(accounts)
       bank.send(.payment(to: AccountID(1 + payee)), Amount(units: 1), Bank.quote, account: 1 + payer, &engine)
     }
-    report.nextHashNanoseconds = time { report.bookHash = engine.bookHash() }
-    report.auditNanoseconds = time { report.isCorrect = engine.auditFunds().allSatisfy(\.isConserved) }
+    report.nextHashNanoseconds = CPUTime.of { report.bookHash = engine.bookHash() }
+    report.auditNanoseconds = CPUTime.of { report.isCorrect = engine.auditFunds().allSatisfy(\.isConserved) }
     var writer = PieceWriter(pieceBytes: Limits.snapshotPieceBytes)
-    report.writeNanoseconds = time { engine.write(to: &writer) }
+    report.writeNanoseconds = CPUTime.of { engine.write(to: &writer) }
     let bytes = Array(writer.finish().joined())
     report.snapshotBytes = bytes.count
     bytes.withUnsafeBytes { raw in

@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 
@@ -96,20 +97,14 @@ struct Population: ~Copyable {
   /// - Returns: the CPU time of it, in nanoseconds.
   mutating func apply() -> UInt64 {
     planned = 0
-    let start = CPUTime.now()
-    lane.applyBatch()
-    let nanoseconds = CPUTime.now() - start
+    let nanoseconds = CPUTime.of { lane.applyBatch() }
     readTape()
     return nanoseconds
   }
 
   /// Takes the changed levels.
   /// - Returns: the CPU time of it, in nanoseconds.
-  mutating func takeLevels() -> UInt64 {
-    let start = CPUTime.now()
-    lane.takeLevels()
-    return CPUTime.now() - start
-  }
+  mutating func takeLevels() -> UInt64 { CPUTime.of { lane.takeLevels() } }
 
   mutating func bookHash() -> Hash256 { lane.engine.bookHash() }
   func recomputedBookHash() -> Hash256 { lane.engine.recomputedBookHash() }

@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 
@@ -30,11 +31,11 @@ public struct ScaleMeasurement: ~Copyable {
     population = Population(
       orders: orders, levels: Self.levels,
       sequencesMax: 1 + orders + roundBatches * rounds * FlowLog.batchSteps, seed: seed)
-    let before = ProcessMemory.now()
+    let before = try? ProcessFigures()
     population.fill(orders)
-    let after = ProcessMemory.now()
-    residentBytes = before.flatMap { before in after.map { $0.resident - before.resident } }
-    peakBytes = before.flatMap { before in after.map { $0.peak - before.resident } }
+    let after = try? ProcessFigures()
+    residentBytes = before.flatMap { before in after.map { Int($0.residentBytes) - Int(before.residentBytes) } }
+    peakBytes = before.flatMap { before in after.map { Int($0.peakResidentBytes) - Int(before.residentBytes) } }
   }
 
   public var roundOperations: Int { roundBatches * FlowLog.batchSteps }

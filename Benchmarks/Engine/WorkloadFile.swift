@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 
@@ -21,121 +22,69 @@ public enum WorkloadFile {
   static let recordsMax = 50_000_000
 
   /// - Parameter name: what the flow is called in reports.
-  /// - Throws: `WorkloadFileError`, if the bytes are no workload that an engine could be given.
+  /// - Throws: `BenchError`, if the bytes are no workload that an engine could be given.
   /// - Complexity: O(records).
-  public static func flow(name: String, _ bytes: [UInt8]) throws(WorkloadFileError) -> EngineFlow {
-    let count = try records(bytes)
-    var reader = Reader(records: count)
-    for number in 0..<count { try reader.add(Record(bytes, number), number) }
-    return EngineFlow(name: name, steps: reader.steps, preludeSteps: 0)
+  public static func flow(name: String, _ bytes: [UInt8]) throws -> EngineFlow {
+    var placed: Placed = [:]
+    let steps = try (0..<records(bytes)).map { try step(bytes, $0, &placed) }
+    return EngineFlow(name: name, steps: ContiguousArray(steps), preludeSteps: 0)
   }
 
   /// Checks the header.
-  private static func records(_ bytes: [UInt8]) throws(WorkloadFileError) -> Int {
-    guard bytes.count >= headerBytes else { throw .noHeader(bytes: bytes.count) }
+  private static func records(_ bytes: [UInt8]) throws -> Int {
+    guard bytes.count >= headerBytes else {
+      throw BenchError("\(bytes.count) bytes are too few for a header of \(headerBytes)")
+    }
     let magic = bytes.integer(at: 0, as: UInt64.self)
-    guard magic == Self.magic else { throw .otherMagic(magic) }
+    guard magic == Self.magic else {
+      let (found, wanted) = (String(magic, radix: 16), String(Self.magic, radix: 16))
+      throw BenchError("this is no workload file: its magic number is 0x\(found), not 0x\(wanted)")
+    }
     let version = bytes.integer(at: 8, as: UInt32.self)
-    guard version == Self.version else { throw .otherVersion(version) }
+    guard version == Self.version else { throw BenchError("version \(version) is not known, only \(Self.version)") }
     let count = Int(bytes.integer(at: 12, as: UInt32.self))
-    guard count > 0 else { throw .noRecords }
-    guard count <= recordsMax else { throw .tooManyRecords(count) }
-    let wanted = headerBytes + count * recordBytes
-    guard bytes.count == wanted else { throw .otherSize(bytes: bytes.count, wanted: wanted) }
+    guard count > 0 else { throw BenchError("the file holds no records") }
+    guard count <= recordsMax else { throw BenchError("\(count) records are more than \(recordsMax)") }
+    let size = headerBytes + count * recordBytes
+    guard bytes.count == size else {
+      throw BenchError("the file has \(bytes.count) bytes; its header promises \(size)")
+    }
     return count
   }
 
-  private struct Record {
-    var type, side, ioc: UInt8
-    var quantity: UInt32
-    var sequence, id: UInt64
-    var price: Int64
+  /// The step that placed the order of an id, and its side.
+  private typealias Placed = [UInt64: (step: UInt32, side: Side)]
 
-    init(_ bytes: [UInt8], _ number: Int) {
-      let at = headerBytes + number * recordBytes
-      type = bytes[at]
-      side = bytes[at + 1]
-      ioc = bytes[at + 2]
-      quantity = bytes.integer(at: at + 4, as: UInt32.self)
-      sequence = bytes.integer(at: at + 8, as: UInt64.self)
-      id = bytes.integer(at: at + 16, as: UInt64.self)
-      price = bytes.integer(at: at + 24, as: Int64.self)
+  private static func step(_ bytes: [UInt8], _ number: Int, _ placed: inout Placed) throws -> FlowStep {
+    func error(_ text: String) -> BenchError { BenchError("record \(number): \(text)") }
+    let at = headerBytes + number * recordBytes
+    let (type, sideByte, ioc) = (bytes[at], bytes[at + 1], bytes[at + 2])
+    let sequence = bytes.integer(at: at + 8, as: UInt64.self)
+    let id = bytes.integer(at: at + 16, as: UInt64.self)
+    guard let kind = FlowStep.Kind(rawValue: type) else {
+      throw error("type \(type) is not 0 (new), 1 (cancel) or 2 (modify)")
     }
-  }
-
-  private struct Reader {
-    var steps: ContiguousArray<FlowStep> = []
-    /// The step that placed the order of an id, and its side.
-    private var placed: [UInt64: (step: UInt32, side: Side)] = [:]
-
-    init(records: Int) {
-      steps.reserveCapacity(records)
-      placed.reserveCapacity(records / 2)
-    }
-
-    mutating func add(_ record: Record, _ number: Int) throws(WorkloadFileError) {
-      guard let kind = FlowStep.Kind(rawValue: record.type) else { throw .otherType(record.type, record: number) }
-      guard let side = Side(rawValue: record.side) else { throw .otherSide(record.side, record: number) }
-      guard record.ioc == 0 || record.ioc == 1 && kind == .order else { throw .otherIOC(record.ioc, record: number) }
-      guard record.sequence == UInt64(number) else { throw .otherSequence(record.sequence, record: number) }
-      if kind != .cancel {
-        guard record.quantity > 0 else { throw .noQuantity(record: number) }
-        guard (1...Limits.priceTicksMax).contains(record.price) else { throw .otherPrice(record.price, record: number) }
+    guard let side = Side(rawValue: sideByte) else { throw error("side \(sideByte) is neither 0 (buy) nor 1 (sell)") }
+    guard ioc == 0 || ioc == 1 && kind == .order else { throw error("ioc \(ioc) is not 0, nor 1 on a new order") }
+    guard sequence == UInt64(number) else { throw error("its sequence is \(sequence), not \(number)") }
+    var step = FlowStep(kind: kind)
+    step.side = side
+    if kind != .cancel {
+      step.quantityLots = Int64(bytes.integer(at: at + 4, as: UInt32.self))
+      step.priceTicks = bytes.integer(at: at + 24, as: Int64.self)
+      guard step.quantityLots > 0 else { throw error("quantity 0") }
+      guard 1...Limits.priceTicksMax ~= step.priceTicks else {
+        throw error("price \(step.priceTicks) is not in 1...2^62")
       }
-      var step = FlowStep(kind: kind)
-      step.side = side
-      if kind != .cancel {
-        step.priceTicks = record.price
-        step.quantityLots = Int64(record.quantity)
-      }
-      if kind == .order {
-        if record.ioc == 1 { step.timeInForce = .immediateOrCancel }
-        placed[record.id] = (UInt32(number), side)
-      } else if let target = placed[record.id] {
-        guard target.side == side else { throw .sideChanged(id: record.id, record: number) }
-        step.target = target.step
-      } else {
-        step.target = FlowStep.unknownTarget
-      }
-      steps.append(step)
     }
-  }
-}
-
-/// Why bytes are no workload. Records are numbered from 0, as the file does.
-public enum WorkloadFileError: Error, Hashable, CustomStringConvertible {
-  case noHeader(bytes: Int)
-  case otherMagic(UInt64)
-  case otherVersion(UInt32)
-  case noRecords
-  case tooManyRecords(Int)
-  case otherSize(bytes: Int, wanted: Int)
-  case otherType(UInt8, record: Int)
-  case otherSide(UInt8, record: Int)
-  case otherIOC(UInt8, record: Int)
-  case otherSequence(UInt64, record: Int)
-  case otherPrice(Int64, record: Int)
-  case noQuantity(record: Int)
-  case sideChanged(id: UInt64, record: Int)
-
-  public var description: String {
-    switch self {
-    case .noHeader(let bytes): "\(bytes) bytes are too few for a header of \(WorkloadFile.headerBytes)"
-    case .otherMagic(let value):
-      "this is no workload file: its magic number is 0x\(String(value, radix: 16)), "
-        + "not 0x\(String(WorkloadFile.magic, radix: 16))"
-    case .otherVersion(let value): "version \(value) is not known, only \(WorkloadFile.version)"
-    case .noRecords: "the file holds no records"
-    case .tooManyRecords(let count): "\(count) records are more than \(WorkloadFile.recordsMax)"
-    case .otherSize(let bytes, let wanted): "the file has \(bytes) bytes; its header promises \(wanted)"
-    case .otherType(let value, let record): "record \(record): type \(value) is not 0 (new), 1 (cancel) or 2 (modify)"
-    case .otherSide(let value, let record): "record \(record): side \(value) is neither 0 (buy) nor 1 (sell)"
-    case .otherIOC(let value, let record): "record \(record): ioc \(value) is not 0, nor 1 on a new order"
-    case .otherSequence(let value, let record): "record \(record): its sequence is \(value), not \(record)"
-    case .otherPrice(let value, let record): "record \(record): price \(value) is not in 1...2^62"
-    case .noQuantity(let record): "record \(record): quantity 0"
-    case .sideChanged(let id, let record): "record \(record): order \(id) was placed on the other side"
+    if kind == .order {
+      if ioc == 1 { step.timeInForce = .immediateOrCancel }
+      placed[id] = (UInt32(number), side)
+    } else {
+      guard placed[id]?.side ?? side == side else { throw error("order \(id) was placed on the other side") }
+      step.target = placed[id]?.step ?? FlowStep.unknownTarget
     }
+    return step
   }
 }
 

@@ -1,5 +1,5 @@
 import EventLog
-import Foundation
+import Inspect
 import Primitives
 
 /// The same history as another member has it, but for one thing from which everything after it follows: two nodes that
@@ -58,6 +58,6 @@ extension BuiltHistory {
       }
       return (all, Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place)))
     }
-    throw HistoryError(text: "there is no order to alter")
+    throw Inconclusive("there is no order to alter")
   }
 }

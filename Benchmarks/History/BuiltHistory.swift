@@ -177,17 +177,12 @@ public struct BuiltHistory: Sendable {
       case .keepSnapshot(let made): snapshot = made
       case .notice(.leftOut(let fill)): leftOut = fill
       case .notice(.attestationDiffers), .notice(.fillDiffers):
-        throw HistoryError(text: "what was written is not what a replica derives: \(effect)")
+        throw Inconclusive("what was written is not what a replica derives: \(effect)")
       default: break
       }
     }
     return (replica.checkpoints, snapshot, leftOut)
   }
-}
-
-public struct HistoryError: Error, CustomStringConvertible {
-  var text: String
-  public var description: String { text }
 }
 
 /// Writes logs second by second: commands, and what follows from those of the second before.

@@ -75,58 +75,36 @@ public struct FileFaults {
       stamp: row.firstStamp, text: text)
   }
 
-  /// - Returns: which byte, which bit of it, and the byte as it was.
-  private mutating func flipBit(of row: inout LogRow) -> (byte: Int, bit: UInt8, before: UInt8) {
-    let byte = Int(generator.below(UInt64(row.bytes.count)))
+  /// - Returns: which bit.
+  private mutating func flipBit(of bytes: inout [UInt8]) -> String {
+    let byte = Int(generator.below(UInt64(bytes.count)))
     let bit = UInt8(generator.below(8))
-    let before = row.bytes[byte]
-    row.bytes[byte] ^= 1 << bit
-    return (byte, bit, before)
+    bytes[byte] ^= 1 << bit
+    return "bit \(bit) of byte \(byte)"
   }
 
   private mutating func flipLog() throws -> FileFault {
     var row = try choose()
-    let (byte, bit, before) = flipBit(of: &row)
+    let bit = flipBit(of: &row.bytes)
     try store.replaceRows([row])
-    var fault = fault(
-      .bitflipLog, row,
-      "bit \(bit) of byte \(byte) of origin \(row.origin)'s batch \(row.firstSequence)–\(row.lastSequence)")
-    (fault.before, fault.after) = ("\(before)", "\(row.bytes[byte])")
-    return fault
+    return fault(.bitflipLog, row, "\(bit) of origin \(row.origin)'s batch \(row.firstSequence)–\(row.lastSequence)")
   }
 
   private mutating func flipColumn() throws -> FileFault {
-    var row = try choose()
-    let (hash, signature) = (row.hash, row.signature)
-    var fault = fault(.bitflipColumn, row, "")
-    let name: String
-    switch generator.below(4) {
-    case 0:
-      name = "hash"
-      row.hash?.word1 ^= 1 << generator.below(64)
-      (fault.before, fault.after) = (hash?.description, row.hash?.description)
-    case 1:
-      name = "signature"
-      var bytes = signature?.bytes ?? []
-      bytes[Int(generator.below(UInt64(bytes.count)))] ^= 1 << UInt8(generator.below(8))
+    let original = try choose()
+    var row = original
+    let column = ["hash", "signature", "first_stamp", "last_sequence"][Int(generator.below(4))]
+    switch column {
+    case "hash": row.hash?.word1 ^= 1 << generator.below(64)
+    case "signature":
+      var bytes = row.signature?.bytes ?? []
+      _ = flipBit(of: &bytes)
       row.signature = Signature(bytes: bytes)
-      (fault.before, fault.after) = (signature?.bytes.hex, bytes.hex)
-    case 2:
-      name = "first_stamp"
-      fault.before = "\(row.firstStamp)"
-      row.firstStamp = Stamp(row.firstStamp.value ^ 1 << generator.below(48))
-      fault.after = "\(row.firstStamp)"
-    default:
-      name = "last_sequence"
-      fault.before = "\(row.lastSequence)"
-      row.lastSequence ^= 1 << generator.below(40)
-      fault.after = "\(row.lastSequence)"
+    case "first_stamp": row.firstStamp = Stamp(row.firstStamp.value ^ 1 << generator.below(48))
+    default: row.lastSequence ^= 1 << generator.below(40)
     }
     try store.replaceRows([row])
-    fault.text =
-      "column \(name) of origin \(row.origin)'s batch at \(row.firstSequence) is \(fault.after ?? "") instead of "
-      + "\(fault.before ?? "")"
-    return fault
+    return fault(.bitflipColumn, original, "a bit of \(column) of origin \(row.origin)'s batch at \(row.firstSequence)")
   }
 
   /// Not the last batch of an origin: that it is missing, no file alone can say.
@@ -152,7 +130,7 @@ public struct FileFaults {
           gone += 1
         } else {
           var row = row
-          _ = flipBit(of: &row)
+          _ = flipBit(of: &row.bytes)
           try store.replaceRows([row])
         }
       }
@@ -205,7 +183,6 @@ public struct FileFaults {
         "entry \(dot) was \(was) and is \(now); \(rows.count) batches were relinked"
           + (key == nil ? "" : " and signed by their author"))
       (fault.entry, fault.order, fault.stamp) = (dot, dot, batch.entries[place].stamp)
-      (fault.before, fault.after) = (was, now)
       return fault
     }
     throw Inconclusive("there is no order to alter")
@@ -306,7 +283,6 @@ public struct FileFaults {
       """)
     return FileFault(
       kind: .extraFill, stamp: fill.stamp, fill: fill.number,
-      after: fill.summary,
       text: "fill \(fill.number) (\(fill.quantityLots) at \(fill.priceTicks)) does not follow from anything")
   }
 

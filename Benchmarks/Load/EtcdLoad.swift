@@ -1,9 +1,9 @@
+import Measuring
 import PeerSystems
 import Synchronization
 
 /// A steady flow of puts to members of etcd, sent whether or not earlier ones were answered.
 package final class EtcdLoad: Sendable {
-  private static let value = [UInt8](repeating: 0x61, count: 100)
   /// How long outstanding puts are awaited at the end.
   private static let drainMicroseconds: UInt64 = 300_000
 
@@ -45,7 +45,7 @@ package final class EtcdLoad: Sendable {
     while !isStopped.load(ordering: .relaxed) {
       while due <= Timing.wallMicroseconds() {
         requests.append(AnswerTimes.Request(sent: Timing.wallMicroseconds()))
-        outstanding[try client.put(Self.value)] = requests.count - 1
+        outstanding[try client.put(PeerServers.value)] = requests.count - 1
         due += step
       }
       try receive(until: due)

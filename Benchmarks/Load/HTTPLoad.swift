@@ -1,4 +1,5 @@
 import Foundation
+import Measuring
 import Pipeline
 import Primitives
 import RialtoClient
@@ -75,7 +76,7 @@ package struct HTTPRate: Sendable {
       let readable = sockets.readable(waitMilliseconds: 15_000)
       guard !readable.isEmpty else { throw BenchFailure("\(underWay.counted("order")) got no answer") }
       let now = Timing.microseconds()
-      if before == nil, now >= start { before = (try ProcessFigures(pid), Timing.processMicroseconds()) }
+      if before == nil, now >= start { before = (try ProcessFigures(pid), CPUTime.ofProcess()) }
       for index in readable {
         guard let answer = try sockets.receive(on: index) else { continue }
         guard answer.isFinalOrder else {
@@ -85,7 +86,7 @@ package struct HTTPRate: Sendable {
           underWay -= 1
           continue
         }
-        if now >= start { latency.record(microseconds: now - sent[index]) }
+        if now >= start { latency.record(now - sent[index]) }
         sent[index] = now
         try sockets.send(orders.next(), on: index)
       }
@@ -93,7 +94,7 @@ package struct HTTPRate: Sendable {
     perSecond = latency.count / seconds
     let spent = try ProcessFigures(pid).cpuMicroseconds - (before?.server.cpuMicroseconds ?? 0)
     cpuNanoseconds = spent * 1_000 / UInt64(max(1, latency.count))
-    loadCPUNanoseconds = (Timing.processMicroseconds() - (before?.load ?? 0)) * 1_000 / UInt64(max(1, latency.count))
+    loadCPUNanoseconds = (CPUTime.ofProcess() - (before?.load ?? 0)) / UInt64(max(1, latency.count))
   }
 }
 

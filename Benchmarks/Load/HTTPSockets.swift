@@ -1,4 +1,5 @@
 import Glibc
+import Measuring
 import RialtoClient
 
 /// Many connections to one HTTP server, served by one thread that does as little as it can: it shares the processors
@@ -17,7 +18,7 @@ package final class HTTPSockets: @unchecked Sendable {
     begun = Array(repeating: [], count: count)
     poller = try Poller()
     for index in 0..<count {
-      descriptors.append(try connectedSocket(to: address, receiveBytes: receiveBytes))
+      descriptors.append(try Sockets.connected(to: address.host, port: address.port, receiveBytes: receiveBytes))
       try poller.add(descriptors[index], tag: index)
     }
   }

@@ -1,30 +1,11 @@
 import Glibc
+import Measuring
 import NIOCore
 import OrderBook
 import Pipeline
 import Primitives
 import RialtoClient
 import Wire
-
-/// Opens a blocking TCP connection on which a read or a write times out after 10 seconds.
-/// - Parameter receiveBytes: the size of the receive buffer; nil lets the system choose.
-func connectedSocket(to address: Address, receiveBytes: Int32? = nil) throws -> Int32 {
-  let place = try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port))
-  let family = place.protocol == .inet6 ? AF_INET6 : AF_INET
-  let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-  guard descriptor >= 0 else { throw LoadError.system("cannot open a socket (see `ulimit -n`)") }
-  var (on, timeout) = (Int32(1), timeval(tv_sec: 10, tv_usec: 0))
-  setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
-  for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
-    setsockopt(descriptor, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
-  }
-  if var receiveBytes {
-    setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &receiveBytes, socklen_t(MemoryLayout<Int32>.size))
-  }
-  if place.withSockAddr({ connect(descriptor, $0, socklen_t($1)) == 0 }) { return descriptor }
-  defer { close(descriptor) }
-  throw LoadError.system("cannot connect to \(address)")
-}
 
 /// A connection to a node that speaks the native protocol without the cost of the client library.
 struct NodeSocket {
@@ -44,7 +25,7 @@ struct NodeSocket {
   /// Connects and completes the handshake, over TLS if there is a credential. The socket blocks until `stopBlocking`.
   init(_ address: Address, credential: Credential?, name: String, account: AccountID = PairedFlow.account) throws {
     self.address = address
-    descriptor = try connectedSocket(to: address)
+    descriptor = try Sockets.connected(to: address.host, port: address.port)
     do {
       try shakeHands(credential, name, account)
     } catch {
@@ -56,7 +37,7 @@ struct NodeSocket {
   private mutating func shakeHands(_ credential: Credential?, _ name: String, _ account: AccountID) throws {
     var generator = SystemRandomNumberGenerator()
     let nonce = (0..<32).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
-    guard let signatures = Ed25519(seed: nonce) else { throw LoadError("cannot generate a key") }
+    guard let signatures = Ed25519(seed: nonce) else { throw BenchError("cannot generate a key") }
     var handshake = Handshake.client(
       clusterID: nil, account: account.value, name: name, nonce: nonce, signatures: signatures)
     if let credential {
@@ -71,7 +52,7 @@ struct NodeSocket {
         case .established:
           splitter.bytesMax = PeerRole.client.frameBytesMax
           return
-        case .refuse(let refusal), .fail(let refusal): throw LoadError("\(address) refused: \(refusal)")
+        case .refuse(let refusal), .fail(let refusal): throw BenchError("\(address) refused: \(refusal)")
         }
       }
       try flush()
@@ -80,7 +61,7 @@ struct NodeSocket {
         if let frame = try splitter.next() {
           actions = frame.body.withUnsafeReadableBytes { handshake.receive(type: frame.type, body: $0) }
         } else if try !fill() {
-          throw LoadError("\(address) does not answer")
+          throw BenchError("\(address) does not answer")
         }
       }
     }
@@ -95,13 +76,13 @@ struct NodeSocket {
       output += session.takeOutput().readableBytesView
       try flush()
       if let binding = session.binding { return binding }
-      guard try fill() else { throw LoadError("\(address) does not answer") }
+      guard try fill() else { throw BenchError("\(address) does not answer") }
     }
   }
 
   func stopBlocking() throws {
     guard fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0 else {
-      throw LoadError.system("cannot make a socket non-blocking")
+      throw BenchError.system("cannot make a socket non-blocking")
     }
   }
 
@@ -130,7 +111,7 @@ struct NodeSocket {
       if count < 0 {
         if errno == EINTR { continue }
         if errno == EAGAIN { return forgetSent() }
-        throw LoadError.system("the connection to \(address) is lost")
+        throw BenchError.system("the connection to \(address) is lost")
       }
       outputStart += count
     }
@@ -164,15 +145,15 @@ struct NodeSocket {
       if count < 0, errno == EINTR { continue }
       if count < 0, errno == EAGAIN { return false }
       throw count == 0
-        ? LoadError("\(address) closed the connection") : LoadError.system("the connection to \(address) is lost")
+        ? BenchError("\(address) closed the connection") : BenchError.system("the connection to \(address) is lost")
     }
   }
 
   /// Reads once and returns the complete messages, if any.
-  mutating func receive() throws -> [NodeMessage] {
-    var messages: [NodeMessage] = []
+  mutating func receive() throws -> [Response] {
+    var messages: [Response] = []
     guard try fill() else { return messages }
-    while let frame = try splitter.next() { messages.append(try NodeMessage.decode(frame)) }
+    while let frame = try splitter.next() { messages.append(try Response.decode(frame)) }
     return messages
   }
 }

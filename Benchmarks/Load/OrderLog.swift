@@ -1,4 +1,5 @@
 import Convergence
+import Measuring
 import OrderBook
 import Pipeline
 import Primitives

@@ -1,9 +1,8 @@
+import Measuring
 import PeerSystems
-import Synchronization
 
 /// How many values a second another system takes, and what each costs its processes.
 package struct PeerRate: Sendable {
-  static let valueBytes = 100
   /// No smaller value is written: a node has an order with some bytes around it, too.
   static let encodedBytesMin = 8
   /// Unanswered writes that are tried; the best counts.
@@ -38,14 +37,13 @@ package struct PeerRate: Sendable {
     now: @escaping @Sendable () -> Int64 = { Int64(Timing.microseconds()) }
   ) async throws -> PeerRate {
     try await system.start()
-    let value = [UInt8](repeating: 0x61, count: valueBytes)
     var best = (window: windows[0], rate: 0.0)
     for window in windows {
-      let (writes, time) = try await run(system, value, window, seconds: roundSeconds, now)
+      let (writes, time) = try await run(system, PeerServers.value, window, seconds: roundSeconds, now)
       if Double(writes) / time > best.rate { best = (window, Double(writes) / time) }
     }
     let before = try cpu(system)
-    let (writes, time) = try await run(system, value, best.window, seconds: seconds, now)
+    let (writes, time) = try await run(system, PeerServers.value, best.window, seconds: seconds, now)
     let spent = try cpu(system) - before
     var result = PeerRate(name: name, title: "\(system.title); \(best.window) unanswered")
     result.writesPerSecond = Int(Double(writes) / time)
@@ -67,16 +65,15 @@ package struct PeerRate: Sendable {
     _ system: any PeerSystem, _ value: [UInt8], _ window: Int, seconds: Double,
     _ now: @escaping @Sendable () -> Int64
   ) async throws -> (writes: Int, seconds: Double) {
-    let writes = Mutex(0)
+    var writes = 0
     let start = now()
     // Short calls let a cancelled task stop.
     while now() - start < Int64(seconds * 1_000_000) {
-      try await Timing.repeated(1) {
+      writes += try await onThread {
         let end = min(start + Int64(seconds * 1_000_000), now() + callMicroseconds)
-        let count = try system.write(value, window: window) { now() < end }
-        writes.withLock { $0 += count }
+        return try system.write(value, window: window) { now() < end }
       }
     }
-    return (writes.withLock { $0 }, Double(now() - start) / 1_000_000)
+    return (writes, Double(now() - start) / 1_000_000)
   }
 }

@@ -1,3 +1,4 @@
+import Measuring
 import PeerSystems
 import Workloads
 
@@ -49,10 +50,10 @@ package struct PeerSteadyRate: Sendable {
       }
     }
     try await run(until: load.window.lowerBound)
-    let before = try (servers: PeerRate.cpu(system), load: Timing.processMicroseconds())
+    let before = try (servers: PeerRate.cpu(system), load: CPUTime.ofProcess())
     try await run(until: load.window.upperBound)
     load.result.cpuPercent = try (PeerRate.cpu(system) - before.servers) / UInt64(seconds * 10_000)
-    load.result.loadCPUPercent = (Timing.processMicroseconds() - before.load) / UInt64(seconds * 10_000)
+    load.result.loadCPUPercent = (CPUTime.ofProcess() - before.load) / UInt64(seconds * 10_000_000)
     try await run(until: load.window.upperBound + patienceMicroseconds)
     load.giveUp()
     load.result.writesPerSecond = load.stored / seconds
@@ -77,14 +78,13 @@ package struct PeerSteadyRate: Sendable {
     }
 
     mutating func run(_ system: any SteadyPeer, until end: UInt64) throws {
-      let value = [UInt8](repeating: 0x61, count: PeerRate.valueBytes)
       let perFrame = min(ReplicateSchedule.perFrame(rate: result.rate), backlogMax)
       while case let now = Timing.microseconds(), now < end, !isDone {
         var wait = idleMicroseconds
         // A load that is late sends all that is due at once, which is the cheapest way for both sides.
         let due = min(total, schedule.count(before: now + 1), sent + backlogMax - unanswered.count)
         if due > sent, due >= min(total, sent + perFrame) {
-          try system.send(value, numbers: sent..<due)
+          try system.send(PeerServers.value, numbers: sent..<due)
           unanswered.formUnion(sent..<due)
           sent = due
         }

@@ -1,4 +1,5 @@
 import Glibc
+import Measuring
 
 /// Tells which of many sockets have input, at a cost that does not grow with their number.
 final class Poller {
@@ -28,14 +29,14 @@ final class Poller {
   /// Create it before the sockets: see `waitForInput`.
   init() throws {
     func function<Function>(_ name: String) throws -> Function {
-      guard let address = dlsym(nil, name) else { throw LoadError("the C library has no \(name)") }
+      guard let address = dlsym(nil, name) else { throw BenchError("the C library has no \(name)") }
       return unsafeBitCast(address, to: Function.self)
     }
     let create: Create = try function("epoll_create1")
     control = try function("epoll_ctl")
     wait = try function("epoll_wait")
     descriptor = create(O_CLOEXEC)
-    guard descriptor >= 0 else { throw LoadError.system("cannot create an epoll instance") }
+    guard descriptor >= 0 else { throw BenchError.system("cannot create an epoll instance") }
   }
 
   deinit { close(descriptor) }
@@ -44,7 +45,7 @@ final class Poller {
     var event = [UInt32](repeating: 0, count: Self.eventWords)
     (event[0], event[Self.tagWord]) = (UInt32(POLLIN), UInt32(tag))
     guard control(descriptor, Self.addOperation, socket, event) == 0 else {
-      throw LoadError.system("cannot watch a socket")
+      throw BenchError.system("cannot watch a socket")
     }
   }
 

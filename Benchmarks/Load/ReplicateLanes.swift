@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
@@ -60,7 +61,7 @@ struct ReplicateLanes {
     sockets[connection].put(write)
   }
 
-  private mutating func put(_ request: ClientRequest, on connection: Int) {
+  private mutating func put(_ request: Request, on connection: Int) {
     put(on: connection) { request.write(to: &$0) }
   }
 
@@ -70,7 +71,7 @@ struct ReplicateLanes {
     let frame = tape.next
     let first = takeRequests(frame.count, at: node(of: frame.connection))
     put(on: frame.connection) { writer in
-      writer.writeFrame(type: ClientFrame.submit.rawValue) { writer in
+      writer.writeFrame(type: Request.Kind.submit.rawValue) { writer in
         writer.writeVarint(first)
         writer.writeVarint(0)
         writer.writeVarint(UInt64(frame.count))
@@ -81,7 +82,7 @@ struct ReplicateLanes {
   }
 
   /// - Returns: its request number.
-  mutating func ask(_ query: ClientQuery, of node: Int) -> UInt64 {
+  mutating func ask(_ query: Query, of node: Int) -> UInt64 {
     let request = takeRequests(1, at: node)
     put(.query(request: request, query), on: node)
     return request
@@ -104,7 +105,7 @@ struct ReplicateLanes {
   }
 
   /// Hands over the messages that have come, after waiting that long for the first.
-  mutating func receive(waitMicroseconds: UInt64, _ take: (NodeMessage, _ connection: Int) throws -> Void) throws {
+  mutating func receive(waitMicroseconds: UInt64, _ take: (Response, _ connection: Int) throws -> Void) throws {
     for connection in poller.readable(waitMicroseconds: waitMicroseconds) {
       for message in try sockets[connection].receive() { try take(message, connection) }
     }

@@ -1,4 +1,5 @@
 import DequeModule
+import Measuring
 import Primitives
 import RialtoClient
 import Workloads
@@ -71,35 +72,29 @@ package struct ReplicateLedger {
   /// Orders that are not final so long after the window are given up.
   package static let patienceMicroseconds: UInt64 = 60_000_000
 
-  package struct Outcome {
-    var accepted = 0
-    var refused = 0
+  package struct Outcome: Codable, Sendable {
+    /// From the first order to the last, also outside the window.
+    package var accepted = 0
+    package var refused = 0
     /// Orders that became final everywhere within the window.
-    var finals = 0
+    package var finals = 0
     /// From when an order was due: until its node had it on disk, and until it was final.
-    var acceptance = LatencyHistogram()
-    var finality = LatencyHistogram()
-    var reads = LatencyHistogram()
+    package var acceptance = LatencyHistogram()
+    package var finality = LatencyHistogram()
+    package var reads = LatencyHistogram()
     /// Reads that were refused or not answered.
-    var readsFailed = 0
+    package var readsFailed = 0
     /// Orders that were given up; in the latencies they count as `patienceMicroseconds`.
-    var lost = 0
+    package var lost = 0
     /// All operations that were sent, and the cancels and amends among them.
-    var sent = 0
-    var cancels = 0
-    var amends = 0
+    package var sent = 0
+    package var cancels = 0
+    package var amends = 0
     /// Cancels and amends whose order had ended; and operations that the book rejected for any other reason.
-    var tooLate = 0
-    var rejected = 0
+    package var tooLate = 0
+    package var rejected = 0
 
-    /// One line, which the load's process prints for the benchmark's.
-    package var words: String {
-      let latencies = [acceptance, finality, reads].flatMap { histogram in
-        [histogram.count] + [500, 990, 999, 1_000].map { Int(histogram.percentile(permille: $0).microseconds) }
-      }
-      let counts = [finals, accepted, refused, lost, readsFailed, sent, cancels, amends, tooLate, rejected]
-      return (counts + latencies).map { "\($0)" }.joined(separator: " ")
-    }
+    package init() {}
   }
 
   /// The outstanding requests at one node.
@@ -167,8 +162,8 @@ package struct ReplicateLedger {
 
   // MARK: Answered
 
-  /// - Throws: `LoadError` if the connection is over, or the node answers what it was not asked.
-  mutating func take(_ message: NodeMessage, from lane: Int, connection: Int = 0, now: UInt64) throws {
+  /// - Throws: `BenchError` if the connection is over, or the node answers what it was not asked.
+  mutating func take(_ message: Response, from lane: Int, connection: Int = 0, now: UInt64) throws {
     switch message {
     case .accepted(let runs):
       for run in runs {
@@ -199,12 +194,12 @@ package struct ReplicateLedger {
       lanes[lane].frontier = max(lanes[lane].frontier, stamp)
     case .answer(let request, .book):
       if let due = lanes[lane].reads.removeValue(forKey: request), window.contains(due) {
-        outcome.reads.record(microseconds: now - min(now, due))
+        outcome.reads.record(now - min(now, due))
       }
-    case .goodbye(let reason): throw LoadError("a node ended the connection: \(reason)")
+    case .goodbye(let reason): throw BenchError("a node ended the connection: \(reason)")
     case .updates(let updates):
       for update in updates where update.flags.contains(.final) { take(final: update, connection, now) }
-    case .answer, .marketSnapshot, .marketChange, .pong: break
+    case .answer, .marketSnapshot, .marketChange, .pong, .lane, .position, .unknown: break
     }
   }
 
@@ -216,7 +211,7 @@ package struct ReplicateLedger {
       newestDots[connection] = dot
       guard measured.contains(place) else { continue }
       if let reported {
-        outcome.finality.record(microseconds: reported - min(reported, due))
+        outcome.finality.record(reported - min(reported, due))
       } else {
         unreported[dot] = due
       }
@@ -229,7 +224,7 @@ package struct ReplicateLedger {
     }
     guard hasReports else { return }
     if let due = unreported.removeValue(forKey: update.entry) {
-      outcome.finality.record(microseconds: now - min(now, due))
+      outcome.finality.record(now - min(now, due))
     } else if let newest = newestDots[connection],
       update.entry.origin != newest.origin || update.entry.sequence > newest.sequence
     {
@@ -254,9 +249,9 @@ package struct ReplicateLedger {
   mutating func giveUp(unsent: [ReplicateFrame] = []) {
     let unanswered = (lanes.flatMap(\.unanswered) + unsent).reduce(0) { $0 + $1.places(dueIn: window).count }
     let tentative = lanes.reduce(0) { $0 + $1.tentative.count(dueIn: window) }
-    outcome.acceptance.record(microseconds: Self.patienceMicroseconds, count: unanswered)
+    outcome.acceptance.record(Self.patienceMicroseconds, count: unanswered)
     outcome.finality.record(
-      microseconds: Self.patienceMicroseconds, count: unanswered + (hasReports ? unreported.count : tentative))
+      Self.patienceMicroseconds, count: unanswered + (hasReports ? unreported.count : tentative))
     outcome.lost = (lanes.map(\.outstanding) + unsent.map(\.count)).reduce(0, +)
     outcome.readsFailed += lanes.reduce(0) { $0 + $1.reads.count }
   }
@@ -265,8 +260,8 @@ package struct ReplicateLedger {
 extension LatencyHistogram {
   mutating func record(_ orders: ReplicateFrame, dueIn window: Range<UInt64>, _ now: UInt64) {
     let places = orders.places(dueIn: window)
-    if orders.step == 0 { return record(microseconds: now - min(now, orders.due(0)), count: places.count) }
-    for place in places { record(microseconds: now - min(now, orders.due(place))) }
+    if orders.step == 0 { return record(now - min(now, orders.due(0)), count: places.count) }
+    for place in places { record(now - min(now, orders.due(place))) }
   }
 }
 
@@ -280,7 +275,7 @@ extension ReplicateLedger.Lane {
     while next < end {
       let place = unanswered.partitionPoint { $0.endRequest > next }
       guard place < unanswered.count, unanswered[place].firstRequest <= next else {
-        throw LoadError("a node answers what it was not asked, or twice")
+        throw BenchError("a node answers what it was not asked, or twice")
       }
       let frame = unanswered[place]
       let places = Int(next - frame.firstRequest)..<Int(min(end, frame.endRequest) - frame.firstRequest)
@@ -316,17 +311,5 @@ struct StampedOrders {
       runs[0] = (stamps.dropFirst(count), orders.part(count..<orders.count))
     }
     return orders.part(0..<count)
-  }
-}
-
-extension RandomAccessCollection where Index == Int {
-  /// The index of the first element that passes a test which all later ones pass, too.
-  fileprivate func partitionPoint(_ isBeyond: (Element) -> Bool) -> Int {
-    var (low, high) = (startIndex, endIndex)
-    while low < high {
-      let middle = (low + high) / 2
-      if isBeyond(self[middle]) { high = middle } else { low = middle + 1 }
-    }
-    return low
   }
 }

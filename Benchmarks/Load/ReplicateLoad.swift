@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient

@@ -1,4 +1,5 @@
 import Glibc
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
@@ -15,17 +16,15 @@ package final class SingleOrders: Sendable {
     var socket: NodeSocket
     var generator: SeededGenerator
     var nextRequest: UInt64 = 1
-    var accepted: [UInt64] = []
-    var final: [UInt64] = []
-    var pings: [UInt64] = []
+
+    mutating func send(_ request: Request) throws {
+      socket.put { request.write(to: &$0) }
+      try socket.flush()
+    }
   }
 
   private let instrument: Dot
   private let state: Mutex<State>
-
-  package var accepted: [UInt64] { state.withLock { $0.accepted } }
-  package var final: [UInt64] { state.withLock { $0.final } }
-  package var pings: [UInt64] { state.withLock { $0.pings } }
 
   package init(_ address: Address, credential: Credential?, instrument: Dot, seed: UInt64) throws {
     self.instrument = instrument
@@ -35,76 +34,59 @@ package final class SingleOrders: Sendable {
 
   deinit { state.withLock { $0.socket.close() } }
 
-  package func forget() {
-    state.withLock { state in
-      state.accepted = []
-      state.final = []
-      state.pings = []
+  /// Nanoseconds until an order was accepted, and until it was final.
+  package typealias Times = (accepted: UInt64, final: UInt64)
+
+  @discardableResult package func trade(_ count: Int) async throws -> [Times] {
+    try await onThread { [self] in try (0..<count).map { _ in try state.withLock { try one(&$0) } } }
+  }
+
+  /// A round trip that the node answers by itself.
+  package func ping() throws {
+    try state.withLock { state in
+      let (nonce, deadline) = (state.generator.next(), ContinuousClock.now + .seconds(Self.patienceSeconds))
+      try state.send(.ping(nonce: nonce))
+      while try !state.socket.receive().contains(.pong(nonce: nonce)) {
+        guard .now < deadline else { throw BenchFailure("a ping had no answer") }
+      }
     }
-  }
-
-  package func trade(_ count: Int) async throws {
-    try await Timing.repeated(count) { [self] in try state.withLock { try one(&$0) } }
-  }
-
-  package func ping(_ count: Int) async throws {
-    try await Timing.repeated(count) { [self] in try state.withLock { try Self.ping(&$0) } }
-  }
-
-  private static func ping(_ state: inout State) throws {
-    let nonce = state.generator.next()
-    let start = ContinuousClock.now
-    state.socket.put { ClientRequest.ping(nonce: nonce).write(to: &$0) }
-    try state.socket.flush()
-    while try !state.socket.receive().contains(.pong(nonce: nonce)) {
-      guard start.duration(to: .now) < .seconds(patienceSeconds) else { throw BenchFailure("a ping had no answer") }
-    }
-    state.pings.append(start.duration(to: .now).nanoseconds)
   }
 
   /// - Returns: the request's number.
   private static func submit(_ order: Order, _ state: inout State) throws -> UInt64 {
-    let submission = SubmitRequest(firstRequest: state.nextRequest, commands: [.order(order)])
-    state.nextRequest += 1
-    state.socket.put { ClientRequest.submit(submission).write(to: &$0) }
-    try state.socket.flush()
-    return submission.firstRequest
+    defer { state.nextRequest += 1 }
+    try state.send(.submit(SubmitRequest(firstRequest: state.nextRequest, commands: [.order(order)])))
+    return state.nextRequest
   }
 
-  private func one(_ state: inout State) throws {
+  private func one(_ state: inout State) throws -> Times {
     let order = Order.nearTheMiddle(instrument, &state.generator)
-    var dot: Dot?
+    var accepted: (dot: Dot, took: UInt64)?
     // The final update may arrive before the acceptance.
     var final: Set<Dot> = []
-    let start = ContinuousClock.now
+    let start = Timing.nanoseconds()
     var request = try Self.submit(order, &state)
     while true {
       let messages = try state.socket.receive()
-      let took = start.duration(to: .now)
+      let took = Timing.nanoseconds() - start
+      let isLate = took / 1_000_000_000 >= Self.patienceSeconds
       for message in messages {
         switch message {
         case .accepted(let runs):
-          guard let run = runs.first(where: { $0.firstRequest == request }) else { continue }
-          dot = run.firstDot
-          state.accepted.append(took.nanoseconds)
+          if let run = runs.first(where: { $0.firstRequest == request }) { accepted = (run.firstDot, took) }
         case .updates(let updates):
           for update in updates where update.flags.contains(.final) { final.insert(update.entry) }
-        case .refused(let run) where run.refusal.code == .notReady && took < .seconds(Self.patienceSeconds):
+        case .refused(let run) where run.refusal.code == .notReady && !isLate:
           // The node is no writer for now. The wait counts as this order's latency.
           usleep(Self.retryMicroseconds)
           request = try Self.submit(order, &state)
         case .refused(let run): throw Self.failure("an order was refused: \(run.refusal.text)")
         case .goodbye(let reason): throw Self.failure("the node ended the connection: \(reason)")
-        case .answer, .marketSnapshot, .marketChange, .pong: break
+        case .answer, .marketSnapshot, .marketChange, .pong, .lane, .position, .unknown: break
         }
       }
-      if let dot, final.contains(dot) {
-        state.final.append(took.nanoseconds)
-        return
-      }
-      guard took < .seconds(Self.patienceSeconds) else {
-        throw Self.failure("an order was not final after \(Self.patienceSeconds) s")
-      }
+      if let accepted, final.contains(accepted.dot) { return (accepted.took, took) }
+      if isLate { throw Self.failure("an order was not final after \(Self.patienceSeconds) s") }
     }
   }
 

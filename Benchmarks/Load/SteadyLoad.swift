@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Pipeline
 import Primitives
@@ -61,17 +62,20 @@ package final class SteadyLoad: Sendable {
     /// By origin, the highest sequence that was accepted.
     var newest: [OriginIndex: UInt64] = [:]
     var refused: [Attempt] = []
-    var isStopped = false
-    var clients: [RialtoClient] = []
-    var task: Task<Void, Never>?
   }
 
   private let state = Mutex(State())
 
   package init() {}
 
-  /// Starts sending `rate` orders a second, to these nodes in turn.
-  package func start(_ addresses: [Address], _ instrument: Dot, _ rate: Int, seed: UInt64) async throws {
+  package enum Answer { case accepted, final }
+
+  /// Sends `rate` orders a second, to these nodes in turn, while `work` runs.
+  /// - Parameter awaited: the answer that all orders are then given time to get.
+  package func run(
+    _ addresses: [Address], _ instrument: Dot, _ rate: Int, seed: UInt64, awaited: Answer?,
+    during work: () async throws -> Void
+  ) async throws {
     var clients: [RialtoClient] = []
     for address in addresses {
       clients.append(
@@ -79,11 +83,12 @@ package final class SteadyLoad: Sendable {
           to: address, account: PairedFlow.account, name: "bench", onUpdates: { [weak self] in self?.take($0) }))
     }
     let all = clients
+    defer { Task { for client in all { await client.close() } } }
     let task = Task {
       var generator = SeededGenerator(seed: seed)
       let begun = ContinuousClock.now
       var count = 0
-      while !state.withLock({ $0.isStopped }) {
+      while !Task.isCancelled {
         let due = Int(begun.duration(to: .now).microseconds) * rate / 1_000_000
         while count < due {
           send((add(.nearTheMiddle(instrument, &generator)), count), to: all)
@@ -93,9 +98,14 @@ package final class SteadyLoad: Sendable {
         try? await Task.sleep(for: .milliseconds(Self.stepMilliseconds))
       }
     }
-    state.withLock { state in
-      state.clients = all
-      state.task = task
+    defer { task.cancel() }
+    try await work()
+    task.cancel()
+    await task.value
+    for _ in 0..<Self.answersMillisecondsMax / Self.stepMilliseconds where awaited != nil {
+      guard counts.unanswered > 0 || awaited == .final && state.withLock({ !$0.tentative.isEmpty }) else { break }
+      retry(all)
+      try await Task.sleep(for: .milliseconds(Self.stepMilliseconds))
     }
   }
 
@@ -187,23 +197,6 @@ package final class SteadyLoad: Sendable {
     state.withLock { state in
       (state.forgotten + state.sent.count, state.sent.count { $0.accepted == nil })
     }
-  }
-
-  /// Stops sending and closes the connections, after waiting for outstanding answers if `waits`.
-  /// - Parameter waitsForFinal: also waits until every accepted order is final.
-  package func stop(waits: Bool = true, waitsForFinal: Bool = false) async {
-    let (clients, task) = state.withLock { state in
-      state.isStopped = true
-      defer { (state.clients, state.task) = ([], nil) }
-      return (state.clients, state.task)
-    }
-    await task?.value
-    for _ in 0..<Self.answersMillisecondsMax / Self.stepMilliseconds where waits {
-      guard counts.unanswered > 0 || waitsForFinal && state.withLock({ !$0.tentative.isEmpty }) else { break }
-      retry(clients)
-      do { try await Task.sleep(for: .milliseconds(Self.stepMilliseconds)) } catch { break }
-    }
-    for client in clients { await client.close() }
   }
 }
 

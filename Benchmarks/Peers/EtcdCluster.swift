@@ -1,13 +1,9 @@
-import Foundation
+import Measuring
 
 /// Three etcd members, and a client that puts values through the leader.
 ///
 /// The client speaks gRPC over one blocking socket, as etcd's own does; the JSON gateway would cost another hop.
-public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
-  private let program: String
-  private let directory: String
-  private var version = ""
-  private var processes: [PeerProcess] = []
+public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   private var connection: GRPCConnection?
   private var clientPorts: [UInt16] = []
   /// The index of the member that led at the start.
@@ -18,16 +14,12 @@ public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
   /// As many as a transaction takes by default.
   private static let putsPerTransaction = 128
 
-  /// - Parameter directory: of its own; made if there is none.
   public init(programs: PeerPrograms, directory: String) throws {
-    program = try programs.path(of: "etcd")
-    self.directory = directory
+    try super.init("etcd", programs, directory: directory)
   }
 
   public var title: String { "etcd \(version), three members" }
   public var clientTitle: String { "gRPC over one blocking socket to the leader" }
-
-  public var pids: [Int32] { processes.map(\.pid) }
 
   public func start() async throws {
     let ports = try PeerPrograms.freePorts(2 * Self.memberCount)
@@ -36,19 +28,15 @@ public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
     let clients = clientPorts.map { "http://127.0.0.1:\($0)" }
     let peers = ports.suffix(Self.memberCount).map { "http://127.0.0.1:\($0)" }
     let initial = zip(names, peers).map { "\($0)=\($1)" }.joined(separator: ",")
-    for (index, name) in names.enumerated() {
-      let place = directory + "/" + name
-      try FileManager.default.createDirectory(atPath: place, withIntermediateDirectories: true)
-      let arguments = [
-        "--name", name, "--data-dir", place + "/data", "--listen-client-urls", clients[index],
+    try launch { index, place in
+      [
+        program, "--name", names[index], "--data-dir", place + "/data", "--listen-client-urls", clients[index],
         "--advertise-client-urls", clients[index], "--listen-peer-urls", peers[index],
         "--initial-advertise-peer-urls", peers[index], "--initial-cluster", initial, "--initial-cluster-state", "new",
         "--initial-cluster-token", "rialto-bench", "--logger", "zap", "--log-level", "warn",
       ]
-      processes.append(try PeerProcess(program, arguments, logPath: place + "/server.log"))
     }
-    connection = try await Self.retry("etcd has no leader") {
-      for process in processes where !process.isRunning { throw PeerError("a member has ended: \(process.logTail)") }
+    connection = try await retry("etcd has no leader") {
       for (index, port) in clientPorts.enumerated() {
         let connection = try GRPCConnection(port: port)
         let status = try connection.status()
@@ -57,13 +45,13 @@ public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
         leader = index
         return connection
       }
-      throw PeerError("none of the members leads")
+      throw BenchError("none of the members leads")
     }
-    try await Self.retry("etcd takes no writes") { try write([UInt8](repeating: 0, count: 100)) }
+    try await retry("etcd takes no writes") { try write(Self.value) }
   }
 
   private func connected() throws -> GRPCConnection {
-    guard let connection else { throw PeerError("etcd is not connected") }
+    guard let connection else { throw BenchError("etcd is not connected") }
     return connection
   }
 
@@ -101,7 +89,7 @@ public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
       }
       guard underWay > 0 else { return count }
       let answer = Protobuf(bytes: try connection.awaitAnswer())
-      guard answer.field(2)?.number == 1 else { throw PeerError("etcd has refused a transaction") }
+      guard answer.field(2)?.number == 1 else { throw BenchError("etcd has refused a transaction") }
       underWay -= puts
     }
   }
@@ -126,16 +114,6 @@ public final class EtcdCluster: SteadyPeer, @unchecked Sendable {
   public func ping() throws { _ = try connected().status() }
 
   public func client(of member: Int) throws -> EtcdClient { try EtcdClient(port: clientPorts[member]) }
-
-  public func signal(_ member: Int, _ signal: Int32) {
-    if processes[member].isRunning { kill(processes[member].pid, signal) }
-  }
-
-  public func stop() {
-    connection = nil
-    for process in processes { process.stop() }
-    processes = []
-  }
 }
 
 extension GRPCConnection {
@@ -153,8 +131,6 @@ extension GRPCConnection {
 /// As much of Protocol Buffers as the calls here need.
 struct Protobuf {
   var bytes: [UInt8] = []
-
-  init(bytes: [UInt8] = []) { self.bytes = bytes }
 
   /// A `PutRequest` of etcd.
   static func put(_ key: String, _ value: [UInt8]) -> [UInt8] {

@@ -1,3 +1,5 @@
+import Measuring
+
 /// Unary gRPC calls over HTTP/2 without TLS, on one blocking socket: no more of either than that takes.
 ///
 /// Header blocks that come are not decoded: an answer with a message has succeeded, one without has failed. So nothing
@@ -78,7 +80,7 @@ final class GRPCConnection {
   @discardableResult
   func awaitAnswer() throws -> [UInt8] {
     while ended.isEmpty { try readFrame() }
-    guard let message = ended.removeFirst().message else { throw PeerError("the call has failed") }
+    guard let message = ended.removeFirst().message else { throw BenchError("the call has failed") }
     return message
   }
 
@@ -102,7 +104,7 @@ final class GRPCConnection {
   private func readFrame() throws {
     let head = Array(try socket.read(9))
     let count = Int(head[0]) << 16 | Int(head[1]) << 8 | Int(head[2])
-    guard count < Self.frameBytesMax else { throw PeerError("a frame of \(count) bytes") }
+    guard count < Self.frameBytesMax else { throw BenchError("a frame of \(count) bytes") }
     let (type, flags) = (head[3], head[4])
     let stream = head[5...].reduce(UInt32(0)) { $0 << 8 | UInt32($1) } & 0x7fff_ffff
     let payload = Array(try socket.read(count))
@@ -116,7 +118,7 @@ final class GRPCConnection {
       }
       if flags & Self.endOfStream != 0 { end(stream) }
     case FrameType.headers: if flags & Self.endOfStream != 0 { end(stream) }
-    case FrameType.reset: throw PeerError("the call was refused")
+    case FrameType.reset: throw BenchError("the call was refused")
     case FrameType.settings:
       if flags & Self.acknowledged == 0 {
         try socket.write(Self.frame(FrameType.settings, Self.acknowledged, 0, []))
@@ -125,7 +127,7 @@ final class GRPCConnection {
       if flags & Self.acknowledged == 0 {
         try socket.write(Self.frame(FrameType.ping, Self.acknowledged, 0, payload))
       }
-    case FrameType.goAway: throw PeerError("the other side ends the connection")
+    case FrameType.goAway: throw BenchError("the other side ends the connection")
     case FrameType.windowUpdate:
       if stream == 0, count == 4 { sendWindow += Int(payload.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }) }
     default: break

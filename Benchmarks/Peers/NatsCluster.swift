@@ -1,10 +1,11 @@
 import Foundation
+import Measuring
 
 /// Three NATS servers with one JetStream stream of three replicas, and a publisher that waits for its acknowledgements.
 ///
 /// The client speaks the text protocol over one blocking socket to the stream's leader: a `PUB` with a reply subject,
 /// and a `MSG` with the acknowledgement.
-public final class NatsCluster: SteadyPeer, @unchecked Sendable {
+public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   public enum Sync: String, Sendable {
     /// A write is synced before it is acknowledged.
     case always
@@ -16,18 +17,12 @@ public final class NatsCluster: SteadyPeer, @unchecked Sendable {
   private static let subject = "orders.new"
   private static let inbox = "_INBOX.rialto"
 
-  private let program: String
-  private let directory: String
   private let sync: Sync
-  private var version = ""
-  private var processes: [PeerProcess] = []
   private var connection: NatsConnection?
 
-  /// - Parameter directory: of its own; made if there is none.
   public init(programs: PeerPrograms, directory: String, sync: Sync) throws {
-    program = try programs.path(of: "nats-server")
-    self.directory = directory
     self.sync = sync
+    try super.init("nats-server", programs, directory: directory)
   }
 
   public var title: String {
@@ -35,16 +30,12 @@ public final class NatsCluster: SteadyPeer, @unchecked Sendable {
   }
   public var clientTitle: String { "text protocol over one blocking socket to the stream's leader" }
 
-  public var pids: [Int32] { processes.map(\.pid) }
-
   public func start() async throws {
     let ports = try PeerPrograms.freePorts(2 * Self.memberCount)
     let clientPorts = Array(ports.prefix(Self.memberCount))
     let routePorts = Array(ports.suffix(Self.memberCount))
     let routes = routePorts.map { "nats://127.0.0.1:\($0)" }.joined(separator: ", ")
-    for index in 0..<Self.memberCount {
-      let place = "\(directory)/n\(index + 1)"
-      try FileManager.default.createDirectory(atPath: place, withIntermediateDirectories: true)
+    try launch { index, place in
       let configuration = """
         server_name: n\(index + 1)
         listen: "127.0.0.1:\(clientPorts[index])"
@@ -61,30 +52,29 @@ public final class NatsCluster: SteadyPeer, @unchecked Sendable {
         """
       let path = place + "/nats.conf"
       try configuration.write(toFile: path, atomically: true, encoding: .utf8)
-      processes.append(try PeerProcess(program, ["-c", path], logPath: place + "/server.log"))
+      return [program, "-c", path]
     }
-    let leader = try await Self.retry("NATS JetStream takes no writes") {
-      for process in processes where !process.isRunning { throw PeerError("a server has ended: \(process.logTail)") }
+    let leader = try await retry("NATS JetStream takes no writes") {
       let any = try NatsConnection(port: clientPorts[0], inbox: Self.inbox)
       return try any.createStream(Self.stream, subject: Self.subject, replicas: Self.memberCount)
     }
     guard let place = Int(leader.dropFirst()), (1...Self.memberCount).contains(place) else {
-      throw PeerError("the stream's leader is '\(leader)', which is not one of the servers")
+      throw BenchError("the stream's leader is '\(leader)', which is not one of the servers")
     }
     let leading = try NatsConnection(port: clientPorts[place - 1], inbox: Self.inbox)
     version = leading.version
     connection = leading
-    try await Self.retry("NATS JetStream takes no writes") { try write([UInt8](repeating: 0, count: 100)) }
+    try await retry("NATS JetStream takes no writes") { try write(Self.value) }
   }
 
   private func connected() throws -> NatsConnection {
-    guard let connection else { throw PeerError("NATS is not connected") }
+    guard let connection else { throw BenchError("NATS is not connected") }
     return connection
   }
 
   public func write(_ value: [UInt8]) throws {
     let connection = try connected()
-    try connection.publish([value], to: Self.subject)
+    try connection.publish(value, to: Self.subject)
     try connection.awaitAcknowledgement()
   }
 
@@ -101,19 +91,12 @@ public final class NatsCluster: SteadyPeer, @unchecked Sendable {
   public func receive(_ answer: (Range<Int>, Bool) -> Void) throws { try connected().takeAcknowledgements(answer) }
 
   public func ping() throws { try connected().ping() }
-
-  public func stop() {
-    connection = nil
-    for process in processes { process.stop() }
-    processes = []
-  }
 }
 
 /// One connection of the NATS text protocol.
 final class NatsConnection {
   private let socket: PeerSocket
   private let inbox: String
-  private var published: UInt64 = 0
   private var batches = 0
   private(set) var version = ""
 
@@ -121,8 +104,8 @@ final class NatsConnection {
     socket = try PeerSocket(port: port)
     self.inbox = inbox
     let info = try socket.readLine()
-    guard info.hasPrefix("INFO ") else { throw PeerError("this is no NATS server: \(info)") }
-    version = Self.text("version", in: info.dropFirst(5)) ?? "?"
+    guard info.hasPrefix("INFO ") else { throw BenchError("this is no NATS server: \(info)") }
+    version = Self.object(info.dropFirst(5))?["version"] as? String ?? "?"
     let options = #"{"verbose":false,"pedantic":false,"headers":true,"no_responders":true,"lang":"swift","protocol":1}"#
     try socket.write(Array("CONNECT \(options)\r\nSUB \(inbox).> 1\r\n".utf8))
     try ping()
@@ -132,8 +115,6 @@ final class NatsConnection {
     try? JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
   }
 
-  private static func text(_ key: String, in json: some StringProtocol) -> String? { object(json)?[key] as? String }
-
   /// The payload of the next message.
   private func nextMessage() throws -> String {
     while true {
@@ -142,16 +123,16 @@ final class NatsConnection {
         try socket.write(Array("PONG\r\n".utf8))
       } else if line.hasPrefix("MSG ") || line.hasPrefix("HMSG ") {
         guard let count = line.split(separator: " ").last.flatMap({ Int($0) }), (0...1 << 20).contains(count) else {
-          throw PeerError("NATS says '\(line)'")
+          throw BenchError("NATS says '\(line)'")
         }
         let payload = String(decoding: try socket.read(count), as: UTF8.self)
         _ = try socket.read(2)
         if line.hasPrefix("HMSG ") {
-          throw PeerError("NATS: \(payload.prefix(60).split(separator: "\r\n").first ?? "")")
+          throw BenchError("NATS: \(payload.prefix(60).split(separator: "\r\n").first ?? "")")
         }
         return payload
       } else if line.hasPrefix("-ERR") {
-        throw PeerError("NATS: \(line)")
+        throw BenchError("NATS: \(line)")
       }
     }
   }
@@ -161,27 +142,14 @@ final class NatsConnection {
     while true {
       let line = try socket.readLine()
       if line == "PONG" { return }
-      if line.hasPrefix("-ERR") { throw PeerError("NATS: \(line)") }
+      if line.hasPrefix("-ERR") { throw BenchError("NATS: \(line)") }
     }
-  }
-
-  func publish(_ values: some Sequence<[UInt8]>, to subject: String) throws {
-    var bytes: [UInt8] = []
-    let start = Array("PUB \(subject) \(inbox).".utf8)
-    for value in values {
-      published += 1
-      bytes += start
-      bytes += Array("\(published) \(value.count)\r\n".utf8)
-      bytes += value
-      bytes += [13, 10]
-    }
-    try socket.write(bytes)
   }
 
   var descriptor: Int32 { socket.descriptor }
 
   /// Publishes a value once for each number, which ends the subject of its acknowledgement.
-  func publish(_ value: [UInt8], to subject: String, numbers: Range<Int>) throws {
+  func publish(_ value: [UInt8], to subject: String, numbers: Range<Int> = 0..<1) throws {
     let (start, end) = (Array("PUB \(subject) \(inbox).s.".utf8), Array(" \(value.count)\r\n".utf8) + value + [13, 10])
     var bytes: [UInt8] = []
     bytes.reserveCapacity(numbers.count * (start.count + end.count + 20))
@@ -207,7 +175,7 @@ final class NatsConnection {
         isPing = line.starts(with: "PING".utf8)
         if isPing { return nil }
         guard line.starts(with: "MSG ".utf8) || line.starts(with: "HMSG ".utf8) else {
-          throw PeerError("NATS says '\(String(decoding: line, as: UTF8.self))'")
+          throw BenchError("NATS says '\(String(decoding: line, as: UTF8.self))'")
         }
         return (lastNumber(line.drop { $0 != 32 }.dropFirst().prefix { $0 != 32 }), lastNumber(line))
       }
@@ -220,11 +188,11 @@ final class NatsConnection {
     }
   }
 
-  /// - Throws: `PeerError` if the message was not stored.
+  /// - Throws: `BenchError` if the message was not stored.
   func awaitAcknowledgement() throws {
     let message = try nextMessage()
     // {"stream":"orders","seq":17}; an error has no sequence that counts.
-    guard !message.contains("\"error\""), message.contains("\"seq\"") else { throw PeerError("NATS: \(message)") }
+    guard !message.contains("\"error\""), message.contains("\"seq\"") else { throw BenchError("NATS: \(message)") }
   }
 
   /// Publishes one batch while `shouldContinue` is true: each message is stored as it comes, and one in many is
@@ -264,7 +232,7 @@ final class NatsConnection {
     while true {
       let message = try nextMessage()
       if message.contains("\"type\":\"ack\"") { continue }
-      guard Self.object(message)?["count"] as? Int == sent else { throw PeerError("NATS: \(message)") }
+      guard Self.object(message)?["count"] as? Int == sent else { throw BenchError("NATS: \(message)") }
       return sent
     }
   }
@@ -273,7 +241,7 @@ final class NatsConnection {
   private func nextProgress() throws -> Int {
     let message = try nextMessage()
     guard let answer = Self.object(message), answer["type"] as? String == "ack", let stored = answer["seq"] as? Int
-    else { throw PeerError("NATS takes no batches (it must be 2.14 or newer): \(message)") }
+    else { throw BenchError("NATS takes no batches (it must be 2.14 or newer): \(message)") }
     return stored
   }
 
@@ -281,14 +249,14 @@ final class NatsConnection {
   func createStream(_ name: String, subject: String, replicas: Int) throws -> String {
     let settings = #""num_replicas":\#(replicas),"storage":"file","allow_batched":true"#
     let request = #"{"name":"\#(name)","subjects":["\#(subject)"],\#(settings)}"#
-    try publish([Array(request.utf8)], to: "$JS.API.STREAM.CREATE.\(name)")
+    try publish(Array(request.utf8), to: "$JS.API.STREAM.CREATE.\(name)")
     let answer = try nextMessage()
-    guard let object = Self.object(answer), object["error"] == nil else { throw PeerError("NATS: \(answer)") }
-    try publish([[]], to: "$JS.API.STREAM.INFO.\(name)")
+    guard let object = Self.object(answer), object["error"] == nil else { throw BenchError("NATS: \(answer)") }
+    try publish([], to: "$JS.API.STREAM.INFO.\(name)")
     let info = try nextMessage()
     guard let cluster = Self.object(info)?["cluster"] as? [String: Any], let leader = cluster["leader"] as? String,
       (cluster["replicas"] as? [[String: Any]])?.count == replicas - 1
-    else { throw PeerError("NATS: the stream has no leader yet") }
+    else { throw BenchError("NATS: the stream has no leader yet") }
     return leader
   }
 }

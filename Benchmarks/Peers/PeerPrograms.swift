@@ -1,4 +1,5 @@
 import Foundation
+import Measuring
 
 /// Where the programs of other systems are: `Scripts/peers` puts them there.
 public struct PeerPrograms: Sendable {
@@ -17,7 +18,7 @@ public struct PeerPrograms: Sendable {
     let folders = (ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin").split(separator: ":")
     let places = [own] + folders.map { "\($0)/\(name)" }
     guard let path = places.first(where: FileManager.default.isExecutableFile) else {
-      throw PeerError("\(name) is not installed in \(directory), nor on the PATH: run Scripts/peers, or leave it out")
+      throw BenchError("\(name) is not installed in \(directory), nor on the PATH: run Scripts/peers, or leave it out")
     }
     return path
   }
@@ -26,22 +27,10 @@ public struct PeerPrograms: Sendable {
   ///
   /// All are held until the last one is known, so that they differ; the caller should bind them soon.
   public static func freePorts(_ count: Int) throws -> [UInt16] {
-    var sockets: [Int32] = []
-    defer { for socket in sockets { close(socket) } }
-    return try (0..<count).map { _ in
-      let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-      guard descriptor >= 0 else { throw PeerError("no socket: \(String(cString: strerror(errno)))") }
-      sockets.append(descriptor)
-      var address = PeerSocket.loopback(port: 0)
-      var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-      let isBound = withUnsafeMutablePointer(to: &address) { pointer in
-        pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-          bind(descriptor, $0, length) == 0 && getsockname(descriptor, $0, &length) == 0
-        }
-      }
-      guard isBound else { throw PeerError("no port: \(String(cString: strerror(errno)))") }
-      return UInt16(bigEndian: address.sin_port)
-    }
+    var sockets: [(descriptor: Int32, port: UInt16)] = []
+    defer { for socket in sockets { close(socket.descriptor) } }
+    for _ in 0..<count { sockets.append(try Sockets.listening()) }
+    return sockets.map(\.port)
   }
 }
 
@@ -60,7 +49,7 @@ final class PeerProcess: @unchecked Sendable {
   init(_ program: String, _ arguments: [String], logPath: String) throws {
     self.logPath = logPath
     _ = FileManager.default.createFile(atPath: logPath, contents: nil)
-    guard let log = FileHandle(forWritingAtPath: logPath) else { throw PeerError("\(logPath) cannot be written") }
+    guard let log = FileHandle(forWritingAtPath: logPath) else { throw BenchError("\(logPath) cannot be written") }
     let output = Pipe()
     shell.executableURL = URL(fileURLWithPath: "/bin/sh")
     shell.arguments = ["-c", Self.guardian, "sh", program] + arguments
@@ -73,7 +62,7 @@ final class PeerProcess: @unchecked Sendable {
     pid = Int32(line.trimmingCharacters(in: .whitespacesAndNewlines)) ?? 0
     guard pid > 0 else {
       stop()
-      throw PeerError("\(program) does not start: \(logTail)")
+      throw BenchError("\(program) does not start: \(logTail)")
     }
   }
 
@@ -96,8 +85,5 @@ final class PeerProcess: @unchecked Sendable {
 
   /// Whether a process runs. One that was killed and that nobody has looked at yet keeps its number and does not run:
   /// the process that adopts it may never reap it.
-  static func isAlive(_ pid: Int32) -> Bool {
-    guard let text = try? String(contentsOfFile: "/proc/\(pid)/stat", encoding: .utf8) else { return false }
-    return text.split(separator: ")").last?.split(separator: " ").first != "Z"
-  }
+  static func isAlive(_ pid: Int32) -> Bool { (try? ProcessFigures(pid))?.isZombie == false }
 }

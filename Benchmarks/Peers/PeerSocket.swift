@@ -1,8 +1,8 @@
 import Foundation
+import Measuring
 
 /// A TCP connection on loopback that blocks: the client of a measurement of one thing at a time needs no more.
 final class PeerSocket {
-  static let timeoutSeconds = 10
   private static let chunkBytes = 1 << 16
 
   let descriptor: Int32
@@ -10,35 +10,9 @@ final class PeerSocket {
   private var start = 0
   private var chunk = [UInt8](repeating: 0, count: chunkBytes)
 
-  init(port: UInt16) throws {
-    descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { throw Self.failure("no socket") }
-    var address = Self.loopback(port: port)
-    let length = socklen_t(MemoryLayout<sockaddr_in>.size)
-    let isConnected = withUnsafePointer(to: &address) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, length) == 0 }
-    }
-    // From here on deinit closes it.
-    guard isConnected else { throw Self.failure("port \(port)") }
-    var on: Int32 = 1
-    setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
-    var patience = timeval(tv_sec: Self.timeoutSeconds, tv_usec: 0)
-    for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
-      setsockopt(descriptor, SOL_SOCKET, option, &patience, socklen_t(MemoryLayout<timeval>.size))
-    }
-  }
+  init(port: UInt16) throws { descriptor = try Sockets.connected(port: port) }
 
   deinit { close(descriptor) }
-
-  static func loopback(port: UInt16) -> sockaddr_in {
-    var address = sockaddr_in()
-    address.sin_family = sa_family_t(AF_INET)
-    address.sin_port = port.bigEndian
-    address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
-    return address
-  }
-
-  private static func failure(_ what: String) -> PeerError { PeerError("\(what): \(String(cString: strerror(errno)))") }
 
   func write(_ bytes: [UInt8]) throws {
     var sent = 0
@@ -48,7 +22,7 @@ final class PeerSocket {
       }
       if count < 0 {
         if errno == EINTR { continue }
-        throw Self.failure("the connection is lost")
+        throw BenchError.system("the connection is lost")
       }
       sent += count
     }
@@ -65,8 +39,8 @@ final class PeerSocket {
     while true {
       let count = recv(descriptor, &chunk, Self.chunkBytes, 0)
       if count < 0, errno == EINTR { continue }
-      if count < 0 { throw Self.failure("no answer") }
-      if count == 0 { throw PeerError("the other side has closed the connection") }
+      if count < 0 { throw BenchError.system("no answer") }
+      if count == 0 { throw BenchError("the other side has closed the connection") }
       buffer += chunk[..<count]
       return
     }
@@ -99,7 +73,7 @@ final class PeerSocket {
         return try buffer.withUnsafeBytes { try body(UnsafeRawBufferPointer(rebasing: $0[start..<last])) }
       }
       let known = buffer.count - start
-      guard known < bytesMax else { throw PeerError("a line without an end") }
+      guard known < bytesMax else { throw BenchError("a line without an end") }
       try fill()
       searched = start + known
     }

@@ -1,55 +1,43 @@
-import Foundation
+import Measuring
 
 /// A Redis server with two replicas; a write counts when both replicas have it (`WAIT 2`).
 ///
 /// Replicas acknowledge what is in their memory, and the append-only file is synced once a second, as it comes.
-public final class RedisCluster: PeerSystem, @unchecked Sendable {
+public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
   private static let waitMilliseconds = 10_000
   /// A connection that waits for the replicas takes no further write.
   private static let connectionCount = 8
-  private let program: String
   private let libraries: String
-  private let directory: String
-  private var version = ""
-  private var processes: [PeerProcess] = []
   private var sockets: [PeerSocket] = []
   private var written: UInt64 = 0
 
-  /// - Parameter directory: of its own; made if there is none.
   public init(programs: PeerPrograms, directory: String) throws {
-    program = try programs.path(of: "redis-server")
     libraries = programs.directory + "/lib"
-    self.directory = directory
+    try super.init("redis-server", programs, directory: directory)
   }
 
   public var title: String { "Redis \(version), two replicas, WAIT 2, appendfsync everysec" }
   public var clientTitle: String { "RESP over blocking sockets to the master" }
-  public var pids: [Int32] { processes.map(\.pid) }
 
   public func start() async throws {
     let ports = try PeerPrograms.freePorts(Self.memberCount)
-    for (index, port) in ports.enumerated() {
-      let place = "\(directory)/n\(index + 1)"
-      try FileManager.default.createDirectory(atPath: place, withIntermediateDirectories: true)
-      var arguments = [
-        "LD_LIBRARY_PATH=\(libraries)", program, "--port", "\(port)", "--bind", "127.0.0.1", "--dir", place,
+    try launch { index, place in
+      [
+        "LD_LIBRARY_PATH=\(libraries)", program, "--port", "\(ports[index])", "--bind", "127.0.0.1", "--dir", place,
         "--appendonly", "yes", "--save", "", "--repl-diskless-sync-delay", "0",
-      ]
-      if index > 0 { arguments += ["--replicaof", "127.0.0.1 \(ports[0])"] }
-      processes.append(try PeerProcess("/usr/bin/env", arguments, logPath: place + "/server.log"))
+      ] + (index > 0 ? ["--replicaof", "127.0.0.1 \(ports[0])"] : [])
     }
-    sockets = try await Self.retry("Redis does not answer") {
-      for process in processes where !process.isRunning { throw PeerError("a server has ended: \(process.logTail)") }
-      return try (0..<Self.connectionCount).map { _ in try PeerSocket(port: ports[0]) }
+    sockets = try await retry("Redis does not answer") {
+      try (0..<Self.connectionCount).map { _ in try PeerSocket(port: ports[0]) }
     }
     let info = try bulk(["INFO", "server"])
     version =
       info.split(separator: "\r\n").first { $0.hasPrefix("redis_version:") }.map { String($0.dropFirst(14)) } ?? "?"
-    try await Self.retry("the replicas take no writes") { try write([UInt8](repeating: 0, count: 100)) }
+    try await retry("the replicas take no writes") { try write(Self.value) }
   }
 
   private func connected() throws -> PeerSocket {
-    guard let socket = sockets.first else { throw PeerError("Redis is not connected") }
+    guard let socket = sockets.first else { throw BenchError("Redis is not connected") }
     return socket
   }
 
@@ -67,7 +55,7 @@ public final class RedisCluster: PeerSystem, @unchecked Sendable {
     Self.append(words.map { Array($0.utf8) }, to: &bytes)
     try connected().write(bytes)
     let line = try connected().readLine()
-    guard line.hasPrefix("$"), let count = Int(line.dropFirst()), count >= 0 else { throw PeerError("Redis: \(line)") }
+    guard line.hasPrefix("$"), let count = Int(line.dropFirst()), count >= 0 else { throw BenchError("Redis: \(line)") }
     defer { _ = try? connected().read(2) }
     return String(decoding: try connected().read(count), as: UTF8.self)
   }
@@ -117,23 +105,17 @@ public final class RedisCluster: PeerSystem, @unchecked Sendable {
     for _ in 0..<count {
       try socket.nextLine { line in
         guard line.first == UInt8(ascii: "+") else {
-          throw PeerError("Redis: \(String(decoding: line, as: UTF8.self))")
+          throw BenchError("Redis: \(String(decoding: line, as: UTF8.self))")
         }
       }
     }
     let line = try socket.readLine()
-    guard line == ":\(Self.memberCount - 1)" else { throw PeerError("Redis: \(line) replicas have it") }
+    guard line == ":\(Self.memberCount - 1)" else { throw BenchError("Redis: \(line) replicas have it") }
   }
 
   public func ping() throws {
     try connected().write(Array("PING\r\n".utf8))
     let line = try connected().readLine()
-    guard line == "+PONG" else { throw PeerError("Redis: \(line)") }
-  }
-
-  public func stop() {
-    sockets = []
-    for process in processes { process.stop() }
-    processes = []
+    guard line == "+PONG" else { throw BenchError("Redis: \(line)") }
   }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import Measuring
 import Synchronization
 
 /// Measures the cost of a small synced write on a disk: some bytes, then `fdatasync`.
@@ -22,7 +23,7 @@ public final class SyncProbe: Sendable {
     path = directory + "/sync-probe-\(kind)"
     content = [UInt8](repeating: 0x5a, count: kind == .appending ? 100 : 200)
     descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw PeerError("\(path): \(String(cString: strerror(errno)))") }
+    guard descriptor >= 0 else { throw BenchError.system(path) }
     guard kind == .overwriting else { return }
     let page = [UInt8](repeating: 0, count: 4_096)
     for offset in stride(from: 0, to: Self.reservedBytes, by: page.count) { try write(page, at: offset, syncs: false) }
@@ -44,6 +45,6 @@ public final class SyncProbe: Sendable {
 
   private func write(_ bytes: [UInt8], at offset: Int, syncs: Bool) throws {
     guard pwrite(descriptor, bytes, bytes.count, off_t(offset)) == bytes.count, !syncs || fdatasync(descriptor) == 0
-    else { throw PeerError("\(path): \(String(cString: strerror(errno)))") }
+    else { throw BenchError.system(path) }
   }
 }

@@ -1,4 +1,4 @@
-import EngineBenchmark
+import Measuring
 import Primitives
 
 /// The stages that an order passes in a cluster.
@@ -79,14 +79,6 @@ public struct CostReport: Sendable {
     /// The memory of this process.
     public var residentBytes: UInt64
     var picoseconds: UInt64 { corePicoseconds + storePicoseconds }
-  }
-
-  /// For each length, picks the run with the median cost.
-  static func medians(_ runs: [[HistoryPoint]]) -> [HistoryPoint] {
-    guard let first = runs.first else { return [] }
-    return first.indices.map { place in
-      runs.map { $0[place] }.sorted { $0.picoseconds < $1.picoseconds }[runs.count / 2]
-    }
   }
 
   public let operations: Int

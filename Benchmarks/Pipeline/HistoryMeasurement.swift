@@ -1,6 +1,6 @@
-import EngineBenchmark
 import EventLog
 import Glibc
+import Measuring
 import OrderBook
 import Primitives
 import Replica
@@ -16,19 +16,11 @@ struct HistoryMeasurement {
   let directory: String
 
   /// - Parameter sizes: entries of history, ascending.
-  func measure(_ sizes: [UInt64]) throws(PipelineError) -> [CostReport.HistoryPoint] {
+  func measure(_ sizes: [UInt64]) throws -> [CostReport.HistoryPoint] {
     let path = "\(directory)/history-\(getpid())"
     defer { StageDisk.remove(path) }
-    do throws(StoreError) {
-      let store = try StageDisk.open(path)
-      defer { store.close() }
-      return try run(sizes, store)
-    } catch {
-      throw .system("\(error)")
-    }
-  }
-
-  private func run(_ sizes: [UInt64], _ store: Store) throws(StoreError) -> [CostReport.HistoryPoint] {
+    let store = try StageDisk.open(path)
+    defer { store.close() }
     var next = PipelineFlow.Commands(flow, seed: seed)
     var pending: [Batch] = []
     var entries: UInt64 = 0
@@ -44,7 +36,7 @@ struct HistoryMeasurement {
       node.submit(commands)
       let stepped = CPUTime.now()
       let committing = CPUTime.ofProcess()
-      if pending.count >= CostMeasurement.commitBatches {
+      if pending.count >= CostReport.commitBatches {
         try store.commit(batches: pending)
         pending.removeAll(keepingCapacity: true)
       }
@@ -66,6 +58,6 @@ struct HistoryMeasurement {
     return CostReport.HistoryPoint(
       entries: entries, corePicoseconds: last.reduce(0) { $0 + $1.core } * 1_000 / operations,
       storePicoseconds: last.reduce(0) { $0 + $1.store } * 1_000 / operations,
-      residentBytes: UInt64(ProcessMemory.now()?.resident ?? 0))
+      residentBytes: (try? ProcessFigures())?.residentBytes ?? 0)
   }
 }

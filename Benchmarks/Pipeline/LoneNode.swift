@@ -18,9 +18,9 @@ final class LoneNode: Host {
 
   /// - Parameter append: is given each batch that belongs into the log.
   init(keepsFinalRun: Bool = true, append: @escaping (Batch) -> Void = { _ in }) {
-    guard let key = Ed25519(seed: [UInt8](repeating: 7, count: Ed25519.seedByteCount)),
-      let genesis = try? Genesis(members: [Genesis.Member(publicKey: key.publicKey, name: "n1", token: StoreToken(1))])
-    else { preconditionFailure("one member makes a cluster") }
+    let key = PipelineFlow.key
+    let member = Genesis.Member(publicKey: key.publicKey, name: "n1", token: StoreToken(1))
+    guard let genesis = try? Genesis(members: [member]) else { preconditionFailure("one member makes a cluster") }
     let records = ViewRecords(store: StoreToken(1), genesis: Decision(genesis: genesis), publicKey: key.publicKey)
     let settings = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n1", listenAddress: "127.0.0.1:1", seeds: [],

@@ -18,6 +18,8 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
   static let origin = OriginIndex(0)
   static let instrument = Dot(origin: origin, sequence: 1)
   static let account = AccountID(1)
+  static let keySeed = [UInt8](repeating: 7, count: Ed25519.seedByteCount)
+  static let key = Ed25519(seed: keySeed)!
 
   /// The command that precedes the flow.
   static var definition: EngineCommand {

@@ -1,8 +1,8 @@
 import CSQLite
-import EngineBenchmark
 import EventLog
 import Foundation
 import Journal
+import Measuring
 import Primitives
 import Storage
 
@@ -14,24 +14,20 @@ struct StageDisk {
   private func place(_ name: String) -> String { "\(directory)/stage-\(name)-\(getpid())" }
 
   /// Commits them all, some at once, and files them.
-  func store() throws(PipelineError) -> UInt64 {
+  func store() throws -> UInt64 {
     let path = place("log")
     defer { Self.remove(path) }
-    do throws(StoreError) {
-      let store = try Self.open(path)
-      defer { store.close() }
-      let journal = try store.beginJournal(reserves: true)
-      var places: [JournalPlace] = []
-      let start = CPUTime.ofProcess()
-      for first in stride(from: 0, to: batches.count, by: CostMeasurement.commitBatches) {
-        let some = Array(batches.dropFirst(first).prefix(CostMeasurement.commitBatches))
-        places.append(try journal.append(JournalCommit(batches: some)))
-      }
-      try store.file(places)
-      return CPUTime.ofProcess() - start
-    } catch {
-      throw .system("\(error)")
+    let store = try Self.open(path)
+    defer { store.close() }
+    let journal = try store.beginJournal(reserves: true)
+    var places: [JournalPlace] = []
+    let start = CPUTime.ofProcess()
+    for first in stride(from: 0, to: batches.count, by: CostReport.commitBatches) {
+      let some = Array(batches.dropFirst(first).prefix(CostReport.commitBatches))
+      places.append(try journal.append(JournalCommit(batches: some)))
     }
+    try store.file(places)
+    return CPUTime.ofProcess() - start
   }
 
   static func open(_ path: String) throws(StoreError) -> Store {
@@ -41,36 +37,33 @@ struct StageDisk {
   static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
 
   /// Inserts a blob for each batch into a table of nothing else, in transactions of the same size.
-  func insert() throws(PipelineError) -> UInt64 {
+  func insert() throws -> UInt64 {
     let path = place("bare")
     defer { for end in ["", "-wal", "-shm"] { unlink(path + end) } }
     var database: OpaquePointer?
-    guard sqlite3_open(path, &database) == SQLITE_OK, let database else { throw .system("\(path): cannot be made") }
+    guard sqlite3_open(path, &database) == SQLITE_OK, let database else { throw BenchError("\(path): cannot be made") }
     defer { sqlite3_close(database) }
-    func run(_ sql: String) throws(PipelineError) {
-      guard sqlite3_exec(database, sql, nil, nil, nil) == SQLITE_OK else {
-        throw .system("\(path): \(String(cString: sqlite3_errmsg(database)))")
-      }
+    func check(_ code: Int32, is expected: Int32 = SQLITE_OK) throws {
+      if code != expected { throw BenchError("\(path): \(String(cString: sqlite3_errmsg(database)))") }
     }
+    func run(_ sql: String) throws { try check(sqlite3_exec(database, sql, nil, nil, nil)) }
     try run(
       """
       PRAGMA page_size = 8192; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
       PRAGMA wal_autocheckpoint = 4000; CREATE TABLE log (number INTEGER PRIMARY KEY, bytes BLOB)
       """)
     var statement: OpaquePointer?
-    guard sqlite3_prepare_v2(database, "INSERT INTO log (bytes) VALUES (?)", -1, &statement, nil) == SQLITE_OK,
-      let statement
-    else { throw .system("\(path): \(String(cString: sqlite3_errmsg(database)))") }
+    try check(sqlite3_prepare_v2(database, "INSERT INTO log (bytes) VALUES (?)", -1, &statement, nil))
     defer { sqlite3_finalize(statement) }
     let start = CPUTime.ofProcess()
-    for first in stride(from: 0, to: batches.count, by: CostMeasurement.commitBatches) {
+    for first in stride(from: 0, to: batches.count, by: CostReport.commitBatches) {
       try run("BEGIN")
-      for batch in batches[first..<min(batches.count, first + CostMeasurement.commitBatches)] {
+      for batch in batches[first..<min(batches.count, first + CostReport.commitBatches)] {
         let code = batch.bytes.withUnsafeBytes { raw in
           sqlite3_bind_blob(statement, 1, raw.baseAddress, Int32(raw.count), nil)
           return sqlite3_step(statement)
         }
-        guard code == SQLITE_DONE else { throw .system("\(path): \(String(cString: sqlite3_errmsg(database)))") }
+        try check(code, is: SQLITE_DONE)
         sqlite3_reset(statement)
       }
       try run("COMMIT")

@@ -1,8 +1,8 @@
 import COpenSSL
 import CSodium
-import EngineBenchmark
 import EventLog
 import Glibc
+import Measuring
 import Primitives
 
 /// The least that stages could cost: what the machine needs for the same bytes when nothing is made of them.
@@ -34,9 +34,9 @@ struct StageFloors {
   }
 
   /// SHA-256 over all batches, one call each.
-  func hash() throws(PipelineError) -> UInt64 {
+  func hash() throws -> UInt64 {
     guard let digest = EVP_MD_fetch(nil, "SHA256", nil), let context = EVP_MD_CTX_new() else {
-      throw .system("libcrypto offers no SHA-256")
+      throw BenchError("libcrypto offers no SHA-256")
     }
     defer {
       EVP_MD_CTX_free(context)
@@ -49,27 +49,26 @@ struct StageFloors {
       EVP_DigestInit_ex2(context, digest, nil) == 1 && EVP_DigestUpdate(context, bytes, bytes.count) == 1
       && EVP_DigestFinal_ex(context, &out, nil) == 1
     let time = CPUTime.now() - start
-    guard done else { throw .system("SHA-256 could not be computed") }
+    guard done else { throw BenchError("SHA-256 could not be computed") }
     return time
   }
 
   private static let messageBytes = [UInt8](repeating: 3, count: 126)
 
-  func sign() throws(PipelineError) -> UInt64 {
+  func sign() throws -> UInt64 {
     var raw = [UInt8](repeating: 0, count: PublicKey.byteCount)
     var key = [UInt8](repeating: 0, count: crypto_sign_secretkeybytes())
-    let seed = [UInt8](repeating: 7, count: Ed25519.seedByteCount)
-    var done = crypto_sign_seed_keypair(&raw, &key, seed) == 0
+    var done = crypto_sign_seed_keypair(&raw, &key, PipelineFlow.keySeed) == 0
     var out = [UInt8](repeating: 0, count: Signature.byteCount)
     let message = Self.messageBytes
     let start = CPUTime.now()
     for _ in work.batches { done = crypto_sign_detached(&out, nil, message, UInt64(message.count), key) == 0 && done }
     let time = CPUTime.now() - start
-    guard done else { throw .system("Ed25519 could not sign") }
+    guard done else { throw BenchError("Ed25519 could not sign") }
     return time
   }
 
-  func verify() throws(PipelineError) -> UInt64 {
+  func verify() throws -> UInt64 {
     let message = Self.messageBytes
     let signature = work.key.sign(message).bytes
     let key = work.key.publicKey.bytes
@@ -79,7 +78,7 @@ struct StageFloors {
       done = crypto_sign_verify_detached(signature, message, UInt64(message.count), key) == 0 && done
     }
     let time = CPUTime.now() - start
-    guard done else { throw .system("Ed25519 could not check") }
+    guard done else { throw BenchError("Ed25519 could not check") }
     return time
   }
 

@@ -1,5 +1,5 @@
-import EngineBenchmark
 import EventLog
+import Measuring
 import OrderBook
 import Primitives
 import Replica
@@ -7,24 +7,26 @@ import Replica
 extension StageWork {
   /// A cluster of one member takes the flow, one batch a turn, and keeps what becomes final for tables and market data.
   /// - Returns: the CPU time of its steps, and its book hash.
-  func replicate() throws(PipelineError) -> (nanoseconds: UInt64, hash: Hash256) {
+  func replicate() throws -> (nanoseconds: UInt64, hash: Hash256) {
     let node = LoneNode()
     var final = FinalBook()
     let nanoseconds = submit(to: node) { for item in node.final.items { final.apply(item) } }
     let hash = node.runtime.replica.bookHash()
-    guard final.commands == entries.reduce(0, { $0 + $1.count }) else { throw .notFinal(final.commands) }
-    guard hash == final.engine.bookHash() else { throw .otherBook("replica", hash) }
+    guard final.commands == entries.reduce(0, { $0 + $1.count }) else {
+      throw BenchFailure("only \(final.commands) entries became final")
+    }
+    guard hash == final.engine.bookHash() else { throw BenchFailure("stage 'replica' ends with another book: \(hash)") }
     return (nanoseconds, hash)
   }
 
   /// The same without keeping what becomes final, as on a node that nobody asks for market data.
   /// - Returns: the CPU time of its steps, and the entries of its log, including the replica's own.
-  func replicateAlone(expecting expected: Hash256) throws(PipelineError) -> (nanoseconds: UInt64, entries: UInt64) {
+  func replicateAlone(expecting expected: Hash256) throws -> (nanoseconds: UInt64, entries: UInt64) {
     var entries: UInt64 = 0
     let node = LoneNode(keepsFinalRun: false) { entries = max(entries, $0.lastSequence) }
     let nanoseconds = submit(to: node) {}
     let hash = node.runtime.replica.bookHash()
-    guard hash == expected else { throw .otherBook("replica", hash) }
+    guard hash == expected else { throw BenchFailure("stage 'replica' ends with another book: \(hash)") }
     return (nanoseconds, entries)
   }
 
@@ -33,9 +35,7 @@ extension StageWork {
     var nanoseconds: UInt64 = 0
     for batch in entries {
       let commands = batch.compactMap(\.command)
-      let start = CPUTime.now()
-      node.submit(commands)
-      nanoseconds += CPUTime.now() - start
+      nanoseconds += CPUTime.of { node.submit(commands) }
       afterTurn()
       node.pass()
     }

@@ -1,6 +1,6 @@
-import EngineBenchmark
 import EventLog
 import Gossip
+import Measuring
 import Membership
 import OrderBook
 import Primitives
@@ -11,8 +11,9 @@ import Wire
 struct StageWork {
   /// Batches between two releases of the undo log: one second of stamp time.
   private static let settledBatches = 100
+  private static let misread = BenchFailure("the decoded entries differ from the encoded ones")
 
-  let key: Ed25519
+  let key = PipelineFlow.key
   let origin: Origin
   let entries: [ContiguousArray<Entry>]
   let encoded: [[UInt8]]
@@ -23,16 +24,12 @@ struct StageWork {
   var byteCount: Int { encoded.reduce(0) { $0 + $1.count } }
   var frameSizes: [Int] { batches.map { PeerMessage.batch($0.sealed).body.count + Frame.headerByteCount } }
 
-  init(_ entries: [ContiguousArray<Entry>]) throws(PipelineError) {
-    guard let key = Ed25519(seed: [UInt8](repeating: 7, count: Ed25519.seedByteCount)) else {
-      preconditionFailure("a seed has so many bytes")
-    }
-    self.key = key
+  init(_ entries: [ContiguousArray<Entry>]) throws {
     origin = Origin(node: key.publicKey.nodeID, incarnation: 0)
     self.entries = entries
     encoded = Self.encoded(entries)
     decoded = try Self.decoded(encoded)
-    guard decoded.elementsEqual(entries, by: { $0.elementsEqual($1) }) else { throw .decodedOtherwise }
+    guard decoded.elementsEqual(entries, by: { $0.elementsEqual($1) }) else { throw Self.misread }
     let sha = SHA256()
     var hash = Hash256.zero
     var sequence: UInt64 = 1
@@ -57,7 +54,7 @@ struct StageWork {
   private static func request(_ list: EntryList, first: UInt64) -> [UInt8] {
     let commands = list.compactMap(\.command)
     var writer = ByteWriter(reserving: 64 * commands.count)
-    ClientRequest.submit(SubmitRequest(firstRequest: first, commands: commands)).write(to: &writer)
+    Request.submit(SubmitRequest(firstRequest: first, commands: commands)).write(to: &writer)
     return Array(writer.bytes.dropFirst(Frame.headerByteCount))
   }
 
@@ -74,40 +71,27 @@ struct StageWork {
     return encoded
   }
 
-  private static func decoded(_ encoded: [[UInt8]]) throws(PipelineError) -> [EntryList] {
-    var decoded: [EntryList] = []
-    decoded.reserveCapacity(encoded.count)
-    for bytes in encoded {
-      do throws(CodecError) {
-        decoded.append(try bytes.withReader { (reader) throws(CodecError) in try reader.readBatch().1 })
-      } catch {
-        throw .undecodable(error)
-      }
+  private static func decoded(_ encoded: [[UInt8]]) throws -> [EntryList] {
+    do {
+      return try encoded.map { try $0.withReader { (reader) throws(CodecError) in try reader.readBatch().1 } }
+    } catch {
+      throw BenchFailure("a batch that was just encoded cannot be decoded: \(error)")
     }
-    return decoded
   }
 
   // MARK: Stages
 
-  func readRequests() throws(PipelineError) -> UInt64 {
+  func readRequests() throws -> UInt64 {
     var commands = 0
     let start = CPUTime.now()
     for body in requests {
-      let result = body.withUnsafeBytes { raw -> Result<ClientRequest, CodecError> in
-        do throws(CodecError) {
-          return .success(try ClientRequest.decode(type: ClientFrame.submit.rawValue, body: raw))
-        } catch {
-          return .failure(error)
-        }
+      let request = try? body.withReader { (reader) throws(CodecError) in
+        try Request.read(Request.Kind.submit.rawValue, &reader)
       }
-      switch result {
-      case .success(.submit(let submit)): commands += submit.engineCommands.count
-      case .success: break
-      case .failure(let error): throw .undecodable(error)
-      }
+      if case .submit(let submit) = request { commands += submit.engineCommands.count }
     }
     let time = CPUTime.now() - start
-    guard commands == entries.reduce(0, { $0 + $1.count }) else { throw .decodedOtherwise }
+    guard commands == entries.reduce(0, { $0 + $1.count }) else { throw Self.misread }
     return time
   }
 
@@ -122,9 +106,7 @@ struct StageWork {
   func hash() -> UInt64 {
     let sha = SHA256()
     var hash = Hash256.zero
-    let start = CPUTime.now()
-    for bytes in encoded { hash = HashChain.link(previous: hash, bytes: bytes, sha) }
-    let time = CPUTime.now() - start
+    let time = CPUTime.of { for bytes in encoded { hash = HashChain.link(previous: hash, bytes: bytes, sha) } }
     precondition(hash == batches.last?.hash, "a chain has one value")
     return time
   }
@@ -136,28 +118,24 @@ struct StageWork {
   }
 
   func sign() -> UInt64 {
-    var isSame = true
-    let start = CPUTime.now()
-    for batch in batches where key.sign(head(batch)) != batch.signature { isSame = false }
-    let time = CPUTime.now() - start
-    precondition(isSame, "Ed25519 signatures are deterministic")
-    return time
+    CPUTime.of {
+      for batch in batches { precondition(key.sign(head(batch)) == batch.signature, "Ed25519 is deterministic") }
+    }
   }
 
-  func verify() throws(PipelineError) -> UInt64 {
-    var isValid = true
-    let start = CPUTime.now()
-    for batch in batches where !key.isValid(batch.signature, of: head(batch), by: key.publicKey) { isValid = false }
-    let time = CPUTime.now() - start
-    guard isValid else { throw .decodedOtherwise }
-    return time
+  func verify() throws -> UInt64 {
+    try CPUTime.of {
+      for batch in batches where !key.isValid(batch.signature, of: head(batch), by: key.publicKey) {
+        throw BenchFailure("a signature that was just made is not valid")
+      }
+    }
   }
 
-  func decode() throws(PipelineError) -> UInt64 {
+  func decode() throws -> UInt64 {
     let start = CPUTime.now()
     let again = try Self.decoded(encoded)
     let time = CPUTime.now() - start
-    guard again.count == decoded.count else { throw .decodedOtherwise }
+    guard again.count == decoded.count else { throw Self.misread }
     return time
   }
 
@@ -187,15 +165,13 @@ struct StageWork {
       let mark = engine.undoMark
       records += mark - settled
       settled = mark
-      let settling = CPUTime.now()
-      engine.settle(through: mark)
-      journal += CPUTime.now() - settling
+      journal += CPUTime.of { engine.settle(through: mark) }
     }
     return (match, journal, Int(records), engine.restingOrders, engine.bookHash())
   }
 
   /// Applies each batch, rolls it back, applies it again and hashes the book.
-  func rollBack(expecting expected: Hash256) throws(PipelineError) -> (rollback: UInt64, hashing: UInt64, fills: Int) {
+  func rollBack(expecting expected: Hash256) throws -> (rollback: UInt64, hashing: UInt64, fills: Int) {
     var engine = MatchingEngine()
     var tape = EventTape()
     var result: (rollback: UInt64, hashing: UInt64, fills: Int) = (0, 0, 0)
@@ -215,7 +191,7 @@ struct StageWork {
       tape.removeAll()
       if number % Self.settledBatches == 0 { engine.settle(through: engine.undoMark) }
     }
-    guard hash == expected else { throw .otherBook("rollback", hash) }
+    guard hash == expected else { throw BenchFailure("stage 'rollback' ends with another book: \(hash)") }
     return result
   }
 

@@ -1,56 +1,48 @@
-/// Counts of durations in microseconds, to within 3 %, in constant memory.
+/// Counts of durations in constant memory. Their unit is the caller's: microseconds, or ticks of a clock.
 ///
-/// Log-linear: 32 buckets for each power of two.
-package struct LatencyHistogram: Sendable {
-  private static let bucketsPerOctaveBits = 5
-  private static let bucketsPerOctave = 1 << bucketsPerOctaveBits
-  /// Up to 2^32 µs, over an hour; longer ones count as that.
-  private static let octaves = 32 - bucketsPerOctaveBits
-
-  private var counts = [Int](repeating: 0, count: (octaves + 1) * bucketsPerOctave)
+/// Log-linear: each power of two has the same number of buckets.
+package struct LatencyHistogram: Codable, Sendable {
+  private let precisionBits: Int
+  private var counts: [Int]
   package private(set) var count = 0
-  package private(set) var maxMicroseconds: UInt64 = 0
+  package private(set) var longest: UInt64 = 0
 
-  package init() {}
+  /// - Parameter precisionBits: each power of two has 2 to this power buckets. The default is exact to within 3 %.
+  package init(precisionBits: Int = 5) {
+    self.precisionBits = precisionBits
+    counts = Array(repeating: 0, count: (65 - precisionBits) << precisionBits)
+  }
 
-  package mutating func record(microseconds: UInt64, count more: Int = 1) {
+  package mutating func record(_ duration: UInt64, count more: Int = 1) {
     guard more > 0 else { return }
-    counts[Self.bucket(of: microseconds)] += more
+    let shift = Swift.max(0, 63 - duration.leadingZeroBitCount - precisionBits)
+    counts[shift &<< precisionBits + Int(duration &>> shift)] += more
     count += more
-    maxMicroseconds = max(maxMicroseconds, microseconds)
+    longest = Swift.max(longest, duration)
   }
 
   package mutating func merge(_ other: LatencyHistogram) {
+    precondition(other.precisionBits == precisionBits, "both must have the same buckets")
     for bucket in counts.indices { counts[bucket] += other.counts[bucket] }
     count += other.count
-    maxMicroseconds = max(maxMicroseconds, other.maxMicroseconds)
+    longest = Swift.max(longest, other.longest)
   }
 
-  /// The duration that `permille` of all durations do not exceed; zero if there are none.
-  package func percentile(permille: Int) -> Duration {
-    let wanted = (count * permille + 999) / 1_000
-    var seen = 0
+  /// The duration that `permille` of all durations do not exceed; nil if there are none.
+  package func value(permille: Int) -> UInt64? {
+    var left = (count * permille + 999) / 1_000
     for (bucket, bucketCount) in counts.enumerated() where bucketCount > 0 {
-      seen += bucketCount
-      if seen >= wanted { return .microseconds(Int64(min(Self.upperBound(of: bucket), maxMicroseconds))) }
+      left -= bucketCount
+      guard left <= 0 else { continue }
+      let shift = Swift.max(0, bucket >> precisionBits - 1)
+      // The bound of the last bucket wraps around to the largest value.
+      return min(longest, UInt64(bucket - shift << precisionBits + 1) << shift &- 1)
     }
-    return .zero
+    return nil
   }
 
-  package var max: Duration { .microseconds(Int64(clamping: maxMicroseconds)) }
+  /// The same for a histogram of microseconds; zero if it is empty.
+  package func percentile(permille: Int) -> Duration { .microseconds(Int64(clamping: value(permille: permille) ?? 0)) }
 
-  private static func bucket(of microseconds: UInt64) -> Int {
-    let value = Swift.min(microseconds, UInt64(UInt32.max))
-    if value < UInt64(bucketsPerOctave) { return Int(value) }
-    let octave = 63 - value.leadingZeroBitCount - bucketsPerOctaveBits
-    return (octave + 1) * bucketsPerOctave + Int(value >> UInt64(octave)) - bucketsPerOctave
-  }
-
-  private static func upperBound(of bucket: Int) -> UInt64 {
-    if bucket < bucketsPerOctave { return UInt64(bucket) }
-    let octave = bucket / bucketsPerOctave - 1
-    return (UInt64(bucket % bucketsPerOctave + bucketsPerOctave) + 1) << UInt64(octave) - 1
-  }
-
-  private func max(_ left: UInt64, _ right: UInt64) -> UInt64 { Swift.max(left, right) }
+  package var max: Duration { percentile(permille: 1_000) }
 }

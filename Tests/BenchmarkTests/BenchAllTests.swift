@@ -1,5 +1,4 @@
 import ArgumentParser
-import EngineBenchmark
 import Foundation
 import TestSupport
 import Testing
@@ -43,7 +42,7 @@ struct BenchAllTests {
     let texts = points.map { point in
       """
       {"nodes":\(point.nodes),"loss_per_million":\(point.loss),"p99_us":\(point.late),"round_us":100000,"p99_rounds":2,\
-      "copies_percent":\(100 + point.nodes / 10),"bytes_percent":131,"missing":0}
+      "copies_percent":\(100 + point.nodes / 10),"bytes_percent":131,"missing":0,"topology":"full","fanout":3}
       """
     }
     return "{\"points\":[\(texts.joined(separator: ","))],\"good\":true}"
@@ -108,7 +107,8 @@ struct BenchAllTests {
   @Test("every step has one section on the page")
   func sections() {
     let groups = Set(BenchStep.plan(isQuick: false, seed: 1, peers: [], comparison: .whole).map(\.group))
-    #expect((AllReport.sections.flatMap(\.steps) + ComparisonPlan.groups).sorted() == groups.sorted())
+    let compared = ["market", "job", "steady", "signed", "tables", "long"]
+    #expect((AllReport.sections.flatMap(\.steps) + compared).sorted() == groups.sorted())
   }
 
   // MARK: Report
@@ -130,10 +130,13 @@ struct BenchAllTests {
     for item in AllReport.sections.flatMap(report.figures) {
       for panel in item.figure.panels { #expect(!panel.x.isEmpty && !panel.y.isEmpty && !panel.title.isEmpty) }
     }
-    #expect(page.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |"))
-    #expect(page.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |") && page.contains("| hash | SHA-256 of it |"))
-    #expect(page.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
-    #expect(page.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && page.contains("1.42"))
+    let tables = try #require(files.first { $0.name == "figures.md" }?.text)
+    #expect(page.contains("](figures.md#stages)") && tables.contains("\n## stages\n"))
+    #expect(tables.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |"))
+    #expect(
+      tables.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |") && tables.contains("| hash | SHA-256 of it |"))
+    #expect(tables.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
+    #expect(tables.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && tables.contains("1.42"))
     #expect(page.contains("Nothing was measured"), "most commands printed nothing here")
   }
 
@@ -144,8 +147,8 @@ struct BenchAllTests {
     let report = Self.report(adding: ["cluster": cluster, "replicate": replicate])
     #expect(
       report.readme.contains("`rialto cluster run --nodes 3 --seconds 3 --seed 5 --json`<br>Workload: random flow: a."))
-    #expect(report.readme.contains("| 170,000 | 94,000 |"))
-    #expect(report.readme.contains("<br>Workload: b.") && report.readme.contains("| tables kept up | no |"))
+    #expect(report.figuresText.contains("| 170,000 | 94,000 |"))
+    #expect(report.readme.contains("<br>Workload: b.") && report.figuresText.contains("| tables kept up | no |"))
     #expect(report.files().contains { $0.name == "throughput.svg" && $0.text.contains("workload: b") })
   }
 
@@ -216,13 +219,14 @@ struct BenchAllTests {
     #expect(old.isComparable(with: later))
     old.take(later)
     #expect(old.steps.map(\.name) == names)
-    let page = try AllReport(results: old.json(path: nil).text).readme
+    let again = try AllReport(results: old.json(path: nil).text)
+    let page = again.readme
     #expect(page.contains("several runs") && page.contains("`rialto bench all --only diff`"))
     #expect(page.contains("All \(names.count) commands were good"))
     #expect(page.contains("rialto bench diff --again") && page.contains("rialto bench detect --again"))
     #expect(!page.contains("rialto bench real --again"), "it was interrupted")
-    #expect(page.matches(of: /\| 2030-01-02T03:04:05Z \|/).count == names.count - 2)
-    #expect(page.matches(of: /\| 2031-01-02T03:04:05Z \|/).count == 2)
+    #expect(again.figuresText.matches(of: /\| 2030-01-02T03:04:05Z \|/).count == names.count - 2)
+    #expect(again.figuresText.matches(of: /\| 2031-01-02T03:04:05Z \|/).count == 2)
     later = AllReport(machine: Self.machine, command: "", seed: 6, isQuick: true, steps: [])
     #expect(!old.isComparable(with: later), "another seed")
   }
@@ -237,20 +241,20 @@ struct BenchAllTests {
       "stages": stages, "spread": Self.points([(10, 0, 1), (25, 0, 130_000), (100, 0, 250_000)]),
       "loss": Self.points([(100, 0, 250_000), (100, 10_000, 260_000), (100, 200_000, 530_000)]),
     ])
-    func aim(_ words: String) throws -> AllReport.Aim { try #require(report.aims.first { $0.title.contains(words) }) }
+    func aim(_ words: String) throws -> BenchGoal {
+      try #require(report.aims.first { $0.goal.name.contains(words) }).goal
+    }
     let history = try aim("cost of an order")
-    #expect(history.value == 145 && !history.isMet && history.title.contains("3,000,000"))
-    #expect(history.reason.contains("94 %"))
+    #expect(history.value == 145 && !history.isMet && history.name.contains("3,000,000"))
     let copies = try aim("copies of a payload")
     #expect(copies.limit == 120 && copies.value == 110 && copies.isMet)
     let bytes = try aim("bytes on the wire")
     #expect(bytes.limit == 130 && bytes.value == 131 && !bytes.isMet)
     let loss = try aim("frames lost")
     #expect(loss.limit == 500_000 && loss.value == 530_000 && !loss.isMet)
-    #expect(loss.reason.contains("5.3 rounds instead of 2.5"))
   }
 
-  @Test("loss is judged where it makes most of a difference; why a join takes long, by one with a short log")
+  @Test("loss is judged where it makes most of a difference, and other goals come from their commands")
   func aimsOfSeveralRuns() throws {
     let goal = #""goals":[{"name":"joined_ms_median","limit":1000,"value":1300,"good":false}]"#
     let report = Self.report(
@@ -260,18 +264,17 @@ struct BenchAllTests {
           (25, 0, 130_000), (1_000, 0, 330_000), (25, 200_000, 450_000), (1_000, 200_000, 999_000),
         ]),
         "join": "{\"entries\":100000,\"joined_ms_median\":1300,\(goal)}",
-        "join-short": #"{"entries":1000,"joined_ms_median":640}"#,
         "stages": """
         {"stages":[],"history":[{"entries":100000,"core_ps":900,"store_ps":100},\
         {"entries":300000,"core_ps":1050,"store_ps":100},{"entries":10000000,"core_ps":1100,"store_ps":100}]}
         """,
       ], isQuick: false)
-    let loss = try #require(report.aims.first { $0.title.contains("frames lost") })
-    #expect(loss.title.contains("all 25 have") && loss.limit == 260_000 && loss.value == 450_000)
-    let join = try #require(report.aims.first { $0.title == "joined_ms_median" })
-    let history = try #require(report.aims.first { $0.title.contains("cost of an order") })
-    #expect(!history.isMet && history.reason.contains("From 300,000 entries on it is 104 % after 10,000,000"))
-    #expect(join.reason.contains("With 1,000 entries instead of 100,000 it is 640 ms instead of 1,300"))
+    let loss = try #require(report.aims.first { $0.goal.name.contains("frames lost") })
+    #expect(loss.step == "converge, 25 nodes" && loss.goal.limit == 260_000 && loss.goal.value == 450_000)
+    let join = try #require(report.aims.first { $0.goal.name == "joined_ms_median" })
+    let history = try #require(report.aims.first { $0.goal.name.contains("cost of an order") })
+    #expect(history.goal.value == 120 && !history.goal.isMet)
+    #expect(join.step == "join" && join.goal.value == 1_300 && !join.goal.isMet)
   }
 
   @Test("what a command said itself is why it failed")

@@ -1,4 +1,5 @@
 import Foundation
+import Measuring
 import RialtoClient
 import TestSupport
 import Testing
@@ -123,12 +124,14 @@ struct ClusterBenchCommandTests {
   @Test("dropped writers are counted from one answer to the next; removals stand in for them in an earlier version")
   func droppedWriters() {
     var (old, new) = (Self.status([]), Self.status([(.removed, 2, 10)]))
-    #expect(ClusterWatch.writersDropped(from: [("n1", old)], to: [("n1", new)]) == 0)
+    #expect(BenchCluster.writersDropped(from: [old], to: [new]) == 0)
     old.view = 0
-    #expect(ClusterWatch.writersDropped(from: [("n1", old)], to: [("n1", new)]) == 1)
+    #expect(BenchCluster.writersDropped(from: [old], to: [new]) == 1)
     (old.writersDropped, new.writersDropped) = (2, 5)
-    #expect(ClusterWatch.writersDropped(from: [("n1", old), ("n2", new)], to: [("n1", new), ("n2", new)]) == 3)
-    #expect(ClusterWatch.writersDropped(from: [("n1", old)], to: []) == nil)
+    var other = new
+    other.name = "other"
+    #expect(BenchCluster.writersDropped(from: [old, other], to: [new, other]) == 3)
+    #expect(BenchCluster.writersDropped(from: [old], to: []) == nil)
   }
 
   @Test("leases that were not counted as often as somebody joined are a failure; so are orders without an answer")

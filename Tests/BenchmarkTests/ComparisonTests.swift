@@ -1,4 +1,3 @@
-import EngineBenchmark
 import Testing
 
 @testable import Laboratory
@@ -49,7 +48,7 @@ struct ComparisonTests {
     #expect(report.comparisons.map(\.isMet) == [true, false, false])
     #expect(
       report.readme.contains("| 250 (1.25 times) | 600 (3.00 times) | JetStream 200 | 3.0 times JetStream | met |"))
-    #expect(report.readme.contains("| market | Rialto | 900; 600; 100 |"))
+    #expect(report.figuresText.contains("| market | Rialto | 900; 600; 100 |"))
     #expect(Self.report(["market/1": Self.peak(5)]).comparisons.map(\.isMet) == [nil])
     #expect(Self.report(["diff": "{}"]).comparisonParagraphs.isEmpty)
   }

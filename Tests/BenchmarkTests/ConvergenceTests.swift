@@ -1,5 +1,6 @@
 import Foundation
 import Gossip
+import Measuring
 import Primitives
 import Testing
 
@@ -26,7 +27,7 @@ struct ConvergenceTests {
   func goals() {
     for (nodes, rounds) in [(25, UInt64(5)), (100, 7)] {
       let outcome = Self.run(Self.plan(nodes))
-      let late = ConvergenceOutcome.quantile(outcome.everywhere, permille: 990) ?? .max
+      let late = outcome.everywhere.percentile(permille: 990) ?? .max
       #expect(outcome.missing == 0 && outcome.rounds(late) <= rounds)
       #expect(outcome.copiesPercent <= 120 && outcome.copiesPercent >= 100)
       #expect(outcome.bytesPercent <= 130 && outcome.bytesPercent >= 100)
@@ -41,11 +42,11 @@ struct ConvergenceTests {
   func loss(_ nodes: Int) throws {
     var plan = Self.plan(nodes)
     plan.entries = 600
-    let without = try #require(ConvergenceOutcome.quantile(Self.run(plan).everywhere, permille: 990))
+    let without = try #require(Self.run(plan).everywhere.percentile(permille: 990))
     plan.lossPerMillion = 200_000
     let outcome = Self.run(plan)
     #expect(outcome.missing == 0)
-    #expect(try #require(ConvergenceOutcome.quantile(outcome.everywhere, permille: 990)) <= 2 * without)
+    #expect(try #require(outcome.everywhere.percentile(permille: 990)) <= 2 * without)
   }
 
   /// Simulated, so that what it took once it takes every time.
@@ -56,7 +57,7 @@ struct ConvergenceTests {
     plan.lossPerMillion = 200_000
     let outcome = Self.run(plan)
     #expect(outcome.missing == 0)
-    #expect(outcome.rounds(ConvergenceOutcome.quantile(outcome.everywhere, permille: 990) ?? .max) <= rounds)
+    #expect(outcome.rounds(outcome.everywhere.percentile(permille: 990) ?? .max) <= rounds)
   }
 
   @Test("where few frames are lost, or a link was cut, payloads stay on their trees")
@@ -240,7 +241,7 @@ struct ConvergenceTests {
     #expect(report.failures.isEmpty)
     report.outcomes.append(outcome(200_000, 261_000))
     let failure = try #require(report.failures.first)
-    #expect(report.failures.count == 1 && failure.contains("261.0 ms") && failure.contains("130.0 ms"))
+    #expect(report.failures.count == 1 && failure.contains("261,000") && failure.contains("goal 260,000"))
   }
 
   @Test("repairs say that they are simulated, and what their times leave out")

@@ -69,7 +69,7 @@ struct EngineBenchCommandTests {
       """
     report.instructions = [
       EngineBenchReport.Instructions(
-        flow: "normal", operations: 10, profile: try CallgrindProfile(text), bookHash: .zero)
+        flow: "normal", operations: 10, profile: try CallgrindProfile(text), bookHash: "")
     ]
     #expect(report.failures == ["normal: 4 memory allocations in 10 operations: 4 by grow"])
     #expect(report.lines.contains { $0.hasPrefix("all checks passed") && $0.hasSuffix(" no") })
@@ -87,7 +87,7 @@ struct EngineBenchCommandTests {
     let profile = try CallgrindProfile("events: Ir\nsummary: 1\nfn=(1) f'rialto_bench_engine_apply\n1 1\n")
     func failures(_ operations: Int, _ hash: Hash256) -> Int {
       report.instructions = [
-        EngineBenchReport.Instructions(flow: "normal", operations: operations, profile: profile, bookHash: hash)
+        EngineBenchReport.Instructions(flow: "normal", operations: operations, profile: profile, bookHash: "\(hash)")
       ]
       return report.failures.count
     }

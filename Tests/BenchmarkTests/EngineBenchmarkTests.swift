@@ -1,7 +1,9 @@
+import Measuring
 import OrderBook
 import Primitives
 import ReferenceBook
 import Testing
+import Workloads
 
 @testable import EngineBenchmark
 
@@ -36,7 +38,7 @@ struct EngineBenchmarkTests {
 
   @Test("each flow leads to the result that it always led to, and to the reference's", arguments: expected)
   func results(expected: Expected) {
-    let report = FlowMeasurement(EngineFlowTests.flow(expected.shape), repetitions: 2).measure()
+    let report = ThroughputReport(measuring: EngineFlowTests.flow(expected.shape), repetitions: 2)
     #expect(report.isRepeatable)
     #expect(report.outcome.fills == expected.fills)
     #expect(report.outcome.refused == expected.refused)
@@ -56,7 +58,7 @@ struct EngineBenchmarkTests {
 
   @Test("a reference that says otherwise is noticed")
   func disagreement() {
-    var report = FlowMeasurement(EngineFlowTests.flow(.normal), repetitions: 1).measure()
+    var report = ThroughputReport(measuring: EngineFlowTests.flow(.normal), repetitions: 1)
     report.referenceOutcome?.tradedLots += 1
     #expect(!report.agrees)
   }
@@ -77,14 +79,14 @@ struct EngineBenchmarkTests {
   func profiled() {
     for shape in [FlowShape.normal, .mixed] {
       let flow = EngineFlowTests.flow(shape)
-      #expect(ProfiledRun.run(flow) == FlowMeasurement(flow, repetitions: 1).measure().bookHash)
+      #expect(ProfiledRun.run(flow) == ThroughputReport(measuring: flow, repetitions: 1).bookHash)
     }
   }
 
   @Test("latencies are of every measured operation, and in order")
   func latency() {
     let flow = EngineFlowTests.flow(.normal)
-    let report = LatencyMeasurement(flow, repetitions: 2).measure()
+    let report = LatencyReport(measuring: flow, repetitions: 2)
     #expect(report.operations == flow.measuredSteps && report.repetitions == 2 && !report.clockName.isEmpty)
     for values in [report.engine, report.reference, report.batchEnd] {
       #expect(values.p50 > 0 && values.p50 <= values.p99 && values.p99 <= values.p999 && values.p999 <= values.max)
@@ -93,16 +95,16 @@ struct EngineBenchmarkTests {
 
   @Test("a histogram is exact where most values are, and close beyond")
   func histogram() {
-    var histogram = TickHistogram()
-    #expect(histogram.ticks(permille: 500) == 0)
+    var histogram = LatencyReport.emptyHistogram
+    #expect(histogram.value(permille: 500) == nil)
     for ticks in UInt64(1)...1_000 { histogram.record(ticks) }
-    #expect(histogram.ticks(permille: 500) == 500 && histogram.ticks(permille: 999) == 999)
-    #expect(histogram.ticks(permille: 1_000) == 1_000 && histogram.maxTicks == 1_000 && histogram.count == 1_000)
+    #expect(histogram.value(permille: 500) == 500 && histogram.value(permille: 999) == 999)
+    #expect(histogram.value(permille: 1_000) == 1_000 && histogram.longest == 1_000 && histogram.count == 1_000)
     for ticks in [UInt64(65_535), 65_536, 100_000, 123_456_789, 1 << 40, .max] {
-      var one = TickHistogram()
+      var one = LatencyReport.emptyHistogram
       one.record(ticks)
       one.record(.max)
-      let found = one.ticks(permille: 500)
+      let found = one.value(permille: 500) ?? 0
       #expect(found >= ticks && found - ticks <= ticks / 32, "\(ticks): \(found)")
     }
   }

@@ -1,8 +1,11 @@
+import Measuring
 import OrderBook
 import Primitives
+import Resources
 import Testing
 
 @testable import EngineBenchmark
+@testable import Laboratory
 
 @Suite("Engine benchmark: large books, run small")
 struct EngineSizeTests {
@@ -53,10 +56,10 @@ struct EngineSizeTests {
   @Test("the book hash after changes is the recomputed one, for every shape")
   func hashes() {
     for shape in HashShape.standard(orders: 6_000) {
-      let report = HashMeasurement(shape, repetitions: 9, seed: 3).measure()
+      let report = HashReport(measuring: shape, repetitions: 9, seed: 3)
       #expect(report.isRight && report.nanoseconds.count == 9 && report.recomputedNanoseconds.count == 3)
-      #expect(report.bookHash == HashMeasurement(shape, repetitions: 9, seed: 3).measure().bookHash)
-      #expect(report.bookHash != HashMeasurement(shape, repetitions: 9, seed: 4).measure().bookHash)
+      #expect(report.bookHash == HashReport(measuring: shape, repetitions: 9, seed: 3).bookHash)
+      #expect(report.bookHash != HashReport(measuring: shape, repetitions: 9, seed: 4).bookHash)
     }
   }
 
@@ -74,14 +77,15 @@ struct EngineSizeTests {
 
   @Test("memory and machine are read from /proc")
   func process() throws {
-    let memory = try #require(ProcessMemory.now())
-    #expect(memory.resident > 1 << 20 && memory.peak >= memory.resident)
+    let memory = try ProcessFigures()
+    #expect(memory.residentBytes > 1 << 20 && memory.peakResidentBytes >= memory.residentBytes)
     let machine = Machine.here()
-    #expect(machine.processors > 0 && machine.memoryBytes > memory.resident && !machine.kernel.isEmpty)
-    #expect(SystemText.read("/proc/does/not/exist") == nil)
+    #expect(machine.processors > 0 && machine.memoryBytes > memory.residentBytes && !machine.kernel.isEmpty)
+    #expect(throws: BenchError.self) { try ProcessFigures(-1) }
     let text = "Name:\tx\nVmRSS:\t  123 kB\nVmRSSX: 4 kB\n"
-    #expect(SystemText.number("VmRSS", in: text) == 123 && SystemText.number("VmHWM", in: text) == nil)
-    #expect(SystemText.value("Name", in: text) == "x" && SystemText.number("Name", in: text) == nil)
+    #expect(
+      ControlGroup.number(after: "VmRSS:", in: text) == 123 && ControlGroup.number(after: "VmHWM:", in: text) == nil)
+    #expect(ControlGroup.number(after: "Name:", in: text) == nil)
   }
 }
 
@@ -150,19 +154,18 @@ struct EngineCallgrindTests {
 
   @Test("what was cut off, counted otherwise or not counted is refused")
   func refuses() {
-    func error(_ old: String, _ new: String) -> CallgrindError? {
-      #expect(throws: CallgrindError.self) { try CallgrindProfile(Self.text.replacing(old, with: new)) }
-      do throws(CallgrindError) { _ = try CallgrindProfile(Self.text.replacing(old, with: new)) } catch { return error }
-      return nil
+    func error(_ text: String) -> String {
+      #expect(throws: BenchError.self) { try CallgrindProfile(text) }?.description ?? ""
     }
-    #expect(error("summary: 1060", "") == .noSummary)
-    #expect(error("summary: 1060", "summary: 1061") == .otherSum(counted: 1_060, summary: 1_061))
-    #expect(error("events: Ir", "events: Ir Dr") == .otherEvents("Ir Dr"))
-    #expect(error("fn=(3)\n", "fn=(9)\n") == .damaged(line: 26))
-    #expect(error("calls=7", "calls=x") == .damaged(line: 32))
-    #expect(error("+1 100", "+1 a") == .damaged(line: 16))
-    let nothing = "positions: line\nevents: Ir\nsummary: 0\n"
-    #expect(throws: CallgrindError.nothingCounted) { try CallgrindProfile(nothing) }
-    #expect(throws: CallgrindError.noSummary) { try CallgrindProfile("") }
+    for (old, new, words) in [
+      ("summary: 1060", "", "no summary"),
+      ("summary: 1060", "summary: 1061", "1060 instructions, its summary says 1061"),
+      ("events: Ir", "events: Ir Dr", "counted 'Ir Dr'"), ("fn=(3)\n", "fn=(9)\n", "line 26 "),
+      ("calls=7", "calls=x", "line 32 "), ("+1 100", "+1 a", "line 16 "),
+    ] {
+      #expect(error(Self.text.replacing(old, with: new)).contains(words))
+    }
+    #expect(error("positions: line\nevents: Ir\nsummary: 0\n").contains("counted nothing"))
+    #expect(error("").contains("no summary"))
   }
 }

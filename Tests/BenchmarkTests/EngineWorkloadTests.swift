@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 import Testing
@@ -60,7 +61,7 @@ struct EngineWorkloadTests {
         Record(id: 4), Record(type: 2, quantity: 12, id: 4, price: 105), Record(type: 1, side: 1, id: 2),
         Record(type: 1, id: 99), Record(type: 2, id: 98), Record(quantity: 9, id: 5, price: 90),
       ]))
-    let report = FlowMeasurement(flow, repetitions: 1).measure()
+    let report = ThroughputReport(measuring: flow, repetitions: 1)
     #expect(report.agrees && report.isRepeatable && report.referenceOutcome != nil)
     #expect(report.outcome.fills == 3 && report.outcome.tradedLots == 16 && report.outcome.refused == 3)
     #expect(report.outcome.restingOrders == 2)
@@ -75,36 +76,36 @@ struct EngineWorkloadTests {
         Record(id: 1), Record(quantity: 8, id: 2), Record(type: 2, quantity: 5, id: 1),
         Record(side: 1, ioc: 1, quantity: 8, id: 3),
       ]))
-    let report = FlowMeasurement(flow, repetitions: 1).measure()
+    let report = ThroughputReport(measuring: flow, repetitions: 1)
     #expect(report.agrees && report.outcome.fills == 1 && report.outcome.openBuyLots == 5)
   }
 
   @Test(
     "what is no workload is refused, with the record and the reason",
     arguments: [
-      ([], .noHeader(bytes: 0)),
-      (Array(file([Record()]).prefix(15)), .noHeader(bytes: 15)),
-      (file([Record()], magic: 1), .otherMagic(1)),
-      (file([Record()], version: 2), .otherVersion(2)),
-      (file([]), .noRecords),
-      (file([Record()], count: 50_000_001), .tooManyRecords(50_000_001)),
-      (file([Record()], count: 2), .otherSize(bytes: 56, wanted: 96)),
-      (file([Record()]) + [0], .otherSize(bytes: 57, wanted: 56)),
-      (file([Record(), Record(type: 3)]), .otherType(3, record: 1)),
-      (file([Record(side: 2)]), .otherSide(2, record: 0)),
-      (file([Record(ioc: 2)]), .otherIOC(2, record: 0)),
-      (file([Record(), Record(type: 2, ioc: 1)]), .otherIOC(1, record: 1)),
-      (file([Record(sequence: 1)]), .otherSequence(1, record: 0)),
-      (file([Record(quantity: 0)]), .noQuantity(record: 0)),
-      (file([Record(), Record(type: 2, quantity: 0)]), .noQuantity(record: 1)),
-      (file([Record(price: 0)]), .otherPrice(0, record: 0)),
-      (file([Record(price: -1)]), .otherPrice(-1, record: 0)),
-      (file([Record(price: 1 << 62 + 1)]), .otherPrice(1 << 62 + 1, record: 0)),
-      (file([Record(id: 6), Record(type: 1, side: 1, id: 6)]), .sideChanged(id: 6, record: 1)),
-    ] as [([UInt8], WorkloadFileError)])
-  func refuses(bytes: [UInt8], error: WorkloadFileError) {
-    #expect(throws: error) { try WorkloadFile.flow(name: "x", bytes) }
-    #expect(!error.description.isEmpty)
+      ([], "0 bytes are too few"),
+      (Array(file([Record()]).prefix(15)), "15 bytes are too few"),
+      (file([Record()], magic: 1), "magic number is 0x1,"),
+      (file([Record()], version: 2), "version 2"),
+      (file([]), "no records"),
+      (file([Record()], count: 50_000_001), "50000001 records"),
+      (file([Record()], count: 2), "56 bytes; its header promises 96"),
+      (file([Record()]) + [0], "57 bytes; its header promises 56"),
+      (file([Record(), Record(type: 3)]), "record 1: type 3"),
+      (file([Record(side: 2)]), "record 0: side 2"),
+      (file([Record(ioc: 2)]), "record 0: ioc 2"),
+      (file([Record(), Record(type: 2, ioc: 1)]), "record 1: ioc 1"),
+      (file([Record(sequence: 1)]), "record 0: its sequence is 1"),
+      (file([Record(quantity: 0)]), "record 0: quantity 0"),
+      (file([Record(), Record(type: 2, quantity: 0)]), "record 1: quantity 0"),
+      (file([Record(price: 0)]), "record 0: price 0"),
+      (file([Record(price: -1)]), "record 0: price -1"),
+      (file([Record(price: 1 << 62 + 1)]), "record 0: price 4611686018427387905"),
+      (file([Record(id: 6), Record(type: 1, side: 1, id: 6)]), "record 1: order 6 was placed on the other side"),
+    ] as [([UInt8], String)])
+  func refuses(bytes: [UInt8], words: String) {
+    let error = #expect(throws: BenchError.self) { try WorkloadFile.flow(name: "x", bytes) }
+    #expect(error?.description.contains(words) == true)
   }
 
   @Test("limits themselves are within them; a cancel's price and quantity are not read")

@@ -42,13 +42,13 @@ struct PeerRateTests {
       schedule: ReplicateSchedule(start: 0, perSecond: 100_000), window: 20..<70, result: PeerSteadyRate(rate: 100_000))
     (load.sent, load.unanswered) = (6, Set(0..<6))
     load.take(0..<3, isStored: true, now: 45)
-    #expect(load.stored == 3 && load.result.latency.count == 1 && load.result.latency.maxMicroseconds == 25)
+    #expect(load.stored == 3 && load.result.latency.count == 1 && load.result.latency.longest == 25)
     load.take(3..<4, isStored: false, now: 50)
     load.take(5..<6, isStored: true, now: 90)
-    #expect(load.stored == 3 && load.result.latency.maxMicroseconds == 40 && load.result.failed == 1 && !load.isDone)
+    #expect(load.stored == 3 && load.result.latency.longest == 40 && load.result.failed == 1 && !load.isDone)
     load.giveUp()
     #expect(load.result.failed == 3 && load.result.latency.count == 4)
-    #expect(load.result.latency.maxMicroseconds == PeerSteadyRate.patienceMicroseconds + 30)
+    #expect(load.result.latency.longest == PeerSteadyRate.patienceMicroseconds + 30)
     load.result.writesPerSecond = 100_000
     #expect(!load.result.reachesRate)
     #expect(PeerSteadyRate.reaches(3_000, perSecond: 2_950) && !PeerSteadyRate.reaches(3_000, perSecond: 2_900))
@@ -66,8 +66,9 @@ struct PeerRateTests {
     #expect(calls.last == Fake.Call(bytes: PeerRate.encodedBytesMin, window: window))
     #expect(rate.title.contains("\(window) unanswered") && rate.encodedBytes == PeerRate.encodedBytesMin)
     #expect(rate.writesPerSecond == 8_192_000 && rate.encodedWritesPerSecond == 8_192_000)
-    var report = ReplicateReport(plan: ReplicateTests.plan, peers: [rate])
-    report.runs = [ReplicateReport.Run(rate: 0, microseconds: 1_000_000, orders: rate.writesPerSecond * 3)]
+    var report = ReplicateReport(plan: try ReplicateTests.plan(), peers: [rate])
+    report.runs = [ReplicateReport.Run(rate: 0, microseconds: 1_000_000)]
+    report.runs[0].load.finals = rate.writesPerSecond * 3
     #expect(JSONTree(report.json.text)?["peers"].items.first?["per_rialto"].integer == 300)
   }
 }

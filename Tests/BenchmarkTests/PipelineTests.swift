@@ -15,9 +15,7 @@ struct PipelineTests {
   ) throws -> CostReport {
     let scratch = try TemporaryDirectory()
     defer { withExtendedLifetime(scratch) {} }
-    return try CostMeasurement(
-      operations: operations, seed: seed, flow: flow, repetitions: 1, directory: scratch.path, progress: { _ in }
-    ).measure()
+    return try CostReport(measuring: operations, seed: seed, flow: flow, repetitions: 1, directory: scratch.path)
   }
 
   @Test("the rollback, the book hash and the step that keeps final entries are measured")
@@ -50,9 +48,8 @@ struct PipelineTests {
   func costs(flow: PipelineFlow) throws {
     let scratch = try TemporaryDirectory()
     let directory = scratch.path
-    let measurement = CostMeasurement(
-      operations: Self.operations, seed: 7, flow: flow, repetitions: 2, directory: directory, progress: { _ in })
-    let report = try measurement.measure(history: [10_000, 3_000])
+    let report = try CostReport(
+      measuring: Self.operations, seed: 7, flow: flow, repetitions: 2, history: [10_000, 3_000], directory: directory)
     #expect(report.figures.map(\.stage) == CostStage.allCases)
     for figure in report.figures {
       #expect(figure.nanoseconds.count == 2 && figure.floorNanoseconds.count == 2)
@@ -71,10 +68,8 @@ struct PipelineTests {
 
   @Test("a directory that cannot be written is an error that names it")
   func noDirectory() {
-    let measurement = CostMeasurement(
-      operations: 10, seed: 1, flow: .paired, repetitions: 1, directory: "/proc/nowhere", progress: { _ in })
     #expect {
-      _ = try measurement.measure()
+      _ = try CostReport(measuring: 10, seed: 1, flow: .paired, repetitions: 1, directory: "/proc/nowhere")
     } throws: { error in
       "\(error)".contains("/proc/nowhere")
     }

@@ -1,4 +1,5 @@
 import Foundation
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
@@ -13,20 +14,20 @@ import Testing
 struct ReplicateTests {
   // MARK: What nodes say
 
-  private static func accepted(_ first: UInt64, _ stamps: ClosedRange<UInt64>) -> NodeMessage {
+  private static func accepted(_ first: UInt64, _ stamps: ClosedRange<UInt64>) -> Response {
     .accepted([
       AcceptedRun(
         firstRequest: first, firstDot: Dot(origin: OriginIndex(0), sequence: first), stamps: stamps.map { Stamp($0) })
     ])
   }
 
-  private static func refused(_ first: UInt64, _ count: Int) -> NodeMessage {
+  private static func refused(_ first: UInt64, _ count: Int) -> Response {
     .refused(RefusedRun(firstRequest: first, count: count, refusal: RequestRefusal(.tailFull, "full")))
   }
 
-  private static func final(_ stamp: UInt64) -> NodeMessage { .answer(request: 1_000, .finality(Stamp(stamp))) }
+  private static func final(_ stamp: UInt64) -> Response { .answer(request: 1_000, .finality(Stamp(stamp))) }
 
-  private static let book = ClientAnswer.book(
+  private static let book = QueryAnswer.book(
     BookAnswer(symbol: Symbol("A")!, applied: .zero, bookHash: .zero, sides: MarketSides()))
 
   private static func frame(_ first: UInt64, _ count: Int, due: Double, step: Double = 0) -> ReplicateFrame {
@@ -58,7 +59,7 @@ struct ReplicateTests {
     try ledger.take(Self.accepted(3, 12...13), from: 0, now: 2_500)
     try ledger.take(Self.accepted(1, 14...14), from: 1, now: 2_500)
     #expect(ledger.outcome.accepted == 5 && ledger.outcome.acceptance.count == 3)
-    #expect(ledger.outcome.acceptance.maxMicroseconds == 1_000)
+    #expect(ledger.outcome.acceptance.longest == 1_000)
 
     try ledger.take(Self.final(11), from: 0, now: 1_200)
     ledger.settle(now: 1_200)
@@ -66,12 +67,12 @@ struct ReplicateTests {
     try ledger.take(Self.final(12), from: 1, now: 1_300)
     ledger.settle(now: 1_300)
     #expect(ledger.outcome.finals == 2 && ledger.outcome.finality.count == 1)
-    #expect(ledger.outcome.finality.maxMicroseconds == 300)
+    #expect(ledger.outcome.finality.longest == 300)
 
     for node in 0...1 { try ledger.take(Self.final(14), from: node, now: 9_000) }
     ledger.settle(now: 9_000)
     #expect(ledger.isDone && ledger.outcome.finals == 2, "too late for throughput")
-    #expect(ledger.outcome.finality.count == 3 && ledger.outcome.finality.maxMicroseconds == 7_500)
+    #expect(ledger.outcome.finality.count == 3 && ledger.outcome.finality.longest == 7_500)
     #expect((7_001...7_250).contains(ledger.outcome.finality.percentile(permille: 500).microseconds))
     ledger.giveUp()
     #expect(ledger.outcome.lost == 0 && ledger.outcome.finality.count == 3)
@@ -87,9 +88,9 @@ struct ReplicateTests {
     try ledger.take(Self.accepted(1, 101...113), from: 0, now: 60)
     try ledger.take(Self.accepted(16, 114...118), from: 0, now: 70)
     #expect(ledger.outcome.accepted == 18 && ledger.outcome.acceptance.count == 18)
-    #expect(ledger.outcome.acceptance.maxMicroseconds == 59, "the first was due at 1")
+    #expect(ledger.outcome.acceptance.longest == 59, "the first was due at 1")
     for (first, count) in [(1, 1), (14, 1), (30, 2), (31, 1), (500, 1)] as [(UInt64, Int)] {
-      #expect(throws: LoadError.self, "\(first)") { try ledger.take(Self.refused(first, count), from: 0, now: 80) }
+      #expect(throws: BenchError.self, "\(first)") { try ledger.take(Self.refused(first, count), from: 0, now: 80) }
     }
     try ledger.take(Self.final(116), from: 0, now: 90)
     ledger.settle(now: 90)
@@ -138,7 +139,7 @@ struct ReplicateTests {
     }
     for request: UInt64 in 1...3 { try ledger.take(.answer(request: request, Self.book), from: 0, now: 500) }
     try ledger.take(Self.refused(4, 1), from: 0, now: 500)
-    #expect(ledger.isDone && ledger.outcome.reads.count == 2 && ledger.outcome.reads.maxMicroseconds == 490)
+    #expect(ledger.isDone && ledger.outcome.reads.count == 2 && ledger.outcome.reads.longest == 490)
     #expect(ledger.outcome.readsFailed == 1 && ledger.outcome.refused == 0)
   }
 
@@ -156,7 +157,7 @@ struct ReplicateTests {
     }
   }
 
-  private static func update(_ sequence: UInt64, _ reason: RejectCause? = nil, isFinal: Bool = true) -> NodeMessage {
+  private static func update(_ sequence: UInt64, _ reason: RejectCause? = nil, isFinal: Bool = true) -> Response {
     .updates([
       OrderUpdate(
         entry: Dot(origin: OriginIndex(0), sequence: sequence), state: reason == nil ? .open : .rejected,
@@ -175,7 +176,7 @@ struct ReplicateTests {
     try ledger.take(Self.update(2), from: 0, now: 16)
     try ledger.take(Self.accepted(1, 1...4), from: 0, now: 20)
     try ledger.take(Self.accepted(5, 5...5), from: 0, connection: 1, now: 20)
-    #expect(ledger.outcome.finality.count == 1 && ledger.outcome.finality.maxMicroseconds == 5)
+    #expect(ledger.outcome.finality.count == 1 && ledger.outcome.finality.longest == 5)
     try ledger.take(Self.update(3, isFinal: false), from: 0, now: 21)
     // The first was due before the window, and the last has a later fill.
     for (sequence, now) in [(1, 90), (3, 30), (3, 80)] as [(UInt64, UInt64)] {
@@ -184,9 +185,9 @@ struct ReplicateTests {
     try ledger.take(Self.final(5), from: 0, now: 95)
     ledger.settle(now: 95)
     #expect(ledger.outcome.finals == 5)
-    #expect(ledger.outcome.finality.count == 2 && ledger.outcome.finality.maxMicroseconds == 19)
+    #expect(ledger.outcome.finality.count == 2 && ledger.outcome.finality.longest == 19)
     ledger.giveUp()
-    #expect(ledger.outcome.finality.count == 3 && ledger.outcome.finality.maxMicroseconds == 60_000_000)
+    #expect(ledger.outcome.finality.count == 3 && ledger.outcome.finality.longest == 60_000_000)
   }
 
   @Test("a cancel may come too late, but a run whose orders the book rejects is a failure")
@@ -196,13 +197,13 @@ struct ReplicateTests {
     for reason: RejectCause in [.notOpen, .unknownOrder, .insufficientFunds] {
       for isFinal in [false, true] { try ledger.take(Self.update(1, reason, isFinal: isFinal), from: 0, now: 2) }
     }
-    var run = Self.run(rate: 0, ledger.outcome)
-    run.orders = 1
-    #expect(run.tooLate == 2 && run.rejected == 1 && run.failures.isEmpty)
-    run.rejected = 2
+    var run = try Self.run(rate: 0, ledger.outcome)
+    run.load.finals = 1
+    #expect(run.load.tooLate == 2 && run.load.rejected == 1 && run.failures.isEmpty)
+    run.load.rejected = 2
     #expect(run.failures == ["at the peak: rejected by the book: 2 orders of 1,000"])
-    var plan = Self.plan
-    plan.flow = .funded
+    var plan = try Self.plan()
+    plan.workload = .funded
     let report = ReplicateReport(plan: plan, runs: [run])
     #expect(report.workload.text.hasPrefix("funded random flow: 1,000 accounts, client order ids, 44 % cancels, 2 %"))
     #expect(report.goals.isEmpty)
@@ -212,7 +213,8 @@ struct ReplicateTests {
 
   @Test("the tables' lag is told in time of the load, and memory by minute")
   func samples() {
-    var run = ReplicateReport.Run(rate: 1_000, microseconds: 1_000_000, orders: 1_000)
+    var run = ReplicateReport.Run(rate: 1_000, microseconds: 1_000_000)
+    run.load.finals = 1_000
     #expect(run.samples.tablesBehindMillisecondsMax == nil && !run.keepsTables)
     run.samples.all = (0...181).map { second in
       .init(
@@ -222,20 +224,19 @@ struct ReplicateTests {
     }
     #expect(run.samples.tablesBehindMillisecondsMax == 1_000 && run.keepsTables)
     #expect(run.samples.byMinute(\.residentBytes) == [59, 119, 181])
-    run.orders = 970
+    run.load.finals = 970
     #expect(!run.keepsTables, "the rate was not reached")
-    run.orders = 1_000
+    run.load.finals = 1_000
     run.samples.all[100].tablesBehindEntries = 1_102
     #expect(!run.keepsTables)
   }
 
-  static let plan = ReplicatePlan(
-    nodes: 3, seconds: 1, warmUp: 0, window: 512, reads: 0, measuresLatency: false, drains: false, seed: 1)
+  static func plan() throws -> BenchCommand.Replicate { try .parse(["--workload", "paired", "--no-latency"]) }
 
-  private static func run(rate: Int, _ outcome: ReplicateLedger.Outcome) -> ReplicateReport.Run {
+  /// The outcome travels as it does from the process of the load.
+  private static func run(rate: Int, _ outcome: ReplicateLedger.Outcome) throws -> ReplicateReport.Run {
     var run = ReplicateReport.Run(rate: rate)
-    let isRead = run.read(outcome.words.split(separator: " ").map(String.init))
-    #expect(isRead)
+    run.load = try JSONDecoder().decode(ReplicateLedger.Outcome.self, from: JSONEncoder().encode(outcome))
     run.microseconds = 2_000_000
     run.counts = .init()
     return run
@@ -244,9 +245,9 @@ struct ReplicateTests {
   @Test("a run in which nothing became final is a failure, and so is one that misses its rate by over a tenth")
   func failures() throws {
     var outcome = ReplicateLedger.Outcome()
-    let nothing = Self.run(rate: 0, outcome)
-    #expect(nothing.failures.count == 1 && nothing.finality == nil && nothing.cpuNanosecondsPerOrder == nil)
-    let text = ReplicateReport(plan: Self.plan, runs: [nothing]).json.text
+    let nothing = try Self.run(rate: 0, outcome)
+    #expect(nothing.failures.count == 1 && nothing.load.finality.count == 0 && nothing.cpuNanosecondsPerOrder == nil)
+    let text = ReplicateReport(plan: try Self.plan(), runs: [nothing]).json.text
     let result = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
     let object = try #require((result?["runs"] as? [[String: Any]])?.first)
     for name in ["final_us_p50", "accepted_us_p99", "cpu_ns_per_order", "wire_bytes_per_order", "read_us_p50"] {
@@ -254,28 +255,29 @@ struct ReplicateTests {
     }
 
     outcome.finals = 180_000
-    outcome.finality.record(microseconds: 20, count: 99)
-    outcome.finality.record(microseconds: 30)
-    var run = Self.run(rate: 100_000, outcome)
+    outcome.finality.record(20, count: 99)
+    outcome.finality.record(30)
+    var run = try Self.run(rate: 100_000, outcome)
     #expect(run.failures.isEmpty && run.ordersPerSecond == 90_000)
-    #expect(run.finality == .init(count: 100, p50: 20, p99: 20, p999: 30, max: 30))
-    run.orders = 170_000
+    #expect(run.load.finality.count == 100 && [500, 990, 999, 1_000].map(run.load.finality.value) == [20, 20, 30, 30])
+    run.load.finals = 170_000
     #expect(run.failures.count == 1 && run.failures[0].contains("85,000"))
     run.isTrial = true
     #expect(run.failures.isEmpty)
-    run.refused = 1
-    run.lost = 2
-    run.readsFailed = 3
+    run.load.refused = 1
+    run.load.lost = 2
+    run.load.readsFailed = 3
     #expect(run.failures.count == 3)
-    for wrong in [["1", "2"], [String](repeating: "-1", count: 25)] {
-      let isRead = run.read(wrong)
-      #expect(!isRead)
+    for wrong in ["1 2", "{}"] {
+      #expect(throws: DecodingError.self) {
+        run.load = try BenchChild("orders", executable: "/bin/echo", [wrong]).result()
+      }
     }
   }
 
   private static func answer(
     _ name: String, origin: UInt32?, view: UInt64 = 1, members: [String] = ["n1", "n2"], count: UInt64
-  ) -> ClusterWatch.Answer {
+  ) -> NodeStatus {
     var status = NodeStatus(
       name: name, nodeID: "", clusterID: "", origin: origin, view: view, entries: count * 2, orders: 0, fills: count,
       applied: 0, tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
@@ -283,7 +285,7 @@ struct ReplicateTests {
     status.members = members
     status.bytesSent = count * 100
     status.undone = count / 10
-    return (name, status)
+    return status
   }
 
   @Test("what nodes have counted is of the whole run, or null if a member was sealed or resets its counters")
@@ -291,8 +293,8 @@ struct ReplicateTests {
     let names = ["n1", "n2"]
     let before = [Self.answer("n1", origin: 0, count: 10), Self.answer("n2", origin: 1, count: 20)]
     var run = ReplicateReport.Run(rate: 0)
-    run.orders = 5
-    run.accepted = 50
+    run.load.finals = 5
+    run.load.accepted = 50
     run.auditLag = [0, 0]
     run.note(names, before, [Self.answer("n1", origin: 0, count: 110), Self.answer("n2", origin: 1, count: 120)])
     #expect(run.counts == .init(entries: 200, fills: 100, undone: 20, wireBytes: 20_000))
@@ -303,7 +305,7 @@ struct ReplicateTests {
     for late in [
       Self.answer("n2", origin: 2, view: 3, count: 120), Self.answer("n2", origin: 1, view: 1, count: 120),
     ] {
-      let other = Self.answer("n1", origin: 0, view: 3, members: late.status.view == 3 ? names : ["n1"], count: 110)
+      let other = Self.answer("n1", origin: 0, view: 3, members: late.view == 3 ? names : ["n1"], count: 110)
       run.note(names, before, [other, late])
       #expect(run.sealed == ["n2"] && run.counts == nil && run.wireBytesPerOrder == nil)
       #expect(run.failures.count == 1 && run.failures[0].contains("n2"))

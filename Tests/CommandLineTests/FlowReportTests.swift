@@ -11,7 +11,7 @@ struct FlowReportTests {
   @Test func percentilesAreWithinThreePercent() {
     var histogram = LatencyHistogram()
     #expect(histogram.percentile(permille: 500) == .zero)
-    for microseconds in 1...100_000 { histogram.record(microseconds: UInt64(microseconds)) }
+    for microseconds in 1...100_000 { histogram.record(UInt64(microseconds)) }
     for permille in [1, 10, 500, 900, 990, 999, 1_000] {
       let exact = Int64(permille * 100)
       let told = histogram.percentile(permille: permille).microseconds
@@ -23,14 +23,14 @@ struct FlowReportTests {
 
   @Test func histogramsTakeAnyDuration() {
     var histogram = LatencyHistogram()
-    for microseconds in [0, 31, 32, 33, UInt64(UInt32.max), .max] { histogram.record(microseconds: microseconds) }
+    for microseconds in [0, 31, 32, 33, UInt64(UInt32.max), .max] { histogram.record(microseconds) }
     var sum = LatencyHistogram()
     sum.merge(histogram)
     sum.merge(histogram)
     #expect(sum.count == 12)
     #expect(sum.percentile(permille: 1) == .zero)
     #expect(sum.percentile(permille: 300) == .microseconds(31))
-    #expect(sum.maxMicroseconds == .max)
+    #expect(sum.longest == .max)
   }
 
   @Test func theNewestAcknowledgedEntryOfEachOriginIsKept() {

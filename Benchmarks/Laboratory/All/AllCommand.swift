@@ -1,6 +1,5 @@
 import ArgumentParser
 import Commands
-import EngineBenchmark
 import Foundation
 
 extension BenchCommand {
@@ -11,8 +10,8 @@ extension BenchCommand {
       discussion: """
         Each benchmark is a command that you can also run alone. It is printed before it runs, and the report shows it \
         with its workload, its result hash and the machine's load just before it. The report is README.md in the \
-        directory, with SVG pictures and results.json, which holds the output of every command. With --only, new \
-        results replace those of the existing report, and the rest of it stays.
+        directory, with the goals and SVG pictures. figures.md has all tables, and results.json the output of every \
+        command. With --only, new results replace those of the existing report, and the rest of it stays.
 
         If a benchmark fails or times out, the report shows its error and the others continue. results.json is \
         saved after each one. Peers come from Scripts/peers; missing ones are left out.
@@ -58,7 +57,7 @@ extension BenchCommand {
     var before: String?
     @Option(help: "Rounds of the first table. (default: 3; with --quick 1)") var rounds: Int?
     @Option(help: ArgumentHelp("End with ten minutes at so many orders a second.", valueName: "rate")) var long: Int?
-    @Option(help: BenchCluster.peersHelp) var peers: String?
+    @Option(help: .peers) var peers: String?
     @Option(help: ArgumentHelp("Write the report from these results; run nothing.", valueName: "file"))
     var from: String?
     @Flag(help: "Print the results as one JSON object on one line.") var json = false
@@ -67,7 +66,7 @@ extension BenchCommand {
       guard !out.isEmpty else { throw ValidationError("--out must name a directory.") }
       try require("--rounds", rounds, in: 1...ComparisonPlan.roundsMax)
       try require("--long", long, in: 1...100_000_000)
-      try BenchCluster.require(program: before, "--before")
+      try require(program: before, "--before")
       var names: [String] = []
       for step in plan(peers: []) where !names.contains(step.group) { names.append(step.group) }
       for name in only where !names.contains(name) {
@@ -149,7 +148,6 @@ extension BenchCommand {
     private func measure(_ report: AllReport, save: (AllReport) -> Void) async -> AllReport {
       let chosen = plan(peers: PeerKind.installed(in: peers)).filter { only.isEmpty || only.contains($0.group) }
       var report = report
-      if !report.machine.isOptimised { Output.note("this is a debug build: its figures say nothing") }
       let runner = BenchStepRunner(directory: out, peers: peers, before: before)
       let signals = StopSignals { _ in runner.interrupt() }
       for (number, step) in chosen.enumerated() {

@@ -1,3 +1,4 @@
+import Measuring
 import Primitives
 
 /// The report's first table: medians of the steps of a `ComparisonPlan`, held against their goals.
@@ -19,10 +20,7 @@ extension AllReport {
     func values(_ key: String) -> [Int] { all.compactMap { $0[key].integer } }
 
     /// The lower median.
-    subscript(key: String) -> Int? {
-      let sorted = values(key).sorted()
-      return sorted.isEmpty ? nil : sorted[(sorted.count - 1) / 2]
-    }
+    subscript(key: String) -> Int? { values(key).percentile(permille: 500) }
 
     func text(_ key: String, _ unit: DisplayUnit = .count) -> String {
       self[key].map { unit.format($0) + (unit.name.isEmpty ? "" : " " + unit.name) } ?? ""
@@ -154,7 +152,7 @@ extension AllReport {
   }
 
   /// The medians behind the first table, for each system under each load of `bench replicate`.
-  private var details: Grid {
+  var medians: Grid {
     let columns: [(key: String, label: String, unit: DisplayUnit)] = [
       ("final_us_p50", "p50, ms", Self.latencyUnit), ("final_us_p99", "p99, ms", Self.latencyUnit),
       ("cpu_percent", "cores", .hundredths), ("load_cpu_percent", "cores of the load", .hundredths),
@@ -186,13 +184,13 @@ extension AllReport {
     let sections = [
       "## The work that users bring",
       "Three nodes. Each figure is the median of its rounds, in which this program, the one before and the peers ran "
-        + "in turns; the tables were measured once. The [last table](#the-commands) has the commands.",
+        + "in turns; the tables were measured once. [Rounds and commands](figures.md) are listed apart.",
       Grid(["work", "before", "this program", "peers", "goal", ""], numbers: [1, 2], rows).markdown,
       "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
         + "schedule, and a latency lasts from when an operation is due until its client learns that it is final, or "
         + "stored. A system reaches a rate if it is at most 2 % below it. The peers store values of 100 bytes and "
         + "match nothing; JetStream without *synced* answers before its disks have the value.",
-      details.markdown, workloads.joined(separator: "\n"),
+      workloads.joined(separator: "\n"),
     ]
     return sections.filter { !$0.isEmpty }
   }

@@ -2,7 +2,7 @@ import Commands
 import Pipeline
 import Plots
 
-/// The sections of the page that `bench all` writes. Each shows the tables and charts that its benchmarks declare.
+/// The sections of the page that `bench all` writes. Each shows the charts that its benchmarks declare.
 extension AllReport {
   struct Section {
     let title: String
@@ -49,7 +49,7 @@ extension AllReport {
   }
 
   /// The tables of a benchmark, by the name of its command.
-  private static func tables(of benchmark: String) -> [Table] {
+  static func tables(of benchmark: String) -> [Table] {
     switch benchmark {
     case "run": [clusterRun]
     case "replicate": ReplicateReport.fields.tables
@@ -94,14 +94,13 @@ extension AllReport {
     }
   }
 
-  /// The paragraphs of a section: its commands with their workloads, then pictures and tables.
+  /// The paragraphs of a section: its commands with their workloads, then pictures and links to the tables.
   func paragraphs(of section: Section) -> [String] {
     let steps = section.steps.compactMap(step)
     guard !steps.isEmpty else { return [] }
-    let commands = steps.map { step -> String in
-      let error = step.error.map { ": **not good**, \(Grid.escaped($0))" } ?? ""
-      let workload = step.workload.map { "<br>Workload: \(Grid.escaped($0))." } ?? ""
-      return "- \(step.name): `\(step.command)`\(error)\(workload)"
+    let commands = zip(steps, [nil] + steps.map(\.workload)).map { step, previous -> String in
+      let workload = step.workload.map { $0 == previous ? "" : "<br>Workload: \(Grid.escaped($0))." } ?? ""
+      return "- \(step.name): `\(step.command)`\(step.isGood ? "" : ": **not good**")\(workload)"
     }
     var paragraphs = ["## \(section.title)", commands.joined(separator: "\n")]
     let measured = steps.filter { JSONTree($0.output) != nil }
@@ -111,10 +110,7 @@ extension AllReport {
       paragraphs.append(pictures.contains(file) ? "![\(section.title)](\(file))" : missing)
     }
     paragraphs += figures(of: section).map { "![\(section.title)](\($0.name))" }
-    for benchmark in Set(measured.map(\.benchmark)).sorted() {
-      let results = measured.filter { $0.benchmark == benchmark }.map { ($0.name, JSONTree($0.output) ?? .null) }
-      paragraphs += Self.tables(of: benchmark).flatMap { $0.markdown(results) }
-    }
-    return paragraphs + (section.note.isEmpty ? [] : [section.note])
+    let links = Set(measured.map(\.benchmark)).sorted().map { "[Figures of `\($0)`](figures.md#\($0))." }
+    return paragraphs + [([section.note] + links).filter { !$0.isEmpty }.joined(separator: " ")]
   }
 }

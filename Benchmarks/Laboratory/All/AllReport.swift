@@ -1,11 +1,10 @@
 import Commands
-import EngineBenchmark
 import Foundation
 import Plots
 import RialtoClient
 import Workloads
 
-/// The results of `bench all`, and the page that shows them.
+/// The results of `bench all`, and the two pages that show them: a summary, and all figures.
 struct AllReport {
   let machine: Machine
   let command: String
@@ -98,8 +97,6 @@ extension AllReport {
   /// A step's output; nil if that is not JSON.
   func result(_ name: String) -> JSONTree? { step(name).flatMap { JSONTree($0.output) } }
 
-  func points(_ step: String) -> [JSONTree] { result(step)?["points"].items ?? [] }
-
   /// The lines under a picture: the machine, then each step's command, load, result and workload.
   func footer(_ names: [String]) -> [String] {
     var lines = ["rialto \(Rialto.configuration.version) on \(machine.text); seed \(seed)"]
@@ -117,10 +114,11 @@ extension AllReport {
     var text: String
   }
 
-  /// The pictures that are drawn here, the results, and last the page.
+  /// The pictures that are drawn here, the results, the figures, and last the summary.
   func files() -> [File] {
     Self.sections.flatMap(figures).map { File(name: $0.name, text: $0.figure.svg) }
-      + [File(name: "results.json", text: resultsText), File(name: "README.md", text: readme)]
+      + [File(name: "results.json", text: resultsText), File(name: "figures.md", text: figuresText)]
+      + [File(name: "README.md", text: readme)]
   }
 
   var resultsText: String { json(path: nil).text + "\n" }
@@ -129,15 +127,16 @@ extension AllReport {
     var page = [
       "# Rialto: what the benchmarks say",
       "Written by `\(command)`" + (isQuick ? ", a quick run: its figures are rough." : "."),
-      "Each section begins with its commands and their workloads. Figures of different workloads cannot be compared. "
+      "Each section begins with its commands and their workloads. A workload holds until the next one is named. "
+        + "Figures of different workloads cannot be compared. "
         + "The tables of orders and fills *kept up* if they lacked at most one second of the load. The load runs on "
         + "the same cores as the nodes.",
     ]
     if !laterCommands.isEmpty {
       let later = laterCommands.map { "`\($0)`" }.joined(separator: ", ")
       page.append(
-        "This report combines several runs. Parts were measured again by \(later). The last table says when each "
-          + "command began.")
+        "This report combines several runs. Parts were measured again by \(later). The last table of the "
+          + "[figures](figures.md#runs) says when each command began.")
     }
     let build =
       "rialto \(Rialto.configuration.version), \(machine.isOptimised ? "release" : "debug: figures say nothing")"
@@ -149,23 +148,31 @@ extension AllReport {
         ? "All \(steps.count) commands were good: they passed their checks. Missed goals are in the first table and "
           + "[below](#goals)."
         : "\(bad.count) of \(steps.count) commands were not good:\n" + bad.joined())
-    page += comparisonParagraphs + Self.sections.flatMap(paragraphs) + goalParagraphs + commandParagraphs
+    page += comparisonParagraphs + goalParagraphs + Self.sections.flatMap(paragraphs)
     return page.joined(separator: "\n\n") + "\n"
   }
 
-  private var commandParagraphs: [String] {
-    let rows = steps.map { step -> [String] in
-      [
-        step.name, step.command, step.error.map { "not good: \($0)" } ?? "good", step.hash ?? "only times",
-        step.loadText, "\(step.seconds)", step.began ?? "not noted",
-      ]
+  /// Each table once, with the rows of all steps of its benchmark.
+  var figuresText: String {
+    var page = ["# All figures", "The [summary](README.md) has the machine, the goals and the workloads."]
+    if !comparisons.isEmpty { page += ["## Medians of the first table", medians.markdown] }
+    let shown = Self.sections.flatMap(\.steps).compactMap(step)
+    for (benchmark, steps) in Dictionary(grouping: shown, by: \.benchmark).sorted(by: { $0.key < $1.key }) {
+      let results = steps.compactMap { step in JSONTree(step.output).map { (step.name, $0) } }
+      page += ["## \(benchmark)"] + Self.tables(of: benchmark).flatMap { $0.markdown(results) }
     }
-    return [
-      "## The commands",
-      "They ran one at a time. The result hash covers results, not times. Simulations and the engine give the same "
-        + "hash everywhere; clusters of processes give another one in each run. The load is the mean of the minute "
-        + "before a command, so it includes the previous command.",
-      Grid(["name", "command", "", "result", "load before", "seconds", "began, UTC"], numbers: [4, 5], rows).markdown,
+    var named = Set(shown.map(\.command))
+    let rows = steps.map { step -> [String] in
+      let command = named.insert(step.command).inserted ? step.command : ""
+      return [step.name, command, step.hash ?? "", step.loadText, "\(step.seconds)", step.began ?? "not noted"]
+    }
+    page += [
+      "## Runs",
+      "They ran one at a time. A command is left out if the summary or an earlier round has it. The result hash covers "
+        + "results, not times: it is the same everywhere for simulations and the engine, and differs in each run of "
+        + "processes. The load is the mean of the minute before a command, so it includes the previous command.",
+      Grid(["name", "command", "result", "load before", "seconds", "began, UTC"], numbers: [3, 4], rows).markdown,
     ]
+    return page.joined(separator: "\n\n") + "\n"
   }
 }

@@ -5,8 +5,6 @@ struct ComparisonPlan: Hashable, Sendable {
   /// The goal for the tables: so many orders a second, for so long.
   static let tablesRate = 100_000
   static let longSeconds = 600
-  /// The names of its parts for `--only`.
-  static let groups = ["market", "job", "steady", "signed", "tables", "long"]
   /// Every step that a report can have.
   static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: tablesRate)
 

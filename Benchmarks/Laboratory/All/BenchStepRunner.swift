@@ -1,13 +1,12 @@
 import Commands
-import EngineBenchmark
 import Foundation
 import Synchronization
 
 /// Runs commands of this program one at a time, and keeps what they print.
 final class BenchStepRunner: Sendable {
   /// How much of a command's stderr is kept, to explain a failure.
-  private static let messageBytesMax = 16_384
-  /// How much of a command's stdout is kept.
+  private static let messageCharactersMax = 16_384
+  /// How much a command may print to stdout.
   private static let outputBytesMax = 16 << 20
   /// How long a command may take to exit after SIGTERM.
   private static let endSeconds = 20
@@ -45,7 +44,7 @@ final class BenchStepRunner: Sendable {
     do {
       let earlier = step.isBefore ? before : nil
       let program = try step.isOfLaboratory ? Program.ownPath() : earlier ?? Program.rialto.path()
-      let ended = try await run(program, arguments(of: step), secondsMax: step.secondsMax)
+      let ended = try await Scratch.using { try await run(program, step, scratch: $0) }
       result.exitCode = ended.exitCode
       result.output = ended.output.split(separator: "\n").last.map(String.init) ?? ""
       result.error = Self.error(ended, secondsMax: step.secondsMax)
@@ -84,33 +83,35 @@ final class BenchStepRunner: Sendable {
     return said.isEmpty ? reason : "\(reason): \(said.joined(separator: "; "))"
   }
 
-  private func run(_ program: String, _ arguments: [String], secondsMax: Int) async throws -> Ended {
+  /// The command prints to files. A process that it leaves behind could keep a pipe open for ever.
+  private func run(_ program: String, _ step: BenchStep, scratch: String) async throws -> Ended {
+    let (output, messages) = (URL(fileURLWithPath: scratch + "/output"), URL(fileURLWithPath: scratch + "/messages"))
+    for file in [output, messages] { try Data().write(to: file) }
     let process = Process()
     process.executableURL = URL(fileURLWithPath: program)
-    process.arguments = arguments
+    process.arguments = arguments(of: step)
     process.currentDirectoryURL = URL(fileURLWithPath: directory)
-    let (output, messages) = (Pipe(), Pipe())
     process.standardInput = FileHandle.nullDevice
-    process.standardOutput = output
-    process.standardError = messages
-    let printed = Kept(max: Self.outputBytesMax)
-    let said = Kept(max: Self.messageBytesMax)
+    process.standardOutput = try FileHandle(forWritingTo: output)
+    process.standardError = try FileHandle(forWritingTo: messages)
+    let said = try FileHandle(forReadingFrom: messages)
     try process.run()
-    printed.read(output.fileHandleForReading) { _ in }
-    said.read(messages.fileHandleForReading) { Output.note("  " + $0) }
-    let deadline = ContinuousClock.now + .seconds(secondsMax)
+    let deadline = ContinuousClock.now + .seconds(step.secondsMax)
     var ended = Ended(output: "", messages: "")
-    while process.isRunning {
+    var isRunning = true
+    while isRunning {
       try? await Task.sleep(for: .milliseconds(50))
       ended.isInterrupted = isInterrupted.withLock { $0 }
       ended.isLate = ContinuousClock.now >= deadline
-      if ended.isInterrupted || ended.isLate { await end(process) }
+      if process.isRunning, ended.isInterrupted || ended.isLate { await end(process) }
+      isRunning = process.isRunning
+      guard let bytes = try? said.readToEnd() else { continue }
+      let text = String(decoding: bytes, as: UTF8.self)
+      for line in text.split(separator: "\n") { Output.note("  " + line) }
+      ended.messages = String((ended.messages + text).suffix(Self.messageCharactersMax))
     }
-    await printed.wait()
-    await said.wait()
     if process.terminationReason == .exit { ended.exitCode = Int(process.terminationStatus) }
-    ended.output = printed.text
-    ended.messages = said.text
+    ended.output = String(decoding: try Files.read(output.path, bytesMax: Self.outputBytesMax), as: UTF8.self)
     return ended
   }
 
@@ -120,54 +121,5 @@ final class BenchStepRunner: Sendable {
     for _ in 0..<Self.endSeconds * 10 where process.isRunning { try? await Task.sleep(for: .milliseconds(100)) }
     if process.isRunning { kill(process.processIdentifier, SIGKILL) }
     for _ in 0..<50 where process.isRunning { try? await Task.sleep(for: .milliseconds(100)) }
-  }
-}
-
-/// The end of what comes through a pipe, read by a thread of its own.
-private final class Kept: Sendable {
-  private struct State {
-    var bytes: [UInt8] = []
-    var isOver = false
-  }
-
-  private let max: Int
-  private let state = Mutex(State())
-
-  init(max: Int) { self.max = max }
-
-  var text: String { state.withLock { String(decoding: $0.bytes, as: UTF8.self) } }
-
-  /// - Parameter line: is told each line.
-  func read(_ handle: FileHandle, line: @escaping @Sendable (String) -> Void) {
-    let descriptor = handle.fileDescriptor
-    Thread.detachNewThread { [self] in
-      defer { withExtendedLifetime(handle) {} }
-      var pending: [UInt8] = []
-      var buffer = [UInt8](repeating: 0, count: 65_536)
-      while true {
-        let count = Glibc.read(descriptor, &buffer, buffer.count)
-        if count < 0, errno == EINTR { continue }
-        guard count > 0 else { break }
-        state.withLock {
-          $0.bytes += buffer[..<count]
-          if $0.bytes.count > max { $0.bytes.removeFirst($0.bytes.count - max) }
-        }
-        pending += buffer[..<count]
-        while let end = pending.firstIndex(of: UInt8(ascii: "\n")) {
-          line(String(decoding: pending[..<end], as: UTF8.self))
-          pending.removeSubrange(...end)
-        }
-        if pending.count > max { pending.removeAll() }
-      }
-      state.withLock { $0.isOver = true }
-    }
-  }
-
-  /// Until the pipe is closed; a process that somebody left behind may hold it open, so not for ever.
-  func wait() async {
-    for _ in 0..<100 {
-      if state.withLock({ $0.isOver }) { return }
-      try? await Task.sleep(for: .milliseconds(50))
-    }
   }
 }

@@ -1,8 +1,8 @@
 import ArgumentParser
 import Commands
-import Foundation
 import Histories
 import Load
+import Measuring
 import Primitives
 import RialtoClient
 import Server
@@ -36,7 +36,7 @@ extension BenchCommand {
     @Option(help: "Backups under load.") var rounds = 3
     @Option(help: "Entries of the larger history.") var entries = 5_000_000
     @Option(help: "Seed of the orders and histories.") var seed: UInt64 = 1
-    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     func validate() throws {
@@ -49,13 +49,10 @@ extension BenchCommand {
     func run() async throws { try await output.report(seed: seed, isStrict: strict) { try await measure() } }
 
     func measure() async throws -> BackupBenchReport {
-      var report = try await BenchCluster.run(nodes: 3, seed: seed, directory: nil) { try await underLoad($0, $1) }
-      let scratch = BenchCluster.place(nil)
+      var report = try await Experiment(seed: seed).run(underLoad)
       for count in [entries / 10, entries] {
-        let size = try await BenchCluster.cleaningUp {
-          try await measureHistory(of: count, in: scratch)
-        } finally: {
-          try? FileManager.default.removeItem(atPath: scratch)
+        let size = try await Experiment.cleaningUp {
+          try await Scratch.using { try await measureHistory(of: count, in: $0) }
         }
         report.sizes.append(size)
       }
@@ -64,39 +61,32 @@ extension BenchCommand {
 
     // MARK: Under load
 
-    private func underLoad(_ cluster: LocalCluster, _ watch: ClusterWatch) async throws -> BackupBenchReport {
-      try await watch.waitForMembers()
-      let load = SteadyLoad()
-      try await load.start(cluster.names.map(cluster.address), cluster.instrument().dot, rate, seed: seed)
+    private func underLoad(_ cluster: BenchCluster) async throws -> BackupBenchReport {
+      try await cluster.waitForMembers()
       var (without, during): ([Range<UInt64>], [Range<UInt64>]) = ([], [])
-      do {
+      let load = try await cluster.trade(rate, through: cluster.names, seed: seed) { _ in
         Output.note("sending \(rate.grouped) orders a second")
         try await Task.sleep(for: .seconds(seconds))
         for round in 1...rounds {
           Output.note("backup \(round) of \(rounds)")
-          let start = Timing.wallMicroseconds()
-          try await Task.sleep(for: .milliseconds(min(3_000, 500 * seconds)))
-          without.append(start..<Timing.wallMicroseconds())
+          without.append(
+            try await Timing.period { try await Task.sleep(for: .milliseconds(min(3_000, 500 * seconds))) })
           during.append(try await backUp(cluster))
         }
-      } catch {
-        await load.stop(waits: false)
-        throw error
       }
-      await load.stop(waitsForFinal: true)
       let times = load.times
       var report = BackupBenchReport(
         rate: rate, without: .init("no backup", times, without), during: .init("during a backup", times, during))
       let unanswered = times.unanswered(in: 0..<UInt64.max)
       if unanswered > 0 { report.failures.append("\(unanswered.counted("order")) got no final answer") }
-      report.failures += try await watch.disagreement()
-      report.tablesBehind = await watch.tablesBehind
+      report.failures += try await cluster.disagreement()
+      report.tablesBehind = cluster.tablesBehind
       return report
     }
 
     /// - Returns: the time in which the node sent it.
-    private func backUp(_ cluster: LocalCluster) async throws -> Range<UInt64> {
-      let file = cluster.directory.path + "/backup"
+    private func backUp(_ cluster: BenchCluster) async throws -> Range<UInt64> {
+      let file = cluster.nodes.directory.path + "/backup"
       let run = try await TimedCommand(["backup", file, "--force", "--json", "--to", "\(cluster.address("n1"))"])
       let end = Timing.wallMicroseconds()
       return min(try run.number("taken_ms") * 1_000, end - 1)..<end
@@ -137,12 +127,12 @@ struct TimedCommand: Sendable {
       try await Task.sleep(for: .milliseconds(5))
     }
     (microseconds, peakBytes) = (Timing.microseconds() - start, peak)
-    output = try child.nextWords().joined(separator: " ")
+    output = try child.nextLine()
     try child.finish()
   }
 
   func number(_ key: String) throws -> UInt64 {
-    guard let number = JSONTree(output)?[key].number.flatMap(UInt64.init(exactly:)) else {
+    guard let number = JSONTree(output)?[key].unsigned else {
       throw CommandError("a command printed no '\(key)': \(output)")
     }
     return number

@@ -1,4 +1,5 @@
 import Load
+import Measuring
 import Workloads
 
 struct BackupBenchReport: BenchReport, Sendable {
@@ -16,7 +17,7 @@ struct BackupBenchReport: BenchReport, Sendable {
       let answers = periods.reduce(0) { $0 + times.gaps(in: $1).count - 1 }
       finalPerSecond = UInt64(answers) * 1_000_000 / max(1, microseconds)
       let latencies = periods.flatMap(times.latencies)
-      (medianMicroseconds, p99Microseconds) = (latencies.median, latencies.percentile(permille: 990))
+      (medianMicroseconds, p99Microseconds) = (latencies.median, latencies.percentile(permille: 990) ?? 0)
     }
   }
 
@@ -46,18 +47,15 @@ struct BackupBenchReport: BenchReport, Sendable {
     func percent(_ value: UInt64, of base: UInt64) -> UInt64 { value * 100 / max(1, base) }
     let rate = percent(during.finalPerSecond, of: without.finalPerSecond)
     let latency = percent(during.medianMicroseconds, of: without.medianMicroseconds)
-    var goals = [
-      BenchGoal(name: "percent fewer orders during a backup", limit: 20, value: 100 - min(100, rate)),
-      BenchGoal(name: "percent more latency during a backup", limit: 20, value: max(100, latency) - 100),
-    ]
+    var goals = goal("percent fewer orders during a backup", limit: 20, 100 - min(100, rate))
+    goals += goal("percent more latency during a backup", limit: 20, max(100, latency) - 100)
     guard let first = sizes.first, let last = sizes.last else { return goals }
     for (name, run) in Self.commands {
       let (small, large) = (first[keyPath: run], last[keyPath: run])
       let time = percent(large.microseconds, of: small.microseconds)
       let memory = percent(large.peakBytes, of: small.peakBytes)
-      goals.append(BenchGoal(name: "\(name) of ten times the history, percent of the time", limit: 1_200, value: time))
-      goals.append(
-        BenchGoal(name: "\(name) of ten times the history, percent of the memory", limit: 120, value: memory))
+      goals += goal("\(name) of ten times the history, percent of the time", limit: 1_200, time)
+      goals += goal("\(name) of ten times the history, percent of the memory", limit: 120, memory)
     }
     return goals
   }
@@ -80,8 +78,6 @@ struct BackupBenchReport: BenchReport, Sendable {
         fields.add("\(name)_peak_bytes", "\(name), memory", .bytesAsMiB) { $0[keyPath: run].peakBytes }
       }
     }
-    fields.addGoals()
-    fields.addFailures()
-    fields.addGood()
+    fields.addVerdict()
   }
 }

@@ -80,7 +80,7 @@ extension BenchCommand {
       try require("--warm-up", warmUp, in: 0...1_000)
       try require("--batch-bytes", batchBytes, in: 100...100_000)
       try require("--members", members, in: 1...Limits.membersMax)
-      try require("--jitter", Int(clamping: jitter), in: 0...100)
+      try require("--jitter", jitter, in: 0...100)
       guard (1...10_000).contains(roundMilliseconds), pushMilliseconds <= 10_000, announceMilliseconds <= 10_000 else {
         throw ValidationError("Milliseconds must be at most 10,000, and at least 1 for a round.")
       }
@@ -136,12 +136,11 @@ extension BenchCommand {
             "--round-milliseconds", "\(roundMilliseconds)", "--push-milliseconds", "\(pushMilliseconds)",
             "--announce-milliseconds", "\(announceMilliseconds)",
           ]
-        return try await BenchCluster.run(
-          nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, directory: nil, further: { _ in further },
-          work: { cluster, watch in
-            let run = RealConvergence(plan: plan, cluster: cluster, watch: watch)
-            return (try await run.run(), await run.watch.tablesBehind)
-          })
+        let experiment = Experiment(nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed) { _ in further }
+        return try await experiment.run { cluster in
+          try await cluster.waitForMembers()
+          return (try await cluster.askAll(RealConvergence(plan: plan, cluster: cluster).run), cluster.tablesBehind)
+        }
       }
       var run = ConvergenceRun(plan: plan)
       let outcome = run.run { done, all in Output.progress("\(name): \(done * 100 / max(1, all)) %") }

@@ -1,6 +1,6 @@
 import Commands
 import Convergence
-import EngineBenchmark
+import Measuring
 import Plots
 import Primitives
 import RialtoClient
@@ -38,80 +38,47 @@ struct ConvergeReport: BenchReport {
 
   // MARK: Goals
 
-  /// Rounds for 99 % of entries at loss 0 and fanout 3, by the number of nodes.
-  static let roundGoals: [(nodes: Int, rounds: UInt64)] = [(25, 5), (100, 7), (1_000, 9)]
-  /// The goals for the median and the slowest entry among 25 processes.
-  static let realMedianMicroseconds: UInt32 = 10_000
-  static let realMaxMicroseconds: UInt32 = 30_000
-  /// Costs are judged from this many nodes on.
-  static let goalNodesMin = 25
-  static let copiesPercentMax: UInt64 = 120
-  static let bytesPercentMax: UInt64 = 130
-  /// Where frames are lost, entries may take so many times as long as without loss in the same run.
-  static let lossFactorMax: UInt64 = 2
+  /// The goals that apply to a point of the JSON. `--check` and `bench all` both judge by them.
+  /// - Parameter points: those of the same run, among which a point with loss finds its like without loss.
+  static func goals(of point: JSONTree, among points: [JSONTree]) -> [BenchGoal] {
+    guard let nodes = point["nodes"].unsigned, nodes >= 25, point["partition_entries"].unsigned == nil else {
+      return []
+    }
+    guard point["real"].unsigned != 1 else {
+      return goal("µs until 25 processes have the median entry", limit: 10_000, point["p50_us"].unsigned)
+        + goal("µs until 25 processes have the slowest entry", limit: 30_000, point["max_us"].unsigned)
+    }
+    guard point["topology"].text == "full", point["fanout"].unsigned == 3 else { return [] }
+    guard let loss = point["loss_per_million"].number, loss > 0 else {
+      let rounds: UInt64 = nodes <= 25 ? 5 : nodes <= 100 ? 7 : 9
+      return goal("rounds until all \(nodes) have 99 % of entries", limit: rounds, point["p99_rounds"].unsigned)
+        + goal("copies of a payload that a node gets, in hundredths", limit: 120, point["copies_percent"].unsigned)
+        + goal("bytes on the wire, % of one copy for each node", limit: 130, point["bytes_percent"].unsigned)
+    }
+    let lossless = points.first { other in
+      other["loss_per_million"].unsigned == 0
+        && ["nodes", "topology", "fanout", "latency_us", "rate"].allSatisfy { other[$0].literal == point[$0].literal }
+    }
+    // Times are compared, since rounds are too coarse.
+    let name =
+      "µs for 99 % of entries with \(Panel.number(loss / 10_000)) % of frames lost (twice the time without loss)"
+    return lossless?["p99_us"].unsigned.map { goal(name, limit: 2 * $0, point["p99_us"].unsigned) } ?? []
+  }
 
   var failures: [String] {
-    let unrepaired = repairs.filter { $0.repairedMicroseconds == nil }.map {
+    var found = repairs.filter { $0.repairedMicroseconds == nil }.map {
       "not repaired: \($0.missing.counted("missing entry"))"
     }
-    return unrepaired
-      + outcomes.flatMap { outcome -> [String] in
-        let name = Self.name(of: outcome.plan)
-        var found: [String] = []
-        if outcome.missing > 0 {
-          found.append("\(name): \(outcome.missing.counted("time")) an entry did not get to a node")
-        }
-        return isChecked ? found + missedGoals(outcome).map { "\(name): \($0)" } : found
+    let fields = Fields(Table("") { [$0] }, Self.describePoint)
+    let points = outcomes.map { isChecked ? JSONTree(fields.json($0).text) ?? .null : .null }
+    for (outcome, point) in zip(outcomes, points) {
+      let name = Self.name(of: outcome.plan)
+      if outcome.missing > 0 {
+        found.append("\(name): \(outcome.missing.counted("time")) an entry did not get to a node")
       }
-  }
-
-  private func missedGoals(_ outcome: ConvergenceOutcome) -> [String] {
-    let plan = outcome.plan
-    guard !plan.isReal else { return missedRealGoals(outcome) }
-    guard plan.topology == .full, plan.gossip.fanout == 3, plan.partition == nil,
-      plan.nodes >= Self.goalNodesMin
-    else { return [] }
-    guard plan.lossPerMillion == 0 else { return missedLossGoal(outcome) }
-    var found: [String] = []
-    let goal = Self.roundGoals.first { $0.nodes >= plan.nodes }?.rounds ?? 9
-    if let late = Self.late(outcome), outcome.rounds(late) > goal {
-      found.append("99 % of entries took \(outcome.rounds(late)) rounds, the goal is \(goal)")
-    }
-    if outcome.copiesPercent > Self.copiesPercentMax {
-      found.append("\(DisplayUnit.hundredths.format(outcome.copiesPercent)) copies a node, the goal is 1.20")
-    }
-    if outcome.bytesPercent > Self.bytesPercentMax {
-      found.append("\(DisplayUnit.hundredths.format(outcome.bytesPercent)) times the floor in bytes, the goal is 1.30")
+      found += Self.goals(of: point, among: points).filter { !$0.isMet }.map { "\(name): \($0.text)" }
     }
     return found
-  }
-
-  /// 99 % of entries were everywhere by then.
-  private static func late(_ outcome: ConvergenceOutcome) -> UInt32? {
-    ConvergenceOutcome.quantile(outcome.everywhere, permille: 990)
-  }
-
-  private func missedLossGoal(_ outcome: ConvergenceOutcome) -> [String] {
-    var plan = outcome.plan
-    plan.lossPerMillion = 0
-    guard let without = outcomes.first(where: { $0.plan == plan }).flatMap(Self.late), let with = Self.late(outcome),
-      UInt64(with) > Self.lossFactorMax * UInt64(without)
-    else { return [] }
-    let (lossy, whole) = (DisplayUnit.usAsMs.format(with), DisplayUnit.usAsMs.format(without))
-    return ["99 % of entries took \(lossy) ms, the goal is twice the \(whole) ms without loss"]
-  }
-
-  private func missedRealGoals(_ outcome: ConvergenceOutcome) -> [String] {
-    guard outcome.plan.nodes == RealConvergence.nodesMax, outcome.plan.partition == nil else { return [] }
-    let all = outcome.everywhere
-    let goals = [
-      ("the median entry", ConvergenceOutcome.quantile(all, permille: 500), Self.realMedianMicroseconds),
-      ("the slowest entry", all.last, Self.realMaxMicroseconds),
-    ]
-    return goals.compactMap { what, time, limit in
-      guard let time, time > limit else { return nil }
-      return "\(what) was everywhere after \(DisplayUnit.usAsMs.format(time)) ms, the goal is \(limit / 1_000)"
-    }
   }
 
   // MARK: Fields
@@ -125,10 +92,7 @@ struct ConvergeReport: BenchReport {
     fields.detail("kernel") { $0.machine.kernel }
     fields.list("repairs", "Anti-entropy between two nodes, from the first digest on", of: \.repairs, describeRepair)
     fields.add("result", "result", .hash) { $0.resultHash.description }
-    fields.list("points", "Until every node has an entry", of: \.outcomes) { fields in
-      describeNetwork(&fields)
-      describeCosts(&fields)
-    }
+    fields.list("points", "Until every node has an entry", of: \.outcomes, describePoint)
     var partition = Table("A partition") { $0["points"].items.filter { $0["partition_entries"].number != nil } }
     partition.show("nodes", "nodes")
     partition.show("partition_entries", "entries written during it")
@@ -170,7 +134,7 @@ struct ConvergeReport: BenchReport {
     ]
   }
 
-  private static func describeNetwork(_ fields: inout Fields<ConvergenceOutcome>) {
+  private static func describePoint(_ fields: inout Fields<ConvergenceOutcome>) {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.detail("members") { $0.plan.members }
     fields.add("topology", "links", .text) { "\($0.plan.topology)" }
@@ -184,10 +148,10 @@ struct ConvergeReport: BenchReport {
     fields.detail("push_us") { $0.plan.gossip.pushMicroseconds }
     fields.detail("announce_us") { $0.plan.gossip.announceMicroseconds }
     fields.detail("neighbours") { $0.neighboursMean }
-    fields.add("p50_us", "p50", .usAsMs) { ConvergenceOutcome.quantile($0.everywhere, permille: 500) }
-    fields.add("p99_us", "p99", .usAsMs) { late($0) }
+    fields.add("p50_us", "p50", .usAsMs) { $0.everywhere.percentile(permille: 500) }
+    fields.add("p99_us", "p99", .usAsMs) { $0.everywhere.percentile(permille: 990) }
     fields.add("max_us", "max", .usAsMs) { $0.everywhere.last }
-    fields.add("p99_rounds", "rounds") { late($0).map($0.rounds) }
+    fields.add("p99_rounds", "rounds") { $0.everywhere.percentile(permille: 990).map($0.rounds) }
     let sweeps: [(String, String, Chart.Kind)] = [
       ("nodes", "Number of nodes", .logCurves), ("fanout", "Fanout", .curves),
       ("latency_us", "Latency of a link", .curves),
@@ -198,6 +162,7 @@ struct ConvergeReport: BenchReport {
         picture: "sweeps", title: title, kind: kind, x: [key], y: ["p50_us", "p99_us", "max_us"],
         quantity: "time until all have it", scale: kind == .bars ? .logarithmic : .linear, isSweep: true)
     }
+    describeCosts(&fields)
   }
 
   /// Processes do not count their frames by kind, so their costs include everything that they send.
@@ -228,13 +193,11 @@ struct ConvergeReport: BenchReport {
     fields.add("missing", "missing") { $0.missing }
     fields.detail("result") { $0.resultHash.description }
     fields.detail("partition_entries") { $0.healing?.entries }
-    fields.detail("healed_p50_us") { ConvergenceOutcome.quantile($0.healing?.after ?? [], permille: 500) }
+    fields.detail("healed_p50_us") { $0.healing?.after.percentile(permille: 500) }
     fields.detail("healed_max_us") { $0.healing?.after.last }
     fields.detail("real") { $0.plan.isReal ? 1 : 0 }
     for (name, permille) in [("p50", 500), ("p99", 990), ("max", 1_000)] {
-      fields.detail("final_\(name)_us") {
-        ConvergenceOutcome.quantile($0.real?.finalEverywhere ?? [], permille: permille)
-      }
+      fields.detail("final_\(name)_us") { $0.real?.finalEverywhere.percentile(permille: permille) }
     }
     fields.detail("node_bytes") { $0.real?.bytes }
     fields.detail("node_messages") { $0.real?.messages }

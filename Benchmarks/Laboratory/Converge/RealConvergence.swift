@@ -1,8 +1,8 @@
 import Commands
 import Convergence
-import EngineBenchmark
 import Inspect
 import Load
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
@@ -23,49 +23,42 @@ struct RealConvergence {
   private static let settleMilliseconds = 1_500
 
   let plan: ConvergencePlan
-  let cluster: LocalCluster
-  let watch: ClusterWatch
+  let cluster: BenchCluster
 
-  /// - Throws: `BenchFailure` if nodes do not become members, refuse orders, or do not hold the same book at the end.
-  func run() async throws -> ConvergenceOutcome {
-    let names = cluster.names
-    try await watch.waitForMembers()
+  /// - Throws: `BenchFailure` if nodes refuse orders, or do not hold the same book at the end.
+  func run(_ clients: [RialtoClient]) async throws -> ConvergenceOutcome {
     let instrument = try await cluster.instrument()
-    let clients = try await cluster.connectAll(account: BenchCluster.account)
     var generator = SeededGenerator(seed: plan.seed)
     Output.note("warming up: \((plan.warmUp * plan.nodes).counted("batch"))")
-    let early = OrderLog()
-    try await early.write(plan.warmUp * plan.nodes, of: plan, to: clients, instrument.dot, &generator) {
-      $0 % clients.count
-    }
-    try await waitForAnswers(early)
+    _ = try await write(plan.warmUp * plan.nodes, clients, instrument.dot, &generator) { $0 % clients.count }
     try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
 
     Output.note("measuring: \(plan.entries.counted("batch")), \(plan.rate) a second")
-    let before = try await figures(names)
+    let before = try await figures()
     var places = generator.split()
     let disturbing = try disturbances(clients, &generator)
-    let orders = OrderLog()
-    try await orders.write(plan.entries, of: plan, to: clients, instrument.dot, &generator) { _ in
+    let orders = try await write(plan.entries, clients, instrument.dot, &generator) { _ in
       Int(places.below(UInt64(clients.count)))
     }
-    try await waitForAnswers(orders)
     try await disturbing.value
-    if let disagreement = try await watch.disagreement().first { throw BenchFailure(disagreement) }
-    var spent = try await figures(names)
+    if let disagreement = try await cluster.disagreement().first { throw BenchFailure(disagreement) }
+    var spent = try await figures()
     for counter in [\Real.bytes, \.messages, \.duplicates, \.cpuMilliseconds, \.measuredMilliseconds] {
       spent[keyPath: counter] -= before[keyPath: counter]
     }
     spent.loadHundredths = before.loadHundredths
-    let outcome = try await outcome(orders.all, clients, spent)
-    for client in clients { await client.close() }
-    return outcome
+    return try await outcome(orders, clients, spent)
   }
 
-  private func waitForAnswers(_ orders: OrderLog) async throws {
-    try await BenchCluster.wait(for: "an answer to every order", seconds: 30, everyMilliseconds: 20) {
-      orders.isAnswered
-    }
+  /// Submits batches, and waits for their answers.
+  private func write(
+    _ count: Int, _ clients: [RialtoClient], _ instrument: Dot, _ generator: inout SeededGenerator,
+    at place: (Int) -> Int
+  ) async throws -> [OrderLog.Sent] {
+    let orders = OrderLog()
+    try await orders.write(count, of: plan, to: clients, instrument, &generator, at: place)
+    try await wait(for: "an answer to every order", seconds: 30, everyMilliseconds: 20) { orders.isAnswered }
+    return orders.all
   }
 
   /// Cuts the cluster in halves when it is time, and heals it.
@@ -161,15 +154,15 @@ struct RealConvergence {
   }
 
   /// The counters of all nodes together since they started, and the clock.
-  private func figures(_ names: [String]) async throws -> Real {
+  private func figures() async throws -> Real {
     var sum = Real()
     sum.loadHundredths = UInt64(Machine.loadHundredths())
-    for (name, status) in try await watch.statuses(names) {
+    for status in try await cluster.statuses() {
       sum.bytes += status.bytesSent
       sum.messages += status.messagesSent
       sum.duplicates += status.duplicateBatches
       sum.cpuMilliseconds +=
-        (cluster.process(name).flatMap { try? ProcessFigures($0.pid) }?.cpuMicroseconds ?? 0) / 1_000
+        (cluster.nodes.process(status.name).flatMap { try? ProcessFigures($0.pid) }?.cpuMicroseconds ?? 0) / 1_000
     }
     sum.measuredMilliseconds = Timing.wallMicroseconds() / 1_000
     return sum

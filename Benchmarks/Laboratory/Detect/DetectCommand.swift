@@ -2,6 +2,7 @@ import ArgumentParser
 import Commands
 import Foundation
 import Load
+import Measuring
 import Primitives
 import RialtoClient
 
@@ -42,8 +43,8 @@ extension BenchCommand {
     @Option(help: "The fault to inject into the victim: kill or pause.") var fault: Fault = .kill
     @Option(help: "Seconds of overload after the rounds.") var overload = 0
     @Option(help: "Seed of the victims.") var seed: UInt64 = 1
-    @Option(help: BenchCluster.directoryHelp) var dir: String?
-    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @Option(help: .directory) var dir: String?
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     func validate() throws {
@@ -57,118 +58,83 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster, watch in
-          try await DetectRun(plan: self, cluster: cluster, watch: watch).run()
-        }
+        try await Experiment(nodes: nodes, seed: seed, directory: dir).run(measure)
       }
     }
   }
 }
 
-/// The rounds on a cluster that runs.
-struct DetectRun {
-  /// The wait after all are members again, so that no node counts as new.
-  static let settleMilliseconds = 2_500
-  static let pollMilliseconds = 200
+/// Faults of random members of an idle cluster, and then an overload.
+extension BenchCommand.Detect {
+  private static let pollMilliseconds = 200
 
-  let plan: BenchCommand.Detect
-  let cluster: LocalCluster
-  let watch: ClusterWatch
+  private var sickness: Sickness { fault == .kill ? .kill : .stop }
 
-  func run() async throws -> DetectReport {
-    var report = DetectReport(plan: plan)
-    try await settle()
-    var generator = SeededGenerator(seed: plan.seed)
-    for number in 0..<plan.rounds {
-      let names = cluster.names
-      let victim = names[Int(generator.below(UInt64(names.count)))]
-      let round = try await round(victim, &report)
+  private func measure(_ cluster: BenchCluster) async throws -> DetectReport {
+    var report = DetectReport(plan: self)
+    var generator = SeededGenerator(seed: seed)
+    try await cluster.settle()
+    for number in 0..<rounds {
+      let victim = cluster.names[Int(generator.below(UInt64(nodes)))]
+      let round = try await round(victim, cluster)
       report.rounds.append(round)
-      Output.note("round \(number + 1) of \(plan.rounds): \(round.text)")
-      if round.knownMicroseconds == nil { return report }
-      if number + 1 < plan.rounds || plan.overload > 0 { try await bringBack(victim) }
+      report.roundsSealed += round.alsoRemoved.count + round.alsoDropped.count
+      Output.note("round \(number + 1) of \(rounds): \(round.text)")
+      guard round.knownMicroseconds != nil, number + 1 < rounds || overload > 0 else { return report }
+      try await cluster.heal(sickness, of: victim)
+      try await cluster.settle()
     }
-    if plan.overload > 0 { try await overload(&report) }
+    try await measureOverload(cluster, &report)
     return report
   }
 
-  private func settle() async throws {
-    try await watch.waitForMembers()
-    try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
-  }
-
-  private func round(_ victim: String, _ report: inout DetectReport) async throws -> DetectReport.Round {
-    guard let origin = try await watch.status(victim)?.origin else { throw CommandError("\(victim) is no member") }
+  private func round(_ victim: String, _ cluster: BenchCluster) async throws -> DetectReport.Round {
+    guard let origin = try await cluster.status(victim)?.origin else { throw CommandError("\(victim) is no member") }
     let others = cluster.names.filter { $0 != victim }
-    // Read the clock first: `kill` waits for the process to end.
     let start = Timing.wallMicroseconds()
-    switch plan.fault {
-    case .kill: cluster.kill(victim)
-    case .pause: cluster.signal(victim, SIGSTOP)
-    }
-    await watch.forget(victim)
+    try await cluster.inflict(sickness, on: victim)
     var round = DetectReport.Round(victim: victim)
     let deadline = ContinuousClock.now + .seconds(BenchCluster.patienceSeconds)
     repeat {
       try await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
-      let statuses = try await watch.statuses(others).map(\.status)
-      round.take(statuses, of: origin, since: start, nodes: others.count)
+      round.take(try await cluster.statuses(others), of: origin, since: start, nodes: others.count)
     } while round.knownMicroseconds == nil && ContinuousClock.now < deadline
-    report.roundsSealed += round.alsoRemoved.count + round.alsoDropped.count
     return round
   }
 
-  private func bringBack(_ victim: String) async throws {
-    switch plan.fault {
-    case .kill: try await cluster.restart(victim)
-    case .pause: cluster.signal(victim, SIGCONT)
-    }
-    try await settle()
-  }
-
-  // MARK: Overload
-
-  private func overload(_ report: inout DetectReport) async throws {
-    let names = cluster.names
-    let before = try await watch.statuses(names)
+  private func measureOverload(_ cluster: BenchCluster, _ report: inout DetectReport) async throws {
+    let before = try await cluster.statuses()
     let start = Timing.wallMicroseconds()
     let threads = 2 * ProcessInfo.processInfo.activeProcessorCount
     report.overloadThreads = threads
     let load = BusyLoops(threads)
     defer { load.stop() }
-    Output.note("overload: \(threads.counted("busy thread")) for \(plan.overload) s")
+    Output.note("overload: \(threads.counted("busy thread")) for \(overload) s")
     var removed: Set<UInt32> = []
     var suspicions: Set<NodeEvent> = []
     let begun = ContinuousClock.now
     var nextNote = begun + .seconds(10)
-    while ContinuousClock.now < begun + .seconds(plan.overload) {
+    while ContinuousClock.now < begun + .seconds(overload) {
       try await Task.sleep(for: .milliseconds(1_000))
-      let answers = try await watch.statuses(names)
-      for (_, status) in answers {
-        for event in status.events where event.at >= start {
-          if event.kind == .removed, let origin = event.origin { removed.insert(origin) }
-          if event.kind == .suspected { suspicions.insert(event) }
-        }
+      let answers = try await cluster.statuses()
+      for event in answers.flatMap(\.events) where event.at >= start {
+        if event.kind == .removed, let origin = event.origin { removed.insert(origin) }
+        if event.kind == .suspected { suspicions.insert(event) }
       }
       guard ContinuousClock.now >= nextNote else { continue }
       nextNote += .seconds(10)
       let seconds = (ContinuousClock.now - begun).components.seconds
-      let dropped = ClusterWatch.writersDropped(from: before, to: answers) ?? 0
+      let dropped = BenchCluster.writersDropped(from: before, to: answers) ?? 0
       Output.note("overload: \(seconds) s, \(suspicions.count) suspicions, \(dropped) dropped")
     }
     load.stop()
     // Nodes keep only their newest events, but they count every view change.
-    try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
-    let after = try await watch.statuses(names)
-    var sealed = max(removed.count, Int(ClusterWatch.writersDropped(from: before, to: after) ?? 0))
-    if sealed == 0 {
-      for (name, status) in after {
-        let old = before.first { $0.name == name }?.status
-        if status.viewChanges != old?.viewChanges { sealed = max(sealed, 1) }
-      }
-    }
-    if after.count < names.count { report.unanswered = names.count - after.count }
-    report.overloadSealed = sealed
+    try await Task.sleep(for: BenchCluster.settleTime)
+    let after = try await cluster.statuses()
+    let dropped = Int(BenchCluster.writersDropped(from: before, to: after) ?? 0)
+    let hasChanged = after.contains { new in new.viewChanges != before.first { $0.name == new.name }?.viewChanges }
+    report.overloadSealed = max(removed.count, dropped, hasChanged ? 1 : 0)
+    report.unanswered = nodes - after.count
     report.overloadSuspicions = suspicions.count
   }
 }

@@ -1,4 +1,4 @@
-import Load
+import Measuring
 import RialtoClient
 import Workloads
 
@@ -77,10 +77,7 @@ struct DetectReport: BenchReport, Sendable {
 
   var goals: [BenchGoal] {
     if rounds.isEmpty { return [] }
-    return [
-      BenchGoal(name: "noticed_ms_median", limit: 1_500, value: noticed.median),
-      BenchGoal(name: "known_ms_median", limit: 2_000, value: known.median),
-    ]
+    return goal("noticed_ms_median", limit: 1_500, noticed.median) + goal("known_ms_median", limit: 2_000, known.median)
   }
 
   var failures: [String] {
@@ -134,8 +131,6 @@ struct DetectReport: BenchReport, Sendable {
     fields.add("overload_threads", "busy threads") { $0.overloadThreads }
     fields.add("overload_sealed", "living members dropped or sealed under overload") { $0.overloadSealed }
     fields.add("overload_suspicions", "suspicions under overload (harmless)") { $0.overloadSuspicions }
-    fields.addGoals()
-    fields.addFailures()
-    fields.addGood()
+    fields.addVerdict()
   }
 }

@@ -66,20 +66,26 @@ extension BenchCommand {
     }
 
     func run() async throws {
-      if live {
-        let plan = LiveDiffPlan(nodes: nodes, runs: runs ?? 5, seed: seed)
-        return try await output.report(seed: seed) { try await LiveDiffRun(plan: plan).run() }
-      }
+      if live { return try await output.report(seed: seed, measureLive) }
       try await output.report(seed: seed) {
-        let scratch = BenchCluster.place(nil)
-        try FileManager.default.createDirectory(atPath: scratch, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: scratch) }
-        if running {
-          return try await RunningDiff(scratch: scratch, seed: seed, runs: runs ?? 5).run([entries] + scales)
+        try await Scratch.using { scratch in
+          try await running
+            ? RunningDiff(scratch: scratch, seed: seed, runs: runs ?? 5).run([entries] + scales)
+            : DiffMeasurement(scratch: scratch, seed: seed).run(entries: entries, runs: runs ?? 100, scales: scales)
         }
-        return try await DiffMeasurement(scratch: scratch, seed: seed).run(
-          entries: entries, runs: runs ?? 100, scales: scales)
       }
+    }
+
+    /// Each kind of damage gets a cluster of its own.
+    private func measureLive() async throws -> LiveDiffReport {
+      let plan = LiveDiffPlan(nodes: nodes, runs: runs ?? 5, seed: seed)
+      var report = LiveDiffReport(plan: plan)
+      let experiment = Experiment(nodes: nodes, seed: seed)
+      for kind in LiveDamage.allCases {
+        report.rows.append(
+          try await experiment.run { try await LiveDiffRun(kind: kind, plan: plan, cluster: $0).run() })
+      }
+      return report
     }
   }
 }
@@ -99,24 +105,15 @@ struct DiffMeasurement {
     for kind in FileFault.Kind.allCases {
       Output.note("\(kind.rawValue), \(runs.counted("time"))")
       var row = DiffBenchReport.Row(kind: kind.rawValue)
-      for run in 0..<runs {
-        let measured = try await measure(kind, seed &+ UInt64(run), history)
-        row.add(measured.found, measured.milliseconds, isRight: measured.wrong == nil)
-        if let wrong = measured.wrong { report.wrong.append(wrong) }
-      }
+      for run in 0..<runs { try await measure(kind, seed &+ UInt64(run), history, &row) }
       report.rows.append(row)
     }
     try? FileManager.default.removeItem(atPath: history.directory)
     for count in scales {
       Output.note("a history of \(count.grouped) entries")
       let history = try build(count, "scale")
-      var row = DiffBenchReport.Row(kind: "\(count)")
-      row.entries = history.entries
-      for kind in [FileFault.Kind.alterEntry, .skipFill] {
-        let measured = try await measure(kind, seed, history)
-        row.add(measured.found, measured.milliseconds, isRight: measured.wrong == nil)
-        if let wrong = measured.wrong { report.wrong.append(wrong) }
-      }
+      var row = DiffBenchReport.Row(kind: "\(count)", entries: history.entries)
+      for kind in [FileFault.Kind.alterEntry, .skipFill] { try await measure(kind, seed, history, &row) }
       report.scale.append(row)
       try? FileManager.default.removeItem(atPath: history.directory)
     }
@@ -136,8 +133,8 @@ struct DiffMeasurement {
   }
 
   private func measure(
-    _ kind: FileFault.Kind, _ seed: UInt64, _ history: BuiltHistory
-  ) async throws -> (found: Divergence, milliseconds: Double, wrong: DiffBenchReport.Wrong?) {
+    _ kind: FileFault.Kind, _ seed: UInt64, _ history: BuiltHistory, _ row: inout DiffBenchReport.Row
+  ) async throws {
     let copy = scratch + "/copy"
     try? FileManager.default.removeItem(atPath: copy)
     try FileManager.default.copyItem(atPath: history.directory, toPath: copy)
@@ -147,10 +144,8 @@ struct DiffMeasurement {
     let right = try DirectorySource(try NodeFile(copy), label: "right")
     let start = ContinuousClock.now
     let found = try await DivergenceSearch.run(left, right, signatures: NodeFile.signatures)
-    let milliseconds = (ContinuousClock.now - start) / .milliseconds(1)
-    let wrong = fault.disagreement(with: found).map {
-      DiffBenchReport.Wrong(kind: kind.rawValue, seed: seed, done: fault.text, found: $0)
-    }
-    return (found, milliseconds, wrong)
+    row.add(found, milliseconds: Int(((ContinuousClock.now - start) / .milliseconds(1)).rounded()))
+    guard let wrong = fault.disagreement(with: found) else { return }
+    row.wrong.append(.init(kind: kind.rawValue, seed: seed, done: fault.text, found: wrong))
   }
 }

@@ -1,5 +1,6 @@
 import Commands
 import Inspect
+import Measuring
 import Primitives
 import RialtoClient
 import Workloads
@@ -9,22 +10,20 @@ struct DiffBenchReport: BenchReport {
   struct Row {
     var kind: String
     var entries: UInt64 = 0
-    var runs = 0
-    var right = 0
     var exchangesMax = 0
     var bytesMax = 0
-    var milliseconds: [Double] = []
+    var milliseconds: [Int] = []
+    var wrong: [Wrong] = []
 
-    mutating func add(_ found: Divergence, _ milliseconds: Double, isRight: Bool) {
-      runs += 1
-      right += isRight ? 1 : 0
+    mutating func add(_ found: Divergence, milliseconds: Int) {
       exchangesMax = max(exchangesMax, found.cost.exchanges)
       bytesMax = max(bytesMax, found.cost.bytes)
       self.milliseconds.append(milliseconds)
     }
 
-    var median: Int { Int(milliseconds.sorted()[milliseconds.count / 2].rounded()) }
-    var slowest: Int { Int((milliseconds.max() ?? 0).rounded()) }
+    var runs: Int { milliseconds.count }
+    var right: Int { runs - wrong.count }
+    var slowest: Int { milliseconds.max() ?? 0 }
   }
 
   struct Wrong {
@@ -39,11 +38,10 @@ struct DiffBenchReport: BenchReport {
   var buildSeconds = 0.0
   var rows: [Row] = []
   var scale: [Row] = []
-  var wrong: [Wrong] = []
-
   /// Whether running nodes were compared, over loopback.
   var isRunning = false
 
+  var wrong: [Wrong] { (rows + scale).flatMap(\.wrong) }
   var workload: Workload { .history(isRunning: isRunning) }
   var failures: [String] { wrong.prefix(10).map { "\($0.kind), seed \($0.seed): \($0.done); but \($0.found)" } }
   var isGood: Bool { wrong.isEmpty && (!isRunning || goals.allSatisfy(\.isMet)) }
@@ -89,7 +87,7 @@ struct DiffBenchReport: BenchReport {
     fields.add("right", "named correctly") { $0.right }
     fields.add("exchanges_max", "questions, max") { $0.exchangesMax }
     fields.add("bytes_max", "bytes, max") { $0.bytesMax }
-    fields.add("ms_median", "median", .ms) { $0.median }
+    fields.add("ms_median", "median", .ms) { $0.milliseconds.upperMedian }
     fields.add("ms_max", "slowest", .ms) { $0.slowest }
     fields.table.charts = [
       Chart(

@@ -1,4 +1,4 @@
-import Load
+import Measuring
 import Primitives
 import RialtoClient
 import Workloads

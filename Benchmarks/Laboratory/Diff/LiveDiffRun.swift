@@ -2,6 +2,7 @@ import Commands
 import Foundation
 import Inspect
 import Load
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
@@ -12,7 +13,7 @@ struct LiveDiffPlan: Hashable, Sendable {
   var seed: UInt64
 }
 
-/// Damages trading nodes, each kind in a cluster of its own, and checks that they find and heal it.
+/// Damages trading nodes, again and again in the same way, and checks that they find and heal it.
 struct LiveDiffRun {
   /// Orders a second to all nodes together, all the while.
   static let rate = 300
@@ -31,51 +32,32 @@ struct LiveDiffRun {
   /// Injections to try. Damage has no effect if its order has left the book, which only reading it back shows.
   static let injectionsMax = 5
 
-  let plan: LiveDiffPlan
-
-  func run() async throws -> LiveDiffReport {
-    var report = LiveDiffReport(plan: plan)
-    for kind in LiveDamage.allCases {
-      let row = try await BenchCluster.run(nodes: plan.nodes, seed: plan.seed, directory: nil) { cluster, watch in
-        try await LiveDiffKind(kind: kind, plan: plan, cluster: cluster, watch: watch).run()
-      }
-      report.rows.append(row)
-    }
-    return report
-  }
-}
-
-/// All runs of one kind, on a cluster that is there for them.
-private struct LiveDiffKind {
   typealias Run = LiveDiffReport.Run
 
   let kind: LiveDamage
   let plan: LiveDiffPlan
-  let cluster: LocalCluster
-  let watch: ClusterWatch
+  let cluster: BenchCluster
 
   func run() async throws -> LiveDiffReport.Row {
     var row = LiveDiffReport.Row(kind: kind)
-    try await watch.waitForMembers()
-    let record = try await cluster.instrument()
-    let clients = try await cluster.connectAll(account: BenchCluster.account)
-    try await rest(record.dot, clients)
-    for client in clients { await client.close() }
+    try await cluster.waitForMembers()
+    let instrument = try await cluster.instrument().dot
+    try await cluster.askAll { try await rest(instrument, $0) }
     var generator = SeededGenerator(seed: plan.seed &+ kind.number)
     for number in 1...plan.runs {
       let victim = cluster.names[Int(generator.below(UInt64(cluster.names.count)))]
-      let run = try await run(victim, record.dot, &generator)
+      let run = try await run(victim, &generator)
       row.runs.append(run)
       Output.note("\(kind.name), run \(number) of \(plan.runs): \(run.text)")
       if !run.canContinue { break }
     }
-    row.tablesBehind = await watch.tablesBehind
+    row.tablesBehind = cluster.tablesBehind
     return row
   }
 
   /// Orders far from where others trade.
   private func rest(_ instrument: Dot, _ clients: [RialtoClient]) async throws {
-    for number in 0..<LiveDiffRun.restingOrders {
+    for number in 0..<Self.restingOrders {
       let isBuy = number % 2 == 0
       let distance = Int64(1_000 + 10 * number)
       let order = Order(
@@ -83,41 +65,30 @@ private struct LiveDiffKind {
         timeInForce: .goodTillCancel, priceTicks: 6_000_000 + (isBuy ? -distance : distance), quantityLots: 50_000)
       clients[number % clients.count].submit([.order(order)]) { _, _ in }
     }
-    let names = cluster.names
-    try await BenchCluster.wait(for: "\(LiveDiffRun.restingOrders) orders on every book") {
-      let found = try await watch.statuses(names)
-      return found.count == names.count && found.allSatisfy { $0.status.restingOrders >= LiveDiffRun.restingOrders }
+    try await wait(for: "\(Self.restingOrders) orders on every book") {
+      try await cluster.all { status, _ in status.restingOrders >= Self.restingOrders }
     }
   }
 
   // MARK: One run
 
-  private func run(_ victim: String, _ instrument: Dot, _ generator: inout SeededGenerator) async throws -> Run {
+  private func run(_ victim: String, _ generator: inout SeededGenerator) async throws -> Run {
     let others = cluster.names.filter { $0 != victim }
-    // Two loads, because only the victim may refuse orders.
-    let (load, ownLoad) = (SteadyLoad(), SteadyLoad())
-    try await load.start(
-      others.map(cluster.address), instrument, LiveDiffRun.rate * others.count / cluster.names.count,
-      seed: generator.next())
-    try await ownLoad.start(
-      [cluster.address(victim)], instrument, LiveDiffRun.rate / cluster.names.count, seed: generator.next())
+    let (rate, ownRate) = (Self.rate * others.count / plan.nodes, Self.rate / plan.nodes)
     var run = Run(kind: kind, victim: victim)
-    do {
-      try await Task.sleep(for: .milliseconds(LiveDiffRun.settleMilliseconds))
-      try await measure(&run, others, load, &generator)
-    } catch {
-      await ownLoad.stop(waits: false)
-      await load.stop(waits: false)
-      throw error
+    // Two loads, because only the victim may refuse orders.
+    let load = try await cluster.trade(rate, through: others, seed: generator.next(), awaited: .accepted) { load in
+      try await cluster.trade(ownRate, through: [victim], seed: generator.next(), awaited: nil) { _ in
+        try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
+        try await measure(&run, others, load, &generator)
+      }
     }
-    await ownLoad.stop(waits: false)
-    await load.stop()
     let counts = load.counts
     if counts.unanswered > 0 {
       run.wrong.append("other nodes refused or did not answer \(counts.unanswered) of \(counts.orders) orders")
     }
     guard run.canContinue else { return run }
-    let disagreement = try await watch.disagreement { $0.serves }
+    let disagreement = try await cluster.disagreement { $0.serves }
     run.wrong += disagreement
     run.canContinue = disagreement.isEmpty
     return run
@@ -127,14 +98,14 @@ private struct LiveDiffKind {
     _ run: inout Run, _ others: [String], _ load: SteadyLoad, _ generator: inout SeededGenerator
   ) async throws {
     let known = try await newestFindings()
-    run.origin = try await watch.status(run.victim)?.origin
+    run.origin = try await cluster.status(run.victim)?.origin
     let logEnd = logText(run.victim).utf8.count
     let start = Timing.wallMicroseconds()
-    for _ in 0..<LiveDiffRun.injectionsMax where run.finding == nil {
+    for _ in 0..<Self.injectionsMax where run.finding == nil {
       run.seed = generator.next() % 1_000_000 + 1
       run.injections += 1
       // Pause healing, so that the damage is still there when `diff` looks.
-      if kind.staysForAWhile { try await pause(run.victim, LiveDiffRun.keepMilliseconds) }
+      if kind.staysForAWhile { try await pause(run.victim, Self.keepMilliseconds) }
       run.start = Timing.wallMicroseconds()
       guard let done = try await inject(run.victim, run.seed) else { continue }
       run.done = done
@@ -148,7 +119,7 @@ private struct LiveDiffKind {
       guard let (node, finding) = try await awaitFinding(&run, others, known) else {
         // The order may have left the book after the others looked.
         if try await isWithoutEffect(run, logEnd) { continue }
-        run.wrong.append("nobody found it in \(LiveDiffRun.patienceSeconds) s")
+        run.wrong.append("nobody found it in \(Self.patienceSeconds) s")
         run.canContinue = false
         return
       }
@@ -161,8 +132,8 @@ private struct LiveDiffKind {
     }
     let found = max(finding.noticedAt, run.start / 1_000) - run.start / 1_000
     run.foundMilliseconds = found
-    if kind.like == .bitflipBook, found > LiveDiffRun.scrubMilliseconds {
-      run.wrong.append("found only after \(found) ms; the scrubber's interval is \(LiveDiffRun.scrubMilliseconds) ms")
+    if kind.like == .bitflipBook, found > Self.scrubMilliseconds {
+      run.wrong.append("found only after \(found) ms; the scrubber's interval is \(Self.scrubMilliseconds) ms")
     }
     run.truth = truth(run, logEnd)
     try await awaitHealth(&run, run.finder, finding.number)
@@ -181,21 +152,16 @@ private struct LiveDiffKind {
   /// Whether a flipped bit was of an order that is not open any more, as the victim itself says.
   private func isWithoutEffect(_ run: Run, _ logEnd: Int) async throws -> Bool {
     guard kind.like == .bitflipBook, let dot = truth(run, logEnd).flipped.flatMap({ Dot($0) }) else { return false }
-    let client = try await cluster.connect(run.victim, account: BenchCluster.account)
-    defer { Task { await client.close() } }
     do {
-      let status = try await client.order(.dot(dot), level: .final).status
+      let status = try await cluster.ask(run.victim) { try await $0.order(.dot(dot), level: .final).status }
       return ![.pending, .open, .partiallyFilled].contains(status)
-    } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+    } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
       return true
     }
   }
 
   private func pause(_ name: String, _ milliseconds: UInt64) async throws {
-    let client = try await cluster.connect(name, account: BenchCluster.account)
-    try await client.inject(.pause(milliseconds: milliseconds))
-    await client.close()
+    _ = try await cluster.ask(name) { try await $0.inject(.pause(milliseconds: milliseconds)) }
   }
 
   /// Lets `diff` look while the difference is there: it must name what was done, and why the two differ.
@@ -203,7 +169,7 @@ private struct LiveDiffKind {
   private func compareDamaged(_ run: inout Run, _ others: [String], _ logEnd: Int) async throws -> Bool {
     var wrong = "diff found nothing while it was there"
     var differences = 0
-    let deadline = ContinuousClock.now + .seconds(LiveDiffRun.patienceSeconds)
+    let deadline = ContinuousClock.now + .seconds(Self.patienceSeconds)
     while ContinuousClock.now < deadline {
       // The node logs a skipped fill when it happens, and the next checkpoint shows it.
       let truth = truth(run, logEnd)
@@ -216,7 +182,7 @@ private struct LiveDiffKind {
         wrong = found
         // Where others trade a level may have changed before its orders were compared.
         if report.divergence.verdict == .divergent { differences += 1 }
-        if differences == LiveDiffRun.comparisonsMax { break }
+        if differences == Self.comparisonsMax { break }
         if try await isWithoutEffect(run, logEnd) { return false }
       }
       try await Task.sleep(for: .milliseconds(100))
@@ -227,26 +193,20 @@ private struct LiveDiffKind {
 
   /// - Returns: what was done; nil if there was nothing to damage.
   private func inject(_ name: String, _ seed: UInt64) async throws -> String? {
-    let client = try await cluster.connect(name, account: BenchCluster.account)
-    defer { Task { await client.close() } }
     do {
-      return try await kind.inject(into: client, seed: seed)
-    } catch {
-      guard case .requestRefused(let refusal) = error, [.notFound, .busy].contains(refusal.code) else { throw error }
+      return try await cluster.ask(name) { try await kind.kind.inject(into: $0, run: kind.run, seed: seed) }
+    } catch ClientError.requestRefused(let refusal) where [.notFound, .busy].contains(refusal.code) {
       try await Task.sleep(for: .milliseconds(500))
       return nil
     }
   }
 
   private func logText(_ name: String) -> String {
-    (try? String(contentsOfFile: cluster.directory.node(name).logPath, encoding: .utf8)) ?? ""
+    (try? String(contentsOfFile: cluster.nodes.directory.node(name).logPath, encoding: .utf8)) ?? ""
   }
 
   private func findings(_ name: String) async -> [NodeFinding]? {
-    guard let client = try? await cluster.connect(name, account: BenchCluster.account) else { return nil }
-    let found = try? await client.findings()
-    await client.close()
-    return found
+    try? await cluster.ask(name) { try await $0.findings() }
   }
 
   private func newestFindings() async throws -> [String: UInt64] {
@@ -259,22 +219,17 @@ private struct LiveDiffKind {
   private func awaitFinding(
     _ run: inout Run, _ others: [String], _ known: [String: UInt64]
   ) async throws -> (node: String, finding: NodeFinding)? {
-    let deadline = ContinuousClock.now + .seconds(LiveDiffRun.patienceSeconds)
-    let asked = kind.like == .equivocate ? others : [run.victim]
-    while ContinuousClock.now < deadline {
-      for name in asked {
-        let new = await findings(name)?.first { $0.number > known[name] ?? 0 }
-        if let new { return (name, new) }
+    try await poll(seconds: Self.patienceSeconds, everyMilliseconds: Self.pollMilliseconds) {
+      for name in kind.like == .equivocate ? others : [run.victim] {
+        if let new = await findings(name)?.first(where: { $0.number > known[name] ?? 0 }) { return (name, new) }
       }
-      try await Task.sleep(for: .milliseconds(LiveDiffRun.pollMilliseconds))
+      return nil
     }
-    return nil
   }
 
   /// Waits until the victim serves again, proven equal. An expelled victim must be a member again.
   private func awaitHealth(_ run: inout Run, _ node: String, _ number: UInt64) async throws {
-    let deadline = ContinuousClock.now + .seconds(LiveDiffRun.patienceSeconds)
-    let names = cluster.names
+    let deadline = ContinuousClock.now + .seconds(Self.patienceSeconds)
     while ContinuousClock.now < deadline {
       let finding = await findings(node)?.first { $0.number == number }
       if let finding {
@@ -282,8 +237,8 @@ private struct LiveDiffKind {
         let isHealed: Bool
         if kind.like == .equivocate {
           // Under another name: it has been expelled.
-          let origin = try await watch.status(run.victim)?.origin
-          let isMember = try await watch.areMembers(names)
+          let origin = try await cluster.status(run.victim)?.origin
+          let isMember = try await cluster.areMembers()
           run.healedMilliseconds = (Timing.wallMicroseconds() - run.start) / 1_000
           isHealed = isMember && origin != nil && origin != run.origin
         } else {
@@ -296,32 +251,25 @@ private struct LiveDiffKind {
         }
         if isHealed { return }
       }
-      for (name, status) in try await watch.statuses(names) where name != run.victim && !status.serves {
-        run.wrong.append("\(name) stopped serving: it is \(status.health)")
+      for status in try await cluster.statuses() where status.name != run.victim && !status.serves {
+        run.wrong.append("\(status.name) stopped serving: it is \(status.health)")
         run.canContinue = false
         return
       }
-      try await Task.sleep(for: .milliseconds(LiveDiffRun.pollMilliseconds))
+      try await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
     }
-    run.wrong.append("not healed after \(LiveDiffRun.patienceSeconds) s: \(run.finding?.text ?? "")")
+    run.wrong.append("not healed after \(Self.patienceSeconds) s: \(run.finding?.text ?? "")")
     run.canContinue = false
   }
 
   // MARK: Comparisons
 
   private func report(_ pair: [String], isDeep: Bool = false) async throws -> DiffReport {
-    var sources: [NodeSource] = []
-    for name in pair {
-      let client = try await cluster.connect(name, account: BenchCluster.account)
-      sources.append(NodeSource(client: client, address: try cluster.address(name)))
-    }
-    let report = try await Comparison(sources[0], sources[1], isDeep: isDeep).report()
-    for source in sources { await source.client.close() }
-    return report
+    try await cluster.compare(pair[0], with: pair[1], of: cluster, isDeep: isDeep)[0]
   }
 
   private func compare(_ run: inout Run, _ others: [String]) async throws {
-    try await watch.waitForMembers()
+    try await cluster.waitForMembers()
     let report = try await report(
       kind.like == .equivocate && others.count > 1 ? [others[0], others[1]] : [run.victim, others[0]])
     if report.divergence.verdict != .equal {
@@ -348,10 +296,6 @@ struct LiveDamage: Hashable, Sendable, CaseIterable {
   var name: String { kind.name + (run.map { ", \($0) in a row" } ?? "") }
   /// From 1; seeds differ by it.
   var number: UInt64 { UInt64(Self.allCases.firstIndex(of: self) ?? 0) + 1 }
-
-  func inject(into client: RialtoClient, seed: UInt64) async throws(ClientError) -> String {
-    try await kind.inject(into: client, run: run, seed: seed)
-  }
 
   /// The damage to one thing that looks like it.
   var like: Corruption {

@@ -16,8 +16,7 @@ struct RunningDiff {
   let runs: Int
 
   func run(_ sizes: [Int]) async throws -> DiffBenchReport {
-    var report = DiffBenchReport()
-    report.isRunning = true
+    var report = DiffBenchReport(isRunning: true)
     for (place, size) in sizes.enumerated() {
       let directory = scratch + "/\(place)"
       defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -41,8 +40,11 @@ struct RunningDiff {
         let twin = try history.twin(twist, seed: seed, in: other.node("right").path)
         try adopt(history, twin.key, other, "right")
         var row = DiffBenchReport.Row(kind: "\(twist.rawValue), \(history.entries.grouped) entries")
-        row.entries = history.entries
-        try await compare(twin, cluster, other, &row, &report)
+        for found in try await compare(cluster, other) {
+          row.add(found.divergence, milliseconds: Int(found.milliseconds))
+          guard let wrong = twin.disagreement(with: found.divergence) else { continue }
+          row.wrong.append(.init(kind: twist.rawValue, seed: seed, done: twin.text, found: wrong))
+        }
         report.rows.append(row)
       }
     }
@@ -55,35 +57,32 @@ struct RunningDiff {
     try cluster.adopt(name, key: seed, genesis: history.genesis)
   }
 
-  private func compare(
-    _ twin: BuiltHistory.Twin, _ left: ClusterDirectory, _ right: ClusterDirectory, _ row: inout DiffBenchReport.Row,
-    _ report: inout DiffBenchReport
-  ) async throws {
-    let (runs, seed) = (runs, seed)
-    let nodes = [(left, "left"), (right, "right")].map {
-      (directory: $0, name: $1, cluster: LocalCluster(directory: $0))
-    }
-    let found = try await BenchCluster.cleaningUp {
-      var sources: [NodeSource] = []
-      for node in nodes {
-        // It reads its newest snapshot and what comes after it.
-        try await node.cluster.start(node.name)
-        let client = try await node.cluster.connect(node.name, account: BenchCluster.account)
-        sources.append(NodeSource(client: client, address: try node.cluster.address(node.name)))
-      }
-      var reports: [DiffReport] = []
-      for _ in 0..<runs { reports.append(try await Comparison(sources[0], sources[1]).report()) }
-      for source in sources { await source.client.close() }
-      return reports
+  private func compare(_ left: ClusterDirectory, _ right: ClusterDirectory) async throws -> [DiffReport] {
+    let (left, right) = (BenchCluster(LocalCluster(directory: left)), BenchCluster(LocalCluster(directory: right)))
+    return try await Experiment.cleaningUp {
+      // Each reads its newest snapshot and the log after it.
+      try await left.nodes.start("left")
+      try await right.nodes.start("right")
+      return try await left.compare("left", with: "right", of: right, times: runs)
     } finally: {
-      for node in nodes { await node.cluster.end(removing: false) }
+      for cluster in [left, right] { await cluster.nodes.end(removing: false) }
     }
-    for one in found {
-      let wrong = twin.disagreement(with: one.divergence)
-      row.add(one.divergence, Double(one.milliseconds), isRight: wrong == nil)
-      guard let wrong else { continue }
-      report.wrong.append(
-        DiffBenchReport.Wrong(kind: twin.twist.rawValue, seed: seed, done: twin.text, found: wrong))
+  }
+}
+
+extension BenchCluster {
+  /// Compares one of its nodes with a node of this or another cluster, as `rialto diff` does.
+  func compare(
+    _ name: String, with other: String, of cluster: BenchCluster, isDeep: Bool = false, times: Int = 1
+  ) async throws -> [DiffReport] {
+    try await ask(name) { client in
+      let left = NodeSource(client: client, address: try address(name))
+      return try await cluster.ask(other) { client in
+        let right = NodeSource(client: client, address: try cluster.address(other))
+        var reports: [DiffReport] = []
+        for _ in 0..<times { reports.append(try await Comparison(left, right, isDeep: isDeep).report()) }
+        return reports
+      }
     }
   }
 }

@@ -1,4 +1,5 @@
 import EngineBenchmark
+import Measuring
 import Primitives
 import RialtoClient
 import Workloads
@@ -20,7 +21,7 @@ extension EngineBenchReport: BenchReport {
     fields.list(
       "scale", "Size of the book", of: { report in report.scale.map { ($0, report.costHundredths($0)) } }, describeScale
     )
-    let changes = HashMeasurement.changes.grouped
+    let changes = HashReport.changes.grouped
     fields.list("hash", "Book hash after \(changes) cancels and new orders, in CPU time", of: \.hashes, describeHash)
     fields.list("instructions", "Counted by callgrind", of: \.instructions, describeInstructions)
     fields.detail("instructions_note") { $0.instructionsNote }
@@ -140,7 +141,7 @@ extension EngineBenchReport: BenchReport {
     fields.add("orders", "orders") { $0.shape.orders }
     fields.add("levels", "levels") { $0.shape.levels }
     fields.add("changed_within_levels", "changed within") { $0.shape.nearest ?? $0.shape.levels }
-    fields.detail("changes") { $0.changes }
+    fields.detail("changes") { _ in HashReport.changes }
     fields.add("hashes", "runs") { $0.nanoseconds.count }
     fields.add("median_ns", "median", .nsAsMs) { $0.nanoseconds.upperMedian }
     fields.add("max_ns", "max", .nsAsMs) { $0.nanoseconds.max() ?? 0 }

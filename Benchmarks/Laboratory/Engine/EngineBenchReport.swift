@@ -1,10 +1,11 @@
 import EngineBenchmark
+import Measuring
 import Primitives
 
 /// The result of `bench engine`.
 struct EngineBenchReport {
   /// A book of some size in a process of its own.
-  struct Scale {
+  struct Scale: Codable {
     var orders: Int
     /// Above the empty engine; nil if the system does not tell.
     var residentBytes: Int?
@@ -13,7 +14,7 @@ struct EngineBenchReport {
     var operations = 0
     var nanoseconds: [UInt64] = []
     var restingOrders = 0
-    var bookHash = Hash256.zero
+    var bookHash = ""
 
     var picosecondsPerOperation: UInt64 { EngineBenchReport.picoseconds(nanoseconds, operations) }
   }
@@ -22,7 +23,7 @@ struct EngineBenchReport {
     var flow: String
     var operations: Int
     var profile: CallgrindProfile
-    var bookHash: Hash256
+    var bookHash: String
   }
 
   let plan: EngineBenchPlan
@@ -34,7 +35,8 @@ struct EngineBenchReport {
   var instructions: [Instructions] = []
   /// Why instructions were not counted.
   var instructionsNote: String?
-  let clockNanoseconds = FlowMeasurement.clockNanosecondsPerReading
+  /// There are two readings a batch, one of them within the measured time.
+  let clockNanoseconds = CPUTime.cost()
 
   var failures: [String] {
     var found: [String] = []
@@ -57,7 +59,7 @@ struct EngineBenchReport {
       let same = flows.first { flow in
         flow.name == run.flow && flow.preludeSteps == plan.preludeOperations && flow.steps == run.operations
       }
-      if let flow = same, flow.bookHash != run.bookHash {
+      if let flow = same, flow.bookHash.description != run.bookHash {
         found.append("\(run.flow): book hash \(run.bookHash) under valgrind, \(flow.bookHash) without")
       }
     }

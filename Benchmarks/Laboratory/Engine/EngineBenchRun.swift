@@ -52,24 +52,19 @@ struct EngineBenchRun {
 
   func run() throws -> EngineBenchReport {
     var report = EngineBenchReport(plan: plan, machine: .here())
-    if !report.machine.isOptimised { progress("this is a debug build: its figures say nothing") }
     // Files first, so that one that cannot be read is found early.
     let files = try plan.workloads.map { measure(try readWorkload($0)) }
     if plan.has(.flows) { report.flows = FlowShape.allCases.map { measure(plan.flow($0)) } }
     report.flows += files
     if plan.has(.latency) {
       progress("latency: normal, \(plan.latencyRepetitions.counted("time"))")
-      report.latency = LatencyMeasurement(plan.flow(.normal), repetitions: plan.latencyRepetitions).measure()
+      report.latency = LatencyReport(measuring: plan.flow(.normal), repetitions: plan.latencyRepetitions)
     }
-    if plan.has(.scale) {
-      let children = ScaleChildren(
-        orders: plan.scaleOrders, operations: plan.roundOperations, rounds: plan.repetitions, seed: plan.seed)
-      report.scale = try children.measure(progress: progress)
-    }
+    if plan.has(.scale) { report.scale = try measureScale() }
     if plan.has(.hash) {
       for shape in HashShape.standard(orders: plan.hashOrders) {
         progress("book hash: \(shape.name), \(plan.hashRepetitions.counted("time"))")
-        report.hashes.append(HashMeasurement(shape, repetitions: plan.hashRepetitions, seed: plan.seed).measure())
+        report.hashes.append(HashReport(measuring: shape, repetitions: plan.hashRepetitions, seed: plan.seed))
       }
     }
     if plan.has(.instructions) { try countInstructions(&report) }
@@ -78,26 +73,24 @@ struct EngineBenchRun {
 
   private func measure(_ flow: EngineFlow) -> ThroughputReport {
     progress("flow: \(flow.name), \(flow.measuredSteps.grouped) operations, \(plan.repetitions.counted("time"))")
-    return FlowMeasurement(flow, repetitions: plan.repetitions).measure()
+    return ThroughputReport(measuring: flow, repetitions: plan.repetitions)
   }
 
   private func countInstructions(_ report: inout EngineBenchReport) throws {
-    guard let valgrind = InstructionsChild.valgrind else {
+    guard let valgrind = Program.onPath("valgrind") else {
       report.instructionsNote = "not counted: there is no valgrind here (apt-get install valgrind)"
       return
     }
     for shape in [FlowShape.normal, .mixed] {
       progress("instructions: \(shape.rawValue), \(plan.flowOperations.grouped) operations under valgrind")
-      let child = InstructionsChild(
-        shape: shape, preludeOperations: plan.preludeOperations, operations: plan.flowOperations, seed: plan.seed)
-      report.instructions.append(try child.measure(valgrind: valgrind))
+      report.instructions.append(try countInstructions(of: shape, valgrind: valgrind))
     }
   }
 
   private func readWorkload(_ path: String) throws -> EngineFlow {
     let name = path.split(separator: "/").last.map(String.init) ?? path
     let bytes = try Files.read(path)
-    do throws(WorkloadFileError) {
+    do {
       return try WorkloadFile.flow(name: name, bytes)
     } catch {
       throw CommandError("\(path): \(error)", advice: "Is it a file of flash1-dev/matching-engine-benchmark?")

@@ -102,11 +102,16 @@ extension BenchCommand {
 
       func run() throws {
         var measurement = ScaleMeasurement(orders: orders, roundOperations: operations, rounds: rounds, seed: seed)
-        Output.result("\(measurement.residentBytes ?? -1) \(measurement.peakBytes ?? -1)")
-        for _ in 0..<rounds where readLine() != nil {
-          Output.result("\(measurement.round()) \(measurement.roundOperations)")
+        var scale = EngineBenchReport.Scale(
+          orders: orders, residentBytes: measurement.residentBytes, peakBytes: measurement.peakBytes,
+          operations: measurement.roundOperations)
+        Output.result("ready")
+        while readLine() != nil, scale.nanoseconds.count < rounds {
+          scale.nanoseconds.append(measurement.round())
+          Output.result("ready")
         }
-        if readLine() != nil { Output.result("\(measurement.restingOrders) \(measurement.bookHash())") }
+        (scale.restingOrders, scale.bookHash) = (measurement.restingOrders, measurement.bookHash().description)
+        try BenchChild.print(result: scale)
       }
     }
 
@@ -126,7 +131,7 @@ extension BenchCommand {
       func run() throws {
         guard let shape = FlowShape(rawValue: flow) else { return }
         let flow = FlowModel.flow(shape, seed: seed, preludeSteps: prelude, measuredSteps: operations)
-        Output.result("\(ProfiledRun.run(flow))")
+        try BenchChild.print(result: ProfiledRun.run(flow).description)
       }
     }
   }

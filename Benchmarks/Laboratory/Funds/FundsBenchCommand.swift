@@ -38,7 +38,6 @@ extension BenchCommand {
     func run() async throws { try await output.report(seed: seed) { measure(progress: Output.note) } }
 
     func measure(progress: (String) -> Void) -> FundsBenchReport {
-      if !Machine.here().isOptimised { progress("this is a debug build: its figures say nothing") }
       // The ledgers come first: memory that the flows have freed would hide their growth.
       let ledgers = [accounts / 10, accounts].map { count in
         progress("a ledger of \(count.grouped) accounts")
@@ -91,8 +90,6 @@ struct FundsBenchReport: BenchReport {
       fields.add("snapshot_bytes", "its size", .bytesAsMiB) { $0.snapshotBytes }
       fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
     }
-    fields.addGoals()
-    fields.addFailures()
-    fields.addGood()
+    fields.addVerdict()
   }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Commands
-import Foundation
 import Load
+import Measuring
 import PeerSystems
 import RialtoClient
 import Server
@@ -54,11 +54,11 @@ extension BenchCommand {
       name: .customLong("skip"),
       help: ArgumentHelp("Leave a part out: latency, rate, followers or nginx; once for each.", valueName: "part"))
     var skipped: [HTTPPart] = []
-    @Option(help: BenchCluster.programHelp) var program: String?
-    @Option(help: BenchCluster.peersHelp) var peers: String?
+    @Option(help: .program) var program: String?
+    @Option(help: .peers) var peers: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
-    @Option(help: BenchCluster.directoryHelp) var dir: String?
-    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @Option(help: .directory) var dir: String?
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     func validate() throws {
@@ -68,23 +68,22 @@ extension BenchCommand {
       try require("--orders", orders, in: 1...1_000_000)
       try require("--sockets", sockets, in: 1...8_000)
       try require("--rounds", rounds, in: 1...100)
-      try BenchCluster.require(program: program, "--program")
+      try require(program: program, "--program")
     }
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
         ConnectionLimits.raiseFilesMax()
-        let path = dir ?? BenchCluster.temporary
+        let path = dir ?? Scratch.temporary
         let nginx =
           skipped.contains(.nginx)
           ? nil : try NginxServer(programs: PeerPrograms(directory: peers), directory: path + "/nginx")
         let limit = "2000000000"
         let http = ["--http", "127.0.0.1:0", "--requests-per-minute", limit, "--orders-per-ten-seconds", limit]
-        return try await BenchCluster.run(
-          nodes: 3, seed: seed, directory: dir, logLevel: "warning", program: program,
-          further: { $0 == "n1" ? http : [] },
-          stopOthers: { nginx?.stop() },
-          work: { try await HTTPRun(options: self, cluster: $0, watch: $1, nginx: nginx).run() })
+        var experiment = Experiment(seed: seed, directory: dir, logLevel: "warning", program: program)
+        experiment.peers = nginx.map { [$0] } ?? []
+        experiment.further = { $0 == "n1" ? http : [] }
+        return try await experiment.run { try await HTTPRun(options: self, cluster: $0, nginx: nginx).run() }
       }
     }
   }
@@ -94,13 +93,13 @@ struct HTTPRun {
   private static let block = 100
 
   let options: BenchCommand.HTTP
-  let cluster: LocalCluster
-  let watch: ClusterWatch
+  let cluster: BenchCluster
   let nginx: NginxServer?
 
   func run() async throws -> HTTPReport {
     let instrument = try await cluster.instrument()
-    guard let process = cluster.process(cluster.names[0]), let gateway = process.http.flatMap({ Address($0) }) else {
+    guard let process = cluster.nodes.process(cluster.names[0]), let gateway = process.http.flatMap({ Address($0) })
+    else {
       throw CommandError("the first node has no gateway")
     }
     var report = HTTPReport(connections: options.connections, sockets: options.sockets)
@@ -113,20 +112,20 @@ struct HTTPRun {
       Output.note("signed orders on \(options.connections.counted("connection"))")
       report.rate = try await rate(gateway, process.pid, instrument)
     }
-    _ = try await watch.statuses(cluster.names)
-    report.tablesBehind = await watch.tablesBehind
+    try await cluster.statuses()
+    report.tablesBehind = cluster.tablesBehind
     if let nginx {
       Output.note("the same to nginx")
       let address = Address(host: "127.0.0.1", port: try await nginx.start(answer: first.text))
       let (socket, request) = (try HTTPSockets(address, count: 1), orders.next())
       let single = try await Timing.repeated(options.orders) { _ = try socket.ask(request) }
-      report.nginx = (try await rate(address, nginx.pid, instrument), single.median / 1_000)
+      report.nginx = (try await rate(address, nginx.pids[0], instrument), single.median / 1_000)
       nginx.stop()
     }
     // Last: it leaves the tables far behind.
     if !options.skipped.contains(.followers) { try await followers(gateway, &report) }
-    report.failures += try await watch.disagreement()
-    report.bookHash = try await watch.status(cluster.names[0])?.bookHash ?? ""
+    report.failures += try await cluster.disagreement()
+    report.bookHash = try await cluster.status(cluster.names[0])?.bookHash ?? ""
     return report
   }
 
@@ -134,24 +133,21 @@ struct HTTPRun {
     _ gateway: Address, _ instrument: InstrumentRecord
   ) async throws -> (native: [UInt64], http: [UInt64]) {
     Output.note("one order at a time: \(options.orders.grouped) over each protocol")
-    let native = try await cluster.singleOrders(seed: options.seed)
+    let trader = try await cluster.singleOrders(seed: options.seed)
     let socket = try HTTPSockets(gateway, count: 1)
     let orders = Mutex(SignedOrders(instrument, seed: options.seed))
-    var http: [UInt64] = []
+    var times: (native: [UInt64], http: [UInt64]) = ([], [])
     // The first block of each warms up.
     for done in stride(from: -Self.block, to: options.orders, by: Self.block) {
       let count = min(Self.block, options.orders - done)
-      try await native.trade(count)
-      http += try await Timing.repeated(count) {
+      times.native += try await trader.trade(count).map(\.final)
+      times.http += try await Timing.repeated(count) {
         let answer = try socket.ask(orders.withLock { $0.next() })
         guard answer.isFinalOrder else { throw BenchFailure("an order was answered with \(answer.text)") }
       }
-      if done < 0 {
-        native.forget()
-        http = []
-      }
+      if done < 0 { times = ([], []) }
     }
-    return (native.final, http)
+    return times
   }
 
   private func rate(_ address: Address, _ pid: Int32, _ instrument: InstrumentRecord) async throws -> HTTPRate {
@@ -188,10 +184,9 @@ struct HTTPRun {
   }
 
   private func nativeRate(_ report: inout HTTPReport) async throws -> UInt64 {
-    let plan = ReplicatePlan(
-      nodes: 3, seconds: options.seconds, warmUp: options.warmUp, window: ReplicatePlan.underWay / 3, reads: 0,
-      measuresLatency: false, drains: false, seed: options.seed)
-    let result = try await ReplicateRun(plan: plan, cluster: cluster, watch: watch).run()
+    var plan = try BenchCommand.Replicate.parse(["--workload", "paired", "--no-latency", "--no-drain"])
+    (plan.seconds, plan.warmUp, plan.seed) = (options.seconds, options.warmUp, options.seed)
+    let result = try await ReplicateRun(plan: plan, cluster: cluster).run()
     report.failures += result.failures
     report.followedTables = result.runs[0].tables
     return UInt64(result.runs[0].ordersPerSecond)

@@ -1,4 +1,5 @@
 import Load
+import Measuring
 import RialtoClient
 import Workloads
 
@@ -41,21 +42,16 @@ struct HTTPReport: BenchReport, Sendable {
   }
 
   var goals: [BenchGoal] {
-    [
-      rate.map {
-        BenchGoal(
-          name: "ns an order at the full rate", limit: UInt64(1_000_000_000 / Self.ordersPerSecondMin),
-          value: UInt64(1_000_000_000 / max(1, $0.perSecond)))
-      },
-      addedMicroseconds.map { BenchGoal(name: "µs more than the native protocol (p50)", limit: 300, value: $0) },
-      costPerMille.map { BenchGoal(name: "cost of followers, per mille", limit: 100, value: $0) },
-    ].compactMap { $0 }
+    let nanoseconds = rate.map { UInt64(1_000_000_000 / max(1, $0.perSecond)) }
+    return goal("ns an order at the full rate", limit: UInt64(1_000_000_000 / Self.ordersPerSecondMin), nanoseconds)
+      + goal("µs more than the native protocol (p50)", limit: 300, addedMicroseconds)
+      + goal("cost of followers, per mille", limit: 100, costPerMille)
   }
 
   static func describe(_ fields: inout Fields<Self>) {
     fields.group("latency", "One order at a time, until it is final", of: { $0.latency == nil ? nil : $0 }) { fields in
       func add(_ key: String, _ label: String, _ permille: Int, times: @escaping (Self) -> [UInt64]?) {
-        fields.add(key, label, .us) { times($0).map { $0.percentile(permille: permille) / 1_000 } }
+        fields.add(key, label, .us) { times($0)?.percentile(permille: permille).map { $0 / 1_000 } }
       }
       add("native_p50_us", "native protocol, p50", 500) { $0.latency?.native }
       add("native_p99_us", "native protocol, p99", 990) { $0.latency?.native }

@@ -1,8 +1,8 @@
 import ArgumentParser
 import Commands
 import Flow
-import Foundation
 import Load
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
@@ -62,8 +62,8 @@ extension BenchCommand {
       help: ArgumentHelp("Leave a part out: lease, decided or storm; once for each.", valueName: "part"))
     var skipped: [JoinPart] = []
     @Option(help: "Seed of the flow and of the storm.") var seed: UInt64 = 1
-    @Option(help: BenchCluster.directoryHelp) var dir: String?
-    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @Option(help: .directory) var dir: String?
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     func validate() throws {
@@ -76,56 +76,64 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        try await BenchCluster.run(nodes: nodes, seed: seed, directory: dir) { cluster, watch in
-          try await JoinRun(plan: self, cluster: cluster, watch: watch).run()
-        }
+        try await Experiment(nodes: nodes, seed: seed, directory: dir).run(measure)
       }
+    }
+
+    private func measure(_ cluster: BenchCluster) async throws -> JoinReport {
+      var report = JoinReport(plan: self)
+      try await cluster.settle()
+      let instrument = try await cluster.instrument().dot
+      try await cluster.askAll { try await fill(cluster, instrument, $0) }
+      report.entriesHeld = try await cluster.status(cluster.names[0])?.entries ?? 0
+      Output.note("\(report.entriesHeld.grouped) entries; \(rate) orders a second from here on")
+      let load = try await cluster.trade(rate, through: JoinRun.traders, seed: seed, awaited: .accepted) { load in
+        try await JoinRun(plan: self, cluster: cluster, load: load).measure(&report)
+        report.tablesBehind = try await cluster.statuses().map(\.auditLag).max()
+      }
+      report.mishaps = try await cluster.disagreement()
+      (report.orders, report.unanswered) = load.counts
+      return report
+    }
+
+    /// Operations a second while the log is filled: fast, and not so fast that much more is written than asked for.
+    private static let fillPerSecond = 20_000
+
+    private func fill(_ cluster: BenchCluster, _ instrument: Dot, _ clients: [RialtoClient]) async throws {
+      var settings = FlowDriver.Settings(instrument: instrument, account: BenchCluster.account)
+      settings.ratePerSecond = Self.fillPerSecond
+      let nodes = zip(cluster.names, clients).map {
+        FlowNode(name: $0, account: BenchCluster.account, client: $1)
+      }
+      let driver = FlowDriver(nodes: nodes, settings: settings)
+      let flow = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(firstID: 1, mix: .basic))
+      let filling = Task { await driver.run(FlowSource(flow)) }
+      defer { driver.stop() }
+      let seconds = BenchCluster.patienceSeconds + entries / 1_000
+      try await wait(for: "\(entries) entries", seconds: seconds, everyMilliseconds: 50) {
+        UInt64(entries) <= (try await cluster.status(cluster.names[0])?.entries ?? 0)
+      }
+      driver.stop()
+      _ = await filling.value
+      try await wait(for: "all entries final") { try await cluster.all { status, _ in status.tentative == 0 } }
     }
   }
 }
 
 /// Joins on a cluster that runs.
 struct JoinRun: Sendable {
-  /// Operations a second while the log is filled: fast, and not so fast that much more is written than asked for.
-  static let fillPerSecond = 20_000
-  /// Before the next one joins, so that everybody grants the mutex again.
-  static let settleMilliseconds = 2_500
   /// After somebody has joined or died, so that a pause that follows is seen.
   static let aftermathMilliseconds = 1_000
   static let pollMilliseconds = 20
   /// The flow goes to these; the storm leaves them alone.
-  static let tradingNodes = 3
+  static let traders = ClusterDirectory.names(3)
 
   let plan: BenchCommand.Join
-  let cluster: LocalCluster
-  let watch: ClusterWatch
-  let load = SteadyLoad()
+  let cluster: BenchCluster
+  let load: SteadyLoad
 
-  func run() async throws -> JoinReport {
-    var report = JoinReport(plan: plan)
-    try await settle()
-    let record = try await cluster.instrument()
-    let clients = try await cluster.connectAll(account: BenchCluster.account)
-    report.entriesHeld = try await fill(record.dot, clients)
-    for client in clients { await client.close() }
-    Output.note("\(report.entriesHeld.grouped) entries; \(plan.rate) orders a second from here on")
-    try await load.start(
-      cluster.names.prefix(Self.tradingNodes).map(cluster.address), record.dot, plan.rate, seed: plan.seed)
-    do {
-      try await measure(&report)
-    } catch {
-      await load.stop()
-      throw error
-    }
-    report.tablesBehind = try await watch.statuses(cluster.names).map(\.status.auditLag).max()
-    await load.stop()
-    report.mishaps = try await watch.disagreement()
-    (report.orders, report.unanswered) = load.counts
-    return report
-  }
-
-  private func measure(_ report: inout JoinReport) async throws {
-    try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
+  func measure(_ report: inout JoinReport) async throws {
+    try await Task.sleep(for: BenchCluster.settleTime)
     for number in 1...plan.rounds {
       let round = try await join("j\(number)")
       report.rounds.append(round)
@@ -134,56 +142,22 @@ struct JoinRun: Sendable {
     }
     if !plan.skipped.contains(.lease) { try await dieWithLease(&report) }
     if !plan.skipped.contains(.decided) { try await dieDecided(&report) }
-    if !plan.skipped.contains(.storm) { try await JoinStorm(self).run(&report) }
-  }
-
-  func settle() async throws {
-    try await watch.waitForMembers()
-    try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
-  }
-
-  /// - Returns: entries that a node holds then.
-  private func fill(_ instrument: Dot, _ clients: [RialtoClient]) async throws -> UInt64 {
-    var settings = FlowDriver.Settings(instrument: instrument, account: BenchCluster.account)
-    settings.ratePerSecond = Self.fillPerSecond
-    let nodes = zip(cluster.names, clients).map {
-      FlowNode(name: $0, account: BenchCluster.account, client: $1)
-    }
-    let driver = FlowDriver(nodes: nodes, settings: settings)
-    let flow = RandomFlow(seed: plan.seed, configuration: RandomFlow.Configuration(firstID: 1, mix: .basic))
-    let filling = Task { await driver.run(FlowSource(flow)) }
-    defer { driver.stop() }
-    let seconds = BenchCluster.patienceSeconds + plan.entries / 1_000
-    try await BenchCluster.wait(for: "\(plan.entries) entries", seconds: seconds, everyMilliseconds: 50) {
-      UInt64(plan.entries) <= (try await watch.status(cluster.names[0])?.entries ?? 0)
-    }
-    driver.stop()
-    _ = await filling.value
-    try await BenchCluster.wait(for: "all entries final") {
-      let found = try await watch.statuses(cluster.names)
-      return found.count == cluster.names.count && found.allSatisfy { $0.status.tentative == 0 }
-    }
-    return try await watch.status(cluster.names[0])?.entries ?? 0
+    if !plan.skipped.contains(.storm) { try await storm(&report) }
   }
 
   // MARK: Joining
 
-  /// Starts a node and waits until it is a member.
+  /// Starts a node and waits until it is a member by its own record.
   /// - Returns: microseconds from the start of its process.
   func start(_ name: String) async throws -> UInt64 {
     let start = Timing.wallMicroseconds()
-    try await cluster.add(name)
-    return try await member(name, since: start) - start
-  }
-
-  /// When, by its own record, a node has become a member; waits for it.
-  func member(_ name: String, since start: UInt64) async throws -> UInt64 {
+    try await cluster.nodes.add(name)
     var joined: UInt64?
-    try await BenchCluster.wait(for: "\(name) a member", everyMilliseconds: Self.pollMilliseconds) {
-      joined = try await watch.status(name)?.events.first { $0.kind == .joined && $0.at >= start }?.at
+    try await wait(for: "\(name) a member", everyMilliseconds: Self.pollMilliseconds) {
+      joined = try await cluster.status(name)?.events.first { $0.kind == .joined && $0.at >= start }?.at
       return joined != nil
     }
-    return joined ?? start
+    return (joined ?? start) - start
   }
 
   private func join(_ name: String) async throws -> JoinReport.Round {
@@ -197,19 +171,16 @@ struct JoinRun: Sendable {
 
   func leave(_ name: String) async throws {
     // A node that cannot be let go is a member still; the wait below says that it is not gone.
-    _ = try await LeaveRequest.leave(try await cluster.connect(name, account: AccountID(1)))
-    try await BenchCluster.wait(for: "\(name) gone", everyMilliseconds: Self.pollMilliseconds) {
-      cluster.process(name)?.isRunning != true
-    }
-    await watch.forget(name)
-    try cluster.forget(name)
-    try await settle()
+    _ = try await LeaveRequest.leave(try await cluster.nodes.connect(name, account: BenchCluster.account))
+    try await cluster.waitForEnd(of: name)
+    try cluster.nodes.forget(name)
+    try await cluster.settle()
   }
 
   /// The longest pause of finality that one of the trading nodes has seen since `start`; 0 if there was none.
   func pause(since start: UInt64) async throws -> UInt64 {
-    let statuses = try await watch.statuses(Array(cluster.names.prefix(Self.tradingNodes)))
-    return statuses.flatMap(\.status.pauses).filter { $0.from + $0.microseconds >= start }.map(\.microseconds).max()
+    let statuses = try await cluster.statuses(Self.traders)
+    return statuses.flatMap(\.pauses).filter { $0.from + $0.microseconds >= start }.map(\.microseconds).max()
       ?? 0
   }
 
@@ -219,28 +190,26 @@ struct JoinRun: Sendable {
   /// - Returns: when it was found dead.
   func startDying(_ name: String, at point: DeathPoint) async throws -> UInt64 {
     do {
-      try await cluster.add(name, further: ["--die-at", point.rawValue])
+      try await cluster.nodes.add(name, further: ["--die-at", point.rawValue])
     } catch is CommandError {
       // It may be dead before it is seen to listen.
       try Task.checkCancellation()
     }
-    try await BenchCluster.wait(for: "\(name) dead", everyMilliseconds: 2) {
-      cluster.process(name)?.isRunning != true
-    }
+    try await cluster.waitForEnd(of: name)
     let died = Timing.wallMicroseconds()
-    guard let process = cluster.process(name), process.wasKilled else {
-      let said = cluster.directory.node(name).logTail(lines: 5).joined(separator: "; ")
+    guard let process = cluster.nodes.process(name), process.wasKilled else {
+      let said = cluster.nodes.directory.node(name).logTail(lines: 5).joined(separator: "; ")
       throw BenchFailure("\(name), which should have killed itself, ended in another way: \(said)")
     }
-    try cluster.forget(name)
+    try cluster.nodes.forget(name)
     return died
   }
 
   private func dieWithLease(_ report: inout JoinReport) async throws {
     Output.note("a joiner dies with the mutex")
     _ = try await startDying("lease", at: .lease)
-    let members = try await watch.statuses(cluster.names)
-    report.leaseWasHeld = members.contains { $0.status.joinMutex.holder != nil }
+    let members = try await cluster.statuses()
+    report.leaseWasHeld = members.contains { $0.joinMutex.holder != nil }
     report.nextJoinedMicroseconds = try await start("next")
     Output.note("the next one was a member after \((report.nextJoinedMicroseconds ?? 0) / 1_000) ms")
     try await leave("next")
@@ -253,19 +222,19 @@ struct JoinRun: Sendable {
     // The joiner knew that it was a member, so another node knows too, or soon will.
     let names = cluster.names
     var sealed: UInt64 = 0
-    try await BenchCluster.wait(for: "the others without it", everyMilliseconds: Self.pollMilliseconds) {
-      let found = try await watch.statuses(names)
-      let removals = found.compactMap { _, status in status.events.last { $0.kind == .removed }?.at }
+    try await wait(for: "the others without it", everyMilliseconds: Self.pollMilliseconds) {
+      let found = try await cluster.statuses()
+      let removals = found.compactMap { status in status.events.last { $0.kind == .removed }?.at }
         .filter { $0 >= started }
       sealed = removals.max() ?? 0
       // A node that skips the view with the joiner records no removal.
       return !removals.isEmpty && found.count == names.count
-        && found.allSatisfy { $0.status.members.count == names.count && $0.status.view == found[0].status.view }
+        && found.allSatisfy { $0.members.count == names.count && $0.view == found[0].view }
     }
     report.sealedMicroseconds = max(sealed, died) - died
     try await Task.sleep(for: .milliseconds(Self.aftermathMilliseconds))
     report.decidedPauseMicroseconds = try await pause(since: died - min(died, 500_000))
     Output.note("finality stood still for \((report.decidedPauseMicroseconds ?? 0) / 1_000) ms")
-    try await settle()
+    try await cluster.settle()
   }
 }

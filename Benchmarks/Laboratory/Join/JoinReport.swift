@@ -1,4 +1,4 @@
-import Load
+import Measuring
 import RialtoClient
 import Workloads
 
@@ -85,17 +85,9 @@ struct JoinReport: BenchReport, Sendable {
   }
 
   var goals: [BenchGoal] {
-    var goals = [
-      BenchGoal(name: "joined_ms_median", limit: 1_000, value: joined.median),
-      BenchGoal(name: "accepted_ms_max", limit: 100, value: accepted),
-    ]
-    if let delay {
-      goals.append(BenchGoal(name: "lease, delay_ms", limit: 2_000, value: delay))
-    }
-    if let pause = decidedPauseMicroseconds {
-      goals.append(BenchGoal(name: "decided, pause_ms", limit: 1_000, value: pause / 1_000))
-    }
-    return goals
+    goal("joined_ms_median", limit: 1_000, joined.median) + goal("accepted_ms_max", limit: 100, accepted)
+      + goal("lease, delay_ms", limit: 2_000, delay)
+      + goal("decided, pause_ms", limit: 1_000, decidedPauseMicroseconds.map { $0 / 1_000 })
   }
 
   var failures: [String] {
@@ -166,8 +158,6 @@ struct JoinReport: BenchReport, Sendable {
     }
     fields.add("orders", "orders") { $0.orders }
     fields.add("unanswered", "refused or not answered") { $0.unanswered }
-    fields.addGoals()
-    fields.addFailures()
-    fields.addGood()
+    fields.addVerdict()
   }
 }

@@ -1,10 +1,8 @@
 import ArgumentParser
 import Commands
-import Foundation
 import Load
+import Measuring
 import PeerSystems
-import Primitives
-import RialtoClient
 
 extension BenchCommand {
   enum LatencyPeer: String, CaseIterable, ExpressibleByArgument, Sendable {
@@ -48,11 +46,11 @@ extension BenchCommand {
       name: .customLong("skip"), help: ArgumentHelp("Leave a peer out: nats or etcd; once for each.", valueName: "peer")
     )
     var skipped: [LatencyPeer] = []
-    @Option(help: BenchCluster.peersHelp) var peers: String?
+    @Option(help: .peers) var peers: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
-    @Option(help: BenchCluster.directoryHelp) var dir: String?
-    @Flag(help: BenchCluster.secureHelp) var secure = false
-    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @Option(help: .directory) var dir: String?
+    @Flag(help: .secure) var secure = false
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     func validate() throws {
@@ -63,75 +61,55 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed, isStrict: strict) {
-        let systems = try LatencyPeer.allCases.filter { !skipped.contains($0) }.map { peer in
+        let systems: [Peer] = try LatencyPeer.allCases.filter { !skipped.contains($0) }.map { peer in
           let kind: PeerKind = peer == .nats ? .natsSynced : .etcd
-          return (
-            peer.rawValue, try kind.system(programs: peers, directory: "\(dir ?? BenchCluster.temporary)/\(peer)")
-          )
+          return (peer.rawValue, try kind.system(programs: peers, directory: "\(dir ?? Scratch.temporary)/\(peer)"))
         }
-        return try await BenchCluster.run(
-          nodes: 3, seed: seed, directory: dir, logLevel: "warning", isSecure: secure,
-          stopOthers: { for (_, system) in systems { system.stop() } },
-          work: { try await LatencyRun(plan: self, cluster: $0, watch: $1, peers: systems).run() })
+        let experiment = Experiment(
+          seed: seed, directory: dir, logLevel: "warning", isSecure: secure, peers: systems.map { $0.system })
+        return try await experiment.run { try await measure($0, systems) }
       }
     }
-  }
-}
 
-/// One order at a time, and one value at a time, in turn.
-struct LatencyRun {
-  static let valueBytes = 100
-  /// Pings in a block.
-  static let pings = 20
+    private typealias Peer = (name: String, system: any PeerServers & PeerSystem)
+    private static let pingsPerBlock = 20
 
-  let plan: BenchCommand.Latency
-  let cluster: LocalCluster
-  let watch: ClusterWatch
-  let peers: [(name: String, system: any PeerSystem)]
-
-  func run() async throws -> OrderLatencyReport {
-    for (name, system) in peers {
-      Output.note("starting \(name)")
-      try await system.start()
-    }
-    let probe = try SyncProbe(directory: cluster.directory.path)
-    let inPlace = try SyncProbe(directory: cluster.directory.path, .overwriting)
-    let trader = try await cluster.singleOrders(seed: plan.seed)
-    let value = [UInt8](repeating: 0x61, count: Self.valueBytes)
-    Output.note("warming up: \(plan.warmUp) each")
-    try await trader.trade(plan.warmUp)
-    for (_, system) in peers { try await Timing.repeated(plan.warmUp) { try system.write(value) } }
-    trader.forget()
-
-    var report = OrderLatencyReport(plan: plan)
-    report.peers = peers.map {
-      OrderLatencyReport.Peer(name: $0.name, title: $0.system.title, client: $0.system.clientTitle)
-    }
-    var left = plan.orders
-    var nextNote = ContinuousClock.now + .seconds(5)
-    while left > 0 {
-      let count = min(plan.block, left)
-      left -= count
-      report.sync += try await Timing.repeated(count) { try probe.write() }
-      report.syncInPlace += try await Timing.repeated(count) { try inPlace.write() }
-      try await trader.trade(count)
-      try await trader.ping(Self.pings)
-      _ = try await watch.statuses(cluster.names)
-      for (index, peer) in peers.enumerated() {
-        report.peers[index].writes += try await Timing.repeated(count) { try peer.system.write(value) }
-        report.peers[index].pings += try await Timing.repeated(Self.pings) { try peer.system.ping() }
+    /// One order at a time, and one value at a time, in turns.
+    private func measure(_ cluster: BenchCluster, _ peers: [Peer]) async throws -> OrderLatencyReport {
+      var report = OrderLatencyReport(plan: self)
+      for (name, system) in peers {
+        Output.note("starting \(name)")
+        try await system.start()
+        report.peers.append(.init(name: name, title: system.title, client: system.clientTitle))
       }
-      if ContinuousClock.now >= nextNote {
+      let probe = try SyncProbe(directory: cluster.nodes.directory.path)
+      let inPlace = try SyncProbe(directory: cluster.nodes.directory.path, .overwriting)
+      let trader = try await cluster.singleOrders(seed: seed)
+      Output.note("warming up: \(warmUp) each")
+      try await trader.trade(warmUp)
+      for (_, system) in peers { try await Timing.repeated(warmUp) { try system.write(PeerServers.value) } }
+      var nextNote = ContinuousClock.now + .seconds(5)
+      for done in stride(from: 0, to: orders, by: block) {
+        let count = min(block, orders - done)
+        report.sync += try await Timing.repeated(count) { try probe.write() }
+        report.syncInPlace += try await Timing.repeated(count) { try inPlace.write() }
+        let times = try await trader.trade(count)
+        report.accepted += times.map(\.accepted)
+        report.final += times.map(\.final)
+        report.pings += try await Timing.repeated(Self.pingsPerBlock) { try trader.ping() }
+        try await cluster.statuses()
+        for (index, peer) in peers.enumerated() {
+          report.peers[index].writes += try await Timing.repeated(count) { try peer.system.write(PeerServers.value) }
+          report.peers[index].pings += try await Timing.repeated(Self.pingsPerBlock) { try peer.system.ping() }
+        }
+        guard ContinuousClock.now >= nextNote else { continue }
         nextNote += .seconds(5)
-        Output.note("\((plan.orders - left).grouped) of \(plan.orders.grouped)")
+        Output.note("\((done + count).grouped) of \(orders.grouped)")
       }
+      report.commits = try await cluster.statuses().map(\.fsyncP50Microseconds)
+      report.tablesBehind = cluster.tablesBehind
+      report.failures = try await cluster.disagreement()
+      return report
     }
-    report.accepted = trader.accepted
-    report.final = trader.final
-    report.pings = trader.pings
-    report.commits = try await watch.statuses(cluster.names).map(\.status.fsyncP50Microseconds)
-    report.tablesBehind = await watch.tablesBehind
-    report.failures = try await watch.disagreement()
-    return report
   }
 }

@@ -1,3 +1,4 @@
+import Measuring
 import RialtoClient
 import Workloads
 
@@ -25,26 +26,19 @@ struct OrderLatencyReport: BenchReport, Sendable {
 
   var workload: Workload { .limitOrders("one at a time", behind: tablesBehind) }
 
-  private static func p50(_ values: [UInt64]) -> UInt64 { values.percentile(permille: 500) / 1_000 }
-  private static func p99(_ values: [UInt64]) -> UInt64 { values.percentile(permille: 990) / 1_000 }
+  private static func p50(_ values: [UInt64]) -> UInt64 { values.median / 1_000 }
+  private static func p99(_ values: [UInt64]) -> UInt64 { (values.percentile(permille: 990) ?? 0) / 1_000 }
   /// In hundredths.
   private static func ratio(_ value: UInt64, _ unit: UInt64) -> UInt64 { value * 100 / max(1, unit) }
 
   var goals: [BenchGoal] {
-    var goals = [
-      BenchGoal(name: "final_p50_us", limit: 400, value: Self.p50(final)),
-      BenchGoal(name: "final_p99_us", limit: 1_500, value: Self.p99(final)),
-    ]
-    for peer in peers {
-      goals.append(
-        BenchGoal(name: "final_p50_us, \(peer.name)'s", limit: Self.p50(peer.writes), value: Self.p50(final)))
-      goals.append(
-        BenchGoal(name: "final_p99_us, \(peer.name)'s", limit: Self.p99(peer.writes), value: Self.p99(final)))
+    let (p50, p99) = (Self.p50(final), Self.p99(final))
+    let ahead = peers.flatMap { peer in
+      goal("final_p50_us, \(peer.name)'s", limit: Self.p50(peer.writes), p50)
+        + goal("final_p99_us, \(peer.name)'s", limit: Self.p99(peer.writes), p99)
     }
-    if let commit = commits.first, !syncInPlace.isEmpty {
-      goals.append(BenchGoal(name: "author_commit_p50_us", limit: Self.p50(syncInPlace) * 12 / 10, value: commit))
-    }
-    return goals
+    return goal("final_p50_us", limit: 400, p50) + goal("final_p99_us", limit: 1_500, p99) + ahead
+      + goal("author_commit_p50_us", limit: Self.p50(syncInPlace) * 12 / 10, commits.first)
   }
 
   static func describe(_ fields: inout Fields<Self>) {
@@ -76,9 +70,7 @@ struct OrderLatencyReport: BenchReport, Sendable {
     systems.show("title", "system", .text)
     systems.show("client", "client", .text)
     fields.parts.append(systems)
-    fields.addGoals()
-    fields.addFailures()
-    fields.addGood()
+    fields.addVerdict()
   }
 
   private static func describePeer(_ fields: inout Fields<(all: Self, peer: Peer)>) {

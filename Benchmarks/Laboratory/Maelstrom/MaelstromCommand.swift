@@ -33,6 +33,6 @@ struct MaelstromCommand: ParsableCommand {
     signal(SIGPIPE, SIG_IGN)
     let node = MaelstromNode(configuration: gossip.configuration, seed: seed)
     var loop = MaelstromLoop(node: node, write: Output.verbatim)
-    do { try loop.run() } catch { throw CommandError(error.description) }
+    try loop.run()
   }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Commands
-import Foundation
 import Load
+import Measuring
 import OrderBook
 import PeerSystems
 import Primitives
@@ -68,15 +68,13 @@ extension BenchCommand {
 
     @Option(help: "Nodes.") var nodes = 3
     @Option(help: "The orders.") var workload = LoadFlow.market
-    @Option(help: BenchCluster.programHelp) var program: String?
+    @Option(help: .program) var program: String?
     @Option(help: "How long each run is measured.") var seconds = 30
     @Option(help: "Seconds of load before that, which do not count.") var warmUp = 3
     @Option(help: "Orders a second to all nodes together.") var rate: Int?
     @Option(
-      help: """
-        Orders a node that are not final everywhere, at most, without a rate. (default: \
-        \(ReplicatePlan.underWay) among all nodes)
-        """)
+      help:
+        "Orders a node that are not final everywhere, at most, without a rate. (default: \(underWay) among all nodes)")
     var window: Int?
     @Option(help: "Final books a second that are asked for meanwhile, of all nodes in turn.") var reads = 0
     @Flag(help: "Look for the highest rate within the limit.") var search = false
@@ -89,12 +87,18 @@ extension BenchCommand {
       help: ArgumentHelp(
         "Another system beside it: nats, nats-synced, redis or etcd; once for each.", valueName: "system"))
     var beside: [PeerKind] = []
-    @Option(help: BenchCluster.peersHelp) var peers: String?
-    @Flag(help: BenchCluster.secureHelp) var secure = false
+    @Option(help: .peers) var peers: String?
+    @Flag(help: .secure) var secure = false
     @Option(help: "Peers that a batch is pushed to.") var fanout = 3
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
-    @Option(help: BenchCluster.directoryHelp) var dir: String?
+    @Option(help: .directory) var dir: String?
     @OptionGroup var output: BenchOutput
+
+    /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes
+    /// share a machine, the later each of them is, and peers request late batches again.
+    private static let underWay = 98_304
+
+    var windowOfNode: Int { window ?? max(512, Self.underWay / nodes) }
 
     func validate() throws {
       try require("--nodes", nodes, in: 1...32)
@@ -109,32 +113,25 @@ extension BenchCommand {
       guard !searchTables || !search && rate == nil && beside.isEmpty else {
         throw ValidationError("--search-tables runs alone: leave --rate, --search and --peer out.")
       }
-      try BenchCluster.require(program: program, "--program")
+      try require(program: program, "--program")
       try require("--limit-ms", limitMs, in: 1...10_000)
     }
 
     func run() async throws {
       try await output.report(seed: seed) {
-        let plan = ReplicatePlan(
-          nodes: nodes, seconds: seconds, warmUp: warmUp, rate: rate,
-          window: window ?? max(512, ReplicatePlan.underWay / nodes), reads: reads,
-          searchMilliseconds: search ? limitMs : nil, measuresLatency: !noLatency, drains: !noDrain, seed: seed,
-          flow: workload, searchesTables: searchTables)
         let systems = try beside.map {
-          ($0.rawValue, try $0.system(programs: peers, directory: directory(of: $0.rawValue)))
+          ($0.rawValue, try $0.system(programs: peers, directory: "\(dir ?? Scratch.temporary)-\($0.rawValue)"))
         }
-        var report = try await BenchCluster.run(
+        let experiment = Experiment(
           nodes: nodes, fanout: fanout, seed: seed, directory: dir, isSecure: secure, hasGateways: workload != .paired,
-          program: program
-        ) { cluster, watch in
-          try await ReplicateRun(plan: plan, cluster: cluster, watch: watch).run()
-        }
+          program: program)
+        var report = try await experiment.run { try await ReplicateRun(plan: self, cluster: $0).run() }
         let encodedBytes = report.bytesPerCopy
         for (name, system) in systems {
           Output.note("measuring \(name)")
           do {
-            report.peers.append(try await measure(name, system, encodedBytes: encodedBytes))
-          } catch let error as PeerError {
+            report.peers.append(try await experiment.run(system) { try await measure(name, system, encodedBytes) })
+          } catch let error as BenchError {
             report.failures.append("\(name): \(error)")
           }
         }
@@ -142,20 +139,11 @@ extension BenchCommand {
       }
     }
 
-    private func measure(_ name: String, _ system: any PeerSystem, encodedBytes: Int) async throws -> PeerRate {
-      try await BenchCluster.cleaningUp {
-        guard let rate, let steady = system as? any SteadyPeer else {
-          return try await PeerRate.measure(name, system, seconds: Double(seconds), encodedBytes: encodedBytes)
-        }
-        return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds)
-      } finally: {
-        system.stop()
-        if dir == nil { try? FileManager.default.removeItem(atPath: directory(of: name)) }
+    private func measure(_ name: String, _ system: any PeerSystem, _ encodedBytes: Int) async throws -> PeerRate {
+      guard let rate, let steady = system as? any SteadyPeer else {
+        return try await PeerRate.measure(name, system, seconds: Double(seconds), encodedBytes: encodedBytes)
       }
-    }
-
-    private func directory(of peer: String) -> String {
-      (dir ?? BenchCluster.temporary) + "-" + peer
+      return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds)
     }
   }
 
@@ -179,8 +167,7 @@ extension BenchCommand {
         to.addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
         symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
         warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed)
-      let outcome = try load.run(Output.result)
-      Output.result(outcome.words)
+      try BenchChild.print(result: load.run(Output.result))
       // Stay alive until the parent has read this process's CPU time.
       while readLine() != nil {}
     }

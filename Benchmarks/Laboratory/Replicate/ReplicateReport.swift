@@ -5,15 +5,6 @@ import Workloads
 
 /// The result of `bench replicate`.
 struct ReplicateReport: BenchReport, Sendable {
-  /// Microseconds.
-  struct Latency: Hashable, Sendable {
-    var count: Int
-    var p50: UInt64
-    var p99: UInt64
-    var p999: UInt64
-    var max: UInt64
-  }
-
   /// The nodes' own counts, from before the first order until all were final.
   struct Counts: Hashable, Sendable {
     /// At one node: orders, and the fills that nodes publish.
@@ -37,22 +28,7 @@ struct ReplicateReport: BenchReport, Sendable {
     /// A step of a search, which may miss its rate.
     var isTrial = false
     var microseconds: UInt64 = 0
-    /// Final everywhere while it was measured.
-    var orders = 0
-    /// From the first to the last, also while it was not measured.
-    var accepted = 0
-    var refused = 0
-    var lost = 0
-    var sent = 0
-    var cancels = 0
-    var amends = 0
-    var tooLate = 0
-    var rejected = 0
-    /// Latencies of the orders that were due during the measurement; nil if there were none.
-    var acceptance: Latency?
-    var finality: Latency?
-    var read: Latency?
-    var readsFailed = 0
+    var load = ReplicateLedger.Outcome()
     var cpuMicroseconds: UInt64 = 0
     var loadCPUMicroseconds: UInt64 = 0
     var diskBytes: UInt64 = 0
@@ -73,14 +49,14 @@ struct ReplicateReport: BenchReport, Sendable {
     var drainMicroseconds: UInt64 = 0
     var drainNanosecondsPerEntry: UInt64 = 0
 
-    var ordersPerSecond: Int { microseconds == 0 ? 0 : orders * 1_000_000 / Int(microseconds) }
+    var ordersPerSecond: Int { microseconds == 0 ? 0 : load.finals * 1_000_000 / Int(microseconds) }
     /// Divides a count of the measured time by its orders; nil if nothing became final.
-    func perOrder(_ value: UInt64) -> UInt64? { orders == 0 ? nil : value / UInt64(orders) }
+    func perOrder(_ value: UInt64) -> UInt64? { load.finals == 0 ? nil : value / UInt64(load.finals) }
     var cpuNanosecondsPerOrder: UInt64? { perOrder(cpuMicroseconds * 1_000) }
-    var wireBytesPerOrder: UInt64? { accepted == 0 ? nil : counts.map { $0.wireBytes / UInt64(accepted) } }
+    var wireBytesPerOrder: UInt64? { load.accepted == 0 ? nil : counts.map { $0.wireBytes / UInt64(load.accepted) } }
     /// At one node.
     var journalBytesPerOrder: UInt64? {
-      accepted == 0 ? nil : journalBytes.map { $0 / UInt64(accepted * max(1, auditLag.count)) }
+      load.accepted == 0 ? nil : journalBytes.map { $0 / UInt64(load.accepted * max(1, auditLag.count)) }
     }
     var reapplicationsPerThousand: UInt64? {
       counts.flatMap { $0.entries == 0 ? nil : $0.undone * 1_000 / ($0.entries * UInt64(max(1, auditLag.count))) }
@@ -94,7 +70,9 @@ struct ReplicateReport: BenchReport, Sendable {
     }
 
     /// By the same measure as other systems.
-    var reachesRate: Bool { lost == 0 && refused == 0 && PeerSteadyRate.reaches(rate, perSecond: ordersPerSecond) }
+    var reachesRate: Bool {
+      load.lost == 0 && load.refused == 0 && PeerSteadyRate.reaches(rate, perSecond: ordersPerSecond)
+    }
     var keepsTables: Bool { reachesRate && samples.tablesBehindMillisecondsMax ?? .max <= Self.tablesMillisecondsMax }
 
     var title: String { rate == 0 ? "at the peak" : "at \(rate.grouped) orders a second" }
@@ -102,26 +80,27 @@ struct ReplicateReport: BenchReport, Sendable {
     /// Whether less became final than the rate says. One order more or less may be under way at either end.
     var missesRate: Bool {
       let wanted = rate * Int(microseconds) / 1_000_000
-      return (orders + 1) * 100 < wanted * (100 - Self.missedPercentMax)
+      return (load.finals + 1) * 100 < wanted * (100 - Self.missedPercentMax)
     }
 
     var failures: [String] {
       var failures: [String] = []
-      if orders == 0 {
+      if load.finals == 0 {
         failures.append("nothing became final during the measurement")
       } else if missesRate, !isTrial {
         failures.append(
           "only \(ordersPerSecond.grouped) orders a second became final, over \(Self.missedPercentMax) % less")
       }
-      if refused > 0 { failures.append("refused: \(refused.counted("order"))") }
-      if rejected * 1_000 > sent * Self.rejectedPermilleMax {
-        failures.append("rejected by the book: \(rejected.counted("order")) of \(sent.grouped)")
+      if load.refused > 0 { failures.append("refused: \(load.refused.counted("order"))") }
+      if load.rejected * 1_000 > load.sent * Self.rejectedPermilleMax {
+        failures.append("rejected by the book: \(load.rejected.counted("order")) of \(load.sent.grouped)")
       }
-      if lost > 0 {
+      if load.lost > 0 {
         let seconds = ReplicateLedger.patienceMicroseconds / 1_000_000
-        failures.append("not final \(seconds) s after the end, and counted as \(seconds) s: \(lost.counted("order"))")
+        failures.append(
+          "not final \(seconds) s after the end, and counted as \(seconds) s: \(load.lost.counted("order"))")
       }
-      if readsFailed > 0 { failures.append("refused or not answered: \(readsFailed.counted("read"))") }
+      if load.readsFailed > 0 { failures.append("refused or not answered: \(load.readsFailed.counted("read"))") }
       if !sealed.isEmpty {
         failures.append(
           "sealed meanwhile: \(sealed.joined(separator: ", ")); the last orders there may count as final before they "
@@ -133,7 +112,7 @@ struct ReplicateReport: BenchReport, Sendable {
     }
   }
 
-  let plan: ReplicatePlan
+  let plan: BenchCommand.Replicate
   var runs: [Run] = []
   var highestWithinLimit: Int?
   var highestWithTables: Int?
@@ -144,12 +123,12 @@ struct ReplicateReport: BenchReport, Sendable {
 
   /// Names the tables of the first run; each run also reports its own.
   var workload: Workload {
-    guard plan.flow != .paired else { return .paired(tables: runs.first?.tables) }
+    guard plan.workload != .paired else { return .paired(tables: runs.first?.tables) }
     var workload = Workload(
-      plan.flow == .funded ? "funded random flow" : "random flow",
-      accounts: plan.flow.accounts(nodes: plan.nodes).count,
+      plan.workload == .funded ? "funded random flow" : "random flow",
+      accounts: plan.workload.accounts(nodes: plan.nodes).count,
       hasClientOrderIDs: true, gateways: plan.nodes, tables: runs.first?.tables)
-    if let run = runs.first { workload.count(cancels: run.cancels, amends: run.amends, of: run.sent) }
+    if let load = runs.first?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }
     return workload
   }
 
@@ -160,62 +139,28 @@ struct ReplicateReport: BenchReport, Sendable {
 
   /// The goals apply to the simplest orders on three nodes only.
   var goals: [BenchGoal] {
-    guard plan.flow == .paired, plan.nodes == 3, plan.reads == 0, let peak = runs.first, peak.rate == 0, peak.orders > 0
+    guard plan.workload == .paired, plan.nodes == 3, plan.reads == 0, let peak = runs.first, peak.rate == 0,
+      peak.load.finals > 0
     else { return [] }
-    var goals: [BenchGoal] = []
-    func add(_ name: String, _ limit: UInt64, _ value: UInt64?) {
-      if let value { goals.append(BenchGoal(name: name, limit: limit, value: value)) }
-    }
-    add("cpu_ns_per_order", 1_600, peak.cpuNanosecondsPerOrder)
-    add("reapplications_per_1000", 500, peak.reapplicationsPerThousand)
-    add("journal_bytes_per_order", 20, peak.journalBytesPerOrder)
-    if plan.measuresLatency {
-      add("final_us_p99 at half the rate", 20_000, runs.last?.finality?.p99)
-    }
-    if let nats = peers.first(where: { $0.name == "nats" }) {
-      // Rialto should reach eight times the rate of NATS JetStream with its default settings.
-      add("nats's writes for 1,000 orders", 125, UInt64(nats.writesPerSecond * 1_000 / max(1, peak.ordersPerSecond)))
-    }
-    return goals
+    let p99 = plan.noLatency ? nil : runs.last?.load.finality.value(permille: 990)
+    // Rialto should reach eight times the rate of NATS JetStream with its default settings.
+    let nats = peers.first { $0.name == "nats" }.map { $0.writesPerSecond * 1_000 / max(1, peak.ordersPerSecond) }
+    return goal("cpu_ns_per_order", limit: 1_600, peak.cpuNanosecondsPerOrder)
+      + goal("reapplications_per_1000", limit: 500, peak.reapplicationsPerThousand)
+      + goal("journal_bytes_per_order", limit: 20, peak.journalBytesPerOrder)
+      + goal("final_us_p99 at half the rate", limit: 20_000, p99)
+      + goal("nats's writes for 1,000 orders", limit: 125, nats.map { UInt64($0) })
   }
 }
 
 extension ReplicateReport.Run {
-  /// Parses `ReplicateLedger.Outcome.words`.
-  /// - Returns: false if they are malformed.
-  mutating func read(_ words: [String]) -> Bool {
-    let numbers = words.compactMap { Int($0) }
-    guard words.count == 25, numbers.count == 25, numbers.allSatisfy({ $0 >= 0 }) else { return false }
-    func latency(_ first: Int) -> ReplicateReport.Latency? {
-      guard numbers[first] > 0 else { return nil }
-      let times = numbers[(first + 1)...].prefix(4).map { UInt64($0) }
-      return .init(count: numbers[first], p50: times[0], p99: times[1], p999: times[2], max: times[3])
-    }
-    orders = numbers[0]
-    accepted = numbers[1]
-    refused = numbers[2]
-    lost = numbers[3]
-    readsFailed = numbers[4]
-    (sent, cancels, amends, tooLate, rejected) = (numbers[5], numbers[6], numbers[7], numbers[8], numbers[9])
-    acceptance = latency(10)
-    finality = latency(15)
-    read = latency(20)
-    return true
-  }
-
-  /// Takes the kernel's counters for the nodes, before and after the measurement.
-  mutating func note(_ before: [ProcessFigures], _ after: [ProcessFigures]) {
-    cpuMicroseconds = zip(before, after).reduce(0) { $0 + $1.1.cpuMicroseconds - $1.0.cpuMicroseconds }
-    diskBytes = zip(before, after).reduce(0) { $0 + $1.1.writtenBytes - $1.0.writtenBytes }
-  }
-
   /// Takes the nodes' statuses before the first order and after the last. Under load they may answer seconds late.
-  mutating func note(_ names: [String], _ before: [ClusterWatch.Answer], _ after: [ClusterWatch.Answer]) {
-    func byName(_ answers: [ClusterWatch.Answer]) -> [String: NodeStatus] {
-      Dictionary(answers.map { ($0.name, $0.status) }, uniquingKeysWith: { $1 })
+  mutating func note(_ names: [String], _ before: [NodeStatus], _ after: [NodeStatus]) {
+    func byName(_ answers: [NodeStatus]) -> [String: NodeStatus] {
+      Dictionary(answers.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
     }
     let (old, new) = (byName(before), byName(after))
-    writersDropped = ClusterWatch.writersDropped(from: before, to: after)
+    writersDropped = BenchCluster.writersDropped(from: before, to: after)
     let members = new.values.max { $0.view < $1.view }?.members ?? []
     sealed = names.filter { name in
       guard let old = old[name], let new = new[name] else { return false }
@@ -265,14 +210,14 @@ extension ReplicateReport {
     fields.add("reached", "rate reached", .yesOrNo, help: "at most 2 % less became final; null at the peak") {
       $0.rate == 0 ? nil : $0.reachesRate
     }
-    fields.detail("accepted", help: "all orders, also before and after the measurement") { $0.accepted }
-    fields.detail("refused") { $0.refused }
-    fields.detail("lost") { $0.lost }
-    for (name, latency) in [("accepted", \Run.acceptance), ("final", \Run.finality)] {
-      fields.add("\(name)_us_p50", "\(name) p50", .usAsMs) { $0[keyPath: latency]?.p50 }
-      fields.add("\(name)_us_p99", "\(name) p99", .usAsMs) { $0[keyPath: latency]?.p99 }
-      fields.add("\(name)_us_p999", "\(name) p99.9", .usAsMs) { $0[keyPath: latency]?.p999 }
-      fields.add("\(name)_us_max", "\(name) max", .usAsMs) { $0[keyPath: latency]?.max }
+    fields.detail("accepted", help: "all orders, also before and after the measurement") { $0.load.accepted }
+    fields.detail("refused") { $0.load.refused }
+    fields.detail("lost") { $0.load.lost }
+    for (name, latency) in [("accepted", \Run.load.acceptance), ("final", \Run.load.finality)] {
+      for (label, permille) in [("p50", 500), ("p99", 990), ("p99.9", 999), ("max", 1_000)] {
+        let key = label.filter { $0 != "." }
+        fields.add("\(name)_us_\(key)", "\(name) \(label)", .usAsMs) { $0[keyPath: latency].value(permille: permille) }
+      }
     }
     fields.add("cpu_percent", "cores, all nodes", .hundredths, help: "of one core, all nodes") {
       $0.cores($0.cpuMicroseconds)
@@ -292,10 +237,10 @@ extension ReplicateReport {
     fields.add("commit_us_p99", "commit p99", .usAsMs, help: "the last 1,000 commits, at the slowest node") {
       $0.commitMicroseconds
     }
-    fields.add("sent", "orders sent, with cancels and amends") { $0.sent }
-    fields.add("cancels", "cancels among them") { $0.cancels }
-    fields.add("too_late", "cancels and amends whose order had ended") { $0.tooLate }
-    fields.add("rejected", "rejected for another reason") { $0.rejected }
+    fields.add("sent", "orders sent, with cancels and amends") { $0.load.sent }
+    fields.add("cancels", "cancels among them") { $0.load.cancels }
+    fields.add("too_late", "cancels and amends whose order had ended") { $0.load.tooLate }
+    fields.add("rejected", "rejected for another reason") { $0.load.rejected }
     fields.add("fills", "fills") { $0.counts?.fills }
     fields.add("entries", "entries: orders and published fills") { $0.counts?.entries }
     let sealed =
@@ -316,9 +261,9 @@ extension ReplicateReport {
     }
     fields.add("drain_us", "catching up", .usAsMs) { $0.drainMicroseconds }
     fields.add("drain_cpu_ns_per_entry", "catching up: CPU an entry, all nodes", .ns) { $0.drainNanosecondsPerEntry }
-    fields.add("reads", "reads of the final book") { $0.read?.count ?? 0 }
-    fields.add("read_us_p50", "read p50", .usAsMs) { $0.read?.p50 }
-    fields.add("read_us_p99", "read p99", .usAsMs) { $0.read?.p99 }
+    fields.add("reads", "reads of the final book") { $0.load.reads.count }
+    fields.add("read_us_p50", "read p50", .usAsMs) { $0.load.reads.value(permille: 500) }
+    fields.add("read_us_p99", "read p99", .usAsMs) { $0.load.reads.value(permille: 990) }
     fields.add("tables_kept_up", "tables kept up", .yesOrNo) { $0.tables.keptUp }
     fields.table.note =
       "An order's time starts when it is due; at the peak, when the window has room and it is sent. In a market at a "

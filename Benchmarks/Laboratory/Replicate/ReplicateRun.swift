@@ -1,29 +1,11 @@
 import Commands
 import Flow
 import Load
+import Measuring
 import OrderBook
 import Primitives
 import RialtoClient
 import Workloads
-
-struct ReplicatePlan: Hashable, Sendable {
-  /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes share
-  /// a machine, the later each of them is, and peers request late batches again.
-  static let underWay = 98_304
-
-  var nodes: Int
-  var seconds: Int
-  var warmUp: Int
-  var rate: Int?
-  var window: Int
-  var reads: Int
-  var searchMilliseconds: Int?
-  var measuresLatency: Bool
-  var drains: Bool
-  var seed: UInt64
-  var flow = LoadFlow.paired
-  var searchesTables = false
-}
 
 /// Loads on a cluster, and what they cost its processes.
 struct ReplicateRun: Sendable {
@@ -37,35 +19,34 @@ struct ReplicateRun: Sendable {
   /// How long the audit tables may take to catch up.
   static let drainSeconds = 1_800
 
-  let plan: ReplicatePlan
-  let cluster: LocalCluster
-  let watch: ClusterWatch
+  let plan: BenchCommand.Replicate
+  let cluster: BenchCluster
 
   func run() async throws -> ReplicateReport {
     var report = ReplicateReport(plan: plan)
-    let record = try await plan.flow == .funded ? fundedInstrument() : cluster.instrument()
-    if plan.searchesTables {
+    let record = try await plan.workload == .funded ? fundedInstrument() : cluster.instrument()
+    if plan.searchTables {
       try await searchTables(record.dot, &report)
     } else if let rate = plan.rate {
       report.runs.append(try await measure(record.dot, rate: rate, plan.seconds))
     } else {
-      Output.note("the peak: \(plan.window.grouped) orders of each node under way")
+      Output.note("the peak: \(plan.windowOfNode.grouped) orders of each node under way")
       let peak = try await measure(record.dot, rate: nil, plan.seconds)
       report.runs.append(peak)
-      if let limit = plan.searchMilliseconds, peak.orders > 0 {
-        try await search(record.dot, peak.ordersPerSecond, UInt64(limit) * 1_000, &report)
+      if plan.search, peak.load.finals > 0 {
+        try await search(record.dot, peak.ordersPerSecond, UInt64(plan.limitMs) * 1_000, &report)
       }
-      if plan.measuresLatency, peak.orders > 0 {
+      if !plan.noLatency, peak.load.finals > 0 {
         report.runs.append(try await measure(record.dot, rate: max(1, peak.ordersPerSecond / 2), plan.seconds))
       }
     }
     report.failures = report.runs.flatMap(\.failures)
-    report.failures += try await watch.disagreement()
-    let statuses = try await watch.statuses(cluster.names).map(\.status)
+    report.failures += try await cluster.disagreement()
+    let statuses = try await cluster.statuses()
     report.bookHash = statuses.first?.bookHash ?? ""
     report.tradesHash = statuses.first?.tradesHash ?? ""
     // The hash covers only the fills that are in the tables.
-    if plan.drains, Set(statuses.map(\.tradesHash)).count != 1 {
+    if !plan.noDrain, Set(statuses.map(\.tradesHash)).count != 1 {
       report.failures.append("the nodes hold different fills")
     }
     return report
@@ -73,16 +54,16 @@ struct ReplicateRun: Sendable {
 
   /// Defines the instrument of `cluster run --funded`, and gives every account the deposits that it gives.
   private func fundedInstrument() async throws -> InstrumentRecord {
-    let clients = try await cluster.connectAll(account: BenchCluster.account)
-    let record = try await Instruments.findOrDefine(FlowUnits.funded(nil).instrument(), at: clients)
-    let deposits = plan.flow.accounts(nodes: plan.nodes).flatMap {
+    let record = try await cluster.askAll {
+      try await Instruments.findOrDefine(FlowUnits.funded(nil).instrument(), at: $0)
+    }
+    let deposits = plan.workload.accounts(nodes: plan.nodes).flatMap {
       RandomFlow.Configuration().deposits(for: record.instrument, besides: $0).compactMap(\.transfer)
     }
-    for outcome in try await clients[0].submit(deposits.map(EngineCommand.transfer)) {
+    for outcome in try await cluster.ask("n1", { try await $0.submit(deposits.map(EngineCommand.transfer)) }) {
       guard case .accepted = outcome else { throw BenchFailure("a deposit was not accepted: \(outcome)") }
     }
-    for client in clients { await client.close() }
-    if let failure = try await watch.disagreement().first { throw BenchFailure(failure) }
+    if let failure = try await cluster.disagreement().first { throw BenchFailure(failure) }
     return record
   }
 
@@ -94,7 +75,7 @@ struct ReplicateRun: Sendable {
       let rate = Int(Double(low * high).squareRoot()) / 100 * 100
       var run = try await measure(instrument, rate: rate, plan.seconds)
       run.isTrial = true
-      if !plan.drains, step < Self.searchSteps { try await drain(&run) }
+      if plan.noDrain, step < Self.searchSteps { try await drain(&run) }
       report.runs.append(run)
       if run.keepsTables { (low, report.highestWithTables) = (rate, rate) } else { high = rate }
     }
@@ -110,62 +91,64 @@ struct ReplicateRun: Sendable {
       var run = try await measure(instrument, rate: rate, Self.searchSeconds)
       run.isTrial = true
       report.runs.append(run)
-      let isWithin = (run.finality?.p99 ?? .max) <= limit && run.ordersPerSecond >= rate * 98 / 100
+      let isWithin = (run.load.finality.value(permille: 990) ?? .max) <= limit && run.ordersPerSecond >= rate * 98 / 100
       if isWithin { low = rate } else { high = rate }
     }
     report.highestWithinLimit = low
   }
 
   private func figures() throws -> [ProcessFigures] {
-    try cluster.names.compactMap { try cluster.process($0).map { try ProcessFigures($0.pid) } }
+    try cluster.names.compactMap { try cluster.nodes.process($0).map { try ProcessFigures($0.pid) } }
+  }
+
+  /// The sum over all nodes.
+  private func growth(of value: (ProcessFigures) -> UInt64, _ old: [ProcessFigures], _ new: [ProcessFigures]) -> UInt64
+  {
+    zip(old, new).reduce(0) { $0 + value($1.1) - value($1.0) }
   }
 
   private func measure(_ instrument: Dot, rate: Int?, _ seconds: Int) async throws -> ReplicateReport.Run {
-    let statusesBefore = try await watch.statuses(cluster.names)
-    let addresses = cluster.names.compactMap { cluster.process($0)?.address }.joined(separator: ",")
+    let statusesBefore = try await cluster.statuses()
+    let addresses = cluster.names.compactMap { cluster.nodes.process($0)?.address }.joined(separator: ",")
     let child = try BenchChild(
       "orders",
       [
         "bench", "replicate-child", "--to", addresses, "--instrument", "\(instrument)", "--rate", "\(rate ?? 0)",
-        "--window", "\(plan.window)", "--warm-up", "\(plan.warmUp)", "--seconds", "\(seconds)", "--reads",
-        "\(plan.reads)", "--seed", "\(plan.seed)", "--workload", plan.flow.rawValue,
+        "--window", "\(plan.windowOfNode)", "--warm-up", "\(plan.warmUp)", "--seconds", "\(seconds)", "--reads",
+        "\(plan.reads)", "--seed", "\(plan.seed)", "--workload", plan.workload.rawValue,
       ])
     var run = ReplicateReport.Run(rate: rate ?? 0)
-    func expect(_ word: String) throws {
-      let words = try child.nextWords()
-      guard words == [word] else { throw child.nonsense(words) }
-    }
-    try expect("measuring")
+    try child.expect("measuring")
     let before = try figures()
-    let diskBefore = DiskFigures.writtenBytes(under: cluster.directory.path)
+    let diskBefore = DiskFigures.writtenBytes(under: cluster.nodes.directory.path)
     let loadBefore = try ProcessFigures(child.pid)
     let start = ContinuousClock.now
     let progress = Task { await samples(since: start, of: seconds) }
     defer { progress.cancel() }
-    try expect("measured")
+    try child.expect("measured")
     let after = try figures()
-    let diskAfter = DiskFigures.writtenBytes(under: cluster.directory.path)
+    let diskAfter = DiskFigures.writtenBytes(under: cluster.nodes.directory.path)
     let loadAfter = try ProcessFigures(child.pid)
     progress.cancel()
     run.samples = await progress.value
-    let last = try await watch.statuses(cluster.names).map(\.status)
+    let last = try await cluster.statuses()
     run.samples.all.append(try sample(last, since: start))
     run.auditLag = last.map(\.auditLag)
-    let words = try child.nextWords()
-    guard run.read(words) else { throw child.nonsense(words) }
-    try child.finish()
+    run.load = try child.result()
     run.microseconds = UInt64(seconds) * 1_000_000
-    run.note(before, after)
+    run.cpuMicroseconds = growth(of: \.cpuMicroseconds, before, after)
+    run.diskBytes = growth(of: \.writtenBytes, before, after)
     run.loadCPUMicroseconds = loadAfter.cpuMicroseconds - loadBefore.cpuMicroseconds
     if let diskBefore, let diskAfter { run.diskBytes = diskAfter - diskBefore }
-    let statusesAfter = try await watch.statuses(cluster.names)
+    let statusesAfter = try await cluster.statuses()
     run.note(cluster.names, statusesBefore, statusesAfter)
-    run.commitMicroseconds = statusesAfter.map(\.status.fsyncP99Microseconds).max() ?? 0
+    run.commitMicroseconds = statusesAfter.map(\.fsyncP99Microseconds).max() ?? 0
+    let median = run.load.finality.value(permille: 500)?.grouped ?? "?"
     Output.note(
-      "\(run.ordersPerSecond.grouped) orders a second, final after \(run.finality?.p50.grouped ?? "?") µs (p50); "
+      "\(run.ordersPerSecond.grouped) orders a second, final after \(median) µs (p50); "
         + "the audit tables lag by \(run.auditLag.max() ?? 0)")
-    if plan.drains { try await drain(&run) }
-    run.fileBytes = DiskFigures.bytes(in: cluster.directory.node(cluster.names[0]).path)
+    if !plan.noDrain { try await drain(&run) }
+    run.fileBytes = DiskFigures.bytes(in: cluster.nodes.directory.node(cluster.names[0]).path)
     // The most is needed while the last orders become final, and while the tables catch up.
     run.peakResidentBytes = try figures().map(\.peakResidentBytes)
     return run
@@ -184,7 +167,7 @@ struct ReplicateRun: Sendable {
   private func samples(since start: ContinuousClock.Instant, of seconds: Int) async -> ReplicateSamples {
     var samples = ReplicateSamples()
     repeat {
-      guard let statuses = try? await watch.statuses(cluster.names).map(\.status), !statuses.isEmpty,
+      guard let statuses = try? await cluster.statuses(), !statuses.isEmpty,
         let new = try? sample(statuses, since: start)
       else { continue }
       samples.all.append(new)
@@ -200,12 +183,11 @@ struct ReplicateRun: Sendable {
   private func drain(_ run: inout ReplicateReport.Run) async throws {
     let before = try figures()
     let start = ContinuousClock.now
-    try await BenchCluster.wait(for: "the audit tables", seconds: Self.drainSeconds) {
-      let statuses = try await watch.statuses(cluster.names).map(\.status)
-      return statuses.count == cluster.names.count && statuses.allSatisfy { $0.auditLag == 0 && $0.tentative == 0 }
+    try await wait(for: "the audit tables", seconds: Self.drainSeconds) {
+      try await cluster.all { status, _ in status.auditLag == 0 && status.tentative == 0 }
     }
     run.drainMicroseconds = UInt64(start.duration(to: .now).microseconds)
-    let spent = zip(before, try figures()).reduce(0) { $0 + $1.1.cpuMicroseconds - $1.0.cpuMicroseconds }
+    let spent = growth(of: \.cpuMicroseconds, before, try figures())
     let lag = run.auditLag.reduce(0, +) / UInt64(max(1, run.auditLag.count))
     run.drainNanosecondsPerEntry = lag == 0 ? 0 : spent * 1_000 / lag
   }

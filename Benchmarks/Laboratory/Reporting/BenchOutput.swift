@@ -1,6 +1,6 @@
 import ArgumentParser
 import Commands
-import EngineBenchmark
+import Measuring
 import Plots
 import RialtoClient
 
@@ -16,14 +16,21 @@ struct BenchOutput: ParsableArguments {
 
   /// Runs a benchmark, writes its files and prints its result. A file that cannot be written fails before the run.
   /// - Parameter isStrict: makes a missed goal a failure.
-  /// - Throws: `ExitCode.notGood` if the result is not good.
+  /// - Throws: `ExitCode.notGood` if the result is not good, or after printing a `BenchFailure`.
   func report<Report: BenchReport>(
     seed: UInt64, isStrict: Bool = false, inputs: [String] = [], _ measure: () async throws -> Report
   ) async throws {
     try OutputPaths.check(["--csv": csv, "--svg": svg], inputs: inputs)
     let (table, picture) = (try csv.map { try AtomicFile($0) }, try svg.map { try AtomicFile($0) })
     var step = BenchStepResult(name: "", command: Program.commandLine, loadHundredths: Machine.loadHundredths())
-    let report = try await measure()
+    if !Machine.here().isOptimised { Output.note("this is a debug build: its figures say nothing") }
+    let report: Report
+    do {
+      report = try await measure()
+    } catch let failure as BenchFailure {
+      Output.errorLine(failure)
+      throw ExitCode.notGood
+    }
     let result = report.json
     step.output = result.text
     try table?.commit(result.csv)

@@ -1,5 +1,4 @@
 import Commands
-import EngineBenchmark
 import Primitives
 import RialtoClient
 import Workloads
@@ -35,9 +34,7 @@ extension BenchReport {
   /// The report for a terminal.
   var lines: [String] {
     let result = JSONTree(json.text) ?? .null
-    let verdicts = goals.map {
-      "\($0.name) \($0.value.grouped), goal \($0.limit.grouped): \($0.isMet ? "met" : "MISSED")"
-    }
+    let verdicts = goals.map(\.text)
     return workload.lines + Self.fields.tables.flatMap { $0.lines(result) } + (goals.isEmpty ? [] : [""] + verdicts)
   }
 }
@@ -51,6 +48,13 @@ extension Fields where Subject: BenchReport {
 
   mutating func addFailures() { detail("failures", help: "each thing that must hold and did not") { $0.failures } }
   mutating func addGood() { add("good", "all checks passed", .yesOrNo) { $0.isGood } }
+
+  /// The usual end of a report.
+  mutating func addVerdict() {
+    addGoals()
+    addFailures()
+    addGood()
+  }
 }
 
 /// A limit that a figure should not exceed.
@@ -59,15 +63,11 @@ struct BenchGoal: Hashable, Sendable {
   var limit: UInt64
   var value: UInt64
   var isMet: Bool { value <= limit }
+  var share: Double { Double(value) / Double(limit) }
+  var text: String { "\(name) \(value.grouped), goal \(limit.grouped): \(isMet ? "met" : "MISSED")" }
 }
 
-extension Machine {
-  var json: JSONLine {
-    JSONLine([
-      "processor": processor, "processors": processors, "memory_bytes": memoryBytes, "kernel": kernel,
-      "architecture": architecture, "release_build": isOptimised,
-    ])
-  }
-
-  var text: String { "\(processor), \(processors) cores, \(memoryBytes >> 30) GiB, Linux \(kernel)" }
+/// The goal for a figure; none if the figure was not measured.
+func goal(_ name: String, limit: UInt64, _ value: UInt64?) -> [BenchGoal] {
+  value.map { [BenchGoal(name: name, limit: limit, value: $0)] } ?? []
 }

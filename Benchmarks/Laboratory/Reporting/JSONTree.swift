@@ -35,6 +35,7 @@ struct JSONTree {
   /// Some fields write their numbers as text.
   var number: Double? { (value as? NSNumber)?.doubleValue ?? text.flatMap { Double($0) } }
   var integer: Int? { number.flatMap { Int(exactly: $0.rounded()) } }
+  var unsigned: UInt64? { integer.flatMap { UInt64(exactly: $0) } }
 
   /// The quotient of two members; nil if one is missing, or the divisor is 0.
   func ratio(_ key: String, _ divisor: String, times factor: Double = 1) -> Double? {

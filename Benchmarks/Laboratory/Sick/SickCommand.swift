@@ -1,7 +1,5 @@
 import ArgumentParser
 import Commands
-import Foundation
-import Load
 import PeerSystems
 
 extension BenchCommand {
@@ -14,7 +12,7 @@ extension BenchCommand {
       commandName: "sick",
       abstract: "Measure what one sick node of three costs the other two, beside etcd.",
       discussion: """
-        Starts three node processes and sends \(SickRun.rate) orders a second through two of them, without waiting for \
+        Starts three node processes and sends \(rate) orders a second through two of them, without waiting for \
         answers. After two healthy seconds the third node gets a fault:
           term        SIGTERM
           kill        kill -9
@@ -52,10 +50,10 @@ extension BenchCommand {
     @Option(help: "How long each fault lasts.") var seconds = 4
     @Option(name: .customLong("skip"), help: ArgumentHelp("Leave a peer out.", valueName: "peer"))
     var skipped: [SickPeer] = []
-    @Option(help: BenchCluster.peersHelp) var peers: String?
+    @Option(help: .peers) var peers: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
-    @Option(help: BenchCluster.directoryHelp) var dir: String?
-    @Flag(help: BenchCluster.strictHelp) var strict = false
+    @Option(help: .directory) var dir: String?
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     var faults: [Sickness] { Sickness.allCases.filter { chosen.isEmpty || chosen.contains($0) } }
@@ -81,24 +79,6 @@ extension BenchCommand {
           }
         }
         return report
-      }
-    }
-
-    private func measure(_ run: SickReport.Run) async throws -> SickReport.Run {
-      let name = "\(run.victim.rawValue)-\(run.fault.rawValue)-\(run.round)"
-      let directory = dir.map { "\($0)/\(name)" }
-      if run.victim == .rialto {
-        return try await BenchCluster.run(nodes: 3, seed: seed, directory: directory) {
-          try await SickRun(plan: self, cluster: $0, watch: $1).measure(run)
-        }
-      }
-      let path = BenchCluster.place(directory)
-      let etcd = try EtcdCluster(programs: PeerPrograms(directory: peers), directory: path)
-      return try await BenchCluster.cleaningUp {
-        try await SickRun.measure(run, etcd, seconds: seconds)
-      } finally: {
-        etcd.stop()
-        if dir == nil { try? FileManager.default.removeItem(atPath: path) }
       }
     }
   }

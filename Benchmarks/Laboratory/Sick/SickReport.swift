@@ -1,4 +1,5 @@
 import Load
+import Measuring
 import Primitives
 import RialtoClient
 import Workloads
@@ -72,8 +73,7 @@ struct SickReport: BenchReport, Sendable {
 
     /// Nil if that system was not measured.
     func median(of victim: Victim = .rialto, _ figure: (Run) -> UInt64?) -> UInt64? {
-      let figures = runs.filter { $0.victim == victim }.compactMap(figure)
-      return figures.isEmpty ? nil : figures.median
+      runs.filter { $0.victim == victim }.compactMap(figure).percentile(permille: 500)
     }
 
     func gapMilliseconds(_ victim: Victim) -> UInt64? { median(of: victim) { $0.gap / 1_000 } }
@@ -101,27 +101,22 @@ struct SickReport: BenchReport, Sendable {
 
   var workload: Workload {
     .limitOrders(
-      "\(SickRun.rate) a second through two nodes", behind: runs.compactMap(\.tablesBehind).max(),
-      perSecond: SickRun.rate)
+      "\(BenchCommand.Sick.rate) a second through two nodes", behind: runs.compactMap(\.tablesBehind).max(),
+      perSecond: BenchCommand.Sick.rate)
   }
 
   var failures: [String] { runs.flatMap(\.failures) }
 
   var goals: [BenchGoal] {
-    var goals: [BenchGoal] = []
-    for row in rows {
-      func add(_ name: String, _ limit: UInt64, _ value: UInt64?) {
-        if let value { goals.append(BenchGoal(name: "\(row.fault.rawValue), \(name)", limit: limit, value: value)) }
-      }
-      add("gap_ms", row.fault.gapMillisecondsMax, row.gapMilliseconds(.rialto))
-      if row.fault == .slowDisk { add("long_gaps", 1, row.median(\.longGaps)) }
-      add("p50_percent", Self.medianPercentMax, row.median(\.medianPercent))
+    rows.flatMap { row in
+      goal("\(row.fault.rawValue), gap_ms", limit: row.fault.gapMillisecondsMax, row.gapMilliseconds(.rialto))
+        + goal("\(row.fault.rawValue), long_gaps", limit: 1, row.fault == .slowDisk ? row.median(\.longGaps) : nil)
+        + goal("\(row.fault.rawValue), p50_percent", limit: Self.medianPercentMax, row.median(\.medianPercent))
     }
-    return goals
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.add("rate", "requests a second") { _ in SickRun.rate }
+    fields.add("rate", "requests a second") { _ in BenchCommand.Sick.rate }
     fields.add("seconds", "seconds of each fault") { $0.plan.seconds }
     fields.add("rounds", "rounds") { $0.plan.rounds }
     fields.add("seed", "seed", .text) { $0.plan.seed }
@@ -133,9 +128,7 @@ struct SickReport: BenchReport, Sendable {
       fields.add("reason", "reason", .text) { $0.reason }
     }
     fields.add("lost", "final orders lost") { $0.runs.compactMap(\.lost).reduce(0, +) }
-    fields.addGoals()
-    fields.addFailures()
-    fields.addGood()
+    fields.addVerdict()
   }
 
   private static func describeRow(_ fields: inout Fields<Row>) {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Commands
 import Foundation
+import Plots
 import Simulator
 
 extension SimulationProfile.Name: ExpressibleByArgument {}
@@ -62,14 +63,11 @@ struct SimulateCommand: ParsableCommand {
   static let jobsMax = 256
 
   private static let settingLines: String = {
-    var lines = [""]
-    for setting in ProfileSetting.allCases {
-      let unit = setting.unit.isEmpty ? "" : " (\(setting.unit))"
-      let word = setting.rawValue + (setting == .transport ? " (stream, datagram)" : unit)
-      if lines[lines.count - 1].count + word.count > 66 { lines.append("") }
-      lines[lines.count - 1] += (lines[lines.count - 1].isEmpty ? "" : ", ") + word
+    let words = ProfileSetting.allCases.map { setting in
+      let unit = setting == .transport ? "stream, datagram" : setting.unit
+      return setting.rawValue + (unit.isEmpty ? "" : " (\(unit))")
     }
-    return lines.joined(separator: ",\n  ")
+    return Drawing.wrapped(words.joined(separator: ", "), columns: 72, indent: "  ").joined(separator: "\n")
   }()
 
   @Option(help: "Seed of the run, or the first one of several.") var seed: UInt64 = 1
@@ -97,28 +95,17 @@ struct SimulateCommand: ParsableCommand {
   @Option(help: "Instead of random faults, age a cluster to this many origins and measure restarts.") var origins: Int?
 
   func validate() throws {
-    guard (1...Self.seedsMax).contains(seeds) else {
-      throw ValidationError("--seeds must be between 1 and \(Self.seedsMax.grouped).")
-    }
+    try require("--seeds", seeds, in: 1...Self.seedsMax)
     guard !seed.addingReportingOverflow(UInt64(seeds) - 1).overflow else {
       throw ValidationError("--seed and --seeds go beyond the largest seed, \(UInt64.max).")
     }
-    let allowed = SimulationRecipe.nodesAllowed
-    guard allowed.contains(nodes ?? allowed.lowerBound) else {
-      throw ValidationError("--nodes must be between \(allowed.lowerBound) and \(allowed.upperBound).")
-    }
-    guard SimulationRecipe.secondsAllowed.contains(seconds) else {
-      throw ValidationError("--seconds must be between 1 and \(SimulationRecipe.secondsAllowed.upperBound.grouped).")
-    }
+    try require("--nodes", nodes, in: SimulationRecipe.nodesAllowed)
+    try require("--seconds", seconds, in: SimulationRecipe.secondsAllowed)
     guard SimulationRecipe.commandsAllowed.contains(commands ?? 1) else {
       throw ValidationError("--commands must be at least 1.")
     }
-    guard (1...Self.jobsMax).contains(jobs ?? 1) else {
-      throw ValidationError("--jobs must be between 1 and \(Self.jobsMax).")
-    }
-    guard (1...1_000_000).contains(shrinkRuns) else {
-      throw ValidationError("--shrink-runs must be between 1 and 1,000,000.")
-    }
+    try require("--jobs", jobs, in: 1...Self.jobsMax)
+    try require("--shrink-runs", shrinkRuns, in: 1...1_000_000)
     if scenario != nil || origins != nil {
       let isChanged =
         scenario != nil && (seed != 1 || origins != nil) || seconds != SimulationRecipe.secondsDefault
@@ -145,14 +132,10 @@ struct SimulateCommand: ParsableCommand {
 
   /// The runs that the options ask for.
   func plan() throws -> SimulatePlan {
-    let recipe = try firstRecipe()
-    var plan = SimulatePlan(first: recipe, seeds: seeds)
-    plan.jobs = min(seeds, jobs ?? ProcessInfo.processInfo.activeProcessorCount, Self.jobsMax)
-    plan.shrinkRunsMax = shrink ? shrinkRuns : nil
-    plan.showsTimeline = timeline
-    plan.isVerbose = verbose
-    plan.isJSON = json
-    return plan
+    SimulatePlan(
+      first: try firstRecipe(), seeds: seeds,
+      jobs: min(seeds, jobs ?? ProcessInfo.processInfo.activeProcessorCount, Self.jobsMax),
+      shrinkRunsMax: shrink ? shrinkRuns : nil, showsTimeline: timeline, isVerbose: verbose, isJSON: json)
   }
 
   /// The first seed's; the others differ from it in the seed only.

@@ -6,10 +6,7 @@ import Simulator
 /// `rialto simulate --origins N`: a cluster that grows old.
 extension SimulateCommand {
   func runAging(_ origins: Int) throws {
-    guard AgingRun.originsAllowed.contains(origins) else {
-      let (least, most) = (AgingRun.originsAllowed.lowerBound, AgingRun.originsAllowed.upperBound)
-      throw ValidationError("--origins must be between \(least) and \(most.grouped).")
-    }
+    try require("--origins", origins, in: AgingRun.originsAllowed)
     let result = AgingRun.run(origins: origins, seed: seed)
     if json {
       var line = JSONLine([

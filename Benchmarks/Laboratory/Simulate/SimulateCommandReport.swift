@@ -54,26 +54,19 @@ struct SimulateSummary: Sendable {
   private var cpuTime: Duration { .nanoseconds(Int64(clamping: cpuNanoseconds)) }
 
   var json: JSONLine {
-    var line = JSONLine()
-    line.add("seeds", plan.seeds)
-    line.add("virtual_seconds", seconds: virtualTime)
-    line.add("steps", steps)
-    line.add("node_seconds_per_cpu_second", nodeSecondsPerCPUSecond)
-    line.add("violations", failures.map(json))
-    line.add("run_hash", hash.description)
-    line.add("first_seed", plan.first.seed)
-    line.add("faults", faults)
-    line.add("orders", orders)
-    line.add("acknowledged", acknowledged)
-    line.add("cpu_seconds", seconds: cpuTime)
+    var line = JSONLine([
+      "seeds": plan.seeds, "virtual_seconds": virtualTime, "steps": steps,
+      "node_seconds_per_cpu_second": nodeSecondsPerCPUSecond, "violations": failures.map(json),
+      "run_hash": hash.description, "first_seed": plan.first.seed, "faults": faults, "orders": orders,
+      "acknowledged": acknowledged, "cpu_seconds": cpuTime,
+    ])
     var kinds = JSONLine()
     for kind in FaultKind.allCases {
       if let count = faultCounts[kind] { kinds.add(kind.rawValue, count) }
     }
     line.add("faults_by_kind", kinds)
     guard plan.first.hasFunds else { return line }
-    var counts = JSONLine()
-    counts.add(present: [
+    let counts = JSONLine([
       "transfers": funds.transfers, "repeated_transfers": funds.repeats, "insufficient_funds": funds.uncovered,
       "funded_fills": funds.fills, "cancelled_after": funds.overdue, "ticks": funds.ticks,
     ])
@@ -82,17 +75,14 @@ struct SimulateSummary: Sendable {
   }
 
   private func json(_ failure: SeedOutcome) -> JSONLine {
-    var line = JSONLine()
-    line.add("seed", failure.recipe.seed)
+    var line = JSONLine(["seed": failure.recipe.seed])
     if let violation = failure.violation { Self.add(violation, to: &line) }
     line.add("replay", failure.recipe.command)
     if let shrunk, failure.recipe.seed == failures.first?.recipe.seed {
-      var smaller = JSONLine()
-      smaller.add("faults", shrunk.faults)
-      smaller.add("seconds", shrunk.recipe.seconds)
-      smaller.add("nodes", shrunk.recipe.profile.nodes)
-      smaller.add("commands", shrunk.commands)
-      smaller.add("runs", shrunk.runs)
+      var smaller = JSONLine([
+        "faults": shrunk.faults, "seconds": shrunk.recipe.seconds, "nodes": shrunk.recipe.profile.nodes,
+        "commands": shrunk.commands, "runs": shrunk.runs,
+      ])
       Self.add(shrunk.violation, to: &smaller)
       smaller.add("replay", shrunk.recipe.command)
       line.add("shrunk", smaller)

@@ -1,6 +1,6 @@
 import Commands
 import Foundation
-import Glibc
+import Measuring
 import Primitives
 import Simulator
 import Synchronization
@@ -171,13 +171,13 @@ private final class SeedQueue: Sendable {
   }
 
   private func simulate(_ recipe: SimulationRecipe) -> SeedOutcome {
-    let started = Self.threadNanoseconds()
+    let started = CPUTime.now()
     let profile = recipe.profile
     let simulation = Simulation(seed: recipe.seed, profile: profile, defect: plan.defect)
     simulation.run()
     var outcome = SeedOutcome(
       recipe: recipe, violation: simulation.violation, virtualMicroseconds: simulation.virtualMicroseconds,
-      nodeMicroseconds: simulation.nodeMicroseconds, cpuNanoseconds: Self.threadNanoseconds() - started,
+      nodeMicroseconds: simulation.nodeMicroseconds, cpuNanoseconds: CPUTime.now() - started,
       steps: simulation.steps, faults: profile.plan.count, orders: simulation.ordersSent,
       acknowledged: simulation.acknowledgedCount, agreedAfterMicroseconds: simulation.agreedAfterMicroseconds,
       hash: simulation.runHash, faultCounts: simulation.faultCounts)
@@ -191,12 +191,5 @@ private final class SeedQueue: Sendable {
       outcome.report = simulation.timeline()
     }
     return outcome
-  }
-
-  /// CPU time of this thread.
-  private static func threadNanoseconds() -> UInt64 {
-    var time = timespec()
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-    return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
   }
 }

@@ -18,9 +18,7 @@ extension SimulateCommand {
     for line in result.transcript { if json { Output.note(line) } else { Output.result(line) } }
     if let failure = result.failure { Output.note("failed: \(failure)") }
     if json {
-      var line = JSONLine()
-      line.add("scenario", path)
-      line.add("passed", result.failure == nil)
+      var line = JSONLine(["scenario": path, "passed": result.failure == nil])
       if let failure = result.failure { line.add("failure", failure) }
       Output.result(line.text)
     }

@@ -1,7 +1,5 @@
 import ArgumentParser
 import Commands
-import EngineBenchmark
-import Foundation
 import Pipeline
 
 extension BenchCommand {
@@ -58,24 +56,10 @@ extension BenchCommand {
 
     func run() async throws {
       try await output.report(seed: seed) {
-        let path = BenchCluster.place(dir)
-        do {
-          try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-        } catch {
-          throw CommandError("\(path) cannot be created", advice: "Name another --dir.")
-        }
-        defer { if dir == nil { try? FileManager.default.removeItem(atPath: path) } }
-        if !Machine.here().isOptimised { Output.note("this is a debug build: its figures say nothing") }
-        let measurement = CostMeasurement(
-          operations: operations, seed: seed, flow: flow, repetitions: repetitions, directory: path,
-          progress: Output.note)
-        let history = try sizes()
-        do throws(PipelineError) {
-          return try measurement.measure(history: history)
-        } catch {
-          Output.errorLine(error)
-          if case .system = error { throw ExitCode.couldNot }
-          throw ExitCode.notGood
+        try await Scratch.using(dir) { path in
+          try CostReport(
+            measuring: operations, seed: seed, flow: flow, repetitions: repetitions, history: sizes(), directory: path,
+            progress: Output.note)
         }
       }
     }

@@ -68,7 +68,7 @@ extension FlowReport {
       "accepted": total.stood, "refused": total.refused, "retried": total.retried, "unknown": total.unknown,
       "seconds": duration, "orders_per_second": acceptedPerSecond, "latency_us_p50": latency(500),
       "latency_us_p90": latency(900), "latency_us_p99": latency(990), "latency_us_p999": latency(999),
-      "latency_us_max": total.latency.maxMicroseconds, "taken": total.accepted,
+      "latency_us_max": total.latency.longest, "taken": total.accepted,
       "rejected": total.rejections.reasons.total, "rejected_by_reason": total.rejections.reasons.json,
       "repeated": total.rejections.repeated, "unsent": unsent, "final": hasVerdicts,
       "troubles": outages.map { "\($0.name): \($0.reason)" }, "workload": workload.json,

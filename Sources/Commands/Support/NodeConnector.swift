@@ -136,7 +136,7 @@ extension Array where Element: Sendable {
 
 /// Asks every few milliseconds until there is an answer.
 /// - Returns: nil if there is none in time.
-func poll<Value>(
+package func poll<Value>(
   seconds: Int, everyMilliseconds: Int = 10, _ ask: () async throws -> Value?
 ) async throws -> Value? {
   let deadline = ContinuousClock.now + .seconds(seconds)

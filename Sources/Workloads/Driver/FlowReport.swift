@@ -58,7 +58,7 @@ package struct FlowCounts: Sendable {
 
   package mutating func accept(_ dot: Dot, microseconds: UInt64) {
     accepted += 1
-    latency.record(microseconds: microseconds)
+    latency.record(microseconds)
     acknowledge(dot)
   }
 

@@ -1,9 +1,3 @@
-/// Why another system cannot be measured, and what can be done about it.
-public struct PeerError: Error, Hashable, CustomStringConvertible {
-  public let description: String
-  public init(_ description: String) { self.description = description }
-}
-
 /// A replicated system that Rialto is compared with: three members on this machine, and a connection to one of them.
 ///
 /// Not bound to a thread, and used from one at a time. A call that waits for the system blocks its thread.
@@ -17,7 +11,7 @@ public protocol PeerSystem: AnyObject, Sendable {
   var pids: [Int32] { get }
 
   /// Starts the members, waits until they have a leader and take writes, and connects to the leader.
-  /// - Throws: `PeerError`, or `CancellationError` if the task was cancelled; `stop` cleans up in any case.
+  /// - Throws: `BenchError`, or `CancellationError` if the task was cancelled; `stop` cleans up in any case.
   func start() async throws
 
   /// Writes one value and waits until a majority has it on disk.
@@ -45,23 +39,4 @@ public protocol SteadyPeer: PeerSystem {
 
   /// Reads the answers that have come, without waiting for more.
   func receive(_ answer: (_ numbers: Range<Int>, _ isStored: Bool) -> Void) throws
-}
-
-extension PeerSystem {
-  /// How many members.
-  public static var memberCount: Int { 3 }
-
-  /// Asks until it works.
-  /// - Throws: `PeerError` that tells what `what` failed with last.
-  static func retry<Value>(_ what: String, seconds: Int = 30, _ body: () throws -> Value) async throws -> Value {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while true {
-      do {
-        return try body()
-      } catch let error as PeerError {
-        guard ContinuousClock.now < deadline else { throw PeerError("\(what): not after \(seconds) s; \(error)") }
-      }
-      try await Task.sleep(for: .milliseconds(100))
-    }
-  }
 }

@@ -1,8 +1,10 @@
-import EngineBenchmark
 import Foundation
+import Resources
 
 /// The kernel's counters for one process, from `/proc`.
 package struct ProcessFigures: Hashable, Sendable {
+  /// It has ended, and its parent has not taken note.
+  package var isZombie: Bool
   /// User and system time of all threads, to within 10 ms.
   package var cpuMicroseconds: UInt64
   /// The memory that it has resident, and the most that it has had.
@@ -12,14 +14,15 @@ package struct ProcessFigures: Hashable, Sendable {
   /// be ten times what reaches the disk.
   package var writtenBytes: UInt64
 
-  /// - Throws: `LoadError` if there is no such process.
-  package init(_ pid: Int32) throws {
+  /// - Throws: `BenchError` if there is no such process.
+  package init(_ pid: Int32 = getpid()) throws {
     // `pid (name) state …`; the name may hold anything.
-    let text = SystemText.read("/proc/\(pid)/stat") ?? ""
+    let text = ControlGroup.text("/proc/\(pid)/stat")
     let fields = text[(text.lastIndex(of: ")") ?? text.startIndex)...].split(separator: " ")
     guard fields.count > 13, let user = UInt64(fields[12]), let system = UInt64(fields[13]) else {
-      throw LoadError("/proc/\(pid)/stat cannot be read")
+      throw BenchError("/proc/\(pid)/stat cannot be read")
     }
+    isZombie = fields[1] == "Z"
     cpuMicroseconds = (user + system) * 1_000_000 / UInt64(max(1, sysconf(Int32(_SC_CLK_TCK))))
     residentBytes = Self.value("VmRSS", in: "/proc/\(pid)/status") * 1_024
     peakResidentBytes = Self.value("VmHWM", in: "/proc/\(pid)/status") * 1_024
@@ -27,7 +30,7 @@ package struct ProcessFigures: Hashable, Sendable {
   }
 
   private static func value(_ name: String, in path: String) -> UInt64 {
-    UInt64(SystemText.read(path).flatMap { SystemText.number(name, in: $0) } ?? 0)
+    UInt64(ControlGroup.number(after: name + ":", in: ControlGroup.text(path)) ?? 0)
   }
 }
 
@@ -51,12 +54,12 @@ package enum DiskFigures {
     // As `gnu_dev_major` and `gnu_dev_minor` take it apart, which are macros.
     let major = (device >> 8 & 0xfff) | (device >> 32 & ~0xfff)
     let minor = (device & 0xff) | (device >> 12 & ~0xff)
-    return SystemText.read("/sys/dev/block/\(major):\(minor)/stat").flatMap { writtenBytes(Array($0.utf8)) }
+    return writtenBytes(ControlGroup.text("/sys/dev/block/\(major):\(minor)/stat"))
   }
 
   /// - Parameter line: of `/sys/dev/block/…/stat`; its seventh number counts sectors of 512 bytes.
-  static func writtenBytes(_ line: [UInt8]) -> UInt64? {
-    let words = String(decoding: line, as: UTF8.self).split(whereSeparator: \.isWhitespace)
+  static func writtenBytes(_ line: String) -> UInt64? {
+    let words = line.split(whereSeparator: \.isWhitespace)
     guard words.count >= 11 else { return nil }
     return UInt64(words[6]).map { $0 * 512 }
   }

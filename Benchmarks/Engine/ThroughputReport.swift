@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 import ReferenceBook
@@ -44,44 +45,31 @@ public struct ThroughputReport: Sendable {
   }
 }
 
-/// Measures one flow: engine, reference, engine, reference…, each from an empty book.
-public struct FlowMeasurement {
-  /// There are two readings a batch, one of them within what is measured.
-  public static var clockNanosecondsPerReading: UInt64 { CPUTime.cost() }
-
-  private let flow: EngineFlow
-  private let repetitions: Int
-  private let clock = TickClock()
-
+extension ThroughputReport {
+  /// Measures one flow: engine, reference, engine, reference…, each from an empty book.
   /// - Precondition: `repetitions > 0`.
-  public init(_ flow: EngineFlow, repetitions: Int) {
+  public init(measuring flow: EngineFlow, repetitions: Int) {
     precondition(repetitions > 0, "there must be something to measure")
-    self.flow = flow
-    self.repetitions = repetitions
-  }
-
-  public func measure() -> ThroughputReport {
-    var report = ThroughputReport(
-      name: flow.name, preludeSteps: flow.preludeSteps, steps: flow.measuredSteps, mix: flow.mix,
-      flowHash: flow.hash())
+    self.init(
+      name: flow.name, preludeSteps: flow.preludeSteps, steps: flow.measuredSteps, mix: flow.mix, flowHash: flow.hash())
+    let clock = TickClock()
     // Once unmeasured: it warms both up, and its events are hashed.
-    let first = runEngine(hashesEvents: true)
-    report.outcome = first.outcome
-    report.bookHash = first.bookHash
-    report.eventsHash = first.eventsHash
-    if flow.isPlain { report.referenceOutcome = runReference().outcome }
+    let first = runEngine(flow, hashesEvents: true)
+    outcome = first.outcome
+    bookHash = first.bookHash
+    eventsHash = first.eventsHash
+    if flow.isPlain { referenceOutcome = runReference(flow).outcome }
     for _ in 0..<repetitions {
-      let run = runEngine(hashesEvents: false)
-      report.engineNanoseconds.append(run.nanoseconds)
-      report.levelsNanoseconds.append(clock.nanoseconds(run.levelsTicks))
-      if run.outcome != report.outcome || run.bookHash != report.bookHash { report.isRepeatable = false }
+      let run = runEngine(flow, hashesEvents: false)
+      engineNanoseconds.append(run.nanoseconds)
+      levelsNanoseconds.append(clock.nanoseconds(run.levelsTicks))
+      if run.outcome != outcome || run.bookHash != bookHash { isRepeatable = false }
       if flow.isPlain {
-        let run = runReference()
-        report.referenceNanoseconds.append(run.nanoseconds)
-        if run.outcome != report.referenceOutcome { report.isRepeatable = false }
+        let run = runReference(flow)
+        referenceNanoseconds.append(run.nanoseconds)
+        if run.outcome != referenceOutcome { isRepeatable = false }
       }
     }
-    return report
   }
 
   private struct EngineRun {
@@ -92,7 +80,7 @@ public struct FlowMeasurement {
     var eventsHash = Hash256.zero
   }
 
-  private func runEngine(hashesEvents: Bool) -> EngineRun {
+  private func runEngine(_ flow: EngineFlow, hashesEvents: Bool) -> EngineRun {
     var lane = EngineLane()
     var reader = OutcomeReader()
     var run = EngineRun()
@@ -115,7 +103,7 @@ public struct FlowMeasurement {
     return run
   }
 
-  private func runReference() -> (nanoseconds: UInt64, outcome: FlowOutcome) {
+  private func runReference(_ flow: EngineFlow) -> (nanoseconds: UInt64, outcome: FlowOutcome) {
     guard let book = reference_book_create() else { preconditionFailure("out of memory") }
     defer { reference_book_destroy(book) }
     var reader = OutcomeReader()

@@ -31,13 +31,12 @@ final class BenchChild {
     do { try input.fileHandleForWriting.write(contentsOf: Data("\n".utf8)) } catch { throw endedEarly() }
   }
 
-  /// The words of its next line.
-  func nextWords() throws -> [String] {
+  func nextLine() throws -> String {
     while true {
       if let end = pending.firstIndex(of: UInt8(ascii: "\n")) {
         let line = String(decoding: pending[..<end], as: UTF8.self)
         pending.removeSubrange(...end)
-        return line.split(separator: " ").map(String.init)
+        return line
       }
       let data = output.fileHandleForReading.availableData
       if data.isEmpty { throw endedEarly() }
@@ -45,15 +44,28 @@ final class BenchChild {
     }
   }
 
-  /// Closes its input and waits for its end.
+  /// Waits for its end.
   func finish() throws {
-    try? input.fileHandleForWriting.close()
     process.waitUntilExit()
     if process.terminationStatus != 0 { throw endedEarly() }
   }
 
-  func nonsense(_ words: [String]) -> CommandError {
-    CommandError("the process for \(purpose) printed an unexpected line: '\(words.joined(separator: " "))'")
+  func expect(_ expected: String) throws {
+    let line = try nextLine()
+    if line != expected { throw CommandError("the process for \(purpose) printed an unexpected line: '\(line)'") }
+  }
+
+  /// Closes its input, reads the line of JSON that it prints last, and waits for its end.
+  func result<Value: Decodable>() throws -> Value {
+    try? input.fileHandleForWriting.close()
+    let line = try nextLine()
+    try finish()
+    return try JSONDecoder().decode(Value.self, from: Data(line.utf8))
+  }
+
+  /// The child's side of `result`.
+  static func print(result: some Encodable) throws {
+    Output.result(String(decoding: try JSONEncoder().encode(result), as: UTF8.self))
   }
 
   private func endedEarly() -> CommandError {

@@ -1,3 +1,4 @@
+import Measuring
 import OrderBook
 import Primitives
 
@@ -22,8 +23,11 @@ public struct HashShape: Hashable, Sendable {
 
 /// The cost of the book hash after some changes. Times are CPU time in nanoseconds.
 public struct HashReport: Sendable {
+  public static let changes = 1_000
+  /// One recomputation for so many hashes.
+  private static let hashesPerCheck = 8
+
   public let shape: HashShape
-  public let changes: Int
   public internal(set) var nanoseconds: [UInt64] = []
   /// The first hash of the whole book.
   public internal(set) var firstNanoseconds: UInt64 = 0
@@ -32,54 +36,26 @@ public struct HashReport: Sendable {
   /// The kept hash and the recomputed one were equal, each time that both were taken.
   public internal(set) var isRight = true
   public internal(set) var bookHash = Hash256.zero
-}
-
-public struct HashMeasurement {
-  public static let changes = 1_000
-  /// One recomputation for so many hashes.
-  private static let hashesPerCheck = 8
-
-  private let shape: HashShape
-  private let repetitions: Int
-  private let seed: UInt64
 
   /// - Precondition: `repetitions > 0`.
-  public init(_ shape: HashShape, repetitions: Int, seed: UInt64) {
+  public init(measuring shape: HashShape, repetitions: Int, seed: UInt64) {
     precondition(repetitions > 0, "there must be something to measure")
     self.shape = shape
-    self.repetitions = repetitions
-    self.seed = seed
-  }
-
-  public func measure() -> HashReport {
-    var report = HashReport(shape: shape, changes: Self.changes)
     var population = Population(
       orders: shape.orders, levels: shape.levels,
       sequencesMax: 1 + shape.orders + (repetitions + 1) * Self.changes, seed: seed)
     population.fill(shape.orders)
-    (report.bookHash, report.firstNanoseconds) = hash(&population)
-    check(population, &report)
+    firstNanoseconds = CPUTime.of { bookHash = population.bookHash() }
+    check(population)
     for repetition in 1...repetitions {
       population.planChanges(Self.changes, nearest: shape.nearest)
       _ = population.apply()
-      let (hash, nanoseconds) = hash(&population)
-      report.bookHash = hash
-      report.nanoseconds.append(nanoseconds)
-      if repetition % Self.hashesPerCheck == 0 || repetition == repetitions { check(population, &report) }
+      nanoseconds.append(CPUTime.of { bookHash = population.bookHash() })
+      if repetition % Self.hashesPerCheck == 0 || repetition == repetitions { check(population) }
     }
-    return report
   }
 
-  private func hash(_ population: inout Population) -> (Hash256, UInt64) {
-    let start = CPUTime.now()
-    let hash = population.bookHash()
-    return (hash, CPUTime.now() - start)
-  }
-
-  private func check(_ population: borrowing Population, _ report: inout HashReport) {
-    let start = CPUTime.now()
-    let hash = population.recomputedBookHash()
-    report.recomputedNanoseconds.append(CPUTime.now() - start)
-    if hash != report.bookHash { report.isRight = false }
+  private mutating func check(_ population: borrowing Population) {
+    recomputedNanoseconds.append(CPUTime.of { if population.recomputedBookHash() != bookHash { isRight = false } })
   }
 }

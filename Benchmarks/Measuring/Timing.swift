@@ -1,25 +1,28 @@
 import Foundation
 import Synchronization
-import Workloads
 
 /// Clocks and timed loops.
 package enum Timing {
-  /// The time of day at first use, in microseconds since 1970, and that instant on the monotonic clock.
-  private static let began: (wall: UInt64, since: ContinuousClock.Instant) = (microseconds(CLOCK_REALTIME), .now)
+  /// The time of day at which the monotonic clock was 0, as of first use.
+  private static let epoch = microseconds(CLOCK_REALTIME) - microseconds()
 
   /// Microseconds since 1970, comparable with the nodes' records. Setting the system clock later does not move it.
-  package static func wallMicroseconds() -> UInt64 {
-    began.wall + UInt64((ContinuousClock.now - began.since).microseconds)
-  }
+  package static func wallMicroseconds() -> UInt64 { epoch + microseconds() }
 
-  package static func microseconds(_ clock: clockid_t = CLOCK_MONOTONIC) -> UInt64 {
+  package static func nanoseconds(_ clock: clockid_t = CLOCK_MONOTONIC) -> UInt64 {
     var now = timespec()
     clock_gettime(clock, &now)
-    return UInt64(now.tv_sec) * 1_000_000 + UInt64(now.tv_nsec) / 1_000
+    return UInt64(now.tv_sec) * 1_000_000_000 + UInt64(now.tv_nsec)
   }
 
-  /// The processor time of this process.
-  static func processMicroseconds() -> UInt64 { microseconds(CLOCK_PROCESS_CPUTIME_ID) }
+  package static func microseconds(_ clock: clockid_t = CLOCK_MONOTONIC) -> UInt64 { nanoseconds(clock) / 1_000 }
+
+  /// The `wallMicroseconds` during which `work` ran.
+  package static func period(of work: () async throws -> Void) async rethrows -> Range<UInt64> {
+    let start = wallMicroseconds()
+    try await work()
+    return start..<wallMicroseconds()
+  }
 
   /// Runs `body` `count` times on a thread of its own, where it may block.
   /// - Returns: the nanoseconds of each run.
@@ -27,31 +30,30 @@ package enum Timing {
   package static func repeated(_ count: Int, _ body: @escaping @Sendable () throws -> Void) async throws -> [UInt64] {
     try await onThread {
       try (0..<count).map { _ in
-        let start = ContinuousClock.now
+        let start = nanoseconds()
         try body()
-        return start.duration(to: .now).nanoseconds
+        return nanoseconds() - start
       }
     }
   }
 }
 
-extension Duration {
-  /// Whole nanoseconds of less than 584 years.
-  var nanoseconds: UInt64 {
-    UInt64(components.seconds) * 1_000_000_000 + UInt64(components.attoseconds / 1_000_000_000)
-  }
-}
+/// CPU time in nanoseconds, which other processes disturb little.
+public enum CPUTime {
+  /// The time of this thread.
+  public static func now() -> UInt64 { Timing.nanoseconds(CLOCK_THREAD_CPUTIME_ID) }
 
-extension [UInt64] {
-  /// The lower median; 0 if the array is empty.
-  package var median: UInt64 { percentile(permille: 500) }
+  public static func ofProcess() -> UInt64 { Timing.nanoseconds(CLOCK_PROCESS_CPUTIME_ID) }
 
-  /// The value that `permille` of all do not exceed; 0 if the array is empty.
-  package func percentile(permille: Int) -> UInt64 {
-    let sorted = self.sorted()
-    guard !sorted.isEmpty else { return 0 }
-    return sorted[Swift.min(sorted.count - 1, Swift.max(0, (sorted.count * permille + 999) / 1_000 - 1))]
+  /// The time that this thread spends in `work`.
+  @inlinable @inline(__always) public static func of(_ work: () throws -> Void) rethrows -> UInt64 {
+    let start = now()
+    try work()
+    return now() - start
   }
+
+  /// The cost of one reading.
+  public static func cost() -> UInt64 { of { for _ in 0..<20_000 { _ = now() } } / 20_000 }
 }
 
 /// Threads that keep the processors busy.

@@ -9,8 +9,8 @@ enum PeerKind: String, CaseIterable, ExpressibleByArgument, Sendable {
   case etcd
 
   /// A cluster that is not started yet.
-  /// - Throws: `PeerError` if its program is not installed.
-  func system(programs: String?, directory: String) throws -> any PeerSystem {
+  /// - Throws: `BenchError` if its program is not installed.
+  func system(programs: String?, directory: String) throws -> any PeerServers & PeerSystem {
     let programs = PeerPrograms(directory: programs)
     return switch self {
     case .nats: try NatsCluster(programs: programs, directory: directory, sync: .interval)

@@ -1,0 +1,97 @@
+import Commands
+import Foundation
+import Measuring
+import PeerSystems
+import Storage
+
+/// The runner of every benchmark with node processes. It starts a cluster, hands it to the benchmark for workloads and
+/// faults, and stops nodes and peers however the benchmark ends.
+struct Experiment: Sendable {
+  var nodes = 3
+  var fanout = 3
+  let seed: UInt64
+  /// Nil for a temporary one.
+  var directory: String?
+  var logLevel = "info"
+  var isSecure = false
+  /// Every node answers HTTP, as those of `cluster run` do.
+  var hasGateways = false
+  var program: String?
+  /// Other systems that the benchmark starts while the cluster runs.
+  var peers: [PeerServers] = []
+  /// More arguments for the node of each name.
+  var further: @Sendable (String) -> [String] = { _ in [] }
+
+  func run<Value: Sendable>(_ work: @escaping @Sendable (BenchCluster) async throws -> Value) async throws -> Value {
+    var files = ClusterDirectory(path: Scratch.place(directory))
+    if directory != nil, FileManager.default.fileExists(atPath: files.path + "/genesis.json") {
+      throw CommandError("\(files.path) holds a cluster already", advice: "Name another --dir, or remove it.")
+    }
+    files.program = program
+    let cluster = LocalCluster(directory: files)
+    return try await Self.cleaningUp {
+      Output.note("starting \(nodes.counted("node"))")
+      try cluster.directory.create(.init(nodes: nodes, fanout: fanout, seed: seed, logLevel: logLevel))
+      if hasGateways { try cluster.directory.set(http: true) }
+      // This process and its children then connect with the key of the first node.
+      if isSecure { setenv(ClientKey.variable, cluster.directory.node("n1").keyPath, 1) }
+      for name in ClusterDirectory.names(nodes) {
+        try await cluster.start(name, further: further(name) + (isSecure ? ["--secure"] : []))
+      }
+      return try await work(BenchCluster(cluster))
+    } finally: {
+      for peer in peers { peer.stop() }
+      await cluster.end(removing: directory == nil)
+    }
+  }
+
+  /// Measures another system while no node runs. Its files are kept if the cluster's are.
+  func run<Value: Sendable>(
+    _ peer: PeerServers, _ work: @escaping @Sendable () async throws -> Value
+  ) async throws -> Value {
+    defer { if directory == nil { try? FileManager.default.removeItem(atPath: peer.directory) } }
+    return try await Self.cleaningUp(work, finally: peer.stop)
+  }
+
+  /// Does some work, and cleans up after it however it ends: done, failed, or interrupted by Ctrl-C.
+  /// - Throws: `ExitCode.notGood` after an interruption.
+  static func cleaningUp<Value: Sendable>(
+    _ work: @escaping @Sendable () async throws -> Value, finally cleanUp: () async -> Void = {}
+  ) async throws -> Value {
+    try await StopSignals.cancelling(work) { isInterrupted in
+      await cleanUp()
+      if isInterrupted { Output.note("interrupted; all processes were stopped") }
+    }
+  }
+}
+
+/// The directory in which a benchmark keeps its files.
+enum Scratch {
+  static let temporary = ScratchPlace.path("rialto-bench")
+
+  /// The given directory, or the temporary one. Warns if it is not on a disk.
+  static func place(_ given: String?) -> String {
+    ScratchPlace.warnIfInMemory(given ?? temporary)
+    return given ?? temporary
+  }
+
+  /// Creates that directory for `work`. The temporary one is removed afterwards.
+  static func using<Value>(_ given: String? = nil, _ work: (String) async throws -> Value) async throws -> Value {
+    let path = place(given)
+    guard (try? FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)) != nil else {
+      throw CommandError("\(path) cannot be created", advice: given == nil ? nil : "Name another --dir.")
+    }
+    defer { if given == nil { try? FileManager.default.removeItem(atPath: path) } }
+    return try await work(path)
+  }
+}
+
+/// Polls until `isDone` returns true.
+/// - Throws: `BenchFailure` naming what did not happen.
+func wait(
+  for what: String, seconds: Int = BenchCluster.patienceSeconds, everyMilliseconds: Int = 200,
+  _ isDone: () async throws -> Bool
+) async throws {
+  let done = try await poll(seconds: seconds, everyMilliseconds: everyMilliseconds) { try await isDone() ? true : nil }
+  if done == nil { throw BenchFailure("timed out after \(seconds) s waiting for \(what)") }
+}
