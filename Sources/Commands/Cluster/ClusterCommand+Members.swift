@@ -22,7 +22,7 @@ extension ClusterCommand {
       guard try !directory.running().isEmpty else { throw directory.nothingRuns }
       try directory.add(name)
       let started = ContinuousClock.now
-      let process: NodeProcess
+      let process: StartedNode
       do {
         process = try await directory.start(name, attached: false)
       } catch {

@@ -14,8 +14,8 @@ extension ClusterDirectory {
   ///   - spawned: called with the process as soon as it exists.
   /// - Throws: `CommandError` with the end of its log, if it does not come up. Then nothing of it runs any more.
   package func start(
-    _ name: String, attached: Bool, further: [String] = [], spawned: (NodeProcess) -> Void = { _ in }
-  ) async throws -> NodeProcess {
+    _ name: String, attached: Bool, further: [String] = [], spawned: (StartedNode) -> Void = { _ in }
+  ) async throws -> StartedNode {
     guard try settings().http == true else { return try await spawn(name, attached, further, spawned) }
     // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
     let address = try settings().httpAddresses?[name].flatMap { Self.isFree($0) ? $0 : nil } ?? "127.0.0.1:0"
@@ -39,8 +39,8 @@ extension ClusterDirectory {
   }
 
   private func spawn(
-    _ name: String, _ attached: Bool, _ further: [String], _ spawned: (NodeProcess) -> Void
-  ) async throws -> NodeProcess {
+    _ name: String, _ attached: Bool, _ further: [String], _ spawned: (StartedNode) -> Void
+  ) async throws -> StartedNode {
     let settings = try settings()
     let files = node(name)
     // If the directory was lost, create it again: the node then rejoins.
@@ -58,7 +58,7 @@ extension ClusterDirectory {
     for peer in peers { arguments += ["--peer", peer] }
     for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
     arguments += further
-    let process = try NodeProcess(program, arguments: arguments, logPath: files.logPath, attached: attached)
+    let process = try StartedNode(program, arguments: arguments, logPath: files.logPath, attached: attached)
     spawned(process)
     do {
       for _ in 0..<NodeDirectory.startAsksMax {
@@ -119,7 +119,7 @@ extension NodeDirectory {
   }
 }
 
-package final class NodeProcess: @unchecked Sendable {
+package final class StartedNode: @unchecked Sendable {
   private let process = Process()
   private let input = Pipe()
   package private(set) var address = ""
@@ -143,7 +143,7 @@ package final class NodeProcess: @unchecked Sendable {
     try? log.close()
   }
 
-  package func listening(_ running: RunningNode) -> NodeProcess {
+  package func listening(_ running: RunningNode) -> StartedNode {
     address = running.address
     http = running.http
     pid = running.pid

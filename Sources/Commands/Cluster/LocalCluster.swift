@@ -5,7 +5,7 @@ import Synchronization
 
 package final class LocalCluster: Sendable {
   package let directory: ClusterDirectory
-  private let processes = Mutex<[(name: String, process: NodeProcess)]>([])
+  private let processes = Mutex<[(name: String, process: StartedNode)]>([])
 
   package init(directory: ClusterDirectory) { self.directory = directory }
 
@@ -33,7 +33,7 @@ package final class LocalCluster: Sendable {
     try directory.remove(name)
   }
 
-  package func process(_ name: String) -> NodeProcess? {
+  package func process(_ name: String) -> StartedNode? {
     processes.withLock { list in list.first { $0.name == name }?.process }
   }
 

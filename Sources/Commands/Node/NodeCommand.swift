@@ -2,7 +2,6 @@ import ArgumentParser
 import Foundation
 import Gateway
 import Logging
-import Resources
 import RialtoClient
 import Server
 
@@ -147,105 +146,19 @@ struct NodeCommand: AsyncParsableCommand {
     Output.stopWaitingForReaders()
     try RestoreTarget(path: data).expectNoRestore()
     try NodeStart.expectNotLeft(data, rejoins: rejoin)
-    let probes = try await Probes(probing, http: http.map { (try .listening($0, option: "--http"), try gateway.tls()) })
-    let earlyStop = try await findCluster { await probes.waiting($0) }
-    var configuration = try makeConfiguration()
-    let memory = MemoryWatch(logger: configuration.logger)
-    (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
+    try await NodeProcess(starting: self).run()
+  }
+
+  func gatewayConfiguration(beside node: NodeConfiguration) throws -> GatewayConfiguration? {
     var access = access
-    access.secure = configuration.isSecure
-    var offer = try http.map { try gateway.configuration(listen: $0, access, logger: configuration.logger) }
-    offer?.memoryUse = configuration.memoryUse
+    access.secure = node.isSecure
+    var offer = try http.map { try gateway.configuration(listen: $0, access, logger: node.logger) }
+    offer?.memoryUse = node.memoryUse
     if demo, let clusterDir { offer?.demo = ClusterControls(path: clusterDir) }
-    ConnectionLimits.raiseFilesMax()
-    let manager = ServiceNotifier()
-    let starting = manager?.starting()
-    defer { starting?.cancel() }
-    await probes.starting("this node is reading its log")
-    let server = try await NodeStart(isListenGiven: listen != nil, isService: service).run(configuration)
-    await probes.makeWay()
-    let open = try await Self.openGateway(offer, to: server)
-    let logger = configuration.logger
-    let watches = watch(for: server, open, logger: logger)
-    let (signalled, signal) = AsyncStream.makeStream(of: Never.self)
-    let stop = { @Sendable in
-      signal.finish()
-      manager?.stopping()
-      Self.exitSoon(logger) { server.isDiskStalled }
-      _ = Task {
-        await probes.stopping()
-        await watches.end()
-        // The answers that are under way come from the node.
-        await open?.gateway.stop()
-        server.stop()
-        Self.exitSoon(logger) { true }
-      }
-    }
-    if let open { await probes.serve(open.gateway) } else { await probes.serve(server, logger: logger, memory: memory) }
-    let signals = earlyStop?.pass(to: stop) ?? StopSignals { _ in stop() }
-    if stopWithStdin, earlyStop == nil { StdinWatch.onEnd(stop) }
-    try announce(server, open, probes)
-    starting?.cancel()
-    manager?.ready("\(server.name) listens on \(server.listening)")
-    var trader: Task<Void, Never>?
-    if trading.flow != nil { trader = Task { await trade(server) } }
-    let failure = try await server.waitUntilStopped()
-    trader?.cancel()
-    let lastSignals = linger && LeftFile(in: data).exists ? StopSignals { _ in signal.finish() } : nil
-    signals.cancel()
-    NodeDirectory(path: data).removeRunning()
-    AddressFile.flush()
-    if let lastSignals {
-      await probes.starting("this node has left its cluster")
-      await open?.gateway.stop()
-      Output.note("this node has left its cluster, and waits to be stopped")
-      for await _ in signalled {}
-      lastSignals.cancel()
-    }
-    if let failure {
-      manager?.failed(failure)
-      throw server.needsOperator ? CommandError(failure) as any Error : PassingFailure(description: failure)
-    }
+    return offer
   }
 
-  /// Follows the secret, the certificate and the account keys while the node runs.
-  private func watch(for server: NodeServer, _ open: RunningGateway?, logger: Logger) -> [Task<Void, Never>?] {
-    [
-      founding.watchSecret(for: server, logger: logger),
-      open.flatMap { gateway.watchCertificate(for: $0.gateway, logger: logger) },
-      access.watchKeys(logger: logger) { keys in
-        server.setKeys(keys)
-        await open?.keyring.setFile(keys)
-      },
-      open?.followKeys(of: server),
-    ]
-  }
-
-  /// Ends the process in two seconds, if the stop still hangs then. Everything that was acknowledged is on disk.
-  private static func exitSoon(_ logger: Logger, if hangs: @escaping @Sendable () -> Bool) {
-    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(2)) {
-      guard hangs() else { return }
-      logger.warning("the disk is too slow for a clean stop; the next start reads the journal")
-      _exit(0)
-    }
-  }
-
-  /// - Throws: if it cannot listen; then the node has been stopped.
-  private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> RunningGateway?
-  {
-    guard var offer else { return nil }
-    (offer.nodes, offer.isInNode) = ([server.address], true)
-    (offer.credential, offer.awaitsKeys) = (server.credential, server.sharesKeys)
-    do {
-      return try await RunningGateway(offer)
-    } catch {
-      server.stop()
-      _ = try await server.waitUntilStopped()
-      throw error
-    }
-  }
-
-  private func makeConfiguration() throws -> NodeConfiguration {
+  func makeConfiguration() throws -> NodeConfiguration {
     let invitation = try join.flatMap { try InvitationSetup.read($0, for: NodeDirectory(path: data)) }
     let clusterSecret = try founding.clusterSecret.map(ClusterSecret.init(file:))
     let listen =
@@ -319,37 +232,6 @@ struct NodeCommand: AsyncParsableCommand {
     }
     return configuration
   }
-
-  private func announce(_ server: NodeServer, _ open: RunningGateway?, _ probes: Probes) throws {
-    try NodeDirectory(path: data).writeRunning(
-      RunningNode(
-        name: server.name, address: server.address.description, pid: getpid(), http: open?.address.description,
-        outsideAddress: server.outsideAddress?.description, key: keyPathElsewhere))
-    if json {
-      Output.result(json: [
-        "name": server.name, "address": server.address.description, "cluster": server.clusterID.description,
-        "pid": Int(getpid()), "http": open?.address.description, "metrics": probes.address?.description,
-      ])
-    } else {
-      Output.note("node \(server.name) of cluster \(server.clusterID.prefix(12)) listens on \(server.listening)")
-    }
-    if let exposure = server.exposure { Output.note("warning: " + exposure) }
-    open?.tell()
-    probes.tell()
-  }
-
-  private func trade(_ server: NodeServer) async {
-    do {
-      try await SelfTrader(
-        address: server.address, credential: server.credential, symbol: trading.symbol, every: trading.every,
-        seed: seed ?? UInt64(getpid())
-      ).run()
-    } catch is CancellationError {
-      return
-    } catch {
-      if !Task.isCancelled { Output.errorLine("the flow has ended: \(error)") }
-    }
-  }
 }
 
 struct SelfTradingOptions: ParsableArguments {
@@ -365,14 +247,3 @@ struct SelfTradingOptions: ParsableArguments {
 }
 
 extension DeathPoint: ExpressibleByArgument {}
-
-/// Detects that the parent process has exited: its end of stdin closes.
-enum StdinWatch {
-  static func onEnd(_ body: @escaping @Sendable () -> Void) {
-    Thread.detachNewThread {
-      var byte: UInt8 = 0
-      while read(STDIN_FILENO, &byte, 1) > 0 {}
-      body()
-    }
-  }
-}
