@@ -5,19 +5,21 @@ import PackageDescription
 // unsafe flags would forbid that.
 // - RIALTO_TESTS, which Scripts/build sets: tests may look into the modules of the release build, so one build serves
 //   both. Cold modules, which no order passes through, are not optimised.
-//   `quick` leaves out the laboratory's tests.
+//   `quick` leaves out the laboratory's tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
 // - RIALTO_CI: warnings are errors, and every module is optimised as in a package, so what is tested is what ships.
 let isTestable = Context.environment["RIALTO_TESTS"] != nil
 let isQuick = Context.environment["RIALTO_TESTS"] == "quick"
+let isFuzzing = Context.environment["RIALTO_TESTS"] == "fuzz"
 let isCI = Context.environment["RIALTO_CI"] != nil
 
 let warnings: [SwiftSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
 let testable: [SwiftSetting] = isTestable ? [.unsafeFlags(["-enable-testing"], .when(configuration: .release))] : []
 let unoptimised: [SwiftSetting] = isTestable ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : []
+let coverage: [SwiftSetting] = isFuzzing ? [.unsafeFlags(["-sanitize=fuzzer"])] : []
 // The engine's and the wire's public types are deprecated only for a package that has fetched this one. SwiftPM shows
 // no warnings from within such a dependency, whereas each use in a checkout of its own would give one.
 let isDependency = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts" && !isTestable
-let strict = warnings + testable + (isDependency ? [.define("RIALTO_DEPENDENCY")] : [])
+let strict = warnings + testable + coverage + (isDependency ? [.define("RIALTO_DEPENDENCY")] : [])
 let cold = strict + (isCI ? [] : unoptimised)
 let tests = warnings + unoptimised
 let strictC: [CSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
@@ -274,9 +276,26 @@ let package = Package(
     .testTarget(
       name: "GatewayTests", dependencies: ["Gateway", "RialtoClient", "Primitives", nioCore, nioPosix, log],
       swiftSettings: tests),
+    .testTarget(
+      name: "FuzzTests", dependencies: ["Commands", "TestSupport"], path: "Tests/Fuzz",
+      exclude: ["Allocations", "Corpus", "dictionary", "Main"], swiftSettings: tests),
     .testTarget(name: "TidyTests", swiftSettings: warnings),
   ],
   swiftLanguageModes: [.v6]
 )
 
 if isQuick { package.targets.removeAll { $0.name == "BenchmarkTests" } }
+
+if isFuzzing {
+  package.targets.removeAll { $0.isTest }
+  // No check runs these, and instrumented code is slow to compile.
+  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "Workloads"]
+  for target in package.targets where unchecked.contains(target.name) { target.swiftSettings = tests }
+  package.targets += [
+    .target(name: "CAllocations", path: "Tests/Fuzz/Allocations"),
+    .executableTarget(
+      name: "fuzz", dependencies: ["CAllocations", "Commands", "TestSupport"], path: "Tests/Fuzz",
+      exclude: ["Allocations", "Corpus", "dictionary", "Suites"], swiftSettings: warnings,
+      linkerSettings: [.linkedLibrary("stdc++")]),
+  ]
+}

@@ -3,6 +3,7 @@ import Primitives
 import Testing
 
 @testable import RialtoClient
+@testable import TestSupport
 
 extension RandomMessages {
   mutating func quantity() -> UInt128 { UInt128(number()) << 64 | UInt128(number()) }

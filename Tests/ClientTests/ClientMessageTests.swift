@@ -5,6 +5,8 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import TestSupport
+
 /// Either direction, so that every test covers both.
 enum AnyMessage: Equatable {
   case request(ClientRequest)

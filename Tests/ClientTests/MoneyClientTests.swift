@@ -1,6 +1,7 @@
 import Testing
 
 @testable import RialtoClient
+@testable import TestSupport
 
 /// Money in the client library: its messages, final outcomes, and a node that does not know it.
 @Suite(.endsIfItHangs) struct MoneyClientTests {

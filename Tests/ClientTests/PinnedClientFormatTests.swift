@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
-import TestSupport
 import Testing
 
 @testable import RialtoClient
+@testable import TestSupport
 
 /// Every message of the client protocol keeps its bytes and its limits.
 struct PinnedClientFormatTests {

@@ -1,8 +1,8 @@
 import Primitives
 
 /// What a check has found wrong with a decoder.
-public struct Finding: Error, CustomStringConvertible, Sendable {
-  public let description: String
+struct Finding: Error, CustomStringConvertible, Sendable {
+  let description: String
   init(_ description: String) { self.description = description }
 }
 
@@ -11,20 +11,20 @@ public struct Finding: Error, CustomStringConvertible, Sendable {
 /// A check does more than not crash: what decodes is encoded again, to the same bytes where there is one encoding, else
 /// to bytes that decode to the same; limits hold; errors are those that the decoder declares. The same checks run under
 /// libFuzzer (Scripts/fuzz) and over the kept inputs in the tests.
-public struct FuzzTarget: Sendable {
-  public let name: String
+struct FuzzTarget: Sendable {
+  let name: String
   /// What the bytes of an input are.
-  public let input: String
+  let input: String
   /// Longest input that the fuzzer makes, unless told otherwise.
-  public let bytesMax: Int
+  let bytesMax: Int
   /// Bytes that a single allocation may take for each byte of input, beyond `allocationBytesFree`: a decoder reserves
   /// room for as many elements as could be there, and an element is wider in memory than on the wire.
-  public let allocationBytesPerByte: Int
+  let allocationBytesPerByte: Int
   /// Single allocations up to this size need no reason.
-  public let allocationBytesFree: Int
+  let allocationBytesFree: Int
   /// - Returns: whether the decoder accepted the input.
   /// - Throws: `Finding`, if it did not do what it must.
-  public let check: @Sendable (_ input: [UInt8]) throws(Finding) -> Bool
+  let check: @Sendable (_ input: [UInt8]) throws(Finding) -> Bool
 
   /// A stream of frames makes room for a whole frame as soon as its length is there; buffers come in powers of two.
   private static let frameBytesFree = 2 * Limits.clientFrameBytesMax
@@ -44,7 +44,7 @@ public struct FuzzTarget: Sendable {
   /// Every decoder that reads what others wrote.
   ///
   /// A new decoder is a line here, a check, and seeds if it is hard to guess.
-  public static let all: [FuzzTarget] = [
+  static let all: [FuzzTarget] = [
     FuzzTarget(
       "batch", input: "canonical bytes of a batch", bytesMax: 2048, allocationBytesPerByte: 512,
       check: BatchChecks.batch),

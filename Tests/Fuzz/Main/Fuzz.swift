@@ -1,5 +1,4 @@
 import CAllocations
-import FuzzChecks
 import Glibc
 
 /// Runs one target under libFuzzer, or does what Scripts/fuzz needs besides. See `usage`.
@@ -17,7 +16,7 @@ import Glibc
   // libFuzzer calls a C function without a context, in one thread.
   nonisolated(unsafe) private static var target: FuzzTarget?
 
-  static func main() {
+  static func main() throws {
     var arguments = Array(CommandLine.arguments.dropFirst())
     // To merge, libFuzzer starts this program again and again, with its own arguments only.
     if let name = getenv(targetVariable) { fuzz(named(String(cString: name)), arguments) }
@@ -27,7 +26,7 @@ import Glibc
     case "list": for target in FuzzTarget.all { print(target.name) }
     case "seeds" where arguments.count == 3:
       let target = named(arguments[0])
-      for (index, seed) in Seeds(goldenFolder: arguments[1]).inputs(of: target).enumerated() {
+      for (index, seed) in try Seeds(goldenFolder: arguments[1]).inputs(of: target).enumerated() {
         write(seed, to: "\(arguments[2])/seed-\(index)")
       }
     case "check" where arguments.count >= 2:

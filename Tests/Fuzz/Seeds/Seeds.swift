@@ -7,7 +7,7 @@ import Primitives
 import RialtoClient
 import Wire
 
-@testable import FuzzChecks
+@testable import TestSupport
 
 /// Inputs that lead the fuzzer into a decoder: what our own encoders write, and the bytes of the golden vectors.
 struct Seeds {
@@ -19,10 +19,10 @@ struct Seeds {
   private static let signature = Signature(bytes: Array(repeating: 1, count: Signature.byteCount))!
   private static let randomMessagesPerFrame: UInt64 = 12
 
-  init(goldenFolder: String) {
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: goldenFolder)) ?? []
-    golden = names.filter { $0.hasSuffix(".txt") }.sorted().flatMap { name in
-      Self.vectors(String(decoding: readFile("\(goldenFolder)/\(name)"), as: UTF8.self))
+  init(goldenFolder: String) throws {
+    let names = try FileManager.default.contentsOfDirectory(atPath: goldenFolder)
+    golden = try names.filter { $0.hasSuffix(".txt") }.sorted().flatMap { name in
+      Self.vectors(try String(contentsOfFile: "\(goldenFolder)/\(name)", encoding: .utf8))
     }
     commands = golden.compactMap { bytes in
       let sealed = SealedBatch(bytes: bytes, view: 0, signature: Self.signature)

@@ -3,11 +3,11 @@ import Testing
 
 /// The inputs that fuzzing has kept, without a fuzzer: each decoder over each of its files.
 ///
-/// The checks are those of Scripts/fuzz; `FuzzChecks` is a link to them.
+/// The checks are those of Scripts/fuzz.
 @Suite("Fuzz corpus")
 struct FuzzCorpusTests {
   private static let corpus = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    .appendingPathComponent("Fuzz/Corpus")
+    .appendingPathComponent("Corpus")
 
   private static func files(in folder: URL) throws -> [URL] {
     try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
@@ -29,6 +29,16 @@ struct FuzzCorpusTests {
       }
     }
     #expect(decoded > 0 && decoded < files.count, "\(decoded) of \(files.count) inputs decode: both kinds are needed")
+  }
+
+  @Test("every decoder does what it must for the inputs that fuzzing starts from")
+  func seeds() throws {
+    let seeds = try Seeds(goldenFolder: Self.corpus.path + "/../../Golden")
+    for target in FuzzTarget.all {
+      for (index, input) in seeds.inputs(of: target).enumerated() {
+        #expect(throws: Never.self, "seed \(index) of \(target.name)") { try target.check(input) }
+      }
+    }
   }
 
   @Test("every folder of inputs belongs to a decoder")

@@ -1,1 +1,0 @@
-../../../../Sources/Commands/Market/Decimals.swift

@@ -1,1 +1,0 @@
-../../../../Sources/Inspect/Compare/Answer.swift

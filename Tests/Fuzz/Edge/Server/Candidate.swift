@@ -1,1 +1,0 @@
-../../../../Sources/Server/Founding/Candidate.swift

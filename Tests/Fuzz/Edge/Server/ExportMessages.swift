@@ -1,1 +1,0 @@
-../../../../Sources/Server/Export/ExportMessages.swift

@@ -1,1 +1,0 @@
-../../../../Sources/Server/Trust/InvitationGrant.swift

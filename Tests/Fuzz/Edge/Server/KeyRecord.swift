@@ -1,1 +1,0 @@
-../../../../Sources/Server/Keys/KeyRecord.swift

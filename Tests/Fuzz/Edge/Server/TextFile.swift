@@ -1,1 +1,0 @@
-../../../../Sources/Server/Files/TextFile.swift

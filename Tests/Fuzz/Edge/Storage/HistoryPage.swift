@@ -1,1 +1,0 @@
-../../../../Sources/Storage/History/HistoryPage.swift

@@ -1,1 +1,0 @@
-../../InspectTests/RandomInspections.swift

@@ -1,1 +1,0 @@
-../../ClientTests/RandomMessages.swift
