@@ -108,6 +108,14 @@ let package = Package(
       name: "RialtoClient", dependencies: ["Primitives", "OrderBook", "Wire", deque, nioCore, nioPosix],
       swiftSettings: strict),
     .target(name: "Client", dependencies: ["RialtoClient"], swiftSettings: strict),
+    // Writes JSON and CSV, also for every order over HTTP.
+    .target(name: "Formats", dependencies: ["Primitives"], swiftSettings: strict),
+    // The state of nodes and clusters, as JSON, metrics and sentences.
+    .target(name: "Reports", dependencies: ["Formats", "RialtoClient", "Resources"], swiftSettings: cold),
+    // Gives a node its directory: small files, founding, invitations, backups.
+    .target(
+      name: "Provisioning", dependencies: ["Formats", "Inspect", "RialtoClient", "Storage", "Transport", log],
+      swiftSettings: cold),
     // Verifies a copy, finds where two differ, and repairs one.
     .target(
       name: "Inspect", dependencies: ["Storage", "Replica", "EventLog", "OrderBook", "Membership", "Primitives"],
@@ -116,7 +124,7 @@ let package = Package(
       name: "Server",
       dependencies: [
         "CMemory", "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
-        "RialtoClient", "Resources", nioCore, nioPosix, log,
+        "RialtoClient", "Formats", "Provisioning", "Resources", nioCore, nioPosix, log,
       ],
       swiftSettings: strict),
     // HTTP, WebSocket, metrics and the page: a client of a node, like any other.
@@ -124,7 +132,7 @@ let package = Package(
       name: "Gateway",
       dependencies: [
         "RialtoClient", "OrderBook", "Primitives", "Resources", "COpenSSL", "CPage", nioCore, nioPosix, nioHTTP,
-        nioWebSocket, log,
+        nioWebSocket, log, "Formats", "Reports",
       ],
       exclude: [
         "page.html", "page.css", "base.js", "amounts.js", "instruments.js", "market.js", "orders.js", "account.js",
@@ -133,11 +141,13 @@ let package = Package(
       swiftSettings: strict),
     // Sends order flows to nodes, or replays them: the loops that commands run for every operation.
     .target(
-      name: "Workloads", dependencies: ["Flow", "OrderBook", "Primitives", "RialtoClient"], swiftSettings: strict),
+      name: "Workloads", dependencies: ["Flow", "Formats", "OrderBook", "Primitives", "RialtoClient"],
+      swiftSettings: strict),
     .target(
       name: "Commands",
       dependencies: [
-        "Gateway", "Server", "RialtoClient", "Flow", "Workloads", "Storage", "Inspect", "Gossip", "Resources", "CZlib",
+        "Gateway", "Server", "RialtoClient", "Flow", "Formats", "Workloads", "Storage", "Inspect", "Gossip",
+        "Resources", "CZlib",
         argumentParser, log, nioCore, nioPosix,
       ],
       swiftSettings: cold),
@@ -289,7 +299,7 @@ if isQuick { package.targets.removeAll { $0.name == "BenchmarkTests" } }
 if isFuzzing {
   package.targets.removeAll { $0.isTest }
   // No check runs these, and instrumented code is slow to compile.
-  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "Workloads"]
+  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "Reports", "Workloads"]
   for target in package.targets where unchecked.contains(target.name) { target.swiftSettings = tests }
   package.targets += [
     .target(name: "CAllocations", path: "Tests/Fuzz/Allocations"),

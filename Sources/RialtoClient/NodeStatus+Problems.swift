@@ -21,8 +21,6 @@ public struct MissingNode: Codable, Hashable, Sendable {
         && !newest.contains { $0.name == node.name && $0.origin != nil }
     }
   }
-
-  package var json: JSONLine { JSONLine(["name": name, "address": address.isEmpty ? nil : address]) }
 }
 
 /// A node's problems. The commands, the gateway and the metrics all use these definitions.

@@ -2,6 +2,7 @@ import Foundation
 import Testing
 
 @testable import RialtoClient
+@testable import TestSupport
 
 /// A client accepts the values of a later version. A node refuses them.
 @Suite(.endsIfItHangs) struct UnknownValueTests {

@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// What a client's key is good for at a node.

@@ -6,6 +6,7 @@ import Primitives
 import Storage
 import Testing
 
+@testable import Provisioning
 @testable import Server
 
 /// Backups of stopped nodes, and the file's checks.

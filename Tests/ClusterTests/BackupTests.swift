@@ -7,6 +7,7 @@ import Storage
 import Synchronization
 import Testing
 
+@testable import Provisioning
 @testable import Server
 
 /// Backups of running nodes.

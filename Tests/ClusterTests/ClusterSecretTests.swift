@@ -3,6 +3,7 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// Processes that have nothing but a secret and each other's addresses.

@@ -2,6 +2,7 @@ import Membership
 import Primitives
 import Testing
 
+@testable import Provisioning
 @testable import Server
 
 /// The decision of empty nodes, without sockets or files.

@@ -4,6 +4,7 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// Which nodes a secure cluster lets in.

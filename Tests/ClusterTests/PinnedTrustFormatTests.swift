@@ -4,6 +4,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
+@testable import Provisioning
 @testable import Server
 
 /// Invitations and the evidence of handshakes keep their bytes and their limits.

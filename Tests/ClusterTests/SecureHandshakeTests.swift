@@ -3,6 +3,7 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// A proof is good for one key and one TLS session.

@@ -5,6 +5,7 @@ import RialtoClient
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// Account keys that are changed at one member, and reach the other members and the gateways.

@@ -4,6 +4,7 @@ import Storage
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// Being secure belongs to the cluster, not to a file on one disk.

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Commands
 @testable import Gateway
+@testable import Reports
 
 /// `rialto top`.
 @Suite(.endsIfItHangs) struct TopTests {

@@ -2,6 +2,7 @@ import RialtoClient
 import Testing
 
 @testable import Gateway
+@testable import Reports
 
 /// Who agrees with whom, and what streams and metrics say of it.
 struct ClusterReportTests {

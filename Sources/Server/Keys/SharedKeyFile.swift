@@ -9,7 +9,7 @@ import Synchronization
 /// It is replaced as a whole, off the event loop. A file that cannot be read is never replaced: it may be the
 /// operator's own, or the last copy.
 final class SharedKeyFile {
-  static let name = "accounts"
+  static let name = SecretFile.accountsName
   private static let magic = Array("rialto.accounts.1\n".utf8)
   static let bytesMax = 32 << 20
   private static let retrySeconds: Int64 = 1

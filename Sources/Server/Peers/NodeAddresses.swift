@@ -101,3 +101,18 @@ extension Connection {
     return remote.isLoopback || remote == local
   }
 }
+
+extension NodeServer {
+  /// Saves the addresses if they have changed.
+  func rememberAddresses() {
+    guard let old = savedAddresses else { return }
+    var new = AddressFile(port: addresses.listeners.port)
+    for (origin, node) in roster.members where node.publicKey != configuration.key.publicKey {
+      let key = node.publicKey.description
+      new.members[key] = replica.address(of: origin) ?? old.members[key]
+    }
+    guard new != old else { return }
+    savedAddresses = new
+    new.save(in: configuration.dataDirectory, logger: logger)
+  }
+}

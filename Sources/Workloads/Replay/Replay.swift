@@ -1,4 +1,5 @@
 import Flow
+import Formats
 import OrderBook
 import Primitives
 import RialtoClient

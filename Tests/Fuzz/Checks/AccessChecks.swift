@@ -1,6 +1,7 @@
 import Primitives
 import RialtoClient
 
+@testable import Provisioning
 @testable import Server
 
 /// What somebody shows who wants to be let in, and what a member gives out for that.

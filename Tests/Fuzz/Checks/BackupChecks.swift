@@ -2,6 +2,7 @@ import Primitives
 import RialtoClient
 import Storage
 
+@testable import Provisioning
 @testable import Server
 
 /// A backup as a file or a node gives it.

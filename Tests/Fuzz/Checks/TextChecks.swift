@@ -8,6 +8,7 @@ import Server
 import Wire
 
 @testable import Commands
+@testable import Provisioning
 
 /// What people write: files, decimals, names.
 enum TextChecks {

@@ -1,26 +1,31 @@
+import Formats
 import RialtoClient
 
 /// Metrics in Prometheus' text format 0.0.4.
-struct MetricsText {
-  static let contentType = "text/plain; version=0.0.4; charset=utf-8"
+package struct MetricsText {
+  package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
-  typealias Labels = KeyValuePairs<String, String>
+  package typealias Labels = KeyValuePairs<String, String>
 
-  private(set) var text = ""
+  package private(set) var text = ""
 
-  mutating func gauge(_ name: String, _ help: String, _ value: some BinaryInteger) {
+  package init() {}
+
+  package mutating func gauge(_ name: String, _ help: String, _ value: some BinaryInteger) {
     family(name, "gauge", help, [([:], "\(value)")])
   }
 
-  mutating func gauge(_ name: String, _ help: String, _ value: Bool) { gauge(name, help, value ? 1 : 0) }
+  package mutating func gauge(_ name: String, _ help: String, _ value: Bool) { gauge(name, help, value ? 1 : 0) }
 
   /// A metric with a sample for each set of labels.
-  mutating func family(_ name: String, _ type: String, _ help: String, _ samples: [(labels: Labels, value: String)]) {
+  package mutating func family(
+    _ name: String, _ type: String, _ help: String, _ samples: [(labels: Labels, value: String)]
+  ) {
     text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
     for (labels, value) in samples { sample(name, labels, value) }
   }
 
-  mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
+  package mutating func histogram(_ name: String, _ help: String, _ durations: DurationCounts) {
     family(name, "histogram", help, [])
     var count: UInt64 = 0
     for (bound, more) in zip(durations.boundsMicroseconds.map(Self.seconds) + ["+Inf"], durations.counts) {
@@ -38,7 +43,7 @@ struct MetricsText {
   }
 
   /// Exact, and without zeros at the end: `0.0025`, `5`.
-  static func seconds(_ microseconds: UInt64) -> String {
+  package static func seconds(_ microseconds: UInt64) -> String {
     var fraction = "\(1_000_000 + microseconds % 1_000_000)".dropFirst()
     while fraction.last == "0" { fraction.removeLast() }
     return "\(microseconds / 1_000_000)" + (fraction.isEmpty ? "" : "." + fraction)

@@ -22,7 +22,7 @@ package struct SecureFile: Sendable {
   }
 
   /// Whether the node still admits members that are not secure.
-  var isInTransition: Bool { FileManager.default.contents(atPath: path) == Data(Self.transition.utf8) }
+  package var isInTransition: Bool { FileManager.default.contents(atPath: path) == Data(Self.transition.utf8) }
 
   /// Writes the file if there is none. Only a node that has run open before begins a transition.
   package func create() throws(StartError) {
@@ -31,7 +31,7 @@ package struct SecureFile: Sendable {
     _ = try SecretFile.create(path, hasRunOpen ? Self.transition : "")
   }
 
-  func endTransition() throws(StartError) { try SecretFile.replace(path, "") }
+  package func endTransition() throws(StartError) { try SecretFile.replace(path, "") }
 
   private func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }
 }

@@ -2,6 +2,9 @@ import Foundation
 
 /// A small file that only its owner may read: a node's key, a store's token.
 public enum SecretFile {
+  /// The file of a data directory that holds the shared account keys.
+  package static let accountsName = "accounts"
+
   /// Writes a file that nobody else can read at any moment; makes its directory if there is none.
   ///
   /// The file appears with its whole content or not at all.
@@ -11,9 +14,13 @@ public enum SecretFile {
   }
 
   /// Like `create`, but replaces an existing file.
-  static func replace(_ path: String, _ text: String) throws(StartError) { try replace(path, bytes: Array(text.utf8)) }
+  package static func replace(_ path: String, _ text: String) throws(StartError) {
+    try replace(path, bytes: Array(text.utf8))
+  }
 
-  static func replace(_ path: String, bytes: [UInt8]) throws(StartError) { _ = try write(path, bytes, replaces: true) }
+  package static func replace(_ path: String, bytes: [UInt8]) throws(StartError) {
+    _ = try write(path, bytes, replaces: true)
+  }
 
   private static func write(_ path: String, _ bytes: [UInt8], replaces: Bool) throws(StartError) -> Bool {
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."

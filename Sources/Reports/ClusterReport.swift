@@ -1,3 +1,4 @@
+import Formats
 import RialtoClient
 
 /// All nodes of a cluster at one moment, and whether they agree.

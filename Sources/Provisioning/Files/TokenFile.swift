@@ -28,7 +28,7 @@ public enum TokenFile {
     return token
   }
 
-  static func load(_ directory: String) throws(StartError) -> StoreToken? {
+  package static func load(_ directory: String) throws(StartError) -> StoreToken? {
     guard let data = FileManager.default.contents(atPath: path(directory)) else { return nil }
     guard let token = StoreToken(digits: TextFile.trimmed(data)) else {
       throw StartError(
@@ -37,9 +37,9 @@ public enum TokenFile {
     return token
   }
 
-  static func replace(_ directory: String, with token: StoreToken) throws(StartError) {
+  package static func replace(_ directory: String, with token: StoreToken) throws(StartError) {
     try SecretFile.replace(path(directory), token.digits + "\n")
   }
 
-  static func remove(_ directory: String) { try? FileManager.default.removeItem(atPath: path(directory)) }
+  package static func remove(_ directory: String) { try? FileManager.default.removeItem(atPath: path(directory)) }
 }

@@ -11,7 +11,7 @@ package struct LeftFile: Sendable {
 
   package var exists: Bool { FileManager.default.fileExists(atPath: path) }
 
-  func create() throws(StartError) {
+  package func create() throws(StartError) {
     _ = try SecretFile.create(path, "this node has left its cluster; see `rialto leave --help`\n")
   }
 

@@ -1,9 +1,9 @@
 import Wire
 
 /// Why access is denied. The text repeats nothing that the other side has sent.
-struct Denial: Error, Hashable {
+package struct Denial: Error, Hashable {
   /// As metrics and the log name it.
-  enum Reason: String, CaseIterable {
+  package enum Reason: String, CaseIterable {
     case plain, tls, proof, scope, expelled, sockets
     case noKey = "no_key"
     case wrongKey = "wrong_key"
@@ -17,10 +17,12 @@ struct Denial: Error, Hashable {
     case openOrders = "open_orders"
   }
 
-  let reason: Reason
-  let refusal: Refusal
+  package let reason: Reason
+  package let refusal: Refusal
 
-  init(_ reason: Reason, _ code: RefusalCode, _ text: String) { (self.reason, refusal) = (reason, Refusal(code, text)) }
+  package init(_ reason: Reason, _ code: RefusalCode, _ text: String) {
+    (self.reason, refusal) = (reason, Refusal(code, text))
+  }
 }
 
 extension Denial {
@@ -29,35 +31,38 @@ extension Denial {
     "give a credential; commands read one from the file that RIALTO_KEY_FILE or --cluster-secret names"
 
   /// Nodes of all versions recognise this refusal and `expelled` by their texts, which must not change.
-  static let plainNode = Denial(
+  package static let plainNode = Denial(
     .plain, .notAMember,
     "this cluster is secure: start a member with --secure; a new node needs an invitation: \(invite)")
-  static let plainNodeInTransition = Denial(
+  package static let plainNodeInTransition = Denial(
     .plain, .notAMember, "this member is secure and takes only TLS; it dials the other members until they are secure")
-  static let noInvitation = Denial(.noInvitation, .notAMember, "only members and invited nodes are admitted: \(invite)")
-  static let falseInvitation = Denial(
+  package static let noInvitation = Denial(
+    .noInvitation, .notAMember, "only members and invited nodes are admitted: \(invite)")
+  package static let falseInvitation = Denial(
     .falseInvitation, .notAMember, "the invitation is not from a member of this cluster, or not for this node's key")
-  static let expiredInvitation = Denial(.expiredInvitation, .notAMember, "the invitation has expired: \(invite)")
-  static let usedInvitation = Denial(.usedInvitation, .notAMember, "another node has used the invitation: \(invite)")
-  static let otherName = Denial(.otherName, .notAMember, "the invitation is for another name")
-  static let expelled = Denial(
+  package static let expiredInvitation = Denial(
+    .expiredInvitation, .notAMember, "the invitation has expired: \(invite)")
+  package static let usedInvitation = Denial(
+    .usedInvitation, .notAMember, "another node has used the invitation: \(invite)")
+  package static let otherName = Denial(.otherName, .notAMember, "the invitation is for another name")
+  package static let expelled = Denial(
     .expelled, .notAMember, "the node with this key was expelled; only an empty directory and an invitation let it in")
 
   /// Whether a node that gets or gives this refusal may fare better with a new invitation.
-  static func isCuredByInvitation(_ refusal: Refusal) -> Bool {
+  package static func isCuredByInvitation(_ refusal: Refusal) -> Bool {
     [noInvitation, falseInvitation, expiredInvitation, usedInvitation].contains { $0.refusal == refusal }
   }
 
-  static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
-  static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
-  static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
-  static let wrongSecret = Denial(.wrongKey, .badProof, "this node has another cluster secret")
-  static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
-  static let staleKeys = Denial(
+  package static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
+  package static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
+  package static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
+  package static let wrongSecret = Denial(.wrongKey, .badProof, "this node has another cluster secret")
+  package static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
+  package static let staleKeys = Denial(
     .staleKeys, .notReady,
     "this node has not reached a majority since its start, so its account keys may be out of date "
       + "(a member that has lost its file `accounts` does not count); "
       + "a node's key and the cluster secret still connect")
-  static let noKeys = Denial(
+  package static let noKeys = Denial(
     .wrongKey, .badProof, "this node has no key file: start it with --keys, or connect without a key")
 }

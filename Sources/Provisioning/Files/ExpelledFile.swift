@@ -2,10 +2,10 @@ import Foundation
 import Primitives
 
 /// The keys of expelled nodes as a file: 64 hexadecimal digits on each line.
-enum ExpelledFile {
+package enum ExpelledFile {
   private static func path(_ directory: String) -> String { directory + "/expelled" }
 
-  static func load(_ directory: String) throws(StartError) -> [PublicKey] {
+  package static func load(_ directory: String) throws(StartError) -> [PublicKey] {
     let path = path(directory)
     guard FileManager.default.fileExists(atPath: path) else { return [] }
     let words = FileManager.default.contents(atPath: path).map {
@@ -17,7 +17,7 @@ enum ExpelledFile {
     return keys
   }
 
-  static func save(_ keys: [PublicKey], in directory: String) throws(StartError) {
+  package static func save(_ keys: [PublicKey], in directory: String) throws(StartError) {
     try SecretFile.replace(path(directory), keys.map { "\($0)\n" }.joined())
   }
 }

@@ -1,3 +1,6 @@
+import Formats
+import RialtoClient
+
 /// One value of a node's status, with its names in JSON and in the metrics.
 package struct StatusField {
   /// Nil for a value that only the metrics show.
@@ -208,4 +211,8 @@ extension NodeFinding.Difference {
       ])
     }
   }
+}
+
+extension MissingNode {
+  package var json: JSONLine { JSONLine(["name": name, "address": address.isEmpty ? nil : address]) }
 }

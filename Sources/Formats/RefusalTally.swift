@@ -1,3 +1,5 @@
+import Primitives
+
 /// Counts refusals by their reason, and says when they are worth a line in the log: at once, then once a minute.
 package struct RefusalTally: Sendable {
   private static let pause = Duration.seconds(60)

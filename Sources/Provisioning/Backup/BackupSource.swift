@@ -42,18 +42,18 @@ package final class BackupSource {
     try self.init(directory: directory, genesis: genesis, isSecure: isSecure)
   }
 
-  init(directory: String, genesis: Genesis, isSecure: Bool) throws {
+  package init(directory: String, genesis: Genesis, isSecure: Bool) throws {
     let file = try NodeFile(directory, genesis: genesis, holdingStill: false)
     store = file.store
     if let fault = store.journalFault, fault.needsSalvage { throw fault }
     try store.freeze()
     view = try (Decision.stored(store.record) ?? Decision(genesis: genesis)).value
     // Only a secure node has these secrets, and only there is every connection encrypted.
-    let path = directory + "/" + SharedKeyFile.name
+    let path = directory + "/" + SecretFile.accountsName
     accounts = isSecure && access(path, F_OK) == 0 ? try Data(contentsOf: URL(fileURLWithPath: path)) : nil
     summary = BackupSummary(
       genesis: genesis, isSecure: isSecure, nodeName: file.nodeName ?? "",
-      takenMilliseconds: NodeConfiguration.systemMilliseconds(), finalStamp: try file.finalStamp(),
+      takenMilliseconds: UInt64(max(0, Date().timeIntervalSince1970 * 1_000)), finalStamp: try file.finalStamp(),
       fills: store.counts().fills, notes: store.journalFault.map { ["\($0)"] } ?? [])
     if isSecure, accounts == nil, file.nodeName == nil {
       summary.notes.append("an observer has no account keys; to keep those, back up a member")
@@ -71,7 +71,7 @@ package final class BackupSource {
   /// Ends the log at the newest checkpoint, if nothing else in the file is ahead of it. Call it before `next`.
   /// - Parameter stamp: the checkpoint must cover it.
   /// - Returns: false if the backup will hold all stored batches instead.
-  func cut(covering stamp: Stamp) throws -> Bool {
+  package func cut(covering stamp: Stamp) throws -> Bool {
     let number = summary.checkpointNumber
     let end = number > 0 ? Checkpoint.lastStamp(number) : .zero
     guard max(stamp, store.auditPosition.stamp) <= end, store.snapshots.allSatisfy({ $0.number <= number })
@@ -91,7 +91,7 @@ package final class BackupSource {
     return isAtEnd ? nil : encoder.take(atMost: Self.sliceBytes)
   }
 
-  var isAtEnd: Bool { if case .done = stage { encoder.count == 0 } else { false } }
+  package var isAtEnd: Bool { if case .done = stage { encoder.count == 0 } else { false } }
 
   /// - Returns: whether another step may follow in the same slice.
   private func step() throws -> Bool {

@@ -67,7 +67,7 @@ package actor ClusterSurvey {
   }
 
   /// Shows this cluster from now on, whichever node answered first.
-  func keep(to cluster: Hash256) {
+  package func keep(to cluster: Hash256) {
     if self.cluster != nil, self.cluster != cluster { targets = seeds.map { Target(address: $0) } }
     self.cluster = cluster
   }

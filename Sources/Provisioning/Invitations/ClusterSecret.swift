@@ -8,7 +8,7 @@ import Wire
 /// Each line of its file is one secret. All are accepted and the first is used, so that it can be rotated.
 package struct ClusterSecret: Equatable, Sendable {
   /// Its name in a client's proof. No account's key has a blank in its name.
-  static let keyName = "cluster secret"
+  package static let keyName = "cluster secret"
   static let bytesMin = 32
   static let linesMax = 8
   private static let advice = "make one with: (umask 077; head -c 32 /dev/urandom | base64 > FILE)"
@@ -57,15 +57,15 @@ package struct ClusterSecret: Equatable, Sendable {
   }
 
   /// - Returns: the secret with which a client has made its code; nil if it is none of these.
-  func secret(behind code: Hash256, binding: Hash256) -> [UInt8]? {
+  package func secret(behind code: Hash256, binding: Hash256) -> [UInt8]? {
     lines.map { Array($0.utf8) }.first { code.equalsInConstantTime(ClientEvidence.code(of: .client, $0, binding)) }
   }
 
   /// The seed of the ticket with which this node observes.
-  func ticketSeed(ofObserver node: PublicKey) -> [UInt8] { Self.ticketSeed(lines[0], node) }
+  package func ticketSeed(ofObserver node: PublicKey) -> [UInt8] { Self.ticketSeed(lines[0], node) }
 
   /// Whether the node has made this ticket from one of the lines.
-  func accepts(ticket: PublicKey, ofObserver node: PublicKey) -> Bool {
+  package func accepts(ticket: PublicKey, ofObserver node: PublicKey) -> Bool {
     lines.contains { Ed25519(seed: Self.ticketSeed($0, node))?.publicKey == ticket }
   }
 
@@ -73,7 +73,7 @@ package struct ClusterSecret: Equatable, Sendable {
     SHA256().hash(Array("rialto.observer.1".utf8) + node.bytes + Array(line.utf8)).bytes
   }
 
-  func accepts(_ secret: [UInt8]) -> Bool { lines.contains { $0.utf8.elementsEqual(secret) } }
+  package func accepts(_ secret: [UInt8]) -> Bool { lines.contains { $0.utf8.elementsEqual(secret) } }
 }
 
 extension ClusterSecret: CustomStringConvertible, CustomReflectable {

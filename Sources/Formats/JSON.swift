@@ -1,3 +1,5 @@
+import Primitives
+
 /// Writes JSON text, and escapes every string. All JSON that the gateway and the commands print comes from here.
 ///
 /// ```swift

@@ -12,14 +12,14 @@ import RialtoClient
 package struct InvitationGrant: Hashable, Sendable, ByteRecord {
   package var name: String
   /// The view in which it was issued. It counts as used once a later view has admitted that name.
-  var view: UInt64
+  package var view: UInt64
   /// Milliseconds since 1970; see `isForObserver` for 0.
   package var expiry: UInt64
-  var ticket: PublicKey
-  var inviter: PublicKey
+  package var ticket: PublicKey
+  package var inviter: PublicKey
   private var signature: Signature
 
-  init(name: String, view: UInt64, expiry: UInt64, ticket: PublicKey, cluster: Hash256, by key: Ed25519) {
+  package init(name: String, view: UInt64, expiry: UInt64, ticket: PublicKey, cluster: Hash256, by key: Ed25519) {
     (self.name, self.view, self.expiry, self.ticket, inviter) = (name, view, expiry, ticket, key.publicKey)
     // It is no part of the message, and must have a value before that can be made.
     signature = key.sign([])
@@ -27,9 +27,9 @@ package struct InvitationGrant: Hashable, Sendable, ByteRecord {
   }
 
   /// It admits no member, and has no time of its own: it is valid where the ticket is that of a cluster secret.
-  var isForObserver: Bool { expiry == 0 }
+  package var isForObserver: Bool { expiry == 0 }
 
-  func isSigned(cluster: Hash256, _ signatures: Ed25519) -> Bool {
+  package func isSigned(cluster: Hash256, _ signatures: Ed25519) -> Bool {
     signatures.isValid(signature, of: message(cluster), by: inviter)
   }
 
@@ -50,8 +50,8 @@ package struct InvitationGrant: Hashable, Sendable, ByteRecord {
 ///
 /// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a proof is no secret:
 /// another node cannot use it.
-struct JoinProof: Hashable, Sendable, ByteRecord, ByteMessage {
-  var grant: InvitationGrant
+package struct JoinProof: Hashable, Sendable, ByteRecord, ByteMessage {
+  package var grant: InvitationGrant
   let signature: Signature
 
   init(_ grant: InvitationGrant, ticket: Ed25519, for node: PublicKey, cluster: Hash256) {
@@ -59,7 +59,7 @@ struct JoinProof: Hashable, Sendable, ByteRecord, ByteMessage {
     signature = ticket.sign(Self.message(node, cluster))
   }
 
-  func isFor(_ node: PublicKey, cluster: Hash256, _ signatures: Ed25519) -> Bool {
+  package func isFor(_ node: PublicKey, cluster: Hash256, _ signatures: Ed25519) -> Bool {
     signatures.isValid(signature, of: Self.message(node, cluster), by: grant.ticket)
   }
 
@@ -71,7 +71,7 @@ struct JoinProof: Hashable, Sendable, ByteRecord, ByteMessage {
 
   init(_ grant: InvitationGrant, signature: Signature) { (self.grant, self.signature) = (grant, signature) }
 
-  init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(field(\.grant), signature: field(\.signature))
   }
 }

@@ -12,7 +12,9 @@ package struct AddressFile: Codable, Equatable, Sendable {
 
   package var port: UInt16
   /// By the member's public key.
-  var members: [String: String] = [:]
+  package var members: [String: String]
+
+  package init(port: UInt16, members: [String: String] = [:]) { (self.port, self.members) = (port, members) }
 
   package var peers: [Address] { members.values.sorted().compactMap { Address($0) }.filter { $0.port > 0 } }
 
@@ -21,7 +23,7 @@ package struct AddressFile: Codable, Equatable, Sendable {
   }
 
   /// Returns before the file is written.
-  fileprivate func save(in directory: String, logger: Logger) {
+  package func save(in directory: String, logger: Logger) {
     Self.writer.async {
       do {
         let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
@@ -37,20 +39,5 @@ package struct AddressFile: Codable, Equatable, Sendable {
     let done = DispatchSemaphore(value: 0)
     writer.async { done.signal() }
     _ = done.wait(timeout: .now() + .milliseconds(200))
-  }
-}
-
-extension NodeServer {
-  /// Saves the addresses if they have changed.
-  func rememberAddresses() {
-    guard let old = savedAddresses else { return }
-    var new = AddressFile(port: addresses.listeners.port)
-    for (origin, node) in roster.members where node.publicKey != configuration.key.publicKey {
-      let key = node.publicKey.description
-      new.members[key] = replica.address(of: origin) ?? old.members[key]
-    }
-    guard new != old else { return }
-    savedAddresses = new
-    new.save(in: configuration.dataDirectory, logger: logger)
   }
 }

@@ -7,13 +7,17 @@ import Transport
 import Wire
 
 /// Asks other nodes, with the cluster secret, what they are and for an invitation.
-struct PeerSurvey: Sendable {
+package struct PeerSurvey: Sendable {
   private static let timeoutMilliseconds: Int64 = 2_000
   private static let invitationMilliseconds: UInt64 = 3_600_000
 
   let secret: ClusterSecret
   let key: Ed25519
   let group: MultiThreadedEventLoopGroup
+
+  package init(secret: ClusterSecret, key: Ed25519, group: MultiThreadedEventLoopGroup) {
+    (self.secret, self.key, self.group) = (secret, key, group)
+  }
 
   /// Asks all addresses of all peers at once.
   /// - Parameter prefersVersion4: this node listens on IPv4 only. Its peers have the same options, so the IPv6
@@ -64,7 +68,7 @@ struct PeerSurvey: Sendable {
   }
 
   /// - Parameter cluster: the only one to take; nil takes any.
-  func invitation(
+  package func invitation(
     from address: Address, cluster: Hash256? = nil, name: String, isObserver: Bool
   ) async throws -> Invitation {
     let client = try await connect(to: address, cluster: cluster)
@@ -84,7 +88,7 @@ struct PeerSurvey: Sendable {
   }
 
   /// A few words, without the advice that is meant for traders.
-  static func reason(_ error: any Error) -> String {
+  package static func reason(_ error: any Error) -> String {
     switch error as? ClientError {
     case .connectFailed(_, let reason)?: reason
     case .connectTimedOut?, .timedOut?: "timed out"

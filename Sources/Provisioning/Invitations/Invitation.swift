@@ -14,9 +14,11 @@ package struct Introduction: Hashable, Sendable {
   package struct Member: Hashable, Sendable {
     private static let addressBytesMax = 300
 
-    var key: PublicKey
+    package var key: PublicKey
     /// Empty if the inviter does not know it.
     var address: String
+
+    package init(key: PublicKey, address: String) { (self.key, self.address) = (key, address) }
   }
 
   package var grant: InvitationGrant
@@ -24,7 +26,11 @@ package struct Introduction: Hashable, Sendable {
   package var isSecure: Bool
   package var genesis: Genesis
   /// The members of the grant's view.
-  var members: [Member]
+  package var members: [Member]
+
+  package init(grant: InvitationGrant, isSecure: Bool, genesis: Genesis, members: [Member]) {
+    (self.grant, self.isSecure, self.genesis, self.members) = (grant, isSecure, genesis, members)
+  }
 
   package var addresses: [Address] { members.compactMap { Address($0.address) } }
 
@@ -124,7 +130,7 @@ package struct AcceptedInvitation: Hashable, Sendable {
   package var introduction: Introduction
   let signature: Signature
 
-  var proof: JoinProof { JoinProof(introduction.grant, signature: signature) }
+  package var proof: JoinProof { JoinProof(introduction.grant, signature: signature) }
 
   package func save(in directory: String) throws(StartError) {
     try SecretFile.replace(directory + "/" + Self.fileName, (signature.bytes + introduction.bytes).hex + "\n")
@@ -167,7 +173,7 @@ package enum MemberRequest: Hashable, Sendable {
     return writer.bytes
   }
 
-  init(bytes: [UInt8]) throws(CodecError) {
+  package init(bytes: [UInt8]) throws(CodecError) {
     self = try bytes.decode { (reader) throws(CodecError) in
       let (kind, name) = (try reader.readByte("kind"), try reader.readText("name", max: Limits.nameBytesMax))
       switch kind {

@@ -58,7 +58,7 @@ package enum Backup {
           case .begin(let cluster, let node, let mark):
             let identity = StoreIdentity(cluster: cluster, node: node)
             loader = try TableLoader(directory: directory, identity: identity, mark: mark)
-          case .accounts(let bytes): try SecretFile.replace(directory + "/" + SharedKeyFile.name, bytes: bytes)
+          case .accounts(let bytes): try SecretFile.replace(directory + "/" + SecretFile.accountsName, bytes: bytes)
           case .table(let name, let columns): try loader?.add(.table(TableShape(name: name, columns: columns)))
           case .rows(let bytes): try loader?.add(.rows(bytes))
           case .end: break

@@ -1,0 +1,2 @@
+// Every report has a form in JSON.
+@_exported import Formats

@@ -1,0 +1,2 @@
+// Nearly every command prints JSON.
+@_exported import Formats

@@ -1,0 +1,77 @@
+import RialtoClient
+
+/// The writers, rules and origins of a cluster, according to its newest view.
+package struct WriterSummary: Sendable {
+  package let members: [String]
+  package let writers: [String]
+  /// Members that are no writers, although they are not missing.
+  package let notWriting: [String]
+  /// Members that finality waits for at any node.
+  package let holdingUp: [String]
+  package let rules: UInt8
+  package let origins: (used: Int, max: Int)
+  private let upgradeAwaits: [String]
+  /// The nodes that are missing, or give their own reason for taking no orders.
+  private let explained: [String]
+
+  /// - Returns: nil if no node answered.
+  package init?(_ statuses: [NodeStatus]) {
+    let view = statuses.map(\.view).max()
+    let current = statuses.filter { $0.view == view }
+    guard let newest = current.first(where: { $0.rules != nil }) ?? current.first else { return nil }
+    let missing = MissingNode.among(statuses).map(\.name)
+    members = newest.members.sorted(byName: \.self)
+    writers = newest.writerNames.sorted(byName: \.self)
+    notWriting = members.filter { !newest.writerNames.contains($0) && !missing.contains($0) }
+    holdingUp = members.filter { name in current.contains { $0.holdingUp?.contains(name) == true } }
+    rules = newest.rules ?? 1
+    origins = newest.originCounts
+    upgradeAwaits = Set(current.flatMap { $0.upgradeAwaits ?? [] }).sorted(byName: \.self)
+    explained = missing + statuses.filter(\.isOutOfService).map(\.name)
+  }
+
+  package var hasOriginsLeft: Bool { origins.used < origins.max }
+  package var isGood: Bool { notWriting.isEmpty && hasOriginsLeft }
+
+  /// Names the members and the writers.
+  package var line: String {
+    let all = members.count == 1 ? "it writes" : "all write"
+    return "members: \(members.joined(separator: ", ")); "
+      + (writers == members ? all : "writers: \(writers.joined(separator: ", "))")
+  }
+
+  /// Tells the operator that a missing member can return; nil unless the others have dropped it.
+  package func outlook(ofMissing name: String) -> String? {
+    guard members.contains(name), !writers.contains(name) else { return nil }
+    return "\(name) stays a member, and writes again when it is back"
+  }
+
+  /// Problems and their remedies, a sentence each; the worst first.
+  package var remarks: [String] {
+    let idle = notWriting.filter { !explained.contains($0) }.map {
+      "\($0) is no writer: it has just started, or held up finality. It writes again once it has kept up"
+    }
+    let slow = holdingUp.filter { !explained.contains($0) }.map {
+      "\($0) holds up finality: " + (rules == 1 ? "" : "it is dropped as soon as a majority can write without it; ")
+        + "check its disk, load and network"
+    }
+    return [originsRemark].compactMap(\.self) + idle + slow + [upgradeRemark].compactMap(\.self)
+  }
+
+  /// Nil until three quarters are used.
+  private var originsRemark: String? {
+    guard origins.used * 4 >= origins.max * 3 else { return nil }
+    let upgrade = "upgrade all nodes, which raises the limit"
+    guard hasOriginsLeft else {
+      return "all \(origins.max.grouped) origins are used: no node can join, and one that crashes may never write "
+        + "again; " + (rules == 1 ? upgrade : "stop nodes only with SIGTERM, and move to a new cluster")
+    }
+    return "\(origins.used.grouped) of \(origins.max.grouped) origins are used, and then no node can join; "
+      + (rules == 1 ? upgrade : "find the node that keeps crashing")
+  }
+
+  private var upgradeRemark: String? {
+    guard !upgradeAwaits.isEmpty else { return nil }
+    return "the cluster follows the old rules until the new program runs on \(upgradeAwaits.joined(separator: ", "))"
+  }
+}
