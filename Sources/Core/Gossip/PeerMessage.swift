@@ -48,7 +48,7 @@ public enum PeerMessage: Hashable, Sendable {
   case word(SignedHeartbeat)
   case snapshot(SnapshotMessage)
   /// "This author has signed two logs."
-  case proof(Equivocation)
+  indirect case proof(Equivocation)
   /// "This will be the head of my log once the next batch is on disk."
   case head(SignedHead)
   /// "My program knows these rules; what have I acked?" The first message of a link.

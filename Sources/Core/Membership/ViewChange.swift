@@ -7,7 +7,7 @@ public typealias PersistNumber = UInt64
 public enum ViewInput: Sendable {
   case message(SignedViewMessage)
   /// A decision that a peer has sent, with the archive that it lacked: see `ArchiveFetch`.
-  case decision(Decision)
+  indirect case decision(Decision)
   /// Every commit up to this one is on disk.
   case durable(PersistNumber)
   /// A member wants the next view to differ; what was wished is forgotten when the next view is entered.
@@ -47,15 +47,15 @@ public enum ViewEffect: Hashable, Sendable {
   case unwedged(view: UInt64)
   /// Fetch what is missing up to the base of this value, make it durable, compare the checkpoint, then give
   /// `.holdsBase`. A later request does not replace an earlier one of another value.
-  case needsEntries(ViewValue, valueHash: Hash256)
+  indirect case needsEntries(ViewValue, valueHash: Hash256)
   /// A later view was decided; it is entered when its base is held.
-  case decided(Decision)
+  indirect case decided(Decision)
   /// The commit in which a view is entered: it also has to void what sealed origins wrote past their base.
-  case entering(Decision, PersistNumber)
+  indirect case entering(Decision, PersistNumber)
   /// The commit is durable. `me` is nil for an observer.
   case entered(View, me: OriginIndex?)
   /// This node is not a member any more: no orders, beats, acks or votes from here on.
-  case sealed(OriginIndex, Decision)
+  indirect case sealed(OriginIndex, Decision)
   /// The join mutex is held under this ballot.
   case leaseTaken(LeaseBallot)
 }

@@ -28,7 +28,7 @@ public enum ViewPeer: Hashable, Sendable {
 /// Numbers are varints; a ballot is round and rank, a lease ballot round and node id (32 bytes). A fork is origin,
 /// head, flags u8 (1 has a branch, 2 final), [hash 32].
 /// Source: `docs/internals/views.md`.
-public enum ViewMessage: Hashable, Sendable {
+public indirect enum ViewMessage: Hashable, Sendable {
   case prepare(view: UInt64, Ballot, fence: LeaseBallot?)
   case promise(view: UInt64, Ballot, ViewFacts, accepted: Accepted?)
   /// "I have promised a higher ballot", or "the joiner for whom this is has lost its lease".

@@ -126,7 +126,7 @@ public struct AcceptedRecord: Hashable, Sendable {
 /// One durable record; the newest of a key counts. Those of a view that is over are not removed but ignored.
 ///
 /// Source: `docs/internals/views.md`, "State".
-public enum ViewRecord: Hashable, Sendable {
+public indirect enum ViewRecord: Hashable, Sendable {
   case store(StoreToken)
   /// The member that this node is, as long as its store has this token.
   case identity(ViewMember)

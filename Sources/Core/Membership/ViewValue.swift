@@ -185,7 +185,7 @@ public struct ViewValue: Hashable, Sendable {
   /// The members whose logs are open, ascending. They are a majority of the members, and under the first rules all.
   public let writers: [OriginIndex]
   public let rules: Rules
-  var table: OriginTable
+  @Indirect var table: OriginTable
   /// Every origin that was ever admitted, by place.
   public var origins: PagedList<RegisteredOrigin> { table.register.origins }
   /// For each origin, the head that every member must hold before it acks or beats in this view. The log of a
@@ -215,8 +215,9 @@ public struct ViewValue: Hashable, Sendable {
     self.members = members
     self.writers = writers ?? members.map(\.origin)
     self.rules = rules
-    self.table = table
-    self.table.prefer(members)
+    var table = table
+    table.prefer(members)
+    _table = Indirect(wrappedValue: table)
     self.floor = floor
     self.checkpoint = checkpoint
   }

@@ -167,7 +167,7 @@ public enum Effect: Sendable {
 }
 
 /// An event for the operator's log.
-public enum Notice: Equatable, Sendable, CustomStringConvertible {
+public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case badBatch(origin: OriginIndex?, from: PeerIndex, CodecError)
   case badSignature(origin: OriginIndex, from: PeerIndex)
   case badWord(origin: OriginIndex, from: PeerIndex)

@@ -19,7 +19,6 @@ public struct Replica: ~Copyable {
   /// With more than this, commits follow each other so closely that a promise before them costs more than it gains.
   static let tentativeEntriesHurried: UInt64 = 8
 
-  let configuration: ReplicaConfiguration
   package let seam: Seam
   let signatures: any Signatures
   let sha = SHA256()
@@ -33,8 +32,6 @@ public struct Replica: ~Copyable {
   var register: Register
 
   var clock: NodeClock
-  /// All logs, and the book that they make in their order.
-  var orderedLog = OrderedLog(logs: [])
   var own: OwnLog
   var incoming = IncomingBatches()
   var commits: Commits
@@ -45,8 +42,6 @@ public struct Replica: ~Copyable {
   package internal(set) var gossip: Gossip
   var peers = PeerDirectory()
   var addresses: MemberAddresses
-  /// Decides on views; `membership` is what the log, the disk and the others have to do with that.
-  var views: ViewChange
   var archiveFetch = ArchiveFetch<PeerIndex>()
   var membership: MembershipState
   var writers: WriterWatch
@@ -61,6 +56,13 @@ public struct Replica: ~Copyable {
   public internal(set) var isTurnDue = false
   /// The effects of the present step, in order; empty between steps.
   var effects: [Effect] = []
+
+  // The largest parts come last: at each use of a field, the compiler counts all that lies before it.
+  /// All logs, and the book that they make in their order.
+  var orderedLog = OrderedLog(logs: [])
+  let configuration: ReplicaConfiguration
+  /// Decides on views; `membership` is what the log, the disk and the others have to do with that.
+  var views: ViewChange
 
   /// - Parameters:
   ///   - configuration: whose records name every origin that the snapshot knows.

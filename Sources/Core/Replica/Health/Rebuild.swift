@@ -8,7 +8,7 @@ import Primitives
 /// It reads the stored log in pieces, and stops where the replica's final prefix ended when it began. Its state must
 /// then equal the replica's. If they differ, the replica is wrong: its memory has been exposed to corruption for much
 /// longer.
-struct Rebuild: ~Copyable {
+final class Rebuild {
   /// Entries that one step reads and applies.
   static let entriesPerStep = 2_000
   static let appliedPerStepMax = 8_192
@@ -80,7 +80,7 @@ struct Rebuild: ~Copyable {
 
   // MARK: Reading
 
-  mutating func take(_ piece: LogPiece) {
+  func take(_ piece: LogPiece) {
     for batch in piece.batches {
       floor = max(floor, Stamp(batch.firstStamp.value - 1))
       guard batch.origin.int < target.count, batch.firstSequence <= target[batch.origin.int] else { continue }
@@ -110,7 +110,7 @@ struct Rebuild: ~Copyable {
   /// Applies what has been read, makes it final and closes its checkpoints.
   /// - Parameter list: the replica's checkpoints.
   /// - Returns: false if there was too much for one step.
-  mutating func advance(_ list: CheckpointList) -> Bool {
+  func advance(_ list: CheckpointList) -> Bool {
     var left = Self.appliedPerStepMax
     while let number = history.keeper.interval.number ?? orderedLog.oldestOpenSecond {
       let last = Checkpoint.lastStamp(number)
@@ -126,7 +126,7 @@ struct Rebuild: ~Copyable {
     return true
   }
 
-  private mutating func takeFinal(from first: Int) {
+  private func takeFinal(from first: Int) {
     for index in first..<orderedLog.finalRun.items.count {
       let item = orderedLog.finalRun.items[index]
       let found = history.take(item.dot, item.entry, orderedLog.finalRun.events(at: index))
@@ -134,12 +134,12 @@ struct Rebuild: ~Copyable {
     }
   }
 
-  private mutating func note(_ difference: CheckpointKeeper.Difference) {
+  private func note(_ difference: CheckpointKeeper.Difference) {
     differences.append(difference)
     if differences.count > Self.differencesMax { differences.removeFirst() }
   }
 
-  private mutating func close(_ number: UInt64, _ list: CheckpointList) {
+  private func close(_ number: UInt64, _ list: CheckpointList) {
     let (checkpoint, isAttested, differences) = history.close(number, &orderedLog.engine, sha)
     for difference in differences { note(difference) }
     if isAttested {
@@ -163,7 +163,7 @@ struct Rebuild: ~Copyable {
 
   /// Compares some orders of the replica's damaged book with what was made.
   /// - Returns: whether all are compared.
-  mutating func compareSome(_ damaged: borrowing MatchingEngine) -> Bool {
+  func compareSome(_ damaged: borrowing MatchingEngine) -> Bool {
     let slots = nextSlot..<nextSlot + Self.slotsPerStep
     nextSlot = slots.upperBound
     if !isMirrored {
@@ -179,7 +179,7 @@ struct Rebuild: ~Copyable {
 
   /// The replica no longer keeps old checkpoints, so they cannot be compared. Assume that they are equal: a later one
   /// will show a difference.
-  private mutating func forgetIfLong() {
+  private func forgetIfLong() {
     guard orderedLog.finalRun.items.count > Self.runMax else { return }
     equalThrough = history.keeper.list.newest?.number ?? 0
     equalEntries += UInt64(orderedLog.finalRun.items.count)

@@ -38,14 +38,14 @@ extension Replica {
       if health.state == .suspect { return endCheck(hasPassed: false) }
       return health.bookRepair.pause(nowMicroseconds: now.monotonicMicroseconds)
     }
-    var made = health.bookRepair.made.take() ?? makeRebuild(piece.base)
+    let made = health.bookRepair.made.take() ?? makeRebuild(piece.base)
     if !made.isAtTarget || !made.isEnd { made.take(piece) }
     if !made.advance(audit.checkpoints.list) {
-      health.bookRepair.made = consume made
+      health.bookRepair.made = made
       return read(0)
     }
     guard made.isEnd else {
-      health.bookRepair.made = consume made
+      health.bookRepair.made = made
       return read(Rebuild.entriesPerStep)
     }
     guard made.isAtTarget else {
@@ -79,7 +79,7 @@ extension Replica {
         health.bookRepair.isReading = false
         return install(made)
       }
-      health.bookRepair.made = consume made
+      health.bookRepair.made = made
       read(0)
     }
   }
@@ -109,8 +109,7 @@ extension Replica {
 
   // MARK: Taking its place
 
-  private mutating func install(_ rebuilt: consuming Rebuild) {
-    var rebuilt = consume rebuilt
+  private mutating func install(_ rebuilt: Rebuild) {
     let run = rebuilt.orderedLog.finalRun
     let difference = rebuilt.difference
     let areTablesWrong =
