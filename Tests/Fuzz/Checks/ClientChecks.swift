@@ -52,7 +52,7 @@ enum ClientChecks {
       }
     case .marketSnapshot(let snapshot): try check(snapshot.sides)
     case .answer(_, .book(let book)): try check(book.sides)
-    case .refused, .updates, .answer, .marketChange, .pong, .goodbye, .unknown: break
+    case .refused, .updates, .answer, .marketChange, .pong, .goodbye, .lane, .position, .unknown: break
     }
     return true
   }
