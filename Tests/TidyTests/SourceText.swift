@@ -106,7 +106,7 @@ struct SourceTree: Sendable {
   let root: String
   let files: [SourceText]
   let manifest: Manifest
-  /// The README and the pages in `docs`.
+  /// The README and all other Markdown pages.
   var documents: [(path: String, text: String)] = []
 
   /// The repository that this file is part of.
@@ -123,8 +123,11 @@ struct SourceTree: Sendable {
     }
     files.sort { $0.path < $1.path }
     let manifest = Manifest(try String(contentsOfFile: "\(root)/Package.swift", encoding: .utf8))
-    let pages = try FileManager.default.subpathsOfDirectory(atPath: "\(root)/docs").filter { $0.hasSuffix(".md") }
-    let documents = try (["README.md"] + pages.sorted().map { "docs/\($0)" }).map {
+    let pages = try ["docs", "Benchmarks", "Packaging", "Tests"].flatMap { folder in
+      try FileManager.default.subpathsOfDirectory(atPath: "\(root)/\(folder)")
+        .filter { $0.hasSuffix(".md") && !$0.contains(".build/") }.map { "\(folder)/\($0)" }
+    }
+    let documents = try (["README.md"] + pages.sorted()).map {
       (path: $0, text: try String(contentsOfFile: "\(root)/\($0)", encoding: .utf8))
     }
     return SourceTree(root: root, files: files, manifest: manifest, documents: documents)
