@@ -35,12 +35,7 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
 
   /// The 32 bytes, first byte first.
   public var bytes: [UInt8] {
-    var out: [UInt8] = []
-    out.reserveCapacity(Self.byteCount)
-    for word in [word0, word1, word2, word3] {
-      for shift in stride(from: 56, through: 0, by: -8) { out.append(UInt8(truncatingIfNeeded: word >> UInt64(shift))) }
-    }
-    return out
+    withUnsafeBytes(of: (word0.bigEndian, word1.bigEndian, word2.bigEndian, word3.bigEndian)) { Array($0) }
   }
 
   /// 64 lowercase hexadecimal digits.
@@ -50,10 +45,7 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
   public func prefix(_ digits: Int) -> String { String(description.prefix(digits)) }
 
   @inlinable public static func < (left: Hash256, right: Hash256) -> Bool {
-    if left.word0 != right.word0 { return left.word0 < right.word0 }
-    if left.word1 != right.word1 { return left.word1 < right.word1 }
-    if left.word2 != right.word2 { return left.word2 < right.word2 }
-    return left.word3 < right.word3
+    (left.word0, left.word1, left.word2, left.word3) < (right.word0, right.word1, right.word2, right.word3)
   }
 }
 

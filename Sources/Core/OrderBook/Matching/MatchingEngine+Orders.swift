@@ -107,9 +107,7 @@ extension Order {
     if postOnly && !(rests && type == .limit) || displayLots != 0 && !rests { return .invalidCombination }
     return nil
   }
-}
 
-extension Order {
   /// Good till a date that has come.
   @inline(__always) func isOver(at stamp: Stamp) -> Bool { timeInForce == .goodTillDate && expiry <= stamp }
 }

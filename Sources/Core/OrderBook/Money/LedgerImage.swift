@@ -89,9 +89,7 @@ public struct LedgerImage: Sendable {
     switch part {
     case .listings: return .listing(listings[place])
     case .transfers:
-      let record = try? Array(bytes(ofTransfer: place)).withReader { (reader) throws(CodecError) in
-        try TransferRecord(from: &reader)
-      }
+      let record = try? Array(bytes(ofTransfer: place)).withReader(TransferRecord.init(from:))
       return .transfer(number: UInt64(place), record)
     case .balances: return .balance(balances[place])
     case .deadlines: return .deadline(deadlines[place])

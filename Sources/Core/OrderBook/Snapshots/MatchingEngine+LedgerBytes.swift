@@ -74,5 +74,5 @@ extension MatchingEngine {
     guard supplies == ledger.assets.map(\.supply) else { throw .invalid(field: "supply") }
   }
 
-  private func isApplied(_ dot: Dot) -> Bool { dot.sequence > 0 && dot.sequence <= index.applied(dot.origin) }
+  func isApplied(_ dot: Dot) -> Bool { dot.sequence > 0 && dot.sequence <= index.applied(dot.origin) }
 }

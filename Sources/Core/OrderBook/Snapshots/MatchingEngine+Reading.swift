@@ -54,8 +54,8 @@ extension MatchingEngine {
   }
 
   private func readAppliedDot(_ reader: inout ByteReader) throws(CodecError) -> Dot {
-    let dot = Dot(origin: try reader.readPlace(), sequence: try reader.readVarint("sequence"))
-    guard dot.sequence > 0, dot.sequence <= index.applied(dot.origin) else { throw .invalid(field: "dot") }
+    let dot = try reader.readPlacedDot("sequence")
+    guard isApplied(dot) else { throw .invalid(field: "dot") }
     return dot
   }
 

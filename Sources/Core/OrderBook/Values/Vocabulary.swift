@@ -90,13 +90,8 @@ public struct ClientOrderID: Hashable, Sendable, CustomStringConvertible {
   }
 
   @inlinable public init(_ integer: UInt64) {
+    self.init(kind: .integer)
     word0 = integer
-    word1 = 0
-    word2 = 0
-    word3 = 0
-    tail = 0
-    length = 0
-    kind = .integer
   }
 
   /// - Returns: nil if `utf8` is longer than 36 bytes. Empty means `none`; canonical decimal digits become an integer.
@@ -174,27 +169,12 @@ public struct Symbol: Hashable, Sendable, CustomStringConvertible {
     guard (1...Limits.symbolBytesMax).contains(bytes.count),
       bytes.allSatisfy({ (65...90).contains($0) || (45...57).contains($0) || $0 == 95 })
     else { return nil }
-    var words: (UInt64, UInt64) = (0, 0)
-    for (index, byte) in bytes.enumerated() {
-      if index < 8 {
-        words.0 |= UInt64(byte) << UInt64(index * 8)
-      } else {
-        words.1 |= UInt64(byte) << UInt64(index * 8 - 64)
-      }
-    }
-    low = words.0
-    high = words.1
+    let packed: UInt128 = bytes.reversed().reduce(0) { $0 << 8 | UInt128($1) }
+    (low, high) = (UInt64(truncatingIfNeeded: packed), UInt64(packed >> 64))
   }
 
   public var utf8: [UInt8] {
-    var out: [UInt8] = []
-    for word in [low, high] {
-      for shift in stride(from: UInt64(0), to: 64, by: 8) {
-        let byte = UInt8(truncatingIfNeeded: word >> shift)
-        if byte != 0 { out.append(byte) }
-      }
-    }
-    return out
+    withUnsafeBytes(of: (low.littleEndian, high.littleEndian)) { bytes in bytes.filter { $0 != 0 } }
   }
 
   public var description: String { String(decoding: utf8, as: UTF8.self) }
