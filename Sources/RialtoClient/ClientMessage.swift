@@ -46,11 +46,7 @@ package enum Request: Equatable, Sendable {
     case .ownUpdates(let isOn): frame(.ownUpdates) { $0.write(isOn) }
     case .lane(let lane, let account): frame(.lane) { $0.writeFields(lane, account) }
     case .closeLane: frame(.closeLane) { _ in }
-    case .followAccount(let request, let after):
-      frame(.followAccount) {
-        $0.writeVarint(request)
-        $0.writeOptional(after) { $0.writeVarint($1) }
-      }
+    case .followAccount(let request, let after): frame(.followAccount) { $0.writeFields(request, after) }
     }
   }
 
@@ -69,10 +65,7 @@ package enum Request: Equatable, Sendable {
     case .ownUpdates: .ownUpdates(try reader.readFlag("own updates"))
     case .lane: try .lane(reader.readVarint("lane"), reader.readField())
     case .closeLane: .closeLane
-    case .followAccount:
-      try .followAccount(
-        request: reader.readVarint("request number"),
-        after: reader.readFlag("resumes") ? reader.readVarint("entries") : nil)
+    case .followAccount: try .followAccount(request: reader.readVarint("request number"), after: reader.readField())
     case nil: throw .unknown(field: "request type", value: UInt64(type))
     }
   }
@@ -138,11 +131,7 @@ package enum Response: Equatable, Sendable {
     case .pong(let nonce): frame(.pong) { $0.writeFixed(nonce) }
     case .goodbye(let text): frame(.goodbye) { $0.writeText(text.clipped(utf8Max: Limits.reasonBytesMax)) }
     case .lane(let lane): frame(.lane) { $0.writeVarint(lane) }
-    case .position(let subscription, let position):
-      frame(.position) {
-        $0.writeVarint(subscription)
-        $0.writeOptional(position) { $1.write(to: &$0) }
-      }
+    case .position(let subscription, let position): frame(.position) { $0.writeFields(subscription, position) }
     case .unknown(let type, let body): writer.writeFrame(type: type) { $0.write(body) }
     }
   }
@@ -162,10 +151,7 @@ package enum Response: Equatable, Sendable {
     case .pong: .pong(nonce: try reader.readFixed("nonce"))
     case .goodbye: .goodbye(try reader.readText("goodbye", max: Limits.reasonBytesMax))
     case .lane: .lane(try reader.readVarint("lane"))
-    case .position:
-      try .position(
-        subscription: reader.readVarint("subscription"), reader.readFlag("is valid") ? FeedPosition(from: &reader) : nil
-      )
+    case .position: try .position(subscription: reader.readVarint("subscription"), reader.readField())
     case nil where (0x40...0x5f).contains(type): .unknown(type: type, try reader.readBytes(reader.remaining, "body"))
     case nil: throw .unknown(field: "message type", value: UInt64(type))
     }

@@ -92,7 +92,8 @@ struct SubmitTable {
   /// Gives `count` consecutive requests their outcomes. Numbers that are not waited for (given up) are passed over.
   /// - Returns: false if one of them was answered before.
   mutating func answer(firstRequest: UInt64, count: Int, _ outcome: (Int) -> Outcome) -> Bool {
-    var position = lastSegment(startingAtOrBefore: firstRequest) ?? 0
+    // The last segment that starts at or before the first request.
+    var position = max(0, segments.indices.firstInOrder { segments[$0].firstRequest > firstRequest } - 1)
     let end = firstRequest + UInt64(count)
     var isFresh = true
     while position < segments.count {
@@ -135,13 +136,4 @@ struct SubmitTable {
     inFlight = 0
   }
 
-  private func lastSegment(startingAtOrBefore number: UInt64) -> Int? {
-    var low = 0
-    var high = segments.count
-    while low < high {
-      let middle = (low + high) / 2
-      if segments[middle].firstRequest <= number { low = middle + 1 } else { high = middle }
-    }
-    return low == 0 ? nil : low - 1
-  }
 }

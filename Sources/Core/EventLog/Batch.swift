@@ -90,9 +90,7 @@ public struct Head: Hashable, Sendable {
 public enum HashChain {
   /// `SHA-256("rialto.chain.1" ‖ cluster id ‖ node id ‖ incarnation u32)`.
   public static func start(cluster: Hash256, origin: Origin, _ sha: SHA256) -> Hash256 {
-    var writer = ByteWriter(reserving: 96)
-    writer.write(Array("rialto.chain.1".utf8))
-    writer.write(cluster)
+    var writer = ByteWriter(signing: "rialto.chain.1", cluster: cluster, reserving: 96)
     writer.write(origin.node.hash)
     writer.writeFixed(origin.incarnation)
     return sha.hash(writer.bytes)
@@ -111,9 +109,7 @@ public enum HashChain {
 
   /// `"rialto.head.1" ‖ cluster id ‖ node id ‖ incarnation u32 ‖ view u64 ‖ sequence u64 ‖ hash`.
   public static func signedHead(cluster: Hash256, origin: Origin, view: UInt64, head: Head) -> [UInt8] {
-    var writer = ByteWriter(reserving: 160)
-    writer.write(Array("rialto.head.1".utf8))
-    writer.write(cluster)
+    var writer = ByteWriter(signing: "rialto.head.1", cluster: cluster, reserving: 160)
     writer.write(origin.node.hash)
     writer.writeFixed(origin.incarnation)
     writer.writeFixed(view)

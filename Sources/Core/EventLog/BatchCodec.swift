@@ -159,10 +159,7 @@ extension ByteWriter {
     case .fill(let fill): write(atMost: ByteCursor.fillBytesMax) { $0.write(fill, &context) }
     case .checkpoint(let checkpoint):
       write(EntryKind.checkpoint.rawValue << 4)
-      writeVarint(checkpoint.number)
-      writeVarint(checkpoint.fills)
-      write(checkpoint.bookHash)
-      write(checkpoint.checkpointHash)
+      checkpoint.write(to: &self)
     }
   }
 }
@@ -172,10 +169,7 @@ extension ByteReader {
     if let command = try readCommand(head: head, &context.command) { return .command(command) }
     guard head & 15 == 0 else { throw .invalid(field: "payload flags") }
     if head >> 4 == EntryKind.fill.rawValue { return .fill(try readFill(&context)) }
-    return .checkpoint(
-      CheckpointAttestation(
-        number: try readVarint("checkpoint number"), fills: try readVarint("checkpoint fills"),
-        bookHash: try readHash("book hash"), checkpointHash: try readHash("checkpoint hash")))
+    return .checkpoint(try CheckpointAttestation(from: &self))
   }
 
   @inline(__always) private mutating func readFill(

@@ -44,15 +44,8 @@ public struct CheckpointList: Hashable, Sendable {
     precondition(checkpoint.number > newest?.number ?? 0, "checkpoints are closed in order")
     kept.append(checkpoint)
     guard kept.count > Self.recentMax else { return }
-    let keeps = Self.thinned(kept.map(\.number))
-    if keeps.count < kept.count {
-      var next = 0
-      kept.removeAll { checkpoint in
-        guard next < keeps.count, keeps[next] == checkpoint.number else { return true }
-        next += 1
-        return false
-      }
-    }
+    let keeps = Set(Self.thinned(kept.map(\.number)))
+    kept.removeAll { !keeps.contains($0.number) }
     // Below these something may have been dropped.
     allKnownFrom = kept[max(0, kept.count - Self.recentMax)].number
   }
@@ -78,8 +71,7 @@ public struct CheckpointList: Hashable, Sendable {
   /// ```
   public func write(to writer: inout ByteWriter) {
     writer.writeVarint(allKnownFrom)
-    writer.writeVarint(UInt64(kept.count))
-    for checkpoint in kept { checkpoint.write(to: &writer) }
+    writer.writeList(kept) { $1.write(to: &$0) }
   }
 
   /// - Throws: also for a list that `append` would not have led to.

@@ -35,7 +35,7 @@ public struct FillAttestation: Hashable, Sendable {
 }
 
 /// The checkpoint that a member derived at the end of a second of stamp time.
-public struct CheckpointAttestation: Hashable, Sendable {
+public struct CheckpointAttestation: Hashable, Sendable, ByteCodable {
   /// Boundary in seconds since 1970.
   public var number: UInt64
   /// Fills since the beginning of the log.
@@ -48,5 +48,13 @@ public struct CheckpointAttestation: Hashable, Sendable {
     self.fills = fills
     self.bookHash = bookHash
     self.checkpointHash = checkpointHash
+  }
+
+  public func write(to writer: inout ByteWriter) { writer.writeFields(number, fills, bookHash, checkpointHash) }
+
+  public init(from reader: inout ByteReader) throws(CodecError) {
+    try self.init(
+      number: reader.readVarint("checkpoint number"), fills: reader.readVarint("checkpoint fills"),
+      bookHash: reader.readHash("book hash"), checkpointHash: reader.readHash("checkpoint hash"))
   }
 }

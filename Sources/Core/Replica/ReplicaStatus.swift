@@ -2,7 +2,7 @@ import EventLog
 import Membership
 import Primitives
 
-/// Figures for people and tools. Those of its parts may be asked for by name: `status.rollbacks`.
+/// Figures for people and tools. Those of `work` may be asked for by name: `status.rollbacks`.
 @dynamicMemberLookup
 public struct ReplicaStatus: Hashable, Sendable {
   public var view: UInt64
@@ -35,28 +35,20 @@ public struct ReplicaStatus: Hashable, Sendable {
   public var snapshotNumber: UInt64
   public var snapshotEntries: UInt64
   public var work: ApplicationCounts
-  public var comparison: Comparison
-
-  /// Other members' claims, compared with this node's results.
-  public struct Comparison: Hashable, Sendable {
-    /// Digests that named another book for the same entries.
-    public var bookMismatches: UInt64
-    /// The newest checkpoint; 0 and zero while there is none.
-    public var checkpointNumber: UInt64
-    public var checkpointHash: Hash256
-    public var attestationDifferences: UInt64
-    /// Fill entries of all members that are what was derived here, those that are not, and fills that nobody published
-    /// in time.
-    public var fillsCompared: UInt64
-    public var fillDifferences: UInt64
-    public var fillsMissing: UInt64
-  }
+  /// Digests that named another book for the same entries.
+  public var bookMismatches: UInt64
+  /// The newest checkpoint; 0 and zero while there is none.
+  public var checkpointNumber: UInt64
+  public var checkpointHash: Hash256
+  public var attestationDifferences: UInt64
+  /// Fill entries of all members that are what was derived here, those that are not, and fills that nobody published
+  /// in time.
+  public var fillsCompared: UInt64
+  public var fillDifferences: UInt64
+  public var fillsMissing: UInt64
 
   @inlinable public subscript<Value>(dynamicMember path: KeyPath<ApplicationCounts, Value>) -> Value {
     work[keyPath: path]
-  }
-  @inlinable public subscript<Value>(dynamicMember path: KeyPath<Comparison, Value>) -> Value {
-    comparison[keyPath: path]
   }
 }
 

@@ -88,7 +88,7 @@ final class NodeInspector {
       replica.registered(proof.origin).flatMap { author in
         ForkedLog(
           proof, author: author.origin, name: author.name, publicKey: author.publicKey,
-          end: replica.logEnd(of: proof.origin))
+          end: replica.end(ofSealed: proof.origin))
       }
     }
   }

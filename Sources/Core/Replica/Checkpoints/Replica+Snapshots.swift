@@ -301,7 +301,7 @@ extension Replica {
     while logs > 0, orderedLog.logs[logs - 1].final == 0 { logs -= 1 }
     return (0..<logs).map {
       let base = orderedLog.logs[$0].finalBase
-      return base.head.sequence > 0 ? base : LogBase(head: Head(sequence: 0, hash: .zero), stamp: .zero)
+      return base.head.sequence > 0 ? base : .start
     }
   }
 

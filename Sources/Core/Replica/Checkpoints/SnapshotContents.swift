@@ -59,20 +59,11 @@ public struct SnapshotContents: ~Copyable {
   package init(_ info: SnapshotInfo, unverified bytes: [UInt8], cluster: Hash256, origins: Int) throws(CodecError) {
     // Empty at first: Swift 6.3 does not release a value that cannot be copied when a closure assigns to it.
     var read: MatchingEngine?
-    let rest: Rest
-    do {
-      rest = try bytes.withUnsafeBytes { raw in
-        var reader = ByteReader(raw)
-        guard try reader.readBytes(Self.tag.count, "snapshot tag") == Self.tag,
-          try reader.readHash("cluster") == cluster
-        else { throw CodecError.invalid(field: "snapshot tag") }
-        read = try MatchingEngine(from: &reader)
-        return try Rest(&reader)
-      }
-    } catch let error as CodecError {
-      throw error
-    } catch {
-      preconditionFailure("nothing else is thrown")
+    let rest = try bytes.withReader { (reader) throws(CodecError) -> Rest in
+      guard try reader.readBytes(Self.tag.count, "snapshot tag") == Self.tag, try reader.readHash("cluster") == cluster
+      else { throw .invalid(field: "snapshot tag") }
+      read = try MatchingEngine(from: &reader)
+      return try Rest(&reader)
     }
     guard var engine = read.take() else { throw .invalid(field: "book") }
     guard let newest = rest.checkpoints.newest, newest.number == info.number, newest.hash == info.checkpointHash,
@@ -127,15 +118,10 @@ public struct SnapshotContents: ~Copyable {
       for _ in 0..<(try reader.readCount("members", max: Limits.originsMax)) {
         var member = CheckpointKeeper.Member()
         member.equalThrough = try reader.readVarint("attested", max: checkpoints.newest?.number ?? 0)
-        switch try reader.readByte("has early") {
-        case 0: break
-        case 1:
-          let number = try reader.readVarint("early attestation")
-          guard number > checkpoints.newest?.number ?? 0 else { throw .invalid(field: "early attestation") }
-          member.early = CheckpointAttestation(
-            number: number, fills: try reader.readVarint("fills"), bookHash: try reader.readHash("book hash"),
-            checkpointHash: try reader.readHash("checkpoint hash"))
-        default: throw .invalid(field: "has early")
+        if try reader.readFlag("has early") {
+          let early = try CheckpointAttestation(from: &reader)
+          guard early.number > checkpoints.newest?.number ?? 0 else { throw .invalid(field: "early attestation") }
+          member.early = early
         }
         members.append(member)
       }
@@ -219,10 +205,7 @@ extension SnapshotContents {
       out.open.writeVarint(member.equalThrough)
       out.open.write(member.early == nil ? 0 : 1)
       guard let early = member.early else { continue }
-      out.open.writeVarint(early.number)
-      out.open.writeVarint(early.fills)
-      out.open.write(early.bookHash)
-      out.open.write(early.checkpointHash)
+      early.write(to: &out.open)
       out.cut()
     }
     var homes = ledger.homes.count

@@ -62,9 +62,5 @@ struct BulkRejections: Sendable {
     }
   }
 
-  mutating func takeReports() -> [(session: SessionID, reports: [OrderReport])] {
-    if reports.isEmpty { return [] }
-    defer { reports = [] }
-    return reports
-  }
+  mutating func takeReports() -> [(session: SessionID, reports: [OrderReport])] { exchange(&reports, with: []) }
 }

@@ -208,11 +208,7 @@ extension Replica {
   public mutating func dropCapture(_ id: UInt64) { clients.captures.removeAll { $0.id == id } }
 
   /// Those that have come since the last call.
-  public mutating func takeCaptures() -> [CapturedBook] {
-    if clients.captured.isEmpty { return [] }
-    defer { clients.captured.removeAll() }
-    return clients.captured
-  }
+  public mutating func takeCaptures() -> [CapturedBook] { exchange(&clients.captured, with: []) }
 
   /// Makes final what is asked for, stamp by stamp, and holds it.
   /// - Returns: false if there was too much for one step: then nothing beyond may become final before the next.

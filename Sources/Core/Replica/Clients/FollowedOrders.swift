@@ -99,22 +99,21 @@ struct FollowedOrders: Sendable {
 
   /// A void cancel ends like the final entry `copy`, which has these events.
   mutating func finishCancel(_ dot: Dot, as copy: Dot, _ events: [EngineEvent]) {
-    guard tracked[dot] != nil else { return }
     var end = Happening.done
     for case .rejected(copy, let reason, let order) in events {
       end = .event(.rejected(entry: dot, reason: reason, order: order))
     }
-    edit(dot) { ($0.now, $0.finalCount) = ([end], 1) }
-    retiring.append(dot)
+    finish(dot, with: end)
   }
 
   /// A void entry that cannot take effect any more: that is the last its client hears of it.
   mutating func reject(_ dot: Dot, _ reason: RejectCause) {
+    finish(dot, with: .event(.rejected(entry: dot, reason: reason, order: .none)))
+  }
+
+  private mutating func finish(_ dot: Dot, with end: Happening) {
     guard tracked[dot] != nil else { return }
-    edit(dot) {
-      $0.now = [.event(.rejected(entry: dot, reason: reason, order: .none))]
-      $0.finalCount = 1
-    }
+    edit(dot) { ($0.now, $0.finalCount) = ([end], 1) }
     retiring.append(dot)
   }
 

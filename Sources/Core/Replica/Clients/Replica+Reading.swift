@@ -20,11 +20,9 @@ extension Replica {
       restingOrders: health.state.serves ? orderedLog.engine.restingOrders(asOf: viewStamp) : 0,
       snapshotNumber: snapshots.kept.last?.number ?? 0, snapshotEntries: snapshots.kept.last?.entries ?? 0,
       work: orderedLog.counters,
-      comparison: ReplicaStatus.Comparison(
-        bookMismatches: health.books.mismatches, checkpointNumber: checkpoint?.number ?? 0,
-        checkpointHash: checkpoint?.hash ?? .zero, attestationDifferences: audit.checkpoints.differences,
-        fillsCompared: audit.fills.compared,
-        fillDifferences: audit.fills.differences, fillsMissing: audit.fills.missing))
+      bookMismatches: health.books.mismatches, checkpointNumber: checkpoint?.number ?? 0,
+      checkpointHash: checkpoint?.hash ?? .zero, attestationDifferences: audit.checkpoints.differences,
+      fillsCompared: audit.fills.compared, fillDifferences: audit.fills.differences, fillsMissing: audit.fills.missing)
   }
 
   /// The member that this node is; nil for one that only follows.
@@ -93,11 +91,7 @@ extension Replica {
   public mutating func appliedHash() -> Hash256 { health.books.applied(of: orderedLog, sha) }
 
   /// Final entries since the last call, with what they did; the source of audit tables.
-  public mutating func takeFinalRun() -> AppliedRun {
-    var run = AppliedRun()
-    swap(&run, &orderedLog.finalRun)
-    return run
-  }
+  public mutating func takeFinalRun() -> AppliedRun { exchange(&orderedLog.finalRun, with: AppliedRun()) }
 
   /// Recycles a run that is no longer needed, so that the next one needs no new memory.
   package mutating func reuse(_ run: consuming AppliedRun) {

@@ -28,15 +28,9 @@ struct AuditTrail: ~Copyable {
   }
 
   /// Whether a wrong fill has to be told. Once for each second: somebody who is wrong is so many times.
-  mutating func isNews(fillOf stamp: Stamp) -> Bool {
-    defer { noticedFillSecond = stamp.second }
-    return noticedFillSecond != stamp.second
-  }
+  mutating func isNews(fillOf stamp: Stamp) -> Bool { exchange(&noticedFillSecond, with: stamp.second) != stamp.second }
 
-  mutating func isNews(checkpoint number: UInt64) -> Bool {
-    defer { noticedCheckpoint = number }
-    return noticedCheckpoint != number
-  }
+  mutating func isNews(checkpoint number: UInt64) -> Bool { exchange(&noticedCheckpoint, with: number) != number }
 
   /// The checkpoints were rebuilt.
   mutating func forgetNotices() { noticedCheckpoint = nil }

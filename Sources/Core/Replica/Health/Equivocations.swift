@@ -63,8 +63,7 @@ struct Equivocations: Sendable {
   /// As `RecordKey.equivocations` holds them: count varint, each.
   var bytes: [UInt8] {
     var writer = ByteWriter(reserving: 1_024)
-    writer.writeVarint(UInt64(proofs.count))
-    for proof in proofs { proof.write(to: &writer) }
+    proofs.write(to: &writer)
     return writer.bytes
   }
 
@@ -82,9 +81,6 @@ struct Equivocations: Sendable {
 extension Replica {
   /// Proofs that authors have signed two logs: one per author, in ascending order of origin.
   public var forkProofs: [Equivocation] { equivocations.proofs.sorted { $0.origin < $1.origin } }
-
-  /// Where a view has ended the log of an origin; nil if none has.
-  public func logEnd(of origin: OriginIndex) -> UInt64? { end(ofSealed: origin) }
 
   // MARK: Searching
 
@@ -122,10 +118,8 @@ extension Replica {
       }
       return
     }
-    let head = Head(
-      sequence: header.lastSequence, hash: HashChain.link(previous: before.hash, bytes: sealed.bytes, sha))
     // Else the logs differ before already; a search goes up to there from below.
-    guard isValid(sealed.signature, view: sealed.view, origin: origin, head: head) else { return }
+    guard isSigned(sealed, origin: origin, previous: before.hash) else { return }
     let proof = Equivocation(
       origin: origin, sequence: header.firstSequence, before: before.hash, own.sealed, sealed, sha)
     // The sender does not know yet that there are two, and the author may need the proof to give up its own.
@@ -323,13 +317,8 @@ extension Equivocation {
   /// Reads what `RecordKey.equivocations` holds: count varint, each.
   /// - Throws: `CodecError`.
   public static func read(_ bytes: [UInt8]) throws(CodecError) -> [Equivocation] {
-    try bytes.withReader { (reader) throws(CodecError) in
-      var proofs: [Equivocation] = []
-      for _ in 0..<(try reader.readVarint("equivocations", max: UInt64(Equivocations.proofsMax))) {
-        proofs.append(try Equivocation(from: &reader))
-      }
-      try reader.expectEnd()
-      return proofs
+    try bytes.decode { (reader) throws(CodecError) in
+      try reader.readList("equivocations", max: Equivocations.proofsMax)
     }
   }
 }

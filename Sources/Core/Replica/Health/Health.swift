@@ -320,7 +320,8 @@ extension Finding {
     damage = BookDamage.Kind(rawValue: kind)
     guard kind == 0 || damage != nil else { throw .invalid(field: "finding damage") }
     instrument = try reader.readDot("finding dot")
-    side = try Self.readSide(&reader, offset: 1)
+    let sideCode: UInt8 = try reader.readVarint("finding side", in: 0...2)
+    side = sideCode == 0 ? nil : Side(rawValue: sideCode - 1)
     priceTicks = Int64(bitPattern: try reader.readVarint("finding price"))
     for _ in 0..<(try reader.readVarint("finding orders", max: UInt64(Self.ordersMax))) {
       orders.append(try reader.readDot("finding dot"))
@@ -351,17 +352,10 @@ extension Finding {
       quantityLots: Int64(bitPattern: try reader.readVarint("finding lots")))
   }
 
-  private static func readSide(_ reader: inout ByteReader, offset: UInt8) throws(CodecError) -> Side? {
-    let value = try reader.readByte("finding side")
-    if value < offset { return nil }
-    guard let side = Side(rawValue: value - offset) else { throw .invalid(field: "finding side") }
-    return side
-  }
-
   private static func readOrder(_ dot: Dot, _ reader: inout ByteReader) throws(CodecError) -> RestingOrder {
     let instrument = try reader.readDot("finding dot")
     let account = AccountID(try reader.readVarint("finding account"))
-    guard let side = try readSide(&reader, offset: 0) else { throw .invalid(field: "finding side") }
+    let side: Side = try reader.readCase("finding side")
     var values: [Int64] = []
     for _ in 0..<5 { values.append(Int64(bitPattern: try reader.readVarint("finding lots"))) }
     return RestingOrder(

@@ -236,7 +236,7 @@ extension Replica {
   mutating func takeForRepair(_ sealed: SealedBatch, _ header: BatchHeader) -> Bool {
     guard let index = health.logRepairs.place(for: header) else { return false }
     guard let last = health.logRepairs.list[index].take(sealed, sha) else { return true }
-    let isSigned = isValid(last.signature, view: last.view, origin: last.origin, head: last.head)
+    let isSigned = isSigned(last)
     if let (hole, batches) = health.logRepairs.list[index].finishPiece(isSigned: isSigned, sha) {
       effects.append(.repairLog(hole, batches))
     }

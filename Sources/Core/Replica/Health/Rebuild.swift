@@ -240,9 +240,5 @@ public final class StateBox: @unchecked Sendable {
   }
 
   /// Once.
-  public func take() -> SnapshotContents? {
-    var taken: SnapshotContents?
-    swap(&taken, &state)
-    return taken
-  }
+  public func take() -> SnapshotContents? { state.take() }
 }

@@ -201,9 +201,7 @@ extension Replica {
 
   /// This replica has replayed its log since and is right, so every node that disagreed is wrong.
   mutating func accuseAll() {
-    let contraries = health.disputes.contraries
-    health.disputes.contraries.removeAll()
-    for contrary in contraries { accuse(contrary) }
+    for contrary in exchange(&health.disputes.contraries, with: []) { accuse(contrary) }
     accuseDigests()
   }
 

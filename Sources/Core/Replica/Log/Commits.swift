@@ -131,8 +131,7 @@ public struct CommitGate: Sendable {
   public mutating func open(through commit: CommitNumber) -> [Effect] {
     precondition(commit > committed, "commits become durable in order, each once")
     committed = commit
-    var ready: [Effect] = []
-    swap(&ready, &waiting)
+    var ready = exchange(&waiting, with: [])
     // Nearly always nothing waits for a later one.
     guard ready.contains(where: mustWait) else { return ready }
     waiting = ready.filter(mustWait)

@@ -124,8 +124,7 @@ extension Replica {
         batches.removeSubrange((batches.firstIndex { !isSigned($0) } ?? 0)...)
         let last = batches.last
         orderedLog[growth.origin].truncate(
-          to: last.map { Head(sequence: $0.lastSequence, hash: $0.hash) } ?? growth.headBefore,
-          stamp: last?.lastStamp ?? growth.stampBefore)
+          to: last?.head ?? growth.headBefore, stamp: last?.lastStamp ?? growth.stampBefore)
         // The next batches may continue a different branch of this author's log. If a view rests on that branch, drop
         // the one held here.
         if batches.isEmpty, awaitsMore(of: growth.origin), dropBranch(of: growth.origin) { continue }
@@ -141,9 +140,8 @@ extension Replica {
     }
   }
 
-  private func isSigned(_ batch: Batch) -> Bool {
-    let head = Head(sequence: batch.lastSequence, hash: batch.hash)
-    return isValid(batch.signature, view: batch.view, origin: batch.origin, head: head)
+  func isSigned(_ batch: Batch) -> Bool {
+    isValid(batch.signature, view: batch.view, origin: batch.origin, head: batch.head)
   }
 
   /// Makes the entries visible that are not quarantined, and rolls back those that they overtake.

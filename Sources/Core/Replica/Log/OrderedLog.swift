@@ -230,13 +230,7 @@ struct OrderedLog: ~Copyable {
 
   /// Index in the tail of the first record whose key is above `key`.
   func tailIndex(above key: OrderKey) -> Int {
-    var low = 0
-    var high = tail.count
-    while low < high {
-      let middle = (low + high) / 2
-      if tail[middle].key > key { high = middle } else { low = middle + 1 }
-    }
-    return low
+    (0..<tail.count).firstInOrder { tail[$0].key > key }
   }
 
   /// Rolls back every record from `index` on.

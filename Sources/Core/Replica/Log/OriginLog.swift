@@ -101,7 +101,7 @@ struct OriginLog: Sendable {
     precondition(batch.firstSequence == held.sequence + 1 && batch.firstStamp > heldStamp)
     batches.append(batch)
     entriesInMemory += batch.entries.count
-    held = Head(sequence: batch.lastSequence, hash: batch.hash)
+    held = batch.head
     heldStamp = batch.lastStamp
   }
 
@@ -193,7 +193,7 @@ struct OriginLog: Sendable {
     var index = min(batchIndex(containing: reach), batches.count - 1)
     while index >= 0, batches[index].lastSequence > reach { index -= 1 }
     guard index >= 0, batches[index].lastSequence > acked.sequence else { return acked }
-    return Head(sequence: batches[index].lastSequence, hash: batches[index].hash)
+    return batches[index].head
   }
 
   /// Keeps a batch whose predecessors are missing; a newer one of the same place takes the older one's.
@@ -224,21 +224,14 @@ struct OriginLog: Sendable {
 
   /// Index of the batch in memory that holds `sequence`; `batches.count` if it is later than all, 0 if earlier.
   private func batchIndex(containing sequence: UInt64) -> Int {
-    var low = 0
-    var high = batches.count
-    while low < high {
-      let middle = (low + high) / 2
-      if batches[middle].lastSequence < sequence { low = middle + 1 } else { high = middle }
-    }
-    return low
+    batches.indices.firstInOrder { batches[$0].lastSequence >= sequence }
   }
 
   /// The batch that begins with `sequence`, and the head that it continues, if they are in memory.
   func batch(from sequence: UInt64) -> (batch: Batch, before: Head)? {
     let index = batchIndex(containing: sequence)
     guard index < batches.count, batches[index].firstSequence == sequence else { return nil }
-    let before = index > 0 ? batches[index - 1] : nil
-    return (batches[index], before.map { Head(sequence: $0.lastSequence, hash: $0.hash) } ?? memoryStart.head)
+    return (batches[index], index > 0 ? batches[index - 1].head : memoryStart.head)
   }
 
   /// Where the last `count` batches in memory begin: the sequence before them.
@@ -269,8 +262,7 @@ struct OriginLog: Sendable {
 
   func entry(at sequence: UInt64) -> Entry? {
     let index = batchIndex(containing: sequence)
-    guard index < batches.count, batches[index].firstSequence <= sequence else { return nil }
-    return batches[index].entries[Int(sequence - batches[index].firstSequence)]
+    return index < batches.count ? batches[index].entry(at: sequence) : nil
   }
 
   /// Key of the entry after `sequence`, if it is held.
@@ -362,7 +354,7 @@ struct OriginLog: Sendable {
       batches.count > batchesMax || entriesInMemory > Self.retainedEntriesMax
     {
       entriesInMemory -= first.entries.count
-      memoryStart = LogBase(head: Head(sequence: first.lastSequence, hash: first.hash), stamp: first.lastStamp)
+      memoryStart = LogBase(head: first.head, stamp: first.lastStamp)
       batches.removeFirst()
       applyCursor.batch -= 1
       finalCursor.batch -= 1

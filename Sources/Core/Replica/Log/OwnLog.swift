@@ -28,10 +28,7 @@ struct OwnLog: Sendable {
     open = BatchBuilder(origin: origin, firstSequence: sequence + 1)
   }
 
-  mutating func takeSealed() -> [Batch] {
-    defer { sealed.removeAll() }
-    return sealed
-  }
+  mutating func takeSealed() -> [Batch] { exchange(&sealed, with: []) }
 }
 
 /// Whether other members confirm that this node's disk has all of its own log.

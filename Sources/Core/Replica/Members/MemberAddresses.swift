@@ -46,10 +46,7 @@ struct MemberAddresses: Sendable {
     if strangers.count < Limits.peerAddressesMax, !strangers.contains(record) { strangers.append(record) }
   }
 
-  mutating func takeStrangers() -> [AddressRecord] {
-    defer { strangers.removeAll() }
-    return strangers
-  }
+  mutating func takeStrangers() -> [AddressRecord] { exchange(&strangers, with: []) }
 
   /// Whether others take an earlier start of this node for its latest one, since its clock was ahead then: they would
   /// look for it where it is not.
