@@ -6,7 +6,7 @@ import PackageDescription
 // - RIALTO_TESTS, which Scripts/build sets: tests may look into the modules of the release build, so one build serves
 //   both. Cold modules, which no order passes through, are not optimised.
 //   `quick` leaves out the laboratory's tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
-// - RIALTO_CI: warnings are errors, and every module is optimised as in a package, so what is tested is what ships.
+// - RIALTO_CI: warnings are errors, and all modules of `rialto` are optimised, so what is tested is what ships.
 let isTestable = Context.environment["RIALTO_TESTS"] != nil
 let isQuick = Context.environment["RIALTO_TESTS"] == "quick"
 let isFuzzing = Context.environment["RIALTO_TESTS"] == "fuzz"
@@ -21,6 +21,7 @@ let coverage: [SwiftSetting] = isFuzzing ? [.unsafeFlags(["-sanitize=fuzzer"])] 
 let isDependency = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts" && !isTestable
 let strict = warnings + testable + coverage + (isDependency ? [.define("RIALTO_DEPENDENCY")] : [])
 let cold = strict + (isCI ? [] : unoptimised)
+let tools = strict + unoptimised
 let tests = warnings + unoptimised
 let strictC: [CSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
 let strictCXX: [CXXSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
@@ -162,7 +163,7 @@ let package = Package(
         "EngineBenchmark", "PeerSystems", "Convergence", "Gossip", "Pipeline", "Plots", "Load", argumentParser, nioCore,
         nioPosix,
       ],
-      path: "Benchmarks/Laboratory", swiftSettings: cold),
+      path: "Benchmarks/Laboratory", swiftSettings: tools),
     .target(
       name: "Simulator",
       dependencies: [
@@ -205,7 +206,7 @@ let package = Package(
     // Other replicated systems, to be measured in the same run.
     .target(name: "PeerSystems", dependencies: ["Measuring"], path: "Benchmarks/Peers", swiftSettings: strict),
     // Pictures of figures, as SVG.
-    .target(name: "Plots", path: "Benchmarks/Plots", swiftSettings: cold),
+    .target(name: "Plots", path: "Benchmarks/Plots", swiftSettings: tools),
     // The dissemination core by itself: simulated, and behind the Maelstrom protocol.
     .target(
       name: "Convergence",
@@ -229,7 +230,7 @@ let package = Package(
     .target(
       name: "TestSupport", dependencies: ["RialtoClient", "Wire", argumentParser, nioCore, nioPosix],
       path: "Tests/Support",
-      swiftSettings: cold),
+      swiftSettings: tools),
     // The loops of seeded tests. Unlike the tests, they are optimised: they run for millions of steps.
     .testTarget(name: "BookHarness", dependencies: ["OrderBook", "Oracle", "Primitives"], swiftSettings: strict),
     .testTarget(
