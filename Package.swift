@@ -4,22 +4,30 @@ import PackageDescription
 // Two variables shape the build of a checkout. Without them this is a plain package, as those who depend on it need:
 // unsafe flags would forbid that.
 // - RIALTO_TESTS, which Scripts/build sets: tests may look into the modules of the release build, so one build serves
-//   both. Cold modules, which no order passes through, are not optimised.
+//   both. Cold modules, which no order passes through, are not optimised; compact ones are optimised for size.
 //   `quick` leaves out the laboratory's tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
-// - RIALTO_CI: warnings are errors, and all modules of `rialto` are optimised, so what is tested is what ships.
+// - RIALTO_CI: warnings are errors, and all modules of `rialto` are optimised as they ship.
 let isTestable = Context.environment["RIALTO_TESTS"] != nil
 let isQuick = Context.environment["RIALTO_TESTS"] == "quick"
 let isFuzzing = Context.environment["RIALTO_TESTS"] == "fuzz"
 let isCI = Context.environment["RIALTO_CI"] != nil
 
+@MainActor func inCheckout(_ flags: String...) -> [SwiftSetting] {
+  isTestable ? [.unsafeFlags(flags, .when(configuration: .release))] : []
+}
+
 let warnings: [SwiftSetting] = isCI ? [.treatAllWarnings(as: .error)] : []
-let testable: [SwiftSetting] = isTestable ? [.unsafeFlags(["-enable-testing"], .when(configuration: .release))] : []
-let unoptimised: [SwiftSetting] = isTestable ? [.unsafeFlags(["-Onone"], .when(configuration: .release))] : []
+let testable = inCheckout("-enable-testing")
+// The compiler's checks of its own output do not change the code.
+let unverified = inCheckout("-Xfrontend", "-sil-verify-none", "-Xfrontend", "-disable-llvm-verify")
+let unoptimised = inCheckout("-Onone") + unverified
 let coverage: [SwiftSetting] = isFuzzing ? [.unsafeFlags(["-sanitize=fuzzer"])] : []
 // The engine's and the wire's public types are deprecated only for a package that has fetched this one. SwiftPM shows
 // no warnings from within such a dependency, whereas each use in a checkout of its own would give one.
 let isDependency = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts" && !isTestable
-let strict = warnings + testable + coverage + (isDependency ? [.define("RIALTO_DEPENDENCY")] : [])
+let deprecations: [SwiftSetting] = isDependency ? [.define("RIALTO_DEPENDENCY")] : []
+let strict = warnings + testable + coverage + deprecations + (isCI ? [] : unverified)
+let compact = strict + (isCI ? [] : inCheckout("-Osize"))
 let cold = strict + (isCI ? [] : unoptimised)
 let tools = strict + unoptimised
 let tests = warnings + unoptimised
@@ -81,7 +89,7 @@ let package = Package(
       path: "Sources/Core/Present", swiftSettings: strict),
     .target(
       name: "Membership", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Membership",
-      swiftSettings: strict),
+      swiftSettings: compact),
     .target(
       name: "Gossip", dependencies: ["Primitives", "EventLog", "Membership"], path: "Sources/Core/Gossip",
       swiftSettings: strict),
@@ -98,7 +106,7 @@ let package = Package(
     .target(
       name: "Storage",
       dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSodium", "CSQLite", "Resources"],
-      swiftSettings: strict),
+      swiftSettings: compact),
     .target(
       name: "Wire", dependencies: ["Primitives", "COpenSSL", "CTLS", nioCore], path: "Sources/Protocol/Wire",
       swiftSettings: strict),
@@ -127,7 +135,7 @@ let package = Package(
         "CMemory", "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
         "RialtoClient", "Formats", "Provisioning", "Resources", nioCore, nioPosix, log,
       ],
-      swiftSettings: strict),
+      swiftSettings: compact),
     // HTTP, WebSocket, metrics and the page: a client of a node, like any other.
     .target(
       name: "Gateway",
