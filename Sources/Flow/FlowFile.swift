@@ -170,24 +170,9 @@ extension FlowOperation {
 }
 
 extension TimeInForce {
-  var fileName: String {
-    switch self {
-    case .goodTillCancel: "GTC"
-    case .immediateOrCancel: "IOC"
-    case .fillOrKill: "FOK"
-    case .goodTillDate: "GTD"
-    }
-  }
+  var fileName: String { word.uppercased() }
 }
 
 extension SelfTradePrevention {
-  var fileName: String {
-    switch self {
-    case .none: "none"
-    case .cancelNewest: "cancel_newest"
-    case .cancelOldest: "cancel_oldest"
-    case .cancelBoth: "cancel_both"
-    case .decrement: "decrement"
-    }
-  }
+  var fileName: String { String(word.map { $0 == "-" ? "_" : $0 }) }
 }

@@ -97,7 +97,7 @@ struct FlowNumbers {
     let usual: FlowNumber.DecimalMark =
       separator != FlowRows.comma && bytes.contains(FlowNumber.DecimalMark.comma.rawValue) ? .comma : .point
     func failure(_ problem: FlowFileError.Problem) -> FlowFileError {
-      FlowFileError(line: rows.line, column: column, value: rows.text(field), problem)
+      rows.error(column, field, problem)
     }
     let reading = habit ?? usual
     let number: FlowNumber

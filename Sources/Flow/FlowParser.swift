@@ -96,9 +96,8 @@ struct FlowParser {
       if let first = instruments[place], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
       if field.isEmpty || rows.isMissing(field) { continue }
       if let first = instruments[place], rows.word(first) != rows.word(field) {
-        throw FlowFileError(
-          line: rows.line, column: header.names[header.instrumentPositions[place]], value: rows.text(field),
-          .secondInstrument(first: rows.text(first)))
+        throw rows.error(
+          header.names[header.instrumentPositions[place]], field, .secondInstrument(first: rows.text(first)))
       }
       instruments[place] = field
     }
@@ -259,9 +258,7 @@ extension FlowParser {
       if let kind = FlowOperation.Kind(rawValue: letter) { return kind }
     }
     let letters = FlowOperation.Kind.allCases.map { "\($0.letter)" }.joined(separator: ", ")
-    throw FlowFileError(
-      line: rows.line, column: FlowColumn.op.rawValue, value: rows.text(trimmed),
-      .invalid(expected: "one of \(letters)"))
+    throw rows.error(FlowColumn.op.rawValue, trimmed, .invalid(expected: "one of \(letters)"))
   }
 
   @inline(__always) private func side(_ fields: Fields) throws(FlowFileError) -> Side {
@@ -328,7 +325,7 @@ extension FlowParser {
   private func timeInForce(_ fields: Fields, _ kind: FlowOperation.Kind) throws(FlowFileError) -> TimeInForce? {
     if isMissing(fields, .timeInForce) { return nil }
     let word = rows.word(fields[FlowColumn.timeInForce.index])
-    guard let found = TimeInForce.allCases.first(where: { $0.fileName.lowercased() == word }) else {
+    guard let found = TimeInForce.allCases.first(where: { $0.word == word }) else {
       throw invalid(.timeInForce, fields, expected: "one of GTC, IOC, FOK, GTD")
     }
     let own = kind.timeInForce(isStop: false)
@@ -367,14 +364,10 @@ extension FlowParser {
   }
 
   private func invalid(_ column: FlowColumn, _ fields: Fields, expected: String) -> FlowFileError {
-    FlowFileError(
-      line: rows.line, column: column.rawValue, value: rows.text(rows.trimmed(fields[column.index])),
-      .invalid(expected: expected))
+    rows.error(column.rawValue, fields[column.index], .invalid(expected: expected))
   }
 
   private func conflict(_ column: FlowColumn, _ fields: Fields, _ explanation: String) -> FlowFileError {
-    FlowFileError(
-      line: rows.line, column: column.rawValue, value: rows.text(rows.trimmed(fields[column.index])),
-      .conflict(explanation))
+    rows.error(column.rawValue, fields[column.index], .conflict(explanation))
   }
 }

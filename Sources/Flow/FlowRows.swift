@@ -218,6 +218,11 @@ struct FlowRows {
 
   func isBlank(_ field: Field) -> Bool { field.isEmpty || trimmed(field).isEmpty }
 
+  /// An error in a field of the current row.
+  func error(_ column: String, _ field: Field, _ problem: FlowFileError.Problem) -> FlowFileError {
+    FlowFileError(line: line, column: column, value: text(trimmed(field)), problem)
+  }
+
   /// Whether a field is blank, or holds what some tools write for nothing.
   @inline(never) func isMissing(_ field: Field) -> Bool { isBlank(field) || Self.missingWords.contains(word(field)) }
 

@@ -81,8 +81,8 @@ struct LedgerRow {
     let bytes = UnsafeBufferPointer(rebasing: rows.bytes[field])
     let isPlain = bytes.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 26 || Self.idMarks.contains($0) }
     guard isPlain, !rows.isMissing(field), let id = TransferID(utf8: Array(bytes)) else {
-      throw FlowFileError(
-        line: rows.line, column: FlowColumn.id.rawValue, value: rows.text(field),
+      throw rows.error(
+        FlowColumn.id.rawValue, field,
         .invalid(expected: "up to \(Limits.clientOrderIDBytesMax) letters, digits and - _ . : /"))
     }
     return id

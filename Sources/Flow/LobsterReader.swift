@@ -3,6 +3,8 @@ import Primitives
 
 /// Turns the messages of one file into operations; see `LobsterFile`.
 struct LobsterReader {
+  private typealias Fields = UnsafeMutableBufferPointer<FlowRows.Field>
+
   private struct Message {
     var type: Int64
     var id: UInt64
@@ -67,7 +69,7 @@ struct LobsterReader {
 
   mutating func readMessages(memoryBytesMax: Int) throws(FlowFileError) {
     messages.reserveCapacity(try rows.countRows(bytesEach: Self.messageBytes, memoryBytesMax: memoryBytesMax))
-    let fields = UnsafeMutableBufferPointer<FlowRows.Field>.allocate(capacity: columnCount)
+    let fields = Fields.allocate(capacity: columnCount)
     fields.initialize(repeating: 0..<0)
     defer { fields.deallocate() }
     let slots = UnsafeMutableBufferPointer<Int>.allocate(capacity: columnCount)
@@ -95,9 +97,7 @@ struct LobsterReader {
   }
 
   /// - Returns: nil for a message that changes no visible order.
-  private mutating func message(
-    _ fields: UnsafeMutableBufferPointer<FlowRows.Field>
-  ) throws(FlowFileError) -> Message? {
+  private mutating func message(_ fields: Fields) throws(FlowFileError) -> Message? {
     let type = try integer(fields, 1, from: 1, to: 7)
     let direction = try integer(fields, 5, from: -1, to: 1)
     guard type <= 4 else {
@@ -115,7 +115,7 @@ struct LobsterReader {
   }
 
   private mutating func integer(
-    _ fields: UnsafeMutableBufferPointer<FlowRows.Field>, _ column: Int, from minimum: Int64, to maximum: Int64
+    _ fields: Fields, _ column: Int, from minimum: Int64, to maximum: Int64
   ) throws(FlowFileError) -> Int64 {
     func expected() -> String { "an integer from \(minimum) to \(maximum)" }
     let value: Int64
@@ -130,8 +130,7 @@ struct LobsterReader {
 
   /// A number of the file in ticks or lots.
   private func count(
-    _ value: Int64, _ increment: Increment?, exponent: Int, _ fields: UnsafeMutableBufferPointer<FlowRows.Field>,
-    _ column: Int
+    _ value: Int64, _ increment: Increment?, exponent: Int, _ fields: Fields, _ column: Int
   ) throws(FlowFileError) -> Int64 {
     guard let increment else { return value }
     do throws(FlowNumber.Flaw) {
@@ -143,12 +142,8 @@ struct LobsterReader {
     }
   }
 
-  private func invalid(
-    _ fields: UnsafeMutableBufferPointer<FlowRows.Field>, _ column: Int, _ expected: String
-  ) -> FlowFileError {
-    FlowFileError(
-      line: rows.line, column: LobsterFile.columns[column], value: rows.text(rows.trimmed(fields[column])),
-      .invalid(expected: expected))
+  private func invalid(_ fields: Fields, _ column: Int, _ expected: String) -> FlowFileError {
+    rows.error(LobsterFile.columns[column], fields[column], .invalid(expected: expected))
   }
 
   // MARK: Operations

@@ -1,3 +1,5 @@
+import Primitives
+
 /// Ids for orders that a file does not name, or names as it has named another one before.
 ///
 /// They follow each other from a start that comes from what the file says: the same file gives the same trades
@@ -14,11 +16,9 @@ public struct SpareIDs: Sendable {
   public init() {}
 
   public mutating func add(_ value: UInt64) {
-    // The last steps of SplitMix64: each bit of the value reaches every bit of the state.
-    state = (state ^ value) &+ 0x9e37_79b9_7f4a_7c15
-    state = (state ^ state >> 30) &* 0xbf58_476d_1ce4_e5b9
-    state = (state ^ state >> 27) &* 0x94d0_49bb_1331_11eb
-    state ^= state >> 31
+    // Each bit of the value reaches every bit of the state.
+    var mixer = SeededGenerator(seed: state ^ value)
+    state = mixer.next()
   }
 
   public mutating func add(_ operation: FlowOperation) {

@@ -15,6 +15,4 @@ extension Store {
     try database.checkpointWAL()
     close()
   }
-
-  package static func sync(directory: String) throws(StoreError) { try syncDirectory(directory) }
 }

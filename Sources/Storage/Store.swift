@@ -242,7 +242,7 @@ public final class Store {
 
   // MARK: Opening
 
-  static func syncDirectory(_ path: String) throws(StoreError) {
+  package static func syncDirectory(_ path: String) throws(StoreError) {
     let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     // A directory that we may not read, such as another user's parent directory, cannot be synced.
     guard descriptor >= 0 else { return }

@@ -4,7 +4,7 @@ import Foundation
 ///
 /// Not SQLite's exclusive locking mode, which would keep out a person with `sqlite3` as well. The kernel drops the lock
 /// when the process ends, however it ends; the file stays.
-final class StoreLock {
+package final class StoreLock {
   private static let triesMax = 10
   private var descriptor: Int32
 
@@ -33,7 +33,7 @@ final class StoreLock {
   }
 
   /// Whether a store has it now.
-  static func isHeld(_ path: String) -> Bool {
+  package static func isHeld(_ path: String) -> Bool {
     let descriptor = Foundation.open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return false }
     defer { _ = Foundation.close(descriptor) }

@@ -14,7 +14,7 @@ struct OutputTests {
     line.add("alpha", UInt128.max)
     line.add("good", true)
     line.add("none", String?.none)
-    line.add("seconds", seconds: .microseconds(1_000_020))
+    line.add("seconds", Duration.microseconds(1_000_020))
     line.add("nodes", [inner, inner])
     line.add("words", ["x", "y"])
     #expect(

@@ -92,7 +92,7 @@ struct SimulateSummary: Sendable {
 
   private static func add(_ violation: Violation, to line: inout JSONLine) {
     line.add("checker", violation.checker)
-    line.add("at_seconds", seconds: .microseconds(Int64(clamping: violation.atMicroseconds)))
+    line.add("at_seconds", Duration.microseconds(Int64(clamping: violation.atMicroseconds)))
     line.add("node", violation.node.map { "n\($0 + 1)" })
     line.add("message", violation.message)
   }

@@ -1,4 +1,5 @@
 import Foundation
+import Inspect
 import Membership
 import Primitives
 import RialtoClient
@@ -85,7 +86,5 @@ extension BackupSummary {
     ])
   }
 
-  private static func utc(_ milliseconds: UInt64) -> String {
-    Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double(milliseconds / 1_000)))
-  }
+  private static func utc(_ milliseconds: UInt64) -> String { EntryText.time(seconds: milliseconds / 1_000) }
 }

@@ -33,7 +33,7 @@ struct RestoreTarget {
       for name in Self.names where exists(path + "/" + name) { try manager.removeItem(atPath: path + "/" + name) }
       for name in try manager.contentsOfDirectory(atPath: work) { try manager.removeItem(atPath: work + "/" + name) }
     }
-    try Store.sync(directory: path)
+    try Store.syncDirectory(path)
     return lock
   }
 
@@ -56,9 +56,9 @@ struct RestoreTarget {
     for name in Self.names + [Store.lockFileName] where givesAway {
       _ = lchown(path + "/" + name, owner.st_uid, owner.st_gid)
     }
-    try Store.sync(directory: path)
+    try Store.syncDirectory(path)
     try FileManager.default.removeItem(atPath: work)
-    for directory in [path, path + "/.."] { try Store.sync(directory: directory) }
+    for directory in [path, path + "/.."] { try Store.syncDirectory(directory) }
   }
 
   /// Frees the space of a restore that has failed. The folder stays, so that no node founds an empty cluster here.

@@ -146,10 +146,9 @@ struct PartitionPlan: Codable, Hashable {
     guard groups.count >= 2, !groups.joined().contains("") else {
       throw CommandError("'\(text)' is not a valid partition", advice: advice)
     }
-    var seen: [String] = []
-    for name in groups.joined() {
-      guard !seen.contains(name) else { throw CommandError("'\(name)' is named twice", advice: advice) }
-      seen.append(name)
+    var seen: Set<String> = []
+    for name in groups.joined() where !seen.insert(name).inserted {
+      throw CommandError("'\(name)' is named twice", advice: advice)
     }
     guard !isOneWay || groups.count == 2 else {
       throw CommandError("--one-way needs two groups, but \(groups.count) were given", advice: advice)

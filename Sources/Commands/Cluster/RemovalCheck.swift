@@ -108,12 +108,10 @@ struct RemovalCheck {
       return Dot(origin: tail.origin, sequence: tail.next)
     }
     let last = file.store.heads[origin]?.sequence ?? 0
-    var sequence = held + 1
-    while sequence <= last {
+    for sequence in stride(from: held + 1, through: last, by: 1) {
       let dot = Dot(origin: origin, sequence: sequence)
       // Only commands can be lost: the other nodes publish the same checkpoints and fills.
       if case .command? = try file.entry(dot)?.payload { return dot }
-      sequence += 1
     }
     return nil
   }

@@ -29,7 +29,7 @@ final class DemoDirectory: @unchecked Sendable {
     // Another demo must not take the new directory for a leftover before it is locked.
     let turn = try FileLock(parent + "/lock")
     defer { turn.release() }
-    for leftover in Self.all() where !Self.isLocked(leftover.path) {
+    for leftover in Self.all() where !StoreLock.isHeld(leftover.path) {
       _ = try await leftover.stop(leftover.nodesOnDisk())
       try? FileManager.default.removeItem(atPath: leftover.path)
     }
@@ -63,7 +63,7 @@ final class DemoDirectory: @unchecked Sendable {
 
   /// The clusters of this user's running demos, the oldest first.
   static func running() -> [ClusterDirectory] {
-    all().filter { isLocked($0.path) }
+    all().filter { StoreLock.isHeld($0.path) }
       .compactMap { cluster in
         let attributes = try? FileManager.default.attributesOfItem(atPath: cluster.genesisPath)
         return (attributes?[.modificationDate] as? Date).map { (cluster: cluster, created: $0) }
@@ -81,12 +81,5 @@ final class DemoDirectory: @unchecked Sendable {
     var status = stat()
     return lstat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR && status.st_uid == geteuid()
       && status.st_mode & 0o022 == 0
-  }
-
-  private static func isLocked(_ path: String) -> Bool {
-    let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard descriptor >= 0 else { return false }
-    defer { close(descriptor) }
-    return flock(descriptor, LOCK_SH | LOCK_NB) != 0
   }
 }

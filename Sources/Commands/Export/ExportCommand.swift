@@ -66,26 +66,12 @@ struct ExportCommand: AsyncParsableCommand {
   }
 }
 
-extension ExportTable: ExpressibleByArgument {
-  package init?(argument: String) {
-    guard let table = Self.allCases.first(where: { "\($0)" == argument }) else { return nil }
-    self = table
-  }
-
-  package static var allValueStrings: [String] { allCases.map { "\($0)" } }
-  package static var allValueDescriptions: [String: String] { [:] }
-  package var defaultValueDescription: String { "\(self)" }
+extension ExportTable: WordArgument {
+  package init?(argument: String) { self.init(word: argument) }
 }
 
-extension ExportFormat: ExpressibleByArgument {
-  package init?(argument: String) {
-    guard let format = Self.allCases.first(where: { "\($0)" == argument }) else { return nil }
-    self = format
-  }
-
-  package static var allValueStrings: [String] { allCases.map { "\($0)" } }
-  package static var allValueDescriptions: [String: String] { [:] }
-  package var defaultValueDescription: String { "\(self)" }
+extension ExportFormat: WordArgument {
+  package init?(argument: String) { self.init(word: argument) }
 }
 
 extension ExportCursor: ExpressibleByArgument {

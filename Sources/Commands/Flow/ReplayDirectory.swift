@@ -154,17 +154,12 @@ struct ReplayDirectory {
       for (dot, instrument) in book.instruments {
         lines += ["", "\(instrument.symbol)"]
         var levels = TextTable([("bid", .right), ("quantity", .right), ("ask", .right), ("quantity", .right)])
-        let bids = book.levels(of: dot, .buy, limit: Self.levelsShown)
-        let asks = book.levels(of: dot, .sell, limit: Self.levelsShown)
-        for row in 0..<max(bids.count, asks.count) {
-          let bid = row < bids.count ? bids[row] : nil
-          let ask = row < asks.count ? asks[row] : nil
-          levels.add([
-            bid.map { instrument.tick.decimal($0.priceTicks) } ?? "",
-            bid.map { instrument.lot.decimal($0.quantityLots) } ?? "",
-            ask.map { instrument.tick.decimal($0.priceTicks) } ?? "",
-            ask.map { instrument.lot.decimal($0.quantityLots) } ?? "",
-          ])
+        let sides = [
+          book.levels(of: dot, .buy, limit: Self.levelsShown), book.levels(of: dot, .sell, limit: Self.levelsShown),
+        ]
+        .map { $0.map { [instrument.tick.decimal($0.priceTicks), instrument.lot.decimal($0.quantityLots)] } }
+        for row in 0..<max(sides[0].count, sides[1].count) {
+          levels.add(sides.flatMap { row < $0.count ? $0[row] : ["", ""] })
         }
         lines += levels.lines
       }

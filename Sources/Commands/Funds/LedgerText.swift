@@ -91,22 +91,7 @@ extension AssetAudit {
   }
 }
 
-extension Transfer.Kind {
-  fileprivate var word: String {
-    switch self {
-    case .deposit: "deposit"
-    case .withdrawal: "withdrawal"
-    case .payment: "payment"
-    }
-  }
-}
-
 extension Transfer {
-  /// `deposit of 1000 USD to account 7`
-  var text: String {
-    "\(kind.word) of \(amount) \(asset)" + (from.map { " from account \($0)" } ?? "")
-      + (to.map { " to account \($0)" } ?? "")
-  }
 
   /// - Parameter record: nil if the ledger does not hold this transfer, or that is not known.
   func json(state: String, reason: RejectCause?, record: TransferRecord?) -> JSONLine {

@@ -46,9 +46,8 @@ struct DiffCommand: AsyncParsableCommand {
 
   func run() async throws {
     var verdicts: [Divergence.Verdict] = []
-    let names = replicas.map { SourceName($0) }
-    let first = try await names[0].open(genesis: genesis)
-    let (others, missing) = try await others(names, first)
+    let first = try await openReplica(replicas[0], genesis: genesis)
+    let (others, missing) = try await others(than: first)
     for other in others { verdicts.append(try await compare(first, other)) }
     for one in missing {
       verdicts.append(.undetermined)
@@ -74,10 +73,8 @@ struct DiffCommand: AsyncParsableCommand {
     Output.result(line.text)
   }
 
-  private func others(
-    _ names: [SourceName], _ first: any ReplicaSource
-  ) async throws -> (found: [any ReplicaSource], missing: [Missing]) {
-    guard cluster else { return ([try await names[1].open(genesis: genesis)], []) }
+  private func others(than first: any ReplicaSource) async throws -> (found: [any ReplicaSource], missing: [Missing]) {
+    guard cluster else { return ([try await openReplica(replicas[1], genesis: genesis)], []) }
     guard let node = first as? NodeSource else {
       throw CommandError("--cluster needs a running node to find the others", advice: "name one by its address")
     }
@@ -89,9 +86,9 @@ struct DiffCommand: AsyncParsableCommand {
         continue
       }
       do {
-        others.append(try await SourceName.node(address).open())
+        others.append(NodeSource(client: try await NodeConnector.connect(to: address), address: address))
       } catch {
-        missing.append((peer.name, (error as? CommandError)?.message ?? "\(error)"))
+        missing.append((peer.name, "\(error)"))
       }
     }
     for dropped in try await node.client.status().dropped ?? [] where dropped.name != node.client.welcome.nodeName {

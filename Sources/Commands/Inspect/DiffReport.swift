@@ -28,17 +28,9 @@ package struct DiffReport {
   package let text: EntryText
   package let milliseconds: Int
   package private(set) var findings: [(node: String, finding: NodeFinding)] = []
-  private var damaged: [Damaged] = []
+  private(set) var damaged: [Damaged] = []
   /// Findings that were repaired before the comparison, and so cannot explain a present difference.
-  private var past: [(node: String, number: UInt64)] = []
-
-  init(divergence: Divergence, left: String, right: String, text: EntryText, milliseconds: Int) {
-    self.divergence = divergence
-    self.left = left
-    self.right = right
-    self.text = text
-    self.milliseconds = milliseconds
-  }
+  private(set) var past: [(node: String, number: UInt64)] = []
 
   /// Adds the nodes' own findings. A node with an open finding never counts as equal.
   /// - Parameter before: the same, from before they were compared.
@@ -116,14 +108,12 @@ package struct DiffReport {
   }
 
   private func json(_ fork: Divergence.Fork) -> JSONLine {
-    let versions = [
-      (Divergence.Fork.Kept.first, fork.first, fork.entries.left), (.second, fork.second, fork.entries.right),
-    ]
-    return JSONLine([
+    JSONLine([
       "author": fork.first.batch.name, "origin": fork.log.origin.value, "entry": fork.dot.description,
-      "versions": versions.map { kept, batch, entry -> JSONLine in
+      "versions": fork.versions.map { kept, batch -> JSONLine in
+        let entry: String? = batch.entry(at: fork.dot.sequence).map(text.text)
         let holders = [fork.left == kept ? left : nil, fork.right == kept ? right : nil].compactMap { $0 }
-        return JSONLine(["hash": batch.batch.hash.description, "entry": entry.map(text.text), "kept_by": holders])
+        return JSONLine(["hash": batch.batch.hash.description, "entry": entry, "kept_by": holders])
       }, "log_ends": fork.log.end,
     ])
   }
@@ -209,9 +199,7 @@ package struct DiffReport {
     let author = fork.first.batch.name
     var lines = section("equivocation", "\(author) (member \(fork.log.origin)) has signed two versions of \(fork.dot):")
     let texts = text.texts(fork.entries.left, fork.entries.right)
-    for (kept, batch, text) in [
-      (Divergence.Fork.Kept.first, fork.first, texts.one), (.second, fork.second, texts.other),
-    ] {
+    for ((kept, batch), text) in zip(fork.versions, [texts.one, texts.other]) {
       lines += section("", "\(batch.batch.hash.description.prefix(12))  \(text ?? "nothing")")
       lines += section("", "              \(batchText(batch) ?? ""), \(holders(of: kept, fork))")
     }
@@ -301,10 +289,7 @@ package struct DiffReport {
   }
 
   private var causeText: String {
-    guard let cause = divergence.cause else {
-      return divergence.verdict == .equal ? "none: they are equal" : "unknown"
-    }
-    return cause.rawValue
+    divergence.cause?.rawValue ?? (divergence.verdict == .equal ? "none: they are equal" : "unknown")
   }
 
   private var advice: String? {

@@ -122,7 +122,7 @@ struct ExplainCommand: AsyncParsableCommand {
       "equivocation   \(author) (member \(fork.log.origin)) has signed two versions of its log from "
         + "\(Dot(origin: fork.log.origin, sequence: fork.log.sequence)) on"
     ]
-    for (kept, batch) in [(Divergence.Fork.Kept.first, fork.first), (.second, fork.second)] {
+    for (kept, batch) in fork.versions {
       let place = batch.entry(at: dot.sequence) == nil ? fork.dot.sequence : dot.sequence
       let what = batch.entry(at: place).map(text.text) ?? "nothing"
       let state = fork.left == kept ? "kept, it counts" : "void"
@@ -137,11 +137,10 @@ struct ExplainCommand: AsyncParsableCommand {
   }
 
   private static func json(_ fork: Divergence.Fork, _ dot: Dot, _ text: EntryText) -> JSONLine {
-    let versions = [(Divergence.Fork.Kept.first, fork.first), (.second, fork.second)]
-    return JSONLine([
+    JSONLine([
       "author": fork.first.batch.name,
       "from": Dot(origin: fork.log.origin, sequence: fork.log.sequence).description,
-      "versions": versions.map { kept, batch -> JSONLine in
+      "versions": fork.versions.map { kept, batch -> JSONLine in
         let entry = batch.entry(at: dot.sequence) ?? batch.entry(at: fork.dot.sequence)
         return JSONLine([
           "hash": batch.batch.hash.description, "entry": entry.map(text.text), "kept": fork.left == kept,
@@ -161,11 +160,8 @@ struct ExplainCommand: AsyncParsableCommand {
   }
 
   private func traces(_ source: NodeSource, _ dot: Dot, _ stamp: Stamp) async throws -> [EntryTrace] {
-    var traces: [EntryTrace] = []
-    if case .trace(let own) = try await source.ask(.trace(dot, stamp)) { traces.append(own) }
-    for answer in try await askPeers(of: source, .trace(dot, stamp)) {
-      if case .trace(let trace) = answer { traces.append(trace) }
-    }
+    let answers = try await [source.ask(.trace(dot, stamp))] + askPeers(of: source, .trace(dot, stamp))
+    let traces: [EntryTrace] = answers.compactMap { if case .trace(let trace) = $0 { trace } else { nil } }
     return traces.sorted { ($0.arrivedMilliseconds ?? .max, $0.name) < ($1.arrivedMilliseconds ?? .max, $1.name) }
   }
 

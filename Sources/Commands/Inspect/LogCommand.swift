@@ -42,18 +42,12 @@ struct LogCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    do {
-      if DataDirectory.isDirectory(place) {
-        try printFile()
-      } else if let address = Address(place), address.port > 0 {
-        try await printNode(address)
-      } else {
-        throw CommandError(
-          "\(place) is neither a directory nor an address", advice: "give a node's data directory, or host:port")
-      }
-    } catch is LineStream.CleanEnd {
-      return
+    if DataDirectory.isDirectory(place) { return try printFile() }
+    guard let address = Address(place), address.port > 0 else {
+      throw CommandError(
+        "\(place) is neither a directory nor an address", advice: "give a node's data directory, or host:port")
     }
+    try await printNode(address)
   }
 
   private func printFile() throws {
@@ -154,11 +148,10 @@ struct LogCommand: AsyncParsableCommand {
     case .keys(let keys)?: return isFirst ? keys.lowerBound : keys.upperBound
     case .entry(let dot)?:
       let found = try await client.log(of: dot.origin, from: dot.sequence, through: dot.sequence).batches.first
-      guard let batch = try found?.decoded(), batch.firstSequence <= dot.sequence, dot.sequence <= batch.lastSequence
-      else {
+      guard let entry = try found?.decoded().entry(at: dot.sequence) else {
         throw CommandError("entry \(dot) is not in this log")
       }
-      return OrderKey(stamp: batch.entries[Int(dot.sequence - batch.firstSequence)].stamp, origin: dot.origin)
+      return OrderKey(stamp: entry.stamp, origin: dot.origin)
     }
   }
 }
@@ -307,7 +300,7 @@ private struct LogPrinter {
 
   private func members(_ transfer: Transfer) -> KeyValuePairs<String, (any JSONMember)?> {
     [
-      "type": EntryText.word(transfer.kind), "id": transfer.id.description, "account": transfer.account.value,
+      "type": transfer.kind.word, "id": transfer.id.description, "account": transfer.account.value,
       "to_account": transfer.from == nil ? nil : transfer.to?.value, "asset": transfer.asset.description,
       "amount": transfer.amount.description,
     ]
@@ -349,10 +342,8 @@ private final class LineStream {
     do {
       try Files.writeToStdout(buffer)
     } catch {
-      if errno == EPIPE { throw CleanEnd() }
-      throw error
+      // A reader that has seen enough, such as `head`, is no failure.
+      throw errno == EPIPE ? ExitCode.good : error
     }
   }
-
-  struct CleanEnd: Error {}
 }

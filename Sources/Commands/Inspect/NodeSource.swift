@@ -72,34 +72,18 @@ package struct NodeSource: ReplicaSource {
   }
 }
 
-enum SourceName: Hashable {
-  case node(Address)
-  case directory(String)
-
-  /// An address has a port; everything else is a path.
-  init(_ text: String) {
-    if let address = Address(text), address.port > 0, !text.contains("/") {
-      self = .node(address)
-    } else {
-      self = .directory(text)
-    }
+/// Opens a running node or a data directory. An address has a port; everything else is a path.
+/// - Parameter genesis: the member list for a directory of view 0; nil looks for it there and beside it.
+func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSource {
+  if let address = Address(name), address.port > 0, !name.contains("/") {
+    return NodeSource(client: try await NodeConnector.connect(to: address), address: address)
   }
-
-  /// - Parameter genesis: the member list for a directory of view 0; nil looks for it there and beside it.
-  func open(genesis: String? = nil) async throws -> any ReplicaSource {
-    switch self {
-    case .node(let address):
-      return NodeSource(client: try await NodeConnector.connect(to: address), address: address)
-    case .directory(let path):
-      guard access(path, F_OK) == 0 || errno != ENOENT else {
-        throw CommandError(
-          "there is not a directory \(path)",
-          advice: "name a running node by its address (host:port), or a stopped one by its data directory")
-      }
-      return try DirectorySource(
-        try NodeFile(path, genesis: try DataDirectory.genesis(genesis, near: path)), label: path)
-    }
+  guard access(name, F_OK) == 0 || errno != ENOENT else {
+    throw CommandError(
+      "there is not a directory \(name)",
+      advice: "name a running node by its address (host:port), or a stopped one by its data directory")
   }
+  return try DirectorySource(try NodeFile(name, genesis: try DataDirectory.genesis(genesis, near: name)), label: name)
 }
 
 extension RialtoClient {

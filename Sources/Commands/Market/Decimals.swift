@@ -1,4 +1,5 @@
 import OrderBook
+import Primitives
 
 /// Why a decimal on the command line is not a price or quantity of an instrument.
 enum GridError: Error, Hashable, CustomStringConvertible {
@@ -30,5 +31,21 @@ extension Increment {
     guard rest == 0 else { throw offGrid }
     guard count > 0, count <= min(max, 1 << 62) else { throw .outOfRange(text, max: decimal(max)) }
     return Int64(count)
+  }
+}
+
+/// The prices and quantities of options. An error begins with the option's `name`.
+extension Instrument {
+  func ticks(_ text: String?, _ name: String) throws -> Int64? { try count(text, name, tick, Limits.priceTicksMax) }
+  func lots(_ text: String?, _ name: String) throws -> Int64? { try count(text, name, lot, Limits.quantityLotsMax) }
+
+  private func count(_ text: String?, _ name: String, _ increment: Increment, _ max: Int64) throws -> Int64? {
+    guard let text else { return nil }
+    do throws(GridError) {
+      if NegativeNumbers.contain(text) { throw .outOfRange("-\(text.dropFirst())", max: increment.decimal(max)) }
+      return try increment.count(of: text, max: max)
+    } catch {
+      throw CommandError("\(name): \(error)")
+    }
   }
 }

@@ -3,18 +3,8 @@ import Gateway
 import Inspect
 import RialtoClient
 
-extension TradingStatus: ExpressibleByArgument {
-  public init?(argument: String) {
-    let word = argument.lowercased().replacing("_", with: "-")
-    guard let found = Self.allCases.first(where: { $0.argument == word }) else { return nil }
-    self = found
-  }
-
-  public static var allValueStrings: [String] { allCases.map(\.argument) }
-  public static var allValueDescriptions: [String: String] { [:] }
-  public var defaultValueDescription: String { argument }
-
-  var argument: String { EntryText.word(self) }
+extension TradingStatus: WordArgument {
+  package var word: String { EntryText.word(self) }
 }
 
 /// The terms of a funded instrument that can change.
@@ -74,7 +64,7 @@ extension Listing {
       "\(instrument.symbol)", "tick \(instrument.tick.decimal(Int64(1)))", "lot \(instrument.lot.decimal(Int64(1)))",
       "\(dot)",
     ]
-    if status != .trading || instrument.funding != nil { parts.append(tradingStatus.argument) }
+    if status != .trading || instrument.funding != nil { parts.append(tradingStatus.word) }
     if let funding = instrument.funding { parts += ["funded: \(funding.base) for \(funding.quote)"] + funding.terms }
     return parts.joined(separator: "  ")
   }
@@ -83,7 +73,7 @@ extension Listing {
     let funding = instrument.funding
     return JSONLine([
       "symbol": instrument.symbol.description, "tick": instrument.tick.decimal(Int64(1)),
-      "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": tradingStatus.argument,
+      "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": tradingStatus.word,
       "funded": funding != nil, "base": funding?.base.description, "quote": funding?.quote.description,
       "maker_fee": funding?.makerFee.description, "taker_fee": funding?.takerFee.description,
       "min_notional": funding?.minNotional.description,

@@ -38,12 +38,7 @@ struct OrderAmendCommand: AsyncParsableCommand {
     // With its stamp, so that the change comes after the order everywhere.
     let amend = Amend(
       account: client.account, target: reference, targetStamp: order.stamp,
-      priceTicks: try price.map {
-        try OrderPlaceCommand.convert($0, "price", instrument.tick, max: Limits.priceTicksMax)
-      },
-      quantityLots: try quantity.map {
-        try OrderPlaceCommand.convert($0, "quantity", instrument.lot, max: Limits.quantityLotsMax)
-      })
+      priceTicks: try instrument.ticks(price, "price"), quantityLots: try instrument.lots(quantity, "quantity"))
     try await submission.submit(.amend(amend), to: client) { told in
       told.tell("amend", of: order.dot.description, json: submission.json)
     }

@@ -23,13 +23,8 @@ extension Side: ExpressibleByArgument {
   public static var allValueStrings: [String] { ["buy", "sell"] }
 }
 
-extension TimeInForce: ExpressibleByArgument {
-  public init?(argument: String) { self.init(word: argument, of: \.word) }
-  public static var allValueStrings: [String] { allCases.map(\.word) }
-  public static var allValueDescriptions: [String: String] { descriptions(\.word, \.meaning) }
-  public var defaultValueDescription: String { word }
-
-  private var meaning: String {
+extension TimeInForce: WordArgument {
+  package var meaning: String? {
     switch self {
     case .goodTillCancel: "rests until it is filled or cancelled"
     case .immediateOrCancel: "any part that does not trade at once is cancelled"
@@ -39,13 +34,8 @@ extension TimeInForce: ExpressibleByArgument {
   }
 }
 
-extension SelfTradePrevention: ExpressibleByArgument {
-  public init?(argument: String) { self.init(word: argument, of: \.word) }
-  public static var allValueStrings: [String] { allCases.map(\.word) }
-  public static var allValueDescriptions: [String: String] { descriptions(\.word, \.meaning) }
-  public var defaultValueDescription: String { word }
-
-  private var meaning: String {
+extension SelfTradePrevention: WordArgument {
+  package var meaning: String? {
     switch self {
     case .none: "they trade"
     case .cancelNewest: "the incoming order is cancelled"
@@ -53,20 +43,6 @@ extension SelfTradePrevention: ExpressibleByArgument {
     case .cancelBoth: "both are cancelled"
     case .decrement: "both lose the smaller quantity, without a trade"
     }
-  }
-}
-
-extension CaseIterable {
-  /// With hyphens, or with the underscores of a flow file.
-  fileprivate init?(word: String, of words: (Self) -> String) {
-    let word = word.lowercased().replacing("_", with: "-")
-    guard let found = Self.allCases.first(where: { words($0) == word }) else { return nil }
-    self = found
-  }
-
-  /// For a help text.
-  fileprivate static func descriptions(_ word: (Self) -> String, _ meaning: (Self) -> String) -> [String: String] {
-    Dictionary(uniqueKeysWithValues: allCases.map { (word($0), meaning($0)) })
   }
 }
 

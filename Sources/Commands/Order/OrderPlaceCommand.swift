@@ -125,19 +125,14 @@ struct OrderPlaceCommand: AsyncParsableCommand {
   /// The order that was asked for, without its id.
   /// - Throws: `CommandError` for what is not on the instrument's grid, or out of range.
   func order(_ record: InstrumentRecord, account: AccountID, nowMilliseconds: UInt64) throws -> Order {
-    let (tick, lot) = (record.instrument.tick, record.instrument.lot)
-    func price(_ text: String?, _ name: String) throws -> Int64 {
-      try text.map { try Self.convert($0, name, tick, max: Limits.priceTicksMax) } ?? 0
-    }
-    func lots(_ text: String?, _ name: String) throws -> Int64 {
-      try text.map { try Self.convert($0, name, lot, max: Limits.quantityLotsMax) } ?? 0
-    }
+    let (instrument, lot) = (record.instrument, record.instrument.lot)
     var order = Order(
       instrument: record.dot, account: account, side: side,
       type: market ? (stop == nil ? .market : .stop) : (stop == nil ? .limit : .stopLimit), timeInForce: timeInForce,
-      priceTicks: try price(self.price, "price"), quantityLots: try lots(inQuote ? nil : quantity, "quantity"),
-      selfTradePrevention: stp ?? .none, postOnly: postOnly, stopPriceTicks: try price(stop, "stop"),
-      displayLots: try lots(display, "display"),
+      priceTicks: try instrument.ticks(price, "price") ?? 0,
+      quantityLots: try instrument.lots(inQuote ? nil : quantity, "quantity") ?? 0,
+      selfTradePrevention: stp ?? .none, postOnly: postOnly, stopPriceTicks: try instrument.ticks(stop, "stop") ?? 0,
+      displayLots: try instrument.lots(display, "display") ?? 0,
       expiry: try expire.flatMap { Expiry($0) }?.stamp(nowMilliseconds: nowMilliseconds) ?? .zero)
     if inQuote { order.quoteValue = try quoteValue(in: record.instrument) }
     if order.displayLots > order.quantityLots {
@@ -154,18 +149,6 @@ struct OrderPlaceCommand: AsyncParsableCommand {
       throw CommandError("amount: \(quantity) is out of range; it must be from \(range[0]) to \(range[1])")
     }
     return value
-  }
-
-  /// - Throws: `CommandError` that names the value.
-  static func convert(_ text: String, _ name: String, _ increment: Increment, max: Int64) throws -> Int64 {
-    do throws(GridError) {
-      if NegativeNumbers.contain(text) {
-        throw .outOfRange("-\(text.dropFirst())", max: increment.decimal(UInt128(max)))
-      }
-      return try increment.count(of: text, max: max)
-    } catch {
-      throw CommandError("\(name): \(error)")
-    }
   }
 
   private func tell(_ told: Submission, _ fills: FillsText, lot: Increment) {

@@ -2,6 +2,7 @@ import Flow
 import Glibc
 import Primitives
 import Server
+import Storage
 
 package enum Files {
   private static let chunkBytes = 1 << 20
@@ -74,14 +75,7 @@ package enum Files {
 
   /// - Returns: the system's error; 0 if all was written.
   static func write(_ bytes: [UInt8], to descriptor: Int32) -> Int32 {
-    bytes.withUnsafeBytes { buffer in
-      var start = 0
-      while start < buffer.count {
-        let count = Glibc.write(descriptor, buffer.baseAddress?.advanced(by: start), buffer.count - start)
-        if count >= 0 { start += count } else if errno != EINTR { return errno }
-      }
-      return 0
-    }
+    SecretFile.write(bytes, to: descriptor) ? 0 : errno
   }
 
   /// The path without symbolic links; as it is, if it leads nowhere.
@@ -176,7 +170,7 @@ package final class AtomicFile {
 
   /// After `commit`: makes the file's name survive a power cut.
   func syncDirectory() {
-    if temporary != nil { SecretFile.syncDirectory(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".") }
+    if temporary != nil { try? Store.syncDirectory(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".") }
   }
 
   /// Puts the file in its place; nothing may be written after it.

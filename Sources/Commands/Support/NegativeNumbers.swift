@@ -12,9 +12,8 @@ enum NegativeNumbers {
   /// typographic minus where no option comes before it.
   static func asValues(_ arguments: [String]) -> [String] {
     var values: [String] = []
-    var place = arguments.startIndex
-    while place < arguments.endIndex, arguments[place] != "--" {
-      let argument = arguments[place]
+    let place = arguments.firstIndex(of: "--") ?? arguments.endIndex
+    for argument in arguments[..<place] {
       if !looksLikeOption(argument) {
         values.append(argument)
       } else if let option = values.last, option.hasPrefix("--"), !option.contains("=") {
@@ -22,7 +21,6 @@ enum NegativeNumbers {
       } else {
         values.append("\(minus)\(argument.dropFirst())")
       }
-      place += 1
     }
     return values + arguments[place...]
   }

@@ -170,7 +170,3 @@ package struct TextTable {
 
 /// Seconds, with microseconds.
 extension Duration: JSONMember { package var member: JSONLine.Value { .raw(secondsText) } }
-
-extension JSONLine {
-  package mutating func add(_ key: String, seconds duration: Duration) { add(key, duration) }
-}

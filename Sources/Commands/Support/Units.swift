@@ -1,13 +1,5 @@
 import RialtoClient
 
-/// Prices and quantities as people write them.
-///
-/// For an unknown instrument they are ticks and lots, and say so: a number alone would pass for a price.
-extension Instrument? {
-  package func price(_ ticks: Int64) -> String { self?.tick.decimal(ticks) ?? "\(ticks) ticks" }
-  package func quantity(_ lots: Int64) -> String { self?.lot.decimal(lots) ?? "\(lots) lots" }
-}
-
 extension Instrument {
   /// A value in ticks × lots, as a decimal of the quote currency.
   func quoteAmount(_ value: Int64) -> String {

@@ -21,6 +21,8 @@ extension Divergence {
     public var left: Kept
     public var right: Kept
 
+    package var versions: [(Kept, CheckedBatch)] { [(.first, first), (.second, second)] }
+
     /// The author has signed two different batches. Checking this requires no trust in either side.
     public var isProven: Bool { first.isSigned && second.isSigned && first.batch.hash != second.batch.hash }
 

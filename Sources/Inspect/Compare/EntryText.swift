@@ -28,22 +28,15 @@ public struct EntryText: Sendable {
     instruments[instrument]?.symbol.description ?? "instrument \(instrument)"
   }
 
-  public func price(_ ticks: Int64, of instrument: Dot?) -> String {
-    instrument.flatMap { instruments[$0] }?.tick.decimal(ticks) ?? "\(ticks) ticks"
-  }
+  public func price(_ ticks: Int64, of dot: Dot?) -> String { dot.flatMap { instruments[$0] }.price(ticks) }
 
-  public func quantity(_ lots: Int64, of instrument: Dot?) -> String {
-    instrument.flatMap { instruments[$0] }?.lot.decimal(lots) ?? "\(lots) lots"
-  }
+  public func quantity(_ lots: Int64, of dot: Dot?) -> String { dot.flatMap { instruments[$0] }.quantity(lots) }
 
   /// A value in ticks × lots, as an amount of the quote asset.
   public func value(_ value: Int64, of instrument: Dot) -> String {
     let amount = UInt128(exactly: value).flatMap { instruments[instrument]?.amount(ofValue: $0) }
     return amount?.description ?? "\(value) ticks × lots"
   }
-
-  /// Nil if it is not known.
-  public func instrument(_ dot: Dot) -> Instrument? { instruments[dot] }
 
   /// The kind of an entry, in one word.
   package static func kind(_ payload: Payload) -> String {
@@ -127,19 +120,7 @@ public struct EntryText: Sendable {
       + "taker fee \(funding.takerFee), minimum \(funding.minNotional)"
   }
 
-  public func describe(_ transfer: Transfer) -> String {
-    let from = transfer.from.map { " from account \($0)" } ?? ""
-    let to = transfer.to.map { " to account \($0)" } ?? ""
-    return "\(Self.word(transfer.kind)) of \(transfer.amount) \(transfer.asset)\(from)\(to), id \(transfer.id)"
-  }
-
-  public static func word(_ kind: Transfer.Kind) -> String {
-    switch kind {
-    case .deposit: "deposit"
-    case .withdrawal: "withdrawal"
-    case .payment: "payment"
-    }
-  }
+  public func describe(_ transfer: Transfer) -> String { "\(transfer.text), id \(transfer.id)" }
 
   public static func word(_ status: TradingStatus) -> String { status == .cancelOnly ? "cancel-only" : "\(status)" }
 
@@ -175,12 +156,8 @@ public struct EntryText: Sendable {
     var text = words.joined(separator: " ")
     if order.displayLots > 0 { text += ", shows \(quantity(order.displayLots, of: order.instrument))" }
     if order.postOnly { text += ", post-only" }
-    switch order.selfTradePrevention {
-    case .none: break
-    case .cancelNewest: text += ", self-trade: cancel newest"
-    case .cancelOldest: text += ", self-trade: cancel oldest"
-    case .cancelBoth: text += ", self-trade: cancel both"
-    case .decrement: text += ", self-trade: decrement"
+    if order.selfTradePrevention != .none {
+      text += ", self-trade: " + order.selfTradePrevention.word.replacing("-", with: " ")
     }
     text += ", account \(order.account)"
     if !order.clientOrderID.isNone { text += ", client order id \(order.clientOrderID)" }
@@ -207,4 +184,30 @@ public struct EntryText: Sendable {
     case .client(let id): "client order id \(id)"
     }
   }
+}
+
+extension Transfer.Kind {
+  package var word: String {
+    switch self {
+    case .deposit: "deposit"
+    case .withdrawal: "withdrawal"
+    case .payment: "payment"
+    }
+  }
+}
+
+extension Transfer {
+  /// `deposit of 1000 USD to account 7`
+  package var text: String {
+    "\(kind.word) of \(amount) \(asset)" + (from.map { " from account \($0)" } ?? "")
+      + (to.map { " to account \($0)" } ?? "")
+  }
+}
+
+/// Prices and quantities as people write them.
+///
+/// For an unknown instrument they are ticks and lots, and say so: a number alone would pass for a price.
+extension Instrument? {
+  package func price(_ ticks: Int64) -> String { self?.tick.decimal(ticks) ?? "\(ticks) ticks" }
+  package func quantity(_ lots: Int64) -> String { self?.lot.decimal(lots) ?? "\(lots) lots" }
 }

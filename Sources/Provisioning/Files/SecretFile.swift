@@ -1,4 +1,5 @@
 import Foundation
+import Storage
 
 /// A small file that only its owner may read: a node's key, a store's token.
 public enum SecretFile {
@@ -41,7 +42,7 @@ public enum SecretFile {
       // Some file systems have no hard links.
       guard access(path, F_OK) != 0, rename(temporary, path) == 0 else { throw cannotWrite(path) }
     }
-    syncDirectory(directory)
+    try? Store.syncDirectory(directory)
     return true
   }
 
@@ -58,20 +59,13 @@ public enum SecretFile {
     return makeDirectory(String(path[..<end])) && (mkdir(path, 0o777) == 0 || errno == EEXIST)
   }
 
-  private static func write(_ bytes: [UInt8], to descriptor: Int32) -> Bool {
+  package static func write(_ bytes: [UInt8], to descriptor: Int32) -> Bool {
     var rest = bytes[...]
     while !rest.isEmpty {
       let count = rest.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
       if count > 0 { rest = rest.dropFirst(count) } else if errno != EINTR { return false }
     }
     return true
-  }
-
-  package static func syncDirectory(_ path: String) {
-    let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard descriptor >= 0 else { return }
-    fsync(descriptor)
-    close(descriptor)
   }
 
   private static func cannotWrite(_ path: String) -> StartError {

@@ -208,18 +208,16 @@ package final class FlowDriver: Sendable {
   }
 
   func react(to verdict: FlowLane.Verdict, on lane: FlowLane) {
-    for reaction in verdict.reactions { react(reaction, on: lane) }
-  }
-
-  private func react(_ reaction: FlowLane.Reaction, on lane: FlowLane) {
-    switch reaction {
-    case .pause(let pause):
-      Task {
-        try? await Task.sleep(for: pause)
-        lane.resume()
-        signal.notify()
+    for reaction in verdict.reactions {
+      switch reaction {
+      case .pause(let pause):
+        Task {
+          try? await Task.sleep(for: pause)
+          lane.resume()
+          signal.notify()
+        }
+      case .reconnect: Task { await reconnect(lane) }
       }
-    case .reconnect: Task { await reconnect(lane) }
     }
   }
 

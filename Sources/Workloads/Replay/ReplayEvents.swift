@@ -19,42 +19,34 @@ enum ReplayEvents {
 
   /// - Parameter id: the file id of the operation that made an entry; nil for one that no operation made.
   static func line(_ event: EngineEvent, operation: Int, id: (Dot) -> String?) -> String {
-    var fields = [String](repeating: "", count: 9)
-    fields[0] = "\(operation)"
-    func name(_ dot: Dot) -> String { id(dot) ?? "" }
-    func set(
-      _ word: String, _ order: Dot, price: Int64? = nil, quantity: Int64? = nil, open: Int64? = nil, reason: String = ""
-    ) {
-      fields[1] = word
-      fields[2] = name(order)
-      fields[3] = price.map { "\($0)" } ?? ""
-      fields[4] = quantity.map { "\($0)" } ?? ""
-      fields[5] = open.map { "\($0)" } ?? ""
-      fields[6] = reason
+    func line(
+      _ word: String, _ order: Dot, price: Int64? = nil, quantity: Int64? = nil, open: Int64? = nil,
+      reason: String = "", other: Dot = .none, otherOpen: Int64? = nil
+    ) -> String {
+      func text(_ number: Int64?) -> String { number.map { "\($0)" } ?? "" }
+      return "\(operation),\(word),\(id(order) ?? ""),\(text(price)),\(text(quantity)),\(text(open)),\(reason),"
+        + "\(other.isNone ? "" : id(other) ?? ""),\(text(otherOpen))"
     }
-    switch event {
-    case .accepted(let order): set("accepted", order)
-    case .waiting(let order, let open): set("waiting", order, open: open)
-    case .triggered(let order): set("triggered", order)
-    case .rested(let order, let open): set("rested", order, open: open)
-    case .refreshed(let order, let visible): set("refreshed", order, quantity: visible)
+    return switch event {
+    case .accepted(let order): line("accepted", order)
+    case .waiting(let order, let open): line("waiting", order, open: open)
+    case .triggered(let order): line("triggered", order)
+    case .rested(let order, let open): line("rested", order, open: open)
+    case .refreshed(let order, let visible): line("refreshed", order, quantity: visible)
     case .filled(let fill):
-      set("filled", fill.maker, price: fill.priceTicks, quantity: fill.quantityLots, open: fill.makerOpenLots)
-      fields[7] = name(fill.taker)
-      fields[8] = "\(fill.takerOpenLots)"
+      line(
+        "filled", fill.maker, price: fill.priceTicks, quantity: fill.quantityLots, open: fill.makerOpenLots,
+        other: fill.taker, otherOpen: fill.takerOpenLots)
     case .cancelled(let order, let reason, let open):
-      set("cancelled", order, quantity: open, open: 0, reason: "\(reason)")
-    case .expired(let order, let open): set("expired", order, quantity: open, open: 0)
-    case .reduced(let order, let lots, let open): set("reduced", order, quantity: lots, open: open)
+      line("cancelled", order, quantity: open, open: 0, reason: "\(reason)")
+    case .expired(let order, let open): line("expired", order, quantity: open, open: 0)
+    case .reduced(let order, let lots, let open): line("reduced", order, quantity: lots, open: open)
     case .amended(let order, _, let price, let open, let reduced):
-      set("amended", order, price: price, quantity: reduced, open: open)
-    case .rejected(let entry, let reason, let order):
-      set("rejected", entry, reason: "\(reason)")
-      if !order.isNone { fields[7] = name(order) }
-    case .instrumentDefined(let entry): set("instrumentDefined", entry)
-    case .sized(let order, let lots): set("sized", order, quantity: lots)
-    case .done(let entry): set("done", entry)
+      line("amended", order, price: price, quantity: reduced, open: open)
+    case .rejected(let entry, let reason, let order): line("rejected", entry, reason: "\(reason)", other: order)
+    case .instrumentDefined(let entry): line("instrumentDefined", entry)
+    case .sized(let order, let lots): line("sized", order, quantity: lots)
+    case .done(let entry): line("done", entry)
     }
-    return fields.joined(separator: ",")
   }
 }
