@@ -4,6 +4,7 @@ import Primitives
 import Testing
 
 @testable import Inspect
+@testable import Storage
 
 /// Two replicas with a long history, one of which has lost a row of a table: the search names it, and asks little.
 struct LostRowTests {

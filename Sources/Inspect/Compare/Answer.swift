@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import Storage
 
 /// The answer to a `Question`.
 ///
@@ -190,17 +191,6 @@ public struct CheckpointName: Hashable, Sendable {
     guard kept.count > parts else { return kept }
     return (1...parts).map { kept[$0 * kept.count / parts - 1] }
   }
-}
-
-/// A batch as a place in a log, or a run of batches.
-public struct LogPosition: Hashable, Sendable {
-  public var origin: OriginIndex
-  public var firstSequence: UInt64
-  public var lastSequence: UInt64
-  /// In the run; or kept ones after the place from which they were to be counted, up to and with this one.
-  public var batches: UInt64
-  /// Chain hash up to here: the stored one or, on request, one computed from the stored bytes.
-  public var hash: Hash256
 }
 
 /// A batch as it is stored, with what it takes to check it.

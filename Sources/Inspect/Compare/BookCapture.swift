@@ -39,8 +39,7 @@ public struct BookCapture: Sendable {
   ) {
     ledger = LedgerCapture(image, hashes: nil, isWhole: true)
     let sha = SHA256()
-    var orders: [LevelName: [ComparedOrder]] = [:]
-    for compared in open { orders[Self.level(of: compared.resting), default: []].append(compared) }
+    var orders = Dictionary(grouping: open) { Self.level(of: $0.resting) }
     var queues: [QueueName: [HashedLevel]] = [:]
     for name in Set(open.map { Self.level(of: $0.resting) }).sorted() {
       let sorted = orders[name, default: []].sorted { $0.resting.dot < $1.resting.dot }
@@ -131,13 +130,7 @@ public struct BookCapture: Sendable {
   }
 
   private static func place(_ levels: [HashedLevel], after price: UInt64) -> Int {
-    var low = 0
-    var high = levels.count
-    while low < high {
-      let middle = (low + high) / 2
-      if UInt64(clamping: levels[middle].priceTicks) <= price { low = middle + 1 } else { high = middle }
-    }
-    return low
+    levels.leadingCount { UInt64(clamping: $0.priceTicks) <= price }
   }
 
   private static func place(_ levels: [HashedLevel], of ticks: Int64) -> Int? {

@@ -119,8 +119,8 @@ public struct Divergence: Sendable {
     public var point: BookPoint
     public var roots: Pair<Hash256>
     public var level: LevelName?
-    public var levels: Pair<HashedLevel>
-    public var orders: Pair<ComparedOrder>
+    public var levels = Pair<HashedLevel>(nil, nil)
+    public var orders = Pair<ComparedOrder>(nil, nil)
     /// Levels and orders that differ besides the first.
     public var otherLevels = 0
     public var otherOrders = 0

@@ -31,7 +31,7 @@ extension DivergenceSearch {
   }
 
   /// - Returns: whether a difference was found.
-  mutating func searchBooks(_ range: Range) async throws -> Bool {
+  mutating func searchBooks() async throws -> Bool {
     for plan in bookPlans() {
       guard let (pair, ledger) = try await captureWithLedgers(plan) else {
         if divergence.book != nil { return true }
@@ -225,9 +225,7 @@ extension DivergenceSearch {
     divergence.cause = .sameLog
     divergence.culprit = roots.left == nil ? .left : .right
     divergence.checkpoint = number
-    divergence.book = Divergence.BookDifference(
-      point: point, roots: roots, levels: Divergence.Pair(nil, nil), orders: Divergence.Pair(nil, nil),
-      other: "a snapshot that cannot be read")
+    divergence.book = Divergence.BookDifference(point: point, roots: roots, other: "a snapshot that cannot be read")
   }
 
   // MARK: Differences
@@ -240,8 +238,7 @@ extension DivergenceSearch {
     if let remark = pair.remark { divergence.remarks.append(remark) }
     divergence.checkpoint = divergence.differing?.left?.number ?? Checkpoint.number(closing: pair.left.stamp)
     var difference = Divergence.BookDifference(
-      point: pair.point, roots: Divergence.Pair(pair.left.root, pair.right.root), levels: Divergence.Pair(nil, nil),
-      orders: Divergence.Pair(nil, nil))
+      point: pair.point, roots: Divergence.Pair(pair.left.root, pair.right.root))
     let found = try await differingLevels(pair)
     difference.otherLevels = max(0, found.count - 1)
     difference.ledger = ledger

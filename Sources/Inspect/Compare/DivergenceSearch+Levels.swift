@@ -26,17 +26,13 @@ extension DivergenceSearch {
         return found
       }
       for kind in BookQueue.allCases {
-        guard let left = Self.range(of: kind, mine), let right = Self.range(of: kind, theirs), left != right else {
-          continue
-        }
+        guard let left = mine.first(where: { $0.kind == kind })?.range,
+          let right = theirs.first(where: { $0.kind == kind })?.range, left != right
+        else { continue }
         try await narrow(QueueName(instrument, kind), left, right, pair, &found)
       }
     }
     return found
-  }
-
-  private static func range(of kind: BookQueue, _ outlines: [QueueOutline]) -> LevelRange? {
-    outlines.first { $0.kind == kind }?.range
   }
 
   /// Follows the parts of a queue that differ down to levels.
@@ -143,14 +139,9 @@ extension DivergenceSearch {
   private static func differences(
     _ one: [ComparedOrder], _ other: [ComparedOrder]
   ) -> [Divergence.Pair<ComparedOrder>] {
-    var theirs: [Dot: ComparedOrder] = [:]
-    for order in other { theirs[order.resting.dot] = order }
-    var mine: Set<Dot> = []
-    var found: [Divergence.Pair<ComparedOrder>] = []
-    for order in one {
-      mine.insert(order.resting.dot)
-      if theirs[order.resting.dot] != order { found.append(Divergence.Pair(order, theirs[order.resting.dot])) }
-    }
+    let theirs = Dictionary(other.map { ($0.resting.dot, $0) }) { $1 }
+    let mine = Set(one.map(\.resting.dot))
+    var found = one.map { Divergence.Pair($0, theirs[$0.resting.dot]) }.filter { $0.left != $0.right }
     for order in other where !mine.contains(order.resting.dot) { found.append(Divergence.Pair(nil, order)) }
     if found.isEmpty, let place = zip(one, other).enumerated().first(where: { $1.0 != $1.1 })?.offset {
       found.append(Divergence.Pair(one[place], other[place]))

@@ -1,5 +1,6 @@
 import EventLog
 import Primitives
+import Storage
 
 /// The first entry in which two logs differ.
 extension DivergenceSearch {

@@ -54,8 +54,7 @@ public struct DivergenceSearch: Sendable {
     }
     var search = DivergenceSearch(
       left: left, right: right, options: options, signatures: signatures,
-      divergence: Divergence(left: mine, right: theirs))
-    search.divergence.cost = cost
+      divergence: Divergence(left: mine, right: theirs, cost: cost))
     try await search.search()
     try await search.correctAgreed()
     return search.divergence
@@ -72,7 +71,7 @@ public struct DivergenceSearch: Sendable {
     if try await searchSuspects() { return }
     if try await searchLogs(range) { return }
     if try await searchFills(range) { return }
-    if try await searchBooks(range) { return }
+    if try await searchBooks() { return }
     if let differing = divergence.differing {
       // Nothing of what is there now shows what it was.
       divergence.verdict = .divergent
@@ -189,9 +188,7 @@ public struct DivergenceSearch: Sendable {
   // MARK: Asking
 
   mutating func ask(_ question: Question) async throws -> (Answer, Answer) {
-    var cost = divergence.cost
-    defer { divergence.cost = cost }
-    return try await Self.ask(left, right, question, &cost)
+    try await Self.ask(left, right, question, &divergence.cost)
   }
 
   mutating func ask(_ source: any ReplicaSource, _ question: Question) async throws -> Answer {
@@ -221,9 +218,6 @@ public struct DivergenceSearch: Sendable {
   static func spread(after: UInt64, through: UInt64, parts: Int = Question.partsMax) -> [UInt64] {
     let width = through - after
     guard width > UInt64(parts) else { return width == 0 ? [] : Array(after + 1...through) }
-    return (1...UInt64(parts)).map { part in
-      let (high, low) = width.multipliedFullWidth(by: part)
-      return after + UInt64(parts).dividingFullWidth((high, low)).quotient
-    }
+    return (1...parts).map { after + UInt64(UInt128(width) * UInt128($0) / UInt128(parts)) }
   }
 }

@@ -51,14 +51,6 @@ extension CheckpointName: ByteRecord {
   }
 }
 
-extension LogPosition: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(
-      origin: field(\.origin), firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence),
-      batches: field(\.batches), hash: field(\.hash))
-  }
-}
-
 extension StoredBatch: ByteRecord {
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(

@@ -14,7 +14,6 @@ public struct SearchCost: Hashable, Sendable {
   public var exchanges = 0
   /// The size of all questions and answers, without frame headers.
   public var bytes = 0
-  public init() {}
 }
 
 /// Why a search could not continue.

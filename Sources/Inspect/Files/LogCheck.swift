@@ -20,9 +20,7 @@ struct LogCheck {
 
   init(_ file: NodeFile, threads: Int) throws(StoreError) {
     self.file = file
-    var known: [(SnapshotInfo, [LogBase])] = []
-    for info in file.store.snapshots { known.append((info, try file.store.bases(of: info))) }
-    snapshots = known
+    snapshots = try file.store.snapshots.map { (info) throws(StoreError) in (info, try file.store.bases(of: info)) }
     self.threads = max(1, threads)
   }
 

@@ -30,7 +30,7 @@ public struct StoreInspector {
         if heads.count == Answer.headsMax {
           return .unavailable("more than \(Answer.headsMax) origins have written in that time")
         }
-        heads.append(LogPosition(run, of: origin))
+        heads.append(run)
       }
       return .heads(heads)
     case .places(let origin, let after, let chain, let sequences):
@@ -40,7 +40,7 @@ public struct StoreInspector {
         case .derived: try store.derivedPlaces(of: origin, after: after, hash: nil, at: sequences)
         case .derivedAfter(let hash): try store.derivedPlaces(of: origin, after: after, hash: hash, at: sequences)
         }
-      return .places(places.map { $0.map { LogPosition($0, of: origin) } })
+      return .places(places)
     case .batch(let origin, let sequence): return try batch(origin, sequence)
     case .fillHashes(let after, let numbers):
       let hashes = try store.fillHashes(after: after, at: numbers)
@@ -185,14 +185,6 @@ public struct StoreInspector {
 
   func tabledOrders() throws(StoreError) -> [ComparedOrder] {
     try store.openOrders().map { ComparedOrder(RestingOrder($0), quantityLots: $0.order.quantityLots) }
-  }
-}
-
-extension LogPosition {
-  init(_ place: StoredRun, of origin: OriginIndex) {
-    self.init(
-      origin: origin, firstSequence: place.firstSequence, lastSequence: place.lastSequence, batches: place.batches,
-      hash: place.hash)
   }
 }
 

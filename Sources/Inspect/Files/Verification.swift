@@ -69,17 +69,14 @@ public struct Verification {
   // MARK: Checkpoints by themselves
 
   private mutating func checkRecords() throws {
-    var last: CheckpointRow?
-    for row in try file.store.checkpoints() {
-      report.counts.checkpoints += 1
-      if !row.isSound {
-        report.add(
-          Damage(
-            kind: .checkpointRow, number: row.number, found: row.hash?.description ?? "no hash",
-            expected: row.checkpoint?.hash.description,
-            text: "checkpoint \(row.number): the row's hash does not match its columns"))
-      }
-      last = row
+    let rows = try file.store.checkpoints()
+    report.counts.checkpoints += UInt64(rows.count)
+    for row in rows where !row.isSound {
+      report.add(
+        Damage(
+          kind: .checkpointRow, number: row.number, found: row.hash?.description ?? "no hash",
+          expected: row.checkpoint?.hash.description,
+          text: "checkpoint \(row.number): the row's hash does not match its columns"))
     }
     guard let bytes = try file.store.record(RecordKey.checkpoint) else { return }
     guard let newest = try? bytes.withReader({ (reader) throws(CodecError) in try Checkpoint(from: &reader, SHA256()) })
@@ -87,7 +84,7 @@ public struct Verification {
       report.add(Damage(kind: .checkpointRecord, text: "the record of the newest checkpoint cannot be read"))
       return
     }
-    if let last, last.number == newest.number, last.hash != newest.hash {
+    if let last = rows.last, last.number == newest.number, last.hash != newest.hash {
       report.add(
         Damage(
           kind: .checkpointRecord, number: newest.number, found: newest.hash.description,

@@ -32,7 +32,7 @@ struct VerificationObserver: HistoryObserver {
   private var early: [(attestation: CheckpointAttestation, entry: Dot)] = []
   /// The first attestations that differ from the derived checkpoints, and how far each member agrees.
   private var attested: [(number: UInt64, origin: OriginIndex, hash: Hash256)] = []
-  private var agreement: [(origin: OriginIndex, number: UInt64)] = []
+  private var agreement: [OriginIndex: UInt64] = [:]
   private var list = CheckpointList()
   private var fillDifferences: [String] = []
   private var attestationDifferences = 0
@@ -121,11 +121,7 @@ struct VerificationObserver: HistoryObserver {
     switch list.find(attestation.number) {
     case .dropped: uncheckedAttestations += 1
     case .kept(let mine) where mine.attestation == attestation:
-      if let place = agreement.firstIndex(where: { $0.origin == entry.origin }) {
-        agreement[place].number = max(agreement[place].number, attestation.number)
-      } else {
-        agreement.append((entry.origin, attestation.number))
-      }
+      agreement[entry.origin] = max(agreement[entry.origin, default: 0], attestation.number)
     case .notYet: early.append((attestation, entry))
     case .kept, .never:
       if attested.count < 4_096 { attested.append((attestation.number, entry.origin, attestation.checkpointHash)) }
@@ -148,11 +144,9 @@ struct VerificationObserver: HistoryObserver {
   /// Reports checkpoints that are missing from the table, or differ.
   mutating func compareTable(through stamp: Stamp, _ kept: CheckpointList) {
     skipExtra { Checkpoint.lastStamp($0) <= stamp }
-    if let newest = rows.last?.number, Checkpoint.lastStamp(newest) <= stamp {
-      var expected = CheckpointList()
-      // The table may be older than what was closed last.
-      if kept.newest?.number == newest { expected = kept }
-      for checkpoint in expected.kept where !rows.contains(where: { $0.number == checkpoint.number }) {
+    // The table may be older than what was closed last.
+    if let newest = rows.last?.number, Checkpoint.lastStamp(newest) <= stamp, kept.newest?.number == newest {
+      for checkpoint in kept.kept where !rows.contains(where: { $0.number == checkpoint.number }) {
         report.add(
           Damage(
             kind: .checkpointMissing, number: checkpoint.number,
@@ -215,7 +209,7 @@ struct VerificationObserver: HistoryObserver {
     let after = agreed.map { "after checkpoint \($0.number), the last that agrees" } ?? "from the beginning"
     let isNext = found.previous == derived.previous
     let withTable = attested.filter { $0.number >= found.number }.map(\.origin)
-    let withLog = agreement.filter { $0.number >= found.number }.map(\.origin)
+    let withLog = agreement.filter { $0.value >= found.number }.keys.sorted()
     var text =
       "checkpoint \(found.number): the table has \(found.hash.prefix(12)) and the log leads to "
       + "\(derived.hash.prefix(12)); different: \(names)\(isNext ? "" : "; the first difference lies \(after)")"

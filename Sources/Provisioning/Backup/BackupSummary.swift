@@ -33,18 +33,9 @@ package struct BackupSummary: Equatable, Sendable {
 
   func write(to writer: inout ByteWriter) throws {
     writer.writePrefixed(try GenesisFile.encode(genesis))
-    writer.write(isSecure)
-    writer.writeText(nodeName)
-    writer.writeVarint(takenMilliseconds)
-    writer.writeVarint(finalStamp.value)
-    writer.writeVarint(checkpointNumber)
-    writer.write(checkpointHash)
-    writer.write(isCut)
-    for count in [entries, orders, fills, transfers] { writer.writeVarint(count) }
-    writer.write(historyBegins != nil)
-    if let historyBegins { writer.writeVarint(historyBegins.value) }
-    writer.writeVarint(UInt64(notes.count))
-    for note in notes { writer.writeText(note.clipped(utf8Max: Self.noteBytesMax)) }
+    writer.writeFields(isSecure, nodeName, takenMilliseconds, finalStamp, checkpointNumber, checkpointHash, isCut)
+    writer.writeFields(entries, orders, fills, transfers, historyBegins)
+    writer.writeFields(notes.map { $0.clipped(utf8Max: Self.noteBytesMax) })
   }
 
   static func read(from reader: inout ByteReader) throws(CodecError) -> BackupSummary {

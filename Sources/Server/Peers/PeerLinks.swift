@@ -59,17 +59,12 @@ final class PeerLinks {
   func isLinked(to key: PublicKey) -> Bool { links.contains { $0?.established?.publicKey == key } }
 
   func send(_ message: PeerMessage, over link: Connection) {
-    let buffer: ByteBuffer
+    var batch: ByteBuffer?
     if case .batch(let sealed) = message {
-      if let last = batchFrame, last.signature == sealed.signature {
-        buffer = last.buffer
-      } else {
-        buffer = frame(message)
-        batchFrame = (sealed.signature, buffer)
-      }
-    } else {
-      buffer = frame(message)
+      if batchFrame?.signature != sealed.signature { batchFrame = (sealed.signature, frame(message)) }
+      batch = batchFrame?.buffer
     }
+    let buffer = batch ?? frame(message)
     messagesSent += 1
     bytesSent += UInt64(buffer.readableBytes)
     outbox.write(buffer, toPeer: link)

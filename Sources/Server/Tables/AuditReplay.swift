@@ -27,7 +27,7 @@ struct AuditReplay: ~Copyable {
   ///   - position: what entries through it did is known.
   ///   - count: of the run, at most, but for what one more batch gives.
   /// - Returns: what entries after `position` did, in order; and whether the log has no more through `final`.
-  /// - Throws: what the store says; `AuditReplayError` if the log is damaged. The replay is unusable afterwards.
+  /// - Throws: what the store says; `Inconclusive` if the log is damaged. The replay is unusable afterwards.
   mutating func advance(
     _ store: Store, chainStart: (OriginIndex) -> Hash256, through final: OrderKey, after position: OrderKey,
     atMost count: Int
@@ -38,7 +38,7 @@ struct AuditReplay: ~Copyable {
     var applied = 0
     while recorder.run.items.count < count, applied < 8 * count {
       let batch = try reader.next()
-      if let damage = reader.report.damages.first { throw AuditReplayError("it is damaged: \(damage)") }
+      if let damage = reader.report.damages.first { throw Inconclusive("it is damaged: \(damage)") }
       guard let batch, batch.firstKey <= final else {
         // Nothing that is final comes before what is read later.
         let end = OrderKey(stamp: final.stamp, origin: OriginIndex(final.origin.value + 1))
@@ -62,10 +62,4 @@ struct AuditReplay: ~Copyable {
       run.append(dot: dot, entry: entry, events: events)
     }
   }
-}
-
-/// The tables cannot be derived from the log.
-struct AuditReplayError: Error, CustomStringConvertible {
-  let description: String
-  init(_ description: String) { self.description = description }
 }

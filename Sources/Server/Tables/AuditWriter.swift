@@ -1,4 +1,5 @@
 import EventLog
+import Inspect
 import Primitives
 import Replica
 import Resources
@@ -16,7 +17,7 @@ struct AuditWriter: ~Copyable {
 
   /// - Parameter chainStarts: by place in the register.
   /// - Returns: whether there is more.
-  /// - Throws: `StoreError`; `AuditReplayError`.
+  /// - Throws: `StoreError`; `Inconclusive`.
   mutating func writeRun(
     of backlog: AuditBacklog, to store: Store, chainStarts: [Hash256], atMost count: Int = runItems
   ) throws -> Bool {
@@ -49,12 +50,10 @@ struct AuditWriter: ~Copyable {
   /// From the newest sound snapshot of which the tables have everything, or from the beginning of the log.
   private static func begin(_ store: Store) throws -> AuditReplay {
     for info in store.snapshots.reversed() where info.entries <= store.counts().entries {
-      let bytes = try store.snapshot(info).bytes
-      if let state = try? SnapshotContents(info, bytes, cluster: store.identity.cluster, origins: Limits.originsMax) {
-        return AuditReplay(from: state)
-      }
+      let snapshot = try store.snapshot(info)
+      if let state = try? store.contents(of: snapshot) { return AuditReplay(from: state) }
     }
-    guard store.logBase.isEmpty else { throw AuditReplayError("the log does not reach back to the end of the tables") }
+    guard store.logBase.isEmpty else { throw Inconclusive("the log does not reach back to the end of the tables") }
     return AuditReplay(from: nil)
   }
 }

@@ -2,13 +2,23 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// A run of stored batches, and the chain hash at its end.
-public struct StoredRun: Hashable, Sendable {
+/// A batch as a place in a log, or a run of batches.
+public struct LogPosition: Hashable, Sendable {
+  public var origin: OriginIndex
   public var firstSequence: UInt64
   public var lastSequence: UInt64
-  /// Stored batches after the place from which they were counted, up to and with this one.
+  /// In the run; or kept ones after the place from which they were to be counted, up to and with this one.
   public var batches: UInt64
+  /// Chain hash up to here: the stored one or, on request, one computed from the stored bytes.
   public var hash: Hash256
+}
+
+extension LogPosition: ByteRecord {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence),
+      batches: field(\.batches), hash: field(\.hash))
+  }
 }
 
 /// Queries for comparing this file with another. Their answers stay short, however large the file is.
@@ -26,7 +36,7 @@ extension Store {
   /// - Complexity: O(batches of the origin) steps in the index; if derived, O(bytes of the run).
   public func run(
     of origin: OriginIndex, after: Stamp, through: Stamp, isDerived: Bool
-  ) throws(StoreError) -> StoredRun? {
+  ) throws(StoreError) -> LogPosition? {
     let ends = try database.rows(
       """
       SELECT first_sequence FROM log INDEXED BY log_by_origin
@@ -47,8 +57,8 @@ extension Store {
         """, [origin, Int64(clamping: end), Int64(clamping: after.value)]
       ) { $0.bits(0) > 0 ? (batches: $0.bits(0), sequence: $0.bits(1)) : nil }
       guard let first else { return nil }
-      var place = StoredRun(
-        firstSequence: first.sequence, lastSequence: last.sequence, batches: first.batches, hash: hash)
+      var place = LogPosition(
+        origin: origin, firstSequence: first.sequence, lastSequence: last.sequence, batches: first.batches, hash: hash)
       if isDerived {
         let derived = try derivedPlaces(of: origin, after: first.sequence - 1, hash: nil, at: [last.sequence])[0]
         place.hash = derived?.hash ?? .zero
@@ -66,19 +76,20 @@ extension Store {
   /// - Complexity: O(batches between) steps in the index.
   public func places(
     of origin: OriginIndex, after: UInt64, at sequences: [UInt64]
-  ) throws(StoreError) -> [StoredRun?] {
+  ) throws(StoreError) -> [LogPosition?] {
     var counted: UInt64 = 0
     var countedThrough = after
-    var places: [StoredRun?] = []
+    var places: [LogPosition?] = []
     for sequence in sequences {
       var place = try database.first(
         """
         SELECT first_sequence, last_sequence, hash FROM log
         WHERE origin = ? AND first_sequence <= ? ORDER BY first_sequence DESC LIMIT 1
         """, [origin, Int64(clamping: sequence)]
-      ) { row -> StoredRun? in
+      ) { row -> LogPosition? in
         guard row.bits(1) >= sequence, let hash = row.hash(2) else { return nil }
-        return StoredRun(firstSequence: row.bits(0), lastSequence: row.bits(1), batches: 0, hash: hash)
+        return LogPosition(
+          origin: origin, firstSequence: row.bits(0), lastSequence: row.bits(1), batches: 0, hash: hash)
       }
       if let first = place?.firstSequence {
         let between = try database.integer(
@@ -101,7 +112,7 @@ extension Store {
   /// - Complexity: O(bytes between).
   public func derivedPlaces(
     of origin: OriginIndex, after: UInt64, hash: Hash256?, at sequences: [UInt64]
-  ) throws(StoreError) -> [StoredRun?] {
+  ) throws(StoreError) -> [LogPosition?] {
     guard let last = sequences.last else { return [] }
     let rows = try database.statement(
       "SELECT \(LogRow.columns) FROM log WHERE origin = ? AND first_sequence > ? AND first_sequence <= ? "
@@ -109,7 +120,7 @@ extension Store {
     defer { rows.reset() }
     var chain = hash ?? .zero
     if hash == nil, let stored = try hashBefore(origin, after + 1) { chain = stored }
-    var places = [StoredRun?](repeating: nil, count: sequences.count)
+    var places = [LogPosition?](repeating: nil, count: sequences.count)
     var next = 0
     var batches: UInt64 = 0
     var writer = ByteWriter(reserving: 256)
@@ -121,8 +132,9 @@ extension Store {
       for column in [2, 3, 4, 5] as [CInt] { writer.writeFixed(rows.int(column)) }
       for column in [6, 7] as [CInt] { writer.writePrefixed(rows.bytes(column)) }
       chain = sha.hash(writer.bytes)
-      let place = StoredRun(
-        firstSequence: rows.bits(1), lastSequence: Self.lastSequence(bytes) ?? rows.bits(2), batches: batches,
+      let place = LogPosition(
+        origin: origin, firstSequence: rows.bits(1), lastSequence: Self.lastSequence(bytes) ?? rows.bits(2),
+        batches: batches,
         hash: chain)
       while next < sequences.count, sequences[next] < place.firstSequence { next += 1 }
       while next < sequences.count, sequences[next] <= place.lastSequence {

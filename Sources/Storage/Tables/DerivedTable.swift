@@ -18,7 +18,7 @@ struct DerivedTable {
   /// so these are not compared.
   var laterColumns: [String] = []
   /// The columns that a snapshot supplies for the rows that it seeds.
-  var seededColumns: [String]
+  var seededColumns: [String] = []
   var scope = Scope.entries
   /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
   var changed: String? = "stamp"
@@ -28,23 +28,23 @@ struct DerivedTable {
   static let ofMoney = [
     DerivedTable(
       name: "listings", key: "dot", columns: ["status", "base", "quote", "maker_rate", "taker_rate", "min_notional"],
-      seededColumns: [], scope: .state, changed: nil),
+      scope: .state, changed: nil),
     DerivedTable(
       name: "instrument_changes", key: "dot",
-      columns: ["stamp", "instrument", "status", "maker_rate", "taker_rate", "min_notional"], seededColumns: []),
-    DerivedTable(name: "quote_orders", key: "dot", columns: ["stamp", "value", "amount"], seededColumns: []),
+      columns: ["stamp", "instrument", "status", "maker_rate", "taker_rate", "min_notional"]),
+    DerivedTable(name: "quote_orders", key: "dot", columns: ["stamp", "value", "amount"]),
     DerivedTable(
-      name: "fill_fees", key: "number", columns: ["maker_rate", "taker_rate", "maker_fee", "taker_fee"],
-      seededColumns: [], scope: .fills, changed: nil),
+      name: "fill_fees", key: "number", columns: ["maker_rate", "taker_rate", "maker_fee", "taker_fee"], scope: .fills,
+      changed: nil),
     DerivedTable(
       name: "transfers", key: "dot",
-      columns: ["stamp", "id", "from_account", "to_account", "asset", "amount", "reason"], seededColumns: [],
+      columns: ["stamp", "id", "from_account", "to_account", "asset", "amount", "reason"],
       scope: .state),
     DerivedTable(
       name: "cancel_afters", key: "dot", columns: ["stamp", "account", "deadline"],
       seededColumns: ["account", "deadline"]),
     DerivedTable(
-      name: "balances", key: "name", columns: ["account", "asset", "free", "locked", "total"], seededColumns: [],
+      name: "balances", key: "name", columns: ["account", "asset", "free", "locked", "total"],
       scope: .state, changed: nil),
   ]
 
@@ -67,10 +67,10 @@ struct DerivedTable {
       ], changed: "changed_stamp"),
     DerivedTable(
       name: "fills", key: "number",
-      columns: ["maker", "taker", "taker_side", "price", "quantity", "stamp", "instrument"], seededColumns: [],
+      columns: ["maker", "taker", "taker_side", "price", "quantity", "stamp", "instrument"],
       scope: .fills),
     DerivedTable(
       name: "rejections", key: "dot",
-      columns: ["stamp", "kind", "account", "reason", "target", "target_client_order_id"], seededColumns: []),
+      columns: ["stamp", "kind", "account", "reason", "target", "target_client_order_id"]),
   ]
 }

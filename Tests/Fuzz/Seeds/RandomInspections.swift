@@ -3,6 +3,7 @@ import OrderBook
 import Primitives
 
 @testable import Inspect
+@testable import Storage
 
 /// Seeded random questions and answers about a node's history, small and extreme ones alike.
 struct RandomInspections {
