@@ -36,7 +36,7 @@ enum StoreSchema {
       if isNew {
         try makeTables(database, identity: identity)
       } else if !countsPrevented {
-        try database.execute("ALTER TABLE orders ADD COLUMN \(preventedSQL)")
+        try database.execute(addingPreventedSQL)
       }
       try database.execute(accountsSQL)
       if !keepsMoney {
@@ -46,17 +46,12 @@ enum StoreSchema {
       try database.execute(exportSQL)
       try database.execute(historySQL)
       try database.execute(spansSQL)
-      if notesChanges && !countsPrevented { try database.execute(RowChanges.dropSQL) }
+      if notesChanges && !countsPrevented { try database.execute(wideningChangedRowsSQL) }
       try database.execute(RowChanges.sql)
     }
   }
 
-  /// Whether the table `orders` has the column `prevented`, which came later than the others.
-  static func countsPrevented(_ database: SQLiteConnection) throws(StoreError) -> Bool {
-    try database.integer("SELECT count(*) FROM pragma_table_info('orders') WHERE name = 'prevented'") != 0
-  }
-
-  private static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
+  static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 
   private static func makeTables(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
     for sql in [logSQL, voidSQL, snapshotSQL, checkpointsSQL, auditSQL] {

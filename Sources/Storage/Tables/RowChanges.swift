@@ -5,15 +5,6 @@
 enum RowChanges {
   static let table = "changed_rows"
 
-  /// Before `sql`, where the table is there and `orders` has just got the column `prevented`: what was noted is kept.
-  static let dropSQL =
-    DerivedTable.all.flatMap { derived in
-      ["inserting", "inserted", "updated", "deleted"].map { "DROP TRIGGER IF EXISTS \(derived.name)_\($0);" }
-    }.joined() + """
-      DROP TRIGGER IF EXISTS audit_state_written;
-      UPDATE \(table) SET row = json_insert(row, '$[#]', 0) WHERE name = 'orders' AND row IS NOT NULL;
-      """
-
   static let sql =
     """
     CREATE TABLE IF NOT EXISTS \(table) (            -- derived rows as they were before another program changed them

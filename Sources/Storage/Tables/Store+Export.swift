@@ -34,11 +34,6 @@ extension StoreSchema {
     CREATE INDEX IF NOT EXISTS orders_by_end ON orders (changed_stamp, changed_by) WHERE status > 2;
     CREATE INDEX IF NOT EXISTS transfers_by_stamp ON transfers (stamp);
     """
-
-  static func hasExportIndexes(_ database: SQLiteConnection) throws(StoreError) -> Bool {
-    try database.integer("SELECT count(*) FROM sqlite_master WHERE name IN ('orders_by_end', 'transfers_by_stamp')")
-      == 2
-  }
 }
 
 /// Reads fills, ended orders and transfers in the order of entries. Call these within `withTables`.

@@ -60,25 +60,4 @@ extension StoreSchema {
       total TEXT NOT NULL
     ) WITHOUT ROWID;
     """
-
-  static func hasMoneyTables(_ database: SQLiteConnection) throws(StoreError) -> Bool {
-    try hasTable("balances", database)
-  }
-
-  /// Lets a reader of an earlier version's file find the tables, empty.
-  static func shadowMoneyTables(_ database: SQLiteConnection) throws(StoreError) {
-    try database.execute(moneySQL.replacing("CREATE TABLE", with: "CREATE TEMP TABLE"))
-  }
-
-  /// Earlier versions made symbols unique, but a delisted one may be defined again. SQLite cannot drop a constraint,
-  /// so the table is made again. Its triggers go with it.
-  static let freeingSymbolsSQL = """
-    CREATE TEMP TABLE kept_instruments AS SELECT \(instrumentColumns) FROM instruments;
-    DROP TABLE instruments;
-    \(instrumentsSQL)
-    INSERT INTO instruments (\(instrumentColumns)) SELECT * FROM kept_instruments;
-    DROP TABLE kept_instruments
-    """
-
-  private static let instrumentColumns = "dot, symbol, tick_mantissa, tick_scale, lot_mantissa, lot_scale, stamp"
 }
