@@ -20,9 +20,9 @@ extension Simulation {
     schedule(.burst, after: profile.burstMicroseconds / 2 + generator.below(profile.burstMicroseconds))
   }
 
-  private func post(_ submission: Int) {
-    schedule(.request(node: clients.submissions[submission].node, submission: submission), after: latency())
-    schedule(.answerDue(submission: submission), after: Clients.patienceMicroseconds)
+  private func post(_ submission: Int, after delay: UInt64 = 0) {
+    schedule(.request(node: clients.submissions[submission].node, submission: submission), after: delay + latency())
+    schedule(.answerDue(submission: submission), after: delay + Clients.patienceMicroseconds)
   }
 
   /// A submission arrives at a node.
@@ -84,16 +84,12 @@ extension Simulation {
   private func again(_ submission: Int, after delay: UInt64) {
     guard !isHealing, clients.submissions[submission].attempts < Clients.attemptsMax else {
       // An instrument is needed whatever happens.
-      if submission == 0, !isHealing {
-        clients.submissions[0].attempts = 0
-      } else {
-        return
-      }
+      guard submission == 0, !isHealing else { return }
+      clients.submissions[0].attempts = 0
       return again(submission, after: 100_000)
     }
     clients.submissions[submission].attempts += 1
     clients.submissions[submission].node = clients.other(clients.submissions[submission].node)
-    schedule(.request(node: clients.submissions[submission].node, submission: submission), after: delay + latency())
-    schedule(.answerDue(submission: submission), after: delay + Clients.patienceMicroseconds)
+    post(submission, after: delay)
   }
 }

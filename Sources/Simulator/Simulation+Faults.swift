@@ -24,7 +24,7 @@ extension Simulation {
       setWritable(fault.node, false)
     case .crash:
       end(node, "killed")
-      scheduleStart(node, after: fault.microseconds)
+      schedule(.start(node: node.index), after: fault.microseconds)
     case .stop: restart(node, after: fault.microseconds)
     case .upgrade:
       node.rulesMax = .newest
@@ -37,11 +37,11 @@ extension Simulation {
       give(.leave, to: node, process)
     case .join:
       node.isWanted = true
-      scheduleStart(node, after: 0)
+      schedule(.start(node: node.index), after: 0)
     case .powerLoss:
       for node in nodes where node.isWanted {
         end(node, "killed with all others")
-        scheduleStart(node, after: fault.microseconds / 2 + generator.below(fault.microseconds + 1))
+        schedule(.start(node: node.index), after: fault.microseconds / 2 + generator.below(fault.microseconds + 1))
       }
     case .clockAhead: node.clock.offsetMilliseconds += Int64(fault.detail)
     case .clockBack: node.clock.offsetMilliseconds -= Int64(fault.detail)
@@ -49,14 +49,14 @@ extension Simulation {
     case .slowDisk: node.disk.slowness = fault.microseconds / 50
     case .failedSync:
       node.disk.failsNextSync = true
-      scheduleStart(node, after: fault.microseconds)
+      schedule(.start(node: node.index), after: fault.microseconds)
     case .fullDisk: node.disk.isFull = true
     case .readError:
       node.disk.isUnreadable = true
       // Half of them hit a start, the others a process that runs and is asked for what it has on disk only.
       if fault.microseconds % 2 == 0 {
         end(node, "killed")
-        scheduleStart(node, after: 1_000)
+        schedule(.start(node: node.index), after: 1_000)
       }
     case .flippedBit:
       guard mayLoseDisk(fault.node) else { return }
@@ -73,7 +73,7 @@ extension Simulation {
         if machine(of: OriginIndex(UInt32(damage.origin))) == fault.node { node.hasLostData = true }
         node.timeline.note(.said("a bit of origin \(damage.origin) at \(damage.sequence) flips"), at: now)
       }
-      scheduleStart(node, after: fault.microseconds)
+      schedule(.start(node: node.index), after: fault.microseconds)
     case .damagedRow: guard damageRows(node, fault) else { return }
     case .flippedBook, .skippedFill: guard damage(node, fault) else { return }
     case .equivocation: guard equivocate(node) else { return }
@@ -83,7 +83,7 @@ extension Simulation {
       end(node, "killed, its disk wiped")
       node.wipeDisk()
       node.hasLostData = true
-      scheduleStart(node, after: fault.microseconds)
+      schedule(.start(node: node.index), after: fault.microseconds)
     }
     count(fault.kind)
     for index in checkers.indices { checkers[index].faultBegan(fault, self) }
@@ -114,10 +114,6 @@ extension Simulation {
     }
   }
 
-  private func scheduleStart(_ node: SimulatedNode, after delay: UInt64) {
-    schedule(.start(node: node.index), after: delay)
-  }
-
   func end(_ fault: Fault) {
     guard !isHealing else { return }
     let node = nodes[fault.node]
@@ -137,15 +133,15 @@ extension Simulation {
     case .slowDisk: node.disk.slowness = 0
     case .fullDisk:
       node.disk.isFull = false
-      scheduleStart(node, after: 100_000)
+      schedule(.start(node: node.index), after: 100_000)
     case .readError:
       node.disk.isUnreadable = false
-      scheduleStart(node, after: 1_000)
+      schedule(.start(node: node.index), after: 1_000)
     case .leave:
       // It comes back, as somebody else if it has left.
       end(node, "stopped before it had left")
       node.isWanted = true
-      scheduleStart(node, after: 1_000)
+      schedule(.start(node: node.index), after: 1_000)
     default: precondition(!fault.kind.lasts, "a fault that lasts has an end")
     }
   }
@@ -153,8 +149,6 @@ extension Simulation {
   /// A paused process handles everything that arrived meanwhile.
   func resume(_ node: SimulatedNode) {
     node.timeline.note(.said("resumes"), at: now)
-    let waiting = node.parked
-    node.parked.removeAll()
-    for event in waiting { schedule(event, after: 0) }
+    for event in exchange(&node.parked, with: []) { schedule(event, after: 0) }
   }
 }

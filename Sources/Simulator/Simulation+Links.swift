@@ -99,18 +99,19 @@ extension Simulation {
     let bytes = process.body(of: message)
     let type = message.frameType
     node.timeline.note(.sent(to: peer, type: type, bytes: bytes.count), at: now)
-    transmit(type, bytes, on: connection, from: node.index, to: peer)
+    let delivery = WorldEvent.delivery(
+      connection: connection.number, from: node.index, to: peer, type: type, bytes: bytes)
+    transmit(delivery, on: connection, from: node.index, to: peer)
   }
 
-  private func transmit(_ type: UInt8, _ bytes: [UInt8], on connection: SimulatedConnection, from: Int, to: Int) {
-    let delivery = WorldEvent.delivery(connection: connection.number, from: from, to: to, type: type, bytes: bytes)
+  private func transmit(_ delivery: WorldEvent, on connection: SimulatedConnection, from: Int, to: Int) {
     var delay = latency()
     let isCut = !network.hears(from: from, to: to)
     switch profile.transport {
     case .stream:
       // Nothing overtakes what waits to be sent again.
       if isCut || !connection[to].stalled.isEmpty {
-        connection[to].stalled.append(.init(type: type, bytes: bytes))
+        connection[to].stalled.append(delivery)
         return
       }
       while profile.lossPerMille > 0, generator.chance(profile.lossPerMille, of: 1_000) {
@@ -153,12 +154,9 @@ extension Simulation {
   /// Delivers the messages that streams held back on paths that work again.
   func releaseStalled() {
     for connection in network.connections {
-      for (from, to) in [
-        (connection.dialler.node, connection.listener.node), (connection.listener.node, connection.dialler.node),
-      ] where !connection[to].stalled.isEmpty && network.hears(from: from, to: to) {
-        let waiting = connection[to].stalled
-        connection[to].stalled = []
-        for message in waiting { transmit(message.type, message.bytes, on: connection, from: from, to: to) }
+      let ends = [connection.dialler.node, connection.listener.node]
+      for (from, to) in zip(ends, ends.reversed()) where network.hears(from: from, to: to) {
+        for held in exchange(&connection[to].stalled, with: []) { transmit(held, on: connection, from: from, to: to) }
       }
     }
   }

@@ -51,9 +51,7 @@ struct Timeline {
   private struct Ring {
     let placesMax: Int
     private(set) var places: [(count: Int, moment: Moment)] = []
-    private var next = 0
-
-    init(placesMax: Int) { self.placesMax = placesMax }
+    private(set) var next = 0
 
     mutating func append(_ moment: Moment, _ count: Int) {
       if places.count < placesMax { places.append((count, moment)) } else { places[next] = (count, moment) }

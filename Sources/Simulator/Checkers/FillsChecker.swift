@@ -32,8 +32,7 @@ struct FillsChecker: Checker {
   }
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    for event in item.events {
-      guard case .filled(let fill) = event else { continue }
+    for case .filled(let fill) in item.events {
       reserve(fill.taker.origin)
       derived[fill.taker.origin.int].append(
         FillAttestation(

@@ -2,10 +2,6 @@ import Primitives
 
 /// One connection of two processes. Each end has its own opinion of whether it is open.
 final class SimulatedConnection {
-  struct Message {
-    var type: UInt8
-    var bytes: [UInt8]
-  }
 
   /// One of the two ends: the process there, and what is under way to it.
   struct End {
@@ -14,7 +10,7 @@ final class SimulatedConnection {
     /// Last arrival: a stream keeps the order.
     var lastArrival: UInt64 = 0
     /// Messages that wait while the path is cut: a stream retransmits them.
-    var stalled: [Message] = []
+    var stalled: [WorldEvent] = []
   }
 
   let number: Int

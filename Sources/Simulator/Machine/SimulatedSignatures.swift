@@ -23,12 +23,8 @@ struct SimulatedSignatures: Signatures {
     var checksum = RunHash()
     checksum.mix(message)
     checksum.mix(key.bytes)
-    var bytes = [UInt8](repeating: 0, count: Signature.byteCount)
-    for index in 0..<16 {
-      let word = index < 8 ? checksum.first : checksum.second
-      bytes[index] = UInt8(truncatingIfNeeded: word >> UInt64(8 * (index % 8)))
-    }
-    return Signature(bytes: bytes)!
+    let sum = withUnsafeBytes(of: (checksum.first.littleEndian, checksum.second.littleEndian)) { [UInt8]($0) }
+    return Signature(bytes: sum + repeatElement(0, count: Signature.byteCount - sum.count))!
   }
 }
 

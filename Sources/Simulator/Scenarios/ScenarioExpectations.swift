@@ -43,10 +43,7 @@ extension ScenarioRun {
         process.replica.status.vector[dot.origin] < dot.sequence ? nil : "\(node.name) holds \(recorder.name(dot))"
       }
     case .condition(let nodes, let condition):
-      for index in nodes {
-        if let text = contradiction(to: condition, simulation.nodes[index]) { return text }
-      }
-      return nil
+      return nodes.compactMap { contradiction(to: condition, simulation.nodes[$0]) }.first
     case .view(let number, let writers): return contradiction(toView: number, of: writers)
     case .members(let members):
       let found = simulation.views.newest.members.map { simulation.node(of: $0).index }.sorted()

@@ -252,6 +252,12 @@ extension Scenario.OrderRequest {
 
 extension Scenario.ScenarioFault {
   private static let clockMillisecondsMax: UInt64 = 86_400_000
+  /// The faults that name only a node, by their first word; some have a second one.
+  private static let ofOneNode: [String: (FaultKind, next: String?)] = [
+    "pause": (.pause, nil), "crash": (.crash, nil), "stop": (.stop, nil), "upgrade": (.upgrade, nil),
+    "leave": (.leave, nil), "wipe": (.wipedDisk, nil), "fail": (.failedSync, "sync"), "full": (.fullDisk, "disk"),
+    "read": (.readError, "error"),
+  ]
 
   fileprivate init(_ words: inout ScenarioWords, nodes: Int) throws(ScenarioError) {
     let expected = "a node, a fault, heal, start or expect"
@@ -269,15 +275,11 @@ extension Scenario.ScenarioFault {
       self.init(kind: .world(.reset), node: try words.node(of: nodes))
       try words.expect("-")
       detail = UInt64(try words.node(of: nodes))
-    case "pause": self.init(kind: .world(.pause), node: try words.node(of: nodes))
     case "slow":
       let isDisk = words.take("disk")
       self.init(kind: .world(isDisk ? .slowDisk : .slow), node: try words.node(of: nodes))
       try words.expect("by")
       slowness = try words.time()
-    case "crash": self.init(kind: .world(.crash), node: try words.node(of: nodes))
-    case "stop": self.init(kind: .world(.stop), node: try words.node(of: nodes))
-    case "upgrade": self.init(kind: .world(.upgrade), node: try words.node(of: nodes))
     case "power":
       try words.expect("loss")
       self.init(kind: .world(.powerLoss))
@@ -287,25 +289,17 @@ extension Scenario.ScenarioFault {
       if !isAhead { try words.expect("back") }
       self.init(kind: .world(isAhead ? .clockAhead : .clockBack), node: node, detail: try words.time() / 1_000)
       guard detail <= Self.clockMillisecondsMax else { throw words.errorBefore("a day at most") }
-    case "fail":
-      try words.expect("sync")
-      self.init(kind: .world(.failedSync), node: try words.node(of: nodes))
-    case "full":
-      try words.expect("disk")
-      self.init(kind: .world(.fullDisk), node: try words.node(of: nodes))
-    case "read":
-      try words.expect("error")
-      self.init(kind: .world(.readError), node: try words.node(of: nodes))
     case "flip":
       try words.expect("bit")
       let node = try words.node(of: nodes)
       try words.expect("in")
       self.init(kind: .flippedBit(try words.value("a dot such as 1-2") { Dot($0) }), node: node)
-    case "leave": self.init(kind: .world(.leave), node: try words.node(of: nodes))
-    case "wipe": self.init(kind: .world(.wipedDisk), node: try words.node(of: nodes))
     case "loss": self.init(kind: .loss(perMille: try words.percent()))
     case "duplicates": self.init(kind: .duplicates(perMille: try words.percent()))
-    default: throw words.errorBefore(expected)
+    case let word:
+      guard let (kind, next) = Self.ofOneNode[word] else { throw words.errorBefore(expected) }
+      if let next { try words.expect(next) }
+      self.init(kind: .world(kind), node: try words.node(of: nodes))
     }
     if words.take("for") { duration = try words.time() }
   }

@@ -275,9 +275,8 @@ extension ScenarioRecorder {
 
   func accepted(_ request: UInt64, _ first: Dot, _ stamps: [Stamp], _ node: SimulatedNode) {
     let submission = Int(request >> 16)
-    guard var ask = askedBySubmission[submission], let stamp = stamps.first else { return }
-    ask.answer = .accepted
-    askedBySubmission[submission] = ask
+    guard let ask = askedBySubmission[submission], let stamp = stamps.first else { return }
+    askedBySubmission[submission]?.answer = .accepted
     labelByDot[first] = ask.label
     accepted.append((first, stamp, submission))
     write(node, "accepted \(first): \(ask.text)")
@@ -285,9 +284,8 @@ extension ScenarioRecorder {
 
   func refused(_ request: UInt64, _ reason: RefusalReason, _ node: SimulatedNode) {
     let submission = Int(request >> 16)
-    guard var ask = askedBySubmission[submission] else { return }
-    ask.answer = .refused("\(reason)")
-    askedBySubmission[submission] = ask
+    guard let ask = askedBySubmission[submission] else { return }
+    askedBySubmission[submission]?.answer = .refused("\(reason)")
     write(node, "refused (\(reason)): \(ask.text)")
   }
 }

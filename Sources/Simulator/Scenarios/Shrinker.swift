@@ -37,12 +37,6 @@ package struct Shrinker {
     package var violation: Violation?
     package var commands: Int
     package var steps: UInt64
-
-    package init(violation: Violation?, commands: Int, steps: UInt64) {
-      self.violation = violation
-      self.commands = commands
-      self.steps = steps
-    }
   }
 
   /// A run that fails as it should.
@@ -94,7 +88,7 @@ package struct Shrinker {
 
   /// The same, for any way to run a recipe.
   /// - Parameter run: gives the same for the same recipe.
-  package static func shrink(
+  static func shrink(
     _ recipe: SimulationRecipe, _ violation: Violation, runsMax: Int, run: @escaping (SimulationRecipe) -> Run,
     progress: @escaping (Progress) -> Void = { _ in }
   ) -> Outcome? {
