@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 extension RandomFlow.Configuration {
   /// Lots that each account can sell, or buy at the first mid price: days of the fastest flow.

@@ -1,6 +1,3 @@
-import OrderBook
-import Primitives
-
 /// The basic mix of a `RandomFlow`, shared among many traders who send several operations at a time.
 ///
 /// A connection acts for one account, so all operations of a frame are of one trader. The first operation of a turn is

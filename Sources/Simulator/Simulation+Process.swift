@@ -1,7 +1,6 @@
 import EventLog
 import Gossip
 import Membership
-import OrderBook
 import Primitives
 import Replica
 import Runtime

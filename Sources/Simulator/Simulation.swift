@@ -1,5 +1,4 @@
 import EventLog
-import Gossip
 import Membership
 import OrderBook
 import Primitives

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Finds out what is missing here and whom to ask for it: one request an origin at a time, bounded, from a random peer

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Where a member says that it listens, signed by it; the newest boot wins.

@@ -1,5 +1,3 @@
-import Primitives
-
 /// How fast a failure detector loses patience. Times are microseconds of time awake: the detector's own oversleeping
 /// does not count.
 ///

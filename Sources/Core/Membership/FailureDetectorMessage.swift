@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// A rumour about a member.

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// One attempt of one node to take the join mutex: its fencing token. A node never uses one twice.

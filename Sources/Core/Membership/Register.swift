@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// One origin as every replica knows it.

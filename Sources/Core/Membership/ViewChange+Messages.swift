@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Checks who has sent a message, and hands it to the part that it is for.

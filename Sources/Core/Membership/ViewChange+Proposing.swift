@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// A member's request for the next view, and the ballot under which it proposes it.

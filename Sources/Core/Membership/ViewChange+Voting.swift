@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// An elector's promise and accepted value in one view, and the proposer to which it owes an answer.

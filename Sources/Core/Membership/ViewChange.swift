@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Numbers the commits that a view change asks for in one run of a node, from 1. 0 is what was on disk at the start.

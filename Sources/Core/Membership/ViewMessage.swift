@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Sender or receiver of a message of the view change: an origin that was admitted once, or a node by its key.

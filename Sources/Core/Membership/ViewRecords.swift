@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Signatures of more than half of some members under the same bytes.

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// The archive of a view's sealed origins: see `OriginTable`.

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 /// The first item in which each part of two ledgers differs. A million balances take five pairs of questions.
 extension DivergenceSearch {

@@ -1,5 +1,4 @@
 import EventLog
-import OrderBook
 import Primitives
 
 /// Finds the first thing in which two replicas differ: the checkpoint, the entry or the fill, the level and the order.

@@ -1,4 +1,3 @@
-import EventLog
 import OrderBook
 import Primitives
 

@@ -1,7 +1,6 @@
 import EventLog
 import Membership
 import Primitives
-import Replica
 import Storage
 
 /// Repairs the damage that a verification found in a stopped node's file.

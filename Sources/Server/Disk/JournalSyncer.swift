@@ -1,7 +1,6 @@
 import Glibc
 import Journal
 import NIOCore
-import Primitives
 import Runtime
 import Storage
 

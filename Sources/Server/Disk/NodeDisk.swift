@@ -3,7 +3,6 @@ import Gossip
 import Inspect
 import Journal
 import Logging
-import Membership
 import NIOCore
 import Present
 import Primitives

@@ -1,5 +1,4 @@
 import Gossip
-import Logging
 import Membership
 import NIOCore
 import OrderBook

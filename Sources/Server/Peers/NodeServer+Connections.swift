@@ -5,7 +5,6 @@ import NIOCore
 import OrderBook
 import Primitives
 import Replica
-import Runtime
 import Transport
 import Wire
 

@@ -4,7 +4,6 @@ import Membership
 import NIOCore
 import OrderBook
 import Primitives
-import Replica
 import RialtoClient
 import Transport
 import Wire

@@ -2,7 +2,6 @@ import EventLog
 import Gossip
 import Membership
 import OrderBook
-import Primitives
 import Replica
 
 /// Watches a run for something that must never be. Each method gives a description of what is wrong, or nil.

@@ -1,4 +1,3 @@
-import EventLog
 import Gossip
 import Primitives
 import Replica

@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 import Replica
 

@@ -1,5 +1,4 @@
 import Gossip
-import Membership
 import Primitives
 import Replica
 

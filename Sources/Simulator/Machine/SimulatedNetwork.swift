@@ -1,5 +1,3 @@
-import Primitives
-
 /// One connection of two processes. Each end has its own opinion of whether it is open.
 final class SimulatedConnection {
 

@@ -1,5 +1,4 @@
 import OrderBook
-import Primitives
 
 /// The words of a script that are about money.
 extension ScenarioWords {

@@ -1,4 +1,3 @@
-import EventLog
 import Membership
 import Primitives
 import Replica

@@ -1,4 +1,3 @@
-import Membership
 import OrderBook
 import Primitives
 import Replica

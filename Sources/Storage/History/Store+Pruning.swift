@@ -1,4 +1,3 @@
-import EventLog
 import Primitives
 
 /// Drops old history in small steps. SQLite reuses the pages, so the file stops growing; it does not shrink.

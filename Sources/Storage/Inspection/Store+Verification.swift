@@ -1,5 +1,4 @@
 import EventLog
-import OrderBook
 import Primitives
 
 /// Queries for verification and repair.

@@ -1,6 +1,5 @@
 import EventLog
 import Journal
-import OrderBook
 import Primitives
 
 /// The journal of a running node. It takes commits, and knows where to find the batches that the tables lack.

@@ -1,5 +1,4 @@
 import EventLog
-import OrderBook
 import Primitives
 
 /// Snapshots, and the compaction of the log that they allow.

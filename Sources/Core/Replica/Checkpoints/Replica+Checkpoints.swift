@@ -1,5 +1,4 @@
 import EventLog
-import Gossip
 import OrderBook
 import Primitives
 

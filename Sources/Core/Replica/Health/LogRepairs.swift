@@ -1,6 +1,5 @@
 import EventLog
 import Gossip
-import OrderBook
 import Primitives
 
 struct LogRepairs: Sendable {

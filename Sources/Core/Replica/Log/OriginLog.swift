@@ -1,6 +1,5 @@
 import DequeModule
 import EventLog
-import Gossip
 import Primitives
 
 /// The recent part of one origin's log, and how far each stage has come with it.
