@@ -30,7 +30,7 @@ struct NodeLink: Sendable {
     handler.value.flush()
   }
 
-  /// - Parameter then: gets a client that ends with the connection; called on the event loop.
+  /// - Parameter then: called on the event loop.
   func openLane(
     for account: AccountID, _ dialler: NodeDialler, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void,
     then: @escaping @Sendable (Result<RialtoClient, ClientError>) -> Void

@@ -94,6 +94,8 @@ final class AccountSession: @unchecked Sendable {
         (book, changed, finalStamp, openings) = (AccountBook(orders), max(changed, through), .zero, openings + 1)
       case .apply(let entries): for entry in entries { take(entry) }
       case .dropTentative(let areVoid):
+        // No node will correct the tentative states that they were told.
+        if !tentative.isEmpty { for stream in watchers { stream.close() } }
         for (dot, submission) in tentative where submission.isAwaited || !areVoid || !sessions.listsVoidOrders {
           _ = removeTentative(dot)
           // The lane sends it again.
@@ -143,7 +145,9 @@ final class AccountSession: @unchecked Sendable {
       for submission in submissions { submission.refuse(.unavailable("No node is reachable.")) }
       return
     }
+    let last = submissions.reduce(0) { max($0, $1.deadlineMilliseconds) }
     let waiter = FinalityWaiter(
+      deadline: .uptimeNanoseconds(UInt64(last + AccountSessions.tickMilliseconds) * 1_000_000),
       awaits: { submissions[$0].isAwaited }, noteRepeat: { submissions[$0].wasSentBefore = true })
     lane.submit(submissions.map(\.command), for: waiter) { [self] in take($1, submissions[$0]) }
   }

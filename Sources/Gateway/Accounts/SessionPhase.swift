@@ -15,7 +15,7 @@ enum SessionPhase: Equatable {
     case replaceOrders([AccountOrder], through: Stamp)
     case apply([AccountEntry])
     /// The commands that the last node had accepted are no longer tentative.
-    /// - Parameter areVoid: no entry was missed, so none of them has become final.
+    /// - Parameter areVoid: no entry was missed, so none of them has become final so far.
     case dropTentative(areVoid: Bool)
     case admitRequests
     case close(ClientError)

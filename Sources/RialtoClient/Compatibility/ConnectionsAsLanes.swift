@@ -2,8 +2,8 @@
 // positions either, so an `AccountFeed` begins again after a move to one or from one.
 
 extension NodeLink {
-  /// Such a node must keep room for its other clients.
-  static let connectionsAsLanesMax = 512
+  /// Such a node must keep room for its other clients. Its own gateway served 512 accounts with streams.
+  static let connectionsAsLanesMax = 592
 
   func connectAsLane(
     for account: AccountID, _ dialler: NodeDialler, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void,
@@ -14,8 +14,6 @@ extension NodeLink {
     Task { [own] in
       do throws(ClientError) {
         let client = try await own.connect(to: address, onUpdates: onUpdates)
-        // A lane ends with its connection.
-        ended.whenComplete { [weak client] _ in client?.link.end(outbox.endReason ?? .closed) }
         channel.eventLoop.execute { then(.success(client)) }
       } catch {
         channel.eventLoop.execute { then(.failure(error)) }

@@ -117,6 +117,8 @@ final class CallRouter: @unchecked Sendable {
   /// - Returns: the first of `count` consecutive tickets.
   func takeTickets(_ count: Int) -> UInt64 { connection.takeTickets(count) }
 
+  var settledStamp: Stamp { connection.settledStamp }
+
   /// The deadline of a call that is made now.
   var deadline: NIODeadline { .now() + .milliseconds(timeouts.requestMilliseconds) }
 
@@ -130,7 +132,7 @@ final class CallRouter: @unchecked Sendable {
   }
 
   func route(_ submission: RoutedSubmission, for waiter: FinalityWaiter) {
-    submission.waiter = waiter
+    (submission.waiter, submission.deadline) = (waiter, min(submission.deadline, waiter.deadline))
     while awaited.first?.isAwaited == false { awaited.removeFirst() }
     awaited.append(submission)
     route(submission)
@@ -209,11 +211,13 @@ final class CallRouter: @unchecked Sendable {
   private func openLane(at node: RialtoClient) {
     guard connection.isShared else { return attach(node) }
     guard !exchange(&isOpeningLane, with: true) else { return }
+    connection.openings += 1
     node.link.openLane(for: account, connection.dialler, onUpdates: { [updates] in updates.take($0) }) {
       [self] result in
       isOpeningLane = false
+      connection.openings -= 1
       switch result {
-      case .success(let opened): if endReason == nil { attach(opened) }
+      case .success(let opened): if endReason == nil, connection.node === node { attach(opened) } else { retry() }
       case .failure(.refused(let refusal)) where refusal.code != .notReady: end(.refused(refusal))
       case .failure: connection.requestReview()
       }

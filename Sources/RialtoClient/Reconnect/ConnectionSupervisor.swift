@@ -39,6 +39,8 @@ actor ConnectionSupervisor {
       try? await Task.sleep(for: ReconnectPolicy.pause(afterAttempts: attempts))
       if !connection.isShared || attempts < Self.sharedAttemptsMax { attempts += 1 }
       await connection.onLoop { $0.retry() }
+      // A home is not polled, and only a review ends the trouble.
+      if connection.isShared { connection.requestReview() }
     }
   }
 
@@ -102,7 +104,10 @@ actor ConnectionSupervisor {
   private func search(except left: Address?) async -> NodeSearch.Findings {
     let search = NodeSearch(
       await nodes.addresses, statusMilliseconds: silenceMilliseconds,
-      resolve: { $0 == left ? [] : await NodeSearch.addresses(of: $0).filter { $0 != left } },
+      resolve: { [isPinned = nodes.home != nil] address in
+        // The key that a writer must prove goes with its address as the home names it.
+        (isPinned || address == left ? [address] : await NodeSearch.addresses(of: address)).filter { $0 != left }
+      },
       connect: { [nodes] address throws(ClientError) in try await nodes.connect(to: address) })
     await search.wait { $0.best != nil }
     let findings = await search.wait(milliseconds: silenceMilliseconds) { $0.best?.condition.fitness == .ready }
@@ -113,14 +118,15 @@ actor ConnectionSupervisor {
     if condition.fitness != .silent { await drain(untilFinal: condition.fitness == .ready) }
     (refusedRounds, troubleBegan) = (0, nil)
     let seen = await connection.onLoop { $0.leave(because: condition.reason) } ?? .zero
+    var reached: Stamp?
     if let patienceMilliseconds, seen != .zero {
       // Then the new node shows no less than the old one did, and each accepted command is final or void.
-      _ = try? await next.finalStamp(level: .atLeast(seen, waitMilliseconds: UInt64(patienceMilliseconds)))
+      reached = try? await next.finalStamp(level: .atLeast(seen, waitMilliseconds: UInt64(patienceMilliseconds)))
     }
     if let old = connection.latestLink?.address, old != next.address { onMove(old, next.address, condition.reason) }
     let isPolled = await nodes.settle(at: next)
-    await connection.onLoop {
-      $0.isPolled = isPolled
+    await connection.onLoop { [reached] in
+      ($0.isPolled, $0.settledStamp) = (isPolled, reached ?? .zero)
       $0.move(to: next)
     }
   }

@@ -31,6 +31,10 @@ final class MovingConnection: @unchecked Sendable {
   var isPolled = true
   /// Calls with a lower ticket have waited in vain for a better node. The next refusal ends them.
   var ticketMin: UInt64 = 0
+  /// Everything up to here was final at the node before the routers moved to it.
+  var settledStamp = Stamp.zero
+  /// Lanes that are being opened.
+  var openings = 0
   /// Nil between two nodes, and after the end.
   private(set) var node: RialtoClient?
   private(set) var endReason: ClientError?
@@ -121,6 +125,7 @@ final class MovingConnection: @unchecked Sendable {
       link.end(.connectionLost(reason: "the client left \(link.welcome.nodeName) (\(reason))"))
     }
     noticeLoss()
+    ticketMin = 0
     return routers.values.reduce(.zero) { max($0, $1.accepted.stamp, $1.toldStamp) }
   }
 
@@ -134,7 +139,7 @@ final class MovingConnection: @unchecked Sendable {
 
   private func use(_ next: RialtoClient) {
     let link = next.link
-    (node, wasRefused, lastFailure, ticketMin) = (next, false, nil, 0)
+    (node, wasRefused, lastFailure) = (next, false, nil)
     latest.withLock { $0 = link }
     link.ended.whenComplete { [weak self] _ in self?.noticeLoss() }
   }

@@ -3,19 +3,21 @@ import NIOCore
 /// The caller of commands who waits for their final entries. Until it has them, they are sent again after each move,
 /// whether or not they were accepted, and get another outcome. Both functions take a command's position.
 package struct FinalityWaiter {
+  /// No command waits for a node beyond it.
+  let deadline: NIODeadline
   let awaits: (Int) -> Bool
   /// An earlier copy may have taken effect.
   let noteRepeat: (Int) -> Void
 
-  package init(awaits: @escaping (Int) -> Bool, noteRepeat: @escaping (Int) -> Void) {
-    (self.awaits, self.noteRepeat) = (awaits, noteRepeat)
+  package init(deadline: NIODeadline, awaits: @escaping (Int) -> Bool, noteRepeat: @escaping (Int) -> Void) {
+    (self.deadline, self.awaits, self.noteRepeat) = (deadline, awaits, noteRepeat)
   }
 }
 
 /// One `submit` call of a reconnecting client. It belongs to the router's event loop.
 final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
-  let deadline: NIODeadline
+  var deadline: NIODeadline
   var isCommand: Bool { true }
 
   private let commands: [EngineCommand]
@@ -29,6 +31,8 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   private var unfinished: Int
   /// A call with one has not come through the outbox: its caller bounds what waits.
   var waiter: FinalityWaiter?
+  /// By position, the stamps of accepted commands that must not take effect twice, and may not be void.
+  private var unsettled: [Int: Stamp] = [:]
 
   init(_ commands: [EngineCommand], after: Stamp, _ sink: SubmitBatch.Sink, _ router: CallRouter) {
     (self.commands, self.after, self.sink, self.router) = (commands, after, sink, router)
@@ -42,6 +46,9 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     if case .reply(let reply) = sink, reply.isResolved { return giveUp(.cancelled) }
     var all = exchange(&waiting, with: []).sorted()
     if let waiter {
+      for (position, stamp) in exchange(&unsettled, with: [:]) where stamp > router.settledStamp {
+        finish(position, nil)
+      }
       all.removeAll { !waiter.awaits($0) }
       for position in all where outcomes[position]?.doubt != nil { waiter.noteRepeat(position) }
     }
@@ -83,7 +90,11 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   /// The node that accepted some of the commands is gone, so they may be void.
   func doubtAccepted(_ error: ClientError) {
     for position in commands.indices where waiter?.awaits(position) == true {
-      guard case .accepted = outcomes[position] else { continue }
+      guard case .accepted(let acceptance) = outcomes[position] else { continue }
+      switch commands[position] {
+      case .order, .cancel: break
+      default: unsettled[position] = acceptance.stamp
+      }
       outcomes[position] = .unknown(error)
       router.accepted.ticket = min(router.accepted.ticket, ticket + UInt64(position))
       requeue(position, after: error)

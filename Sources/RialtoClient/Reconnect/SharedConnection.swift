@@ -58,6 +58,9 @@ package final class SharedConnection: @unchecked Sendable {
     await nodes.close()
     await supervisor.stop()
     await supervision?.value
+    while connection.openings > 0 {
+      try? await connection.loop.scheduleTask(in: .milliseconds(10)) {}.futureResult.get()
+    }
   }
 
   /// How many accounts the node serves at once.
@@ -81,24 +84,26 @@ package final class SharedConnection: @unchecked Sendable {
   }
 
   /// Asks the node for its status.
-  /// - Parameter moves: if the node is not ready, looks for a better one, and asks that.
+  /// - Parameter moves: first moves to a better node if one is needed.
   /// - Returns: with the reason why an order could not become final there, if there is one.
   package nonisolated(nonsending) func examine(moves: Bool) async -> (status: NodeStatus?, obstacle: String?) {
+    if moves { await supervisor.review() }
     let node: RialtoClient
     do { node = try await self.node() } catch { return (nil, connection.lastFailure ?? error.cause) }
     let condition = await NodeCondition.of(node, timeoutMilliseconds: connection.policy.silenceMilliseconds)
     if condition.fitness == .ready { return (condition.status, nil) }
-    if moves { await supervisor.review() }
-    if connection.node !== node, moves || node.isClosed { return await examine(moves: false) }
+    if connection.node !== node { return await examine(moves: false) }
     return (condition.status, "\(node.welcome.nodeName): \(condition.reason)")
   }
 
   /// A client of account 0 that ends when the connection leaves its node.
   package nonisolated(nonsending) func openLane() async throws(ClientError) -> RialtoClient {
     let link = try await node().link
-    return try await withCheckedContinuation { continuation in
+    let lane = try await withCheckedContinuation { continuation in
       link.openLane(for: AccountID(0), connection.dialler, onUpdates: { _ in }) { continuation.resume(returning: $0) }
     }.get()
+    link.ended.whenComplete { [weak lane] _ in lane?.link.end(link.outbox.endReason ?? .closed) }
+    return lane
   }
 
   /// Follows an account from now on.

@@ -189,7 +189,8 @@ struct FundsResumer: StreamResumer {
     var missed: [TransferRecord] = []
     var before: UInt64?
     repeat {
-      let page = try await client.transfers(before: before, count: TransferPage.countMax)
+      // Thousands of accounts may resume at once, and most have missed nothing.
+      let page = try await client.transfers(before: before, count: before == nil ? 1 : TransferPage.countMax)
       missed += page.records.filter { told < $0.stamp && $0.stamp <= stamp }
       guard missed.count <= ClientLimits.missedRowsMax else { throw .missedTooMany("transfers") }
       before = (page.records.last?.stamp ?? told) > told ? page.next : nil

@@ -7,10 +7,10 @@ import RialtoClient
 final class Follower {
   /// Updates that may wait, besides the account's open orders.
   static let updatesWaitingMax = 4_096
-  /// For all lanes of a connection together. The lane whose update exceeds it is dropped.
+  /// For all lanes of a connection together. Beyond it, lanes with more than their share are dropped.
   private static let eventsWaitingMax = ControlGroup.own.fit(2_097_152, unitBytes: 512, parts: 4)
   /// A connection gets no more updates while it has this much queued.
-  private static let queuedBytesMax = Limits.clientQueueBytesMax / 4
+  static let queuedBytesMax = Limits.clientQueueBytesMax / 4
 
   final class Subscription {
     let call: ClientCall
@@ -44,6 +44,7 @@ final class Follower {
   var hasTurn = false
   private var waiting: Deque<Update> = []
   private var openingParts = 0
+  private var weight = 0 { didSet { session.link.waitingEvents += weight - oldValue } }
 
   init(_ session: ClientSession) { self.session = session }
 
@@ -51,7 +52,7 @@ final class Follower {
 
   func queue(_ message: (any ByteMessage)?, weight: Int = 1, for subscription: Subscription) {
     waiting.append(Update(call: subscription.call, message: message, weight: weight))
-    session.link.waitingEvents += weight
+    self.weight += weight
   }
 
   func queue(_ updates: [AccountUpdate], through position: FeedPosition, for subscription: Subscription) {
@@ -70,7 +71,8 @@ final class Follower {
   /// Sends one update if the connection has room. A session that is too far behind is dropped.
   /// - Returns: whether it has.
   func sendNext() -> Bool {
-    let isCrowding = session.link.waitingEvents > Self.eventsWaitingMax && waiting.count > 1
+    let isCrowding =
+      session.link.waitingEvents > Self.eventsWaitingMax && weight * session.link.lanes.count > Self.eventsWaitingMax
     if waiting.count > Self.updatesWaitingMax + openingParts || isCrowding {
       session.drop("too slow: \(waiting.count) updates wait to be read")
     }
@@ -78,7 +80,7 @@ final class Follower {
     guard session.connection.isWritable || session.connection.queuedBytes < Self.queuedBytesMax,
       let update = waiting.popFirst()
     else { return false }
-    session.link.waitingEvents -= update.weight
+    weight -= update.weight
     // An empty queue would keep its whole buffer.
     if waiting.isEmpty { waiting = [] }
     session.send { writer in
@@ -89,7 +91,7 @@ final class Follower {
     return true
   }
 
-  func discard() { session.link.waitingEvents -= exchange(&waiting, with: []).reduce(0) { $0 + $1.weight } }
+  func discard() { (waiting, weight) = ([], 0) }
 
   /// Keeps the client from resuming what this node has told it.
   func withdrawPositions() {

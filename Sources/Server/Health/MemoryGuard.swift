@@ -40,7 +40,10 @@ extension NodeServer {
     if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
     if memory.refusal == nil, wasRefusing { logger.warning("this node takes new orders again") }
     guard use?.isShort == true else { return }
-    for session in sessions.all where session.connection.queuedBytes > MemoryGuard.clientQueueBytesMax {
+    for session in sessions.all {
+      // One account's updates must not end the connection of all.
+      let shared = session.link.lanes.count > 1 ? Follower.queuedBytesMax : 0
+      guard session.connection.queuedBytes > MemoryGuard.clientQueueBytesMax + shared else { continue }
       session.drop("too slow for a node that is near its memory limit")
     }
   }
