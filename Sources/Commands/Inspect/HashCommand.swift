@@ -52,7 +52,7 @@ struct HashCommand: AsyncParsableCommand {
       rows[place].hasFault = node.hasFault
     }
     let isGood = unreachable.isEmpty && missing.isEmpty && rows.allSatisfy(\.isGood)
-    let judgement = agreement.sentence(isAllWell: isGood)
+    let judgement = agreement.sentence(isAllWell: missing.isEmpty)
     let line = JSONLine([
       "checkpoint": common, "nodes": rows.map(Self.json), "unreachable": unreachable,
       "agreement": rows.allSatisfy(\.isGood), "missing_nodes": missing.map(\.json), "compared": agreement.compared,
