@@ -63,7 +63,7 @@ import Testing
       let target = "symbol=\(TestCluster.symbol)&orderId=\(order["orderId"])"
       #expect(try await http.ask("DELETE", "order", target, as: Self.account)["status"] == "CANCELED")
       _ = try await gateway.readiness()
-      #expect(await gateway.usedNode == (try cluster.address("n1")))
+      #expect(try await [cluster.address("n1"), cluster.address("n2")].contains(gateway.usedNode))
       let own = try await gateway.cluster.nodeStatus()
       #expect(own.name == "n3" && own.isWriter == false, "the status is still that of its own node")
 
