@@ -26,16 +26,16 @@ struct PinnedClientFormatTests {
   @Test func frames() {
     #expect(digest(of: .query, seeds: 120) == "bytes d063ee1caa09, verdicts aa4337111769")
     #expect(digest(of: .subscribe, seeds: 20) == "bytes 847bf7bbdb2a, verdicts 2282f528aad6")
-    #expect(digest(of: .refused, seeds: 10) == "bytes 33fa98d18527, verdicts ef0437737040")
-    #expect(digest(of: .updates, seeds: 30) == "bytes 692b27099dd5, verdicts 600d31186a74")
-    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts ed37a66cac39")
+    #expect(digest(of: .refused, seeds: 10) == "bytes 33fa98d18527, verdicts 6329e978099b")
+    #expect(digest(of: .updates, seeds: 30) == "bytes 692b27099dd5, verdicts 7165201b8273")
+    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts abb090db1919")
     #expect(digest(of: .marketSnapshot, seeds: 20) == "bytes 2147ad4d0e72, verdicts 9d7faad0553b")
     #expect(digest(of: .marketChange, seeds: 40) == "bytes 8985ed1959b4, verdicts 22570bc1f613")
   }
 
   @Test func accountsAndHistory() {
     let updates = digest({ $0.accountUpdate().bytes }, decode: AccountUpdate.init(bytes:))
-    #expect(updates == "bytes d64f79172ee8, verdicts ffcd9ab28a89")
+    #expect(updates == "bytes d64f79172ee8, verdicts 508909cc9697")
     let tape = digest(
       { TapeUpdate(through: $0.number(), trades: $0.list(upTo: 2) { $0.storedFill() }).bytes },
       decode: TapeUpdate.init(bytes:))
@@ -43,7 +43,7 @@ struct PinnedClientFormatTests {
     let questions = digest({ $0.historyQuestion().bytes }, decode: HistoryQuestion.init(bytes:))
     #expect(questions == "bytes d2e15bd0a4d4, verdicts 61eb53b0c624")
     let answers = digest({ $0.historyAnswer().bytes }, decode: HistoryAnswer.init(bytes:))
-    #expect(answers == "bytes 6bb541bb4f69, verdicts 21a084c815d6")
+    #expect(answers == "bytes 6bb541bb4f69, verdicts 3c85546818c0")
   }
 
   @Test func presentAndOrdersByTime() throws {
