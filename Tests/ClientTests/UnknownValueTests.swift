@@ -25,6 +25,11 @@ import Testing
     #expect(Value(known: 200) == nil && later.description == "unknown200" && later.nearest == Value.fallback)
   }
 
+  @Test func theLimitOfIDsSurvivesThePublicCommand() {
+    let command = EngineCommand.rememberIDs(atMost: 5_000)
+    #expect(EngineCommand(command.nearest) == command)
+  }
+
   @Test func everyValueHasItsOwnNumberAndName() {
     checkNames(RejectCause.self)
     checkNames(CancelCause.self)

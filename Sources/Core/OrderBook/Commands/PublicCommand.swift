@@ -26,7 +26,7 @@ extension EngineCommand {
     case .amend(let value): self = .amend(value)
     case .cancelAll(let value): self = .cancelAll(value)
     case .transfer(let value): self = .transfer(value)
-    case .change(let value): self = .change(value)
+    case .change(let value): self = value.idLimit.map { .rememberIDs(atMost: $0) } ?? .change(value)
     case .cancelAfter(let value): self = .cancelAfter(value)
     case .tick: self = .tick
     }
@@ -44,7 +44,14 @@ extension EngineCommand {
     case .change(let value): .change(value)
     case .cancelAfter(let value): .cancelAfter(value)
     case .tick: .tick
-    case .rememberIDs: .change(InstrumentChange(instrument: .none))
+    case .rememberIDs(let count): .change(InstrumentChange(idLimit: count))
     }
+  }
+}
+
+extension InstrumentChange {
+  fileprivate init(idLimit: UInt64) {
+    self.init(instrument: .none)
+    self.idLimit = idLimit
   }
 }

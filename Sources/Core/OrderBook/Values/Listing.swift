@@ -48,6 +48,8 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var makerFee: FeeRate?
   public var takerFee: FeeRate?
   public var minNotional: Amount?
+  /// Only for the public `Command`: a program of 0.3.0 that decodes `rememberIDs` can apply and write it again.
+  @usableFromInline var idLimit: UInt64?
 
   package init(
     instrument: Dot, status: TradingStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
