@@ -118,3 +118,25 @@ public enum HashChain {
     return writer.bytes
   }
 }
+
+/// A batch as a place in a log, or a run of batches.
+public struct LogPosition: Hashable, Sendable, ByteRecord {
+  public var origin: OriginIndex
+  public var firstSequence: UInt64
+  public var lastSequence: UInt64
+  /// In the run; or kept ones after the place from which they were to be counted, up to and with this one.
+  public var batches: UInt64
+  /// Chain hash up to here: the stored one or, on request, one computed from the stored bytes.
+  public var hash: Hash256
+
+  public init(origin: OriginIndex, firstSequence: UInt64, lastSequence: UInt64, batches: UInt64, hash: Hash256) {
+    (self.origin, self.firstSequence, self.lastSequence) = (origin, firstSequence, lastSequence)
+    (self.batches, self.hash) = (batches, hash)
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    try self.init(
+      origin: field(\.origin), firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence),
+      batches: field(\.batches), hash: field(\.hash))
+  }
+}

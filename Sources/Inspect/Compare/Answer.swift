@@ -1,7 +1,6 @@
 import EventLog
 import OrderBook
 import Primitives
-import Storage
 
 /// The answer to a `Question`.
 ///

@@ -1,6 +1,5 @@
 import EventLog
 import Primitives
-import Storage
 
 /// The first entry in which two logs differ.
 extension DivergenceSearch {

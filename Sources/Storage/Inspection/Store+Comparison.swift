@@ -2,25 +2,6 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// A batch as a place in a log, or a run of batches.
-public struct LogPosition: Hashable, Sendable {
-  public var origin: OriginIndex
-  public var firstSequence: UInt64
-  public var lastSequence: UInt64
-  /// In the run; or kept ones after the place from which they were to be counted, up to and with this one.
-  public var batches: UInt64
-  /// Chain hash up to here: the stored one or, on request, one computed from the stored bytes.
-  public var hash: Hash256
-}
-
-extension LogPosition: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    try self.init(
-      origin: field(\.origin), firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence),
-      batches: field(\.batches), hash: field(\.hash))
-  }
-}
-
 /// Queries for comparing this file with another. Their answers stay short, however large the file is.
 extension Store {
   /// Reads again which logs there are and where they begin: a file that a node writes meanwhile has more of them.
