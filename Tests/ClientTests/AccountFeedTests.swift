@@ -1,3 +1,7 @@
+import NIOCore
+import NIOPosix
+import Synchronization
+import TestSupport
 import Testing
 
 @testable import RialtoClient
@@ -76,5 +80,71 @@ struct AccountFeedTests {
     #expect(feed.position == nil)
     _ = feed.take(Self.open)
     #expect(feed.release(at: at(8)) == [.opened([], through: .zero)])
+  }
+}
+
+/// Commands that the old node has accepted, and whose final entries have not come.
+@Suite(.endsIfItHangs) struct AwaitedCommandTests {
+  private actor Trader {
+    private let executor: any SerialExecutor
+    private let connection: SharedConnection
+    private var lane: AccountLane?
+
+    nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+    init(_ addresses: [Address]) {
+      let loop = MultiThreadedEventLoopGroup.singleton.next()
+      executor = loop.executor
+      connection = SharedConnection(
+        to: .any { addresses }, name: "test", credential: nil, on: loop, patienceMilliseconds: 60_000, onEvent: { _ in }
+      )
+    }
+
+    /// - Returns: the positions of the commands, each time that one is accepted.
+    func submit(_ commands: [EngineCommand]) async throws -> AsyncStream<Int> {
+      let (accepted, writer) = AsyncStream.makeStream(of: Int.self)
+      let ended = Mutex<Set<Int>>([])
+      connection.start()
+      try await connection.node()
+      lane = connection.open(AccountID(7), onUpdates: { _ in }, onEvent: { _ in })
+      let waiter = FinalityWaiter(
+        deadline: .distantFuture, awaits: { position in ended.withLock { !$0.contains(position) } },
+        noteRepeat: { _ in })
+      lane?.submit(commands, for: waiter) { position, outcome in
+        if case .accepted = outcome { writer.yield(position) } else { ended.withLock { _ = $0.insert(position) } }
+      }
+      return accepted
+    }
+
+    func close() async { await connection.close() }
+  }
+
+  private func node(isCaughtUp: Bool) async throws -> StandInNode {
+    try await StandInNode(keepsMoney: false) { request, link, _ in
+      if case .subscribe(let subscribe) = request {
+        let open = AccountUpdate.open([], isTruncated: false, trades: 0, through: .zero)
+        link.send(.answer(request: subscribe.request, .subscribed))
+        link.send(.answer(request: subscribe.request, .inspection(open.bytes)))
+      }
+      guard case .query(let number, .finality) = request, isCaughtUp else { return false }
+      link.send(.answer(request: number, .finality(Stamp(9_000))))
+      return true
+    }
+  }
+
+  @Test(arguments: [true, false])
+  func aCancelAllIsSentAgainOnlyIfItCannotBecomeFinal(isCaughtUp: Bool) async throws {
+    let (first, second) = (try await node(isCaughtUp: true), try await node(isCaughtUp: isCaughtUp))
+    second.set { $0.isDead = true }
+    let trader = Trader([first.address, second.address])
+    let cancel = Cancel(account: AccountID(7), target: .client(ClientOrderID(1)))
+    var accepted = try await trader.submit([.cancelAll(CancelAll(account: AccountID(7))), .cancel(cancel)])
+      .makeAsyncIterator()
+    #expect(await [accepted.next(), accepted.next()] == [0, 1])
+    second.set { $0.isDead = false }
+    first.set { $0.isDead = true }
+    #expect(await accepted.next() == (isCaughtUp ? 0 : 1))
+    #expect(second.commands.count == (isCaughtUp ? 2 : 1))
+    await trader.close()
   }
 }
