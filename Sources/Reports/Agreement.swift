@@ -53,15 +53,24 @@ package struct Agreement: Sendable {
   private static func judge(_ own: NodeReading, among all: [NodeReading], at common: UInt64?, _ ends: [UInt64]) -> Node
   {
     var node = Node(reading: own)
-    // Without a majority for one version nobody knows which is right, and all of them differ.
-    for checkpoint in [own[ends.first], own[common] ?? own.checkpoints?.last].compactMap(\.self) {
-      let hashes = all.compactMap { $0[checkpoint.number]?.hash }
-      if 2 * hashes.count(where: { $0 == checkpoint.hash }) <= hashes.count {
-        return Node(reading: own, verdict: .differs, checkpoint: checkpoint, isCompared: true)
-      }
-      if hashes.count > 1 || all.count == 1 { node.checkpoint = checkpoint }
+    func decisive(_ reading: NodeReading) -> [CheckpointHashes] {
+      [reading[ends.first], reading[common] ?? reading.checkpoints?.last].compactMap(\.self)
     }
-    let twins = all.map(\.status).filter(own.status.holdsSameEntries)
+    func hashes(at checkpoint: CheckpointHashes) -> [Hash256] { all.compactMap { $0[checkpoint.number]?.hash } }
+    // Without a majority for one version nobody knows which is right, and all of them differ.
+    func differs(_ checkpoint: CheckpointHashes) -> Bool {
+      let hashes = hashes(at: checkpoint)
+      return 2 * hashes.count(where: { $0 == checkpoint.hash }) <= hashes.count
+    }
+    for checkpoint in decisive(own) {
+      if differs(checkpoint) { return Node(reading: own, verdict: .differs, checkpoint: checkpoint, isCompared: true) }
+      if hashes(at: checkpoint).count > 1 || all.count == 1 { node.checkpoint = checkpoint }
+    }
+    // A node that differs at a checkpoint is no witness against another node's book.
+    let witnesses = all.filter { own.status.holdsSameEntries(as: $0.status) }.filter {
+      $0.status.bookHash == own.status.bookHash || !decisive($0).contains(where: differs)
+    }
+    let twins = witnesses.map(\.status)
     let books = twins.filter(\.isAtRest).map(\.bookHash)
     if own.status.isAtRest, 2 * books.count(where: { $0 == own.status.bookHash }) <= books.count {
       return Node(reading: own, verdict: .differs, isCompared: true)

@@ -45,6 +45,13 @@ struct AgreementTests {
     #expect(wrong.sentence() == "DISAGREEMENT: n2 differs on the present book; see `rialto diff`")
   }
 
+  @Test func aWrongNodeDoesNotMakeItsTwinDiffer() {
+    var wrong = ClusterReportTests.node("n2", 20, history: 1).reading!
+    wrong.status.bookHash = "other"
+    let agreement = Agreement([busy(1, newest: 20), wrong, idle(3, newest: 20)])
+    #expect(agreement.sentence() == "DISAGREEMENT: n2 differs at checkpoint 20; see `rialto diff`")
+  }
+
   @Test(arguments: [0, 1] as [UInt8]) func aNodeThatIsFarBehindIsComparedWhereItEnds(_ history: UInt8) async {
     var readings = [busy(3, newest: 9, history: history)]
     for number: UInt64 in [1, 2] {
