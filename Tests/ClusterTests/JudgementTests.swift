@@ -7,6 +7,22 @@ import Testing
 
 /// All commands say the same about agreement.
 @Suite struct JudgementTests {
+  @Test func everyCommandComparesANodeThatIsCutOff() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      let (instrument, client) = (try await cluster.defineInstrument(), try await cluster.connect("n1"))
+      try await cluster.partition([["n1", "n2"], ["n3"]])
+      for command in [["status", "--cluster"], ["hash", "--cluster"], ["top"]] {
+        try await eventually("\(command[0]) says that n3 is behind") {
+          try await client.accepted(.limit(instrument, .buy, 100, 1))
+          let json = try await rialto(command + ["--to", cluster.address("n1").description, "--json"]).json()
+          return try await client.status().writers?.count == 2
+            && (json["judgement"] as? String)?.hasSuffix("; n3 is behind") == true
+        }
+      }
+    }
+  }
+
   /// A skipped fill leaves the books equal, so only a comparison at a checkpoint finds it.
   @Test func everyCommandNamesTheNodeThatDiffers() async throws {
     try await withCluster(3) { cluster in

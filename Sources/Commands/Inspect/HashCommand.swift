@@ -41,21 +41,22 @@ struct HashCommand: AsyncParsableCommand {
     let answers = try await nodes.ask(isWhole: cluster, ask)
     try answers.tellFailures()
     let (unreachable, missing) = (answers.unreachable, cluster ? answers.missing : [])
-    var rows = answers.rows.sorted(byName: \.overview.name)
-    let agreement = try await Agreement(
-      asking: rows.map(\.source.client), rows.map(\.status), unreached: answers.unreached(isWhole: cluster))
+    var rows = answers.rows
+    let agreement = try await nodes.judge(answers, rows.map(\.source.client), isWhole: cluster)
     // The table shows a checkpoint that even the nodes which are behind have closed.
-    let common = agreement.nodes.map { $0.reading.newestCheckpoint ?? 0 }.min() ?? 0
-    for (place, node) in agreement.nodes.enumerated() {
+    let common = agreement.nodes.prefix(rows.count).map { $0.reading.newestCheckpoint ?? 0 }.min() ?? 0
+    for (place, node) in agreement.nodes.prefix(rows.count).enumerated() {
       rows[place].checkpoint = node.reading[common]
       rows[place].newest = node.reading.newestCheckpoint ?? 0
       rows[place].hasFault = node.hasFault
     }
+    rows = rows.sorted(byName: \.overview.name)
     let isGood = unreachable.isEmpty && missing.isEmpty && rows.allSatisfy(\.isGood)
     let judgement = agreement.sentence(isAllWell: missing.isEmpty)
     let line = JSONLine([
       "checkpoint": common, "nodes": rows.map(Self.json), "unreachable": unreachable,
-      "agreement": rows.allSatisfy(\.isGood), "missing_nodes": missing.map(\.json), "compared": agreement.compared,
+      "agreement": rows.allSatisfy(\.isGood) && !agreement.hasFault, "missing_nodes": missing.map(\.json),
+      "compared": agreement.compared,
       "judgement": judgement,
     ])
     let remarks = (cluster ? answers.missingLines : []) + (common == 0 ? ["no common checkpoint yet"] : [])

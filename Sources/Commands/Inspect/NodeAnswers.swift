@@ -10,11 +10,6 @@ struct NodeAnswers<Row> {
   var unreachable: [String] { failures.map(\.address.description) }
   var missing: [MissingNode] { MissingNode.among(nodes.map(\.status)).sorted(byName: \.name) }
 
-  /// How many nodes should have answered, and did not. A missing node may not have been asked.
-  func unreached(isWhole: Bool) -> Int {
-    max(failures.count, isWhole ? missing.count { node in !nodes.contains { $0.status.name == node.name } } : 0)
-  }
-
   /// Says on stderr which nodes were not reached.
   /// - Throws: if that is all of them.
   func tellFailures() throws {

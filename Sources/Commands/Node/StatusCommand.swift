@@ -57,8 +57,7 @@ struct StatusCommand: AsyncParsableCommand {
 
   private func survey(_ ended: [String]) async throws -> Survey {
     let answers = try await nodes.ask(isWhole: cluster) { client, _ in (client, try await client.status()) }
-    let agreement = try await Agreement(
-      asking: answers.rows, answers.nodes.map(\.status), unreached: answers.unreached(isWhole: cluster))
+    let agreement = try await nodes.judge(answers, answers.rows, isWhole: cluster)
     for client in answers.rows { await client.close() }
     return Survey(answers, agreement, isCluster: cluster, ended: ended)
   }

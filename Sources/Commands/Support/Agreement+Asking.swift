@@ -19,6 +19,37 @@ extension Agreement {
   }
 }
 
+extension NodeOptions {
+  /// A missing node is often down or paused.
+  private static let missingNodePatience = Duration.milliseconds(500)
+
+  /// Judges the nodes that have answered. As on the page, a missing node counts after them if it answers.
+  /// - Parameter clients: one for each answer.
+  func judge<Row>(_ answers: NodeAnswers<Row>, _ clients: [RialtoClient], isWhole: Bool) async throws -> Agreement {
+    let statuses = answers.nodes.map(\.status)
+    let absent = answers.missing.filter { node in isWhole && !statuses.contains { $0.name == node.name } }
+    let attempts = absent.filter { !answers.unreachable.contains($0.address) }.map { node in
+      let (results, result) = AsyncStream.makeStream(of: (RialtoClient, NodeStatus).self)
+      Task {
+        defer { result.finish() }
+        guard let address = Address(node.address) else { return }
+        let client = try await connect(to: address, cluster: clients.first?.clusterID)
+        if client.welcome.nodeName == node.name { result.yield((client, try await client.briefStatus())) }
+      }
+      Task {
+        try await Task.sleep(for: Self.missingNodePatience)
+        result.finish()
+      }
+      return results
+    }
+    var more: [(RialtoClient, NodeStatus)] = []
+    for attempt in attempts { for await found in attempt { more.append(found) } }
+    return try await Agreement(
+      asking: clients + more.map(\.0), statuses + more.map(\.1),
+      unreached: max(answers.failures.count, absent.count - more.count))
+  }
+}
+
 extension RialtoClient {
   /// - Parameter number: nil for the newest.
   /// - Returns: nil if the node does not tell them.
