@@ -211,16 +211,24 @@ final class CallRouter: @unchecked Sendable {
   private func openLane(at node: RialtoClient) {
     guard connection.isShared else { return attach(node) }
     guard !exchange(&isOpeningLane, with: true) else { return }
-    connection.openings += 1
-    node.link.openLane(for: account, connection.dialler, onUpdates: { [updates] in updates.take($0) }) {
-      [self] result in
-      isOpeningLane = false
-      connection.openings -= 1
-      switch result {
-      case .success(let opened): if endReason == nil, connection.node === node { attach(opened) } else { retry() }
-      case .failure(.refused(let refusal)) where refusal.code != .notReady: end(.refused(refusal))
-      case .failure: connection.requestReview()
+    connection.beginOpening { [self] in
+      guard endReason == nil, connection.node === node else {
+        return connection.loop.execute { self.take(.failure(.closed), from: node) }
       }
+      node.link.openLane(
+        for: account, connection.dialler, onUpdates: { [updates] in updates.take($0) },
+        then: { self.take($0, from: node) })
+    }
+  }
+
+  private func take(_ opened: Result<RialtoClient, ClientError>, from node: RialtoClient) {
+    isOpeningLane = false
+    connection.endOpening()
+    guard endReason == nil, connection.node === node else { return retry() }
+    switch opened {
+    case .success(let next): attach(next)
+    case .failure(.refused(let refusal)) where refusal.code != .notReady: end(.refused(refusal))
+    case .failure: connection.requestReview()
     }
   }
 

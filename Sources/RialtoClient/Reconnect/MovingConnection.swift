@@ -7,6 +7,8 @@ import Synchronization
 final class MovingConnection: @unchecked Sendable {
   private static let tickMilliseconds: Int64 = 250
   private static let ticksPerReview = 4
+  /// Where a lane is a connection of its own, more at once would overflow the node's queue of new connections.
+  private static let openingsMax = 32
 
   struct Situation: Sendable {
     let node: RialtoClient?
@@ -34,7 +36,7 @@ final class MovingConnection: @unchecked Sendable {
   /// Everything up to here was final at the node before the routers moved to it.
   var settledStamp = Stamp.zero
   /// Lanes that are being opened.
-  var openings = 0
+  private(set) var openings = 0
   /// Nil between two nodes, and after the end.
   private(set) var node: RialtoClient?
   private(set) var endReason: ClientError?
@@ -42,6 +44,7 @@ final class MovingConnection: @unchecked Sendable {
   private let reviewRequests: AsyncStream<Void>.Continuation
   private let latest: Mutex<NodeLink?>
   private var routers: [ObjectIdentifier: CallRouter] = [:]
+  private var waitingOpenings: [() -> Void] = []
   private var lostAt = NIODeadline.now()
   private var wasRefused = false
   private var nextTicket: UInt64 = 1
@@ -89,6 +92,23 @@ final class MovingConnection: @unchecked Sendable {
   func takeTickets(_ count: Int) -> UInt64 {
     defer { nextTicket += UInt64(count) }
     return nextTicket
+  }
+
+  /// - Parameter open: called once there is room; it must lead to `endOpening`.
+  func beginOpening(_ open: @escaping () -> Void) {
+    waitingOpenings.append(open)
+    admitOpenings()
+  }
+
+  func endOpening() {
+    openings -= 1
+    admitOpenings()
+  }
+
+  private func admitOpenings() {
+    guard openings < Self.openingsMax, !waitingOpenings.isEmpty else { return }
+    openings += 1
+    waitingOpenings.removeFirst()()
   }
 
   func noteFailure(_ error: ClientError) {
