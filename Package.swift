@@ -4,7 +4,7 @@ import PackageDescription
 // Two variables shape the build of a checkout. Without them this is a plain package, as those who depend on it need:
 // unsafe flags would forbid that.
 // - RIALTO_TESTS, which Scripts/build sets: tests may look into the modules of the release build, so one build serves
-//   both. Cold modules, which no order passes through, are not optimised; compact ones are optimised for size.
+//   both. Cold modules, which no order passes through, are not optimised.
 //   `quick` leaves out the laboratory's tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
 // - RIALTO_CI: warnings are errors, and all modules of `rialto` are optimised as they ship.
 let isTestable = Context.environment["RIALTO_TESTS"] != nil
@@ -27,7 +27,6 @@ let coverage: [SwiftSetting] = isFuzzing ? [.unsafeFlags(["-sanitize=fuzzer"])] 
 let isDependency = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts" && !isTestable
 let deprecations: [SwiftSetting] = isDependency ? [.define("RIALTO_DEPENDENCY")] : []
 let strict = warnings + testable + coverage + deprecations + (isCI ? [] : unverified)
-let compact = strict + (isCI ? [] : inCheckout("-Osize"))
 let cold = strict + (isCI ? [] : unoptimised)
 let tools = strict + unoptimised
 let tests = warnings + unoptimised
@@ -89,7 +88,7 @@ let package = Package(
       path: "Sources/Core/Present", swiftSettings: strict),
     .target(
       name: "Membership", dependencies: ["Primitives", "EventLog"], path: "Sources/Core/Membership",
-      swiftSettings: compact),
+      swiftSettings: strict),
     .target(
       name: "Gossip", dependencies: ["Primitives", "EventLog", "Membership"], path: "Sources/Core/Gossip",
       swiftSettings: strict),
@@ -106,7 +105,7 @@ let package = Package(
     .target(
       name: "Storage",
       dependencies: ["Primitives", "OrderBook", "EventLog", "Journal", "CSodium", "CSQLite", "Resources"],
-      swiftSettings: compact),
+      swiftSettings: strict),
     .target(
       name: "Wire", dependencies: ["Primitives", "COpenSSL", "CTLS", nioCore], path: "Sources/Protocol/Wire",
       swiftSettings: strict),
@@ -135,7 +134,7 @@ let package = Package(
         "CMemory", "Journal", "Present", "Replica", "Runtime", "Storage", "Inspect", "Transport", "Wire",
         "RialtoClient", "Formats", "Provisioning", "Resources", nioCore, nioPosix, log,
       ],
-      swiftSettings: compact),
+      swiftSettings: strict),
     // HTTP, WebSocket, metrics and the page: a client of a node, like any other.
     .target(
       name: "Gateway",
