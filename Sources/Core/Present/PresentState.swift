@@ -150,7 +150,10 @@ package struct PresentState: Sendable {
     }
     while true {
       if let (dot, lots) = events.nextRested() {
-        take(.rested(order: dot, openLots: lots), of: dot == cause.entry ? placed : orders.slot(of: dot), cause, &news)
+        // It tells the owner nothing new, so it is no step.
+        if let slot = dot == cause.entry ? placed : orders.slot(of: dot) {
+          _ = update(slot, by: .rested(order: dot, openLots: lots), cause, 0)
+        }
       } else if let (dot, reason, lots) = events.nextCancelled() {
         take(.cancelled(order: dot, reason: reason, openLots: lots), of: orders.slot(of: dot), cause, &news)
       } else if !events.words.isEmpty, let event = events.next() {

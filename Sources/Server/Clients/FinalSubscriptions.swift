@@ -14,7 +14,7 @@ final class FinalSubscriptions {
   private static let positionInterval = TimeAmount.milliseconds(100)
 
   private let present: NodePresent
-  private var recent = RecentEntries()
+  private var recent = RecentEntries<PresentState.Change>()
   private var followers: [SessionID: Follower] = [:]
   /// The subscriptions to orders and funds, and those to the tape and the catalog.
   private var ofAccount: [AccountID: [Subscription]] = [:]
@@ -57,11 +57,16 @@ final class FinalSubscriptions {
     call.answer(.subscribed)
     if content == .tape { call.answer(.record(TapeUpdate(through: present.state.fills).bytes)) }
     guard content == .accountOrders else { return }
-    let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }
+    let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }?.compactMap(
+      entry)
     let updates = missed.map(AccountUpdate.entries(inParts:)) ?? openOrders(of: session.account)
     follower.queue(updates, through: position, for: subscription)
     while follower.sendNext() {}
     if follower.isWaiting { _ = turn(of: subscription) }
+  }
+
+  private func entry(_ change: PresentState.Change) -> AccountEntry? {
+    AccountEntry(change) { present.state.symbol(of: $0) }
   }
 
   private func openOrders(of account: AccountID) -> [AccountUpdate] {
@@ -119,9 +124,11 @@ final class FinalSubscriptions {
     recent.beginRun(news.entriesBefore...position.entries, at: position.stamp, isWhole: news.isOfAllAccounts)
     var entries: [AccountID: [AccountEntry]] = [:]
     for change in news.changes {
-      guard let entry = AccountEntry(change, symbol: { present.state.symbol(of: $0) }) else { continue }
-      recent.add(entry, of: change.account, number: change.number)
-      if ofAccount[change.account] != nil { entries[change.account, default: []].append(entry) }
+      recent.add(
+        change, of: change.account, number: change.number, stamp: change.stamp, events: max(change.steps.count, 1))
+      if ofAccount[change.account] != nil, let entry = entry(change) {
+        entries[change.account, default: []].append(entry)
+      }
     }
     guard !followers.isEmpty else { return }
     for (account, entries) in entries {

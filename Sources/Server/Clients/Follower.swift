@@ -59,7 +59,11 @@ final class Follower {
     var parts = 0
     for update in updates {
       var weight = 1
-      if case .entries(let entries) = update { weight = entries.reduce(0) { $0 + $1.weight } } else { parts += 1 }
+      if case .entries(let entries) = update {
+        weight = entries.reduce(0) { $0 + max($1.events.count, 1) }
+      } else {
+        parts += 1
+      }
       queue(session.features.contains(.money) ? update : update.withoutMoney, weight: weight, for: subscription)
     }
     openingParts = max(openingParts, parts)

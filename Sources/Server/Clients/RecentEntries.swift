@@ -2,24 +2,26 @@ import DequeModule
 import OrderBook
 import Primitives
 import Resources
-import RialtoClient
 
 /// The newest final entries of all accounts. A stream that comes from another node resumes from them.
-struct RecentEntries {
-  static let millisecondsMax: UInt64 = 30_000
+struct RecentEntries<Entry> {
+  static var millisecondsMax: UInt64 { 30_000 }
   /// Above this rate nothing is kept: it would cost throughput, and be overwritten before a client has moved.
-  static let entriesPerSecondMax: UInt64 = 32_768
+  static var entriesPerSecondMax: UInt64 { 32_768 }
 
   private struct Kept {
     let account: AccountID
     let number: UInt64
-    let entry: AccountEntry
+    let stamp: Stamp
+    let events: Int
     /// The place of the account's entry before it.
     let previous: Int?
   }
 
   private let eventsMax: Int
   private var kept: Deque<Kept> = []
+  /// One for each of `kept`. They lie apart, so that a look at the oldest touches none of their memory.
+  private var entries: Deque<Entry> = []
   private var events = 0
   /// Places count from the first entry that was ever kept.
   private var firstPlace = 0
@@ -45,39 +47,36 @@ struct RecentEntries {
     if isWhole { start = start ?? numbers.lowerBound } else { forget() }
   }
 
-  mutating func add(_ entry: AccountEntry, of account: AccountID, number: UInt64) {
+  mutating func add(_ entry: Entry, of account: AccountID, number: UInt64, stamp: Stamp, events count: Int) {
     guard start != nil else { return }
     let previous = newest.updateValue(firstPlace + kept.count, forKey: account)
-    kept.append(Kept(account: account, number: number, entry: entry, previous: previous))
-    events += entry.weight
+    kept.append(Kept(account: account, number: number, stamp: stamp, events: count, previous: previous))
+    entries.append(entry)
+    events += count
     while let oldest = kept.first,
-      events > eventsMax || oldest.entry.stamp.milliseconds + Self.millisecondsMax < entry.stamp.milliseconds
+      events > eventsMax || oldest.stamp.milliseconds + Self.millisecondsMax < stamp.milliseconds
     {
       if newest[oldest.account] == firstPlace { newest[oldest.account] = nil }
       kept.removeFirst()
-      (start, events, firstPlace) = (oldest.number, events - oldest.entry.weight, firstPlace + 1)
+      entries.removeFirst()
+      (start, events, firstPlace) = (oldest.number, events - oldest.events, firstPlace + 1)
     }
   }
 
   mutating func forget() {
-    if start != nil { (kept, events, newest, start) = ([], 0, [:], nil) }
+    if start != nil { (kept, entries, events, newest, start) = ([], [], 0, [:], nil) }
   }
 
   /// An account's entries after the final entry with this number, oldest first.
   /// - Parameter end: the number of this node's last final entry.
   /// - Returns: nil if some may be lacking, or if this node has not come so far.
-  func entries(of account: AccountID, after number: UInt64, end: UInt64) -> [AccountEntry]? {
+  func entries(of account: AccountID, after number: UInt64, end: UInt64) -> [Entry]? {
     guard start ?? end <= number, number <= end else { return nil }
-    var (found, next): ([AccountEntry], Int?) = ([], newest[account])
+    var (found, next): ([Entry], Int?) = ([], newest[account])
     while let place = next, place >= firstPlace, kept[place - firstPlace].number > number {
-      found.append(kept[place - firstPlace].entry)
+      found.append(entries[place - firstPlace])
       next = kept[place - firstPlace].previous
     }
     return found.reversed()
   }
-}
-
-extension AccountEntry {
-  /// The room that it takes, in events.
-  var weight: Int { max(events.count, 1) }
 }
