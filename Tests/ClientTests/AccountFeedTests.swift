@@ -132,6 +132,19 @@ struct AccountFeedTests {
     }
   }
 
+  @Test func aCallAboutMoneyIsKeptFromANodeWithout() async throws {
+    let old = try await node(isCaughtUp: true)
+    let client = try await RialtoClient.connect(to: old.address, account: AccountID(7))
+    func follow(_ content: SubscribeRequest.Content) -> ClientError? {
+      let request: @Sendable (UInt64) -> Request = { .subscribe(.init(request: $0, symbol: nil, content: content)) }
+      return client.link.putIfKnown(.follow(id: 1, request, { _ in }, Reply()))
+    }
+    #expect(follow(.funds) == .requestRefused(.keepsNoMoney))
+    #expect(follow(.accountOrders) == nil)
+    await client.close()
+    withExtendedLifetime(old) {}
+  }
+
   @Test(arguments: [true, false])
   func aCancelAllIsSentAgainOnlyIfItCannotBecomeFinal(isCaughtUp: Bool) async throws {
     let (first, second) = (try await node(isCaughtUp: true), try await node(isCaughtUp: isCaughtUp))

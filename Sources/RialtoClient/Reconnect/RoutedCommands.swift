@@ -60,7 +60,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     let call = ClientCall.submit(
       commands: positions.count == commands.count ? commands : positions.map { commands[$0] },
       after: max(after, router.stampFloor), sink: .callback { self.take($1, at: positions[$0]) })
-    guard let error = link.outbox.put(call) else { return }
+    guard let error = link.putIfKnown(call) else { return }
     for position in positions { take(.refused(RequestRefusal(.busy, "\(error)")), at: position) }
   }
 
@@ -154,7 +154,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
     if !command.isIdempotent { router.commandsInFlight += 1 }
     let attempt = Reply<FinalOutcome> { self.take($0) }
     let call = ClientCall.execute(command, after: router.stampFloor, timeoutMilliseconds: timeoutMilliseconds, attempt)
-    if let error = link.outbox.put(call) { attempt.resolve(.failure(error)) }
+    if let error = link.putIfKnown(call) { attempt.resolve(.failure(error)) }
   }
 
   private func take(_ result: Result<FinalOutcome, ClientError>) {
