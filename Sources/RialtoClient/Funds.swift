@@ -70,7 +70,7 @@ public struct TransferPage: Hashable, Sendable, ByteRecord {
   /// Pass it as `before` to get the older ones. Nil if the history begins here.
   public var next: UInt64?
 
-  package init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }
+  public init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(records: field.list(\.records, "transfers", max: Self.countMax), next: field(\.next))
