@@ -66,11 +66,11 @@ package struct Agreement: Sendable {
       if differs(checkpoint) { return Node(reading: own, verdict: .differs, checkpoint: checkpoint, isCompared: true) }
       if hashes(at: checkpoint).count > 1 || all.count == 1 { node.checkpoint = checkpoint }
     }
-    // A node that differs at a checkpoint is no witness against another node's book.
-    let witnesses = all.filter { own.status.holdsSameEntries(as: $0.status) }.filter {
+    // A node that differs at a checkpoint says nothing about another node's book.
+    let sources = all.filter { own.status.holdsSameEntries(as: $0.status) }.filter {
       $0.status.bookHash == own.status.bookHash || !decisive($0).contains(where: differs)
     }
-    let twins = witnesses.map(\.status)
+    let twins = sources.map(\.status)
     let books = twins.filter(\.isAtRest).map(\.bookHash)
     if own.status.isAtRest, 2 * books.count(where: { $0 == own.status.bookHash }) <= books.count {
       return Node(reading: own, verdict: .differs, isCompared: true)
