@@ -19,7 +19,7 @@
     // Commits and recovery
     case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
     // Void orders
-    case forgottenCancel, laterCancelAll
+    case forgottenCancel, laterCancelAll, voidOutcome
     // Money
     case funds, fee, transferID, triggeredLock, deadline
     // Health
