@@ -53,8 +53,10 @@ struct FundsCommandTests {
           "order place buy 1 --price \(price) --account 7 --wait-final 10s",
         ] { try await cluster.command(line) }
       }
-      let trades = try await cluster.command("trades --json").json()["trades"] as? [[String: Any]]
-      #expect(trades?.map { $0["price"] as? String } == ["3", "2.5", "1.25"])
+      for line in ["trades --json", "trades A-B --json"] {
+        let trades = try await cluster.command(line).json()["trades"] as? [[String: Any]]
+        #expect(trades?.map { $0["price"] as? String } == ["3", "2.5", "1.25"])
+      }
       let absent = try await cluster.command("explain 0-999 --account 7", code: 1)
       #expect(absent.errors.contains("status and fills"), "\(absent)")
     }

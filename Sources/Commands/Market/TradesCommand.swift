@@ -33,14 +33,17 @@ struct TradesCommand: AsyncParsableCommand {
     let trades = try await self.trades(of: wanted, at: client)
     let instruments = try await Instruments.known(to: client, live: wanted)
     let namesakes = try await Namesakes(of: Set(trades.map(\.symbol).filter { instruments[$0] == nil }), at: client)
+    var rows = trades.map { ($0, instruments[$0.symbol] ?? namesakes.instrument(of: $0)) }
+    if let wanted, rows.count < count {
+      rows += try await earlierTrades(of: wanted, count: count - rows.count, at: client)
+    }
     await client.close()
     var table = TextTable([
       ("stamp", .left), ("symbol", .left), ("taker", .left), ("price", .right), ("quantity", .right),
       ("maker order", .left), ("taker order", .left), ("", .left),
     ])
     var lines: [JSONLine] = []
-    for trade in trades {
-      let instrument = instruments[trade.symbol] ?? namesakes.instrument(of: trade)
+    for (trade, instrument) in rows {
       let (price, quantity) = (instrument.price(trade.priceTicks), instrument.quantity(trade.quantityLots))
       table.add([
         trade.stamp.description, trade.symbol.description, trade.takerSide.word, price, quantity,
@@ -54,6 +57,32 @@ struct TradesCommand: AsyncParsableCommand {
         ]))
     }
     Output.result(asJSON: json, JSONLine(["trades": lines]), table.lines)
+  }
+
+  /// The newest trades of the delisted instruments that have had a symbol, newest first.
+  private func earlierTrades(
+    of symbol: Symbol, count: Int, at client: RialtoClient
+  ) async throws -> [(MarketTrade, Instrument?)] {
+    var found: [(fill: StoredFill, instrument: Instrument)] = []
+    for listing in try await client.listings(level: .tentative)
+    where listing.status == .delisted && listing.instrument.symbol == symbol {
+      do throws(ClientError) {
+        found += try await client.tradeHistory(of: listing.dot, HistoryWindow(count: count)).map {
+          ($0, listing.instrument)
+        }
+      } catch {
+        guard case .requestRefused(let refusal) = error else { throw error }
+        Output.note("warning: the trades of an earlier listing of \(symbol) are missing: \(refusal.text)")
+      }
+    }
+    let most = HistoryWindow.countMax
+    if count > most, found.count >= most { Output.note("warning: only \(most) trades of earlier listings are shown") }
+    return found.sorted { $0.fill.number > $1.fill.number }.prefix(min(count, most)).map { fill, instrument in
+      let trade = MarketTrade(
+        symbol: symbol, maker: fill.maker, taker: fill.taker, takerSide: fill.takerSide, priceTicks: fill.priceTicks,
+        quantityLots: fill.quantityLots, stamp: fill.stamp)
+      return (trade, instrument)
+    }
   }
 
   private func trades(of symbol: Symbol?, at client: RialtoClient) async throws -> [MarketTrade] {
