@@ -36,7 +36,7 @@ public actor Gateway {
     access = Access(configuration, upstream)
     trading = Trading(configuration, upstream, marketData, access, on: executor)
     cluster = ClusterReporter(configuration, upstream, marketData, on: executor)
-    origins = OriginPolicy(trusted: configuration.origins, access: access)
+    origins = OriginPolicy(trusted: configuration.origins, listenHost: configuration.listen.host, access: access)
   }
 
   /// Listens at once; until a node answers, requests that need one are refused with the reason.

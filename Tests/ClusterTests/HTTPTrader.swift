@@ -10,10 +10,11 @@ struct HTTPTrader: Sendable {
   struct Reply: @unchecked Sendable, CustomStringConvertible {
     let status: Int
     let description: String
+    let warning: String?
     private let json: Any?
 
-    init(_ status: Int, _ data: Data) {
-      self.status = status
+    init(_ status: Int, _ data: Data, warning: String? = nil) {
+      (self.status, self.warning) = (status, warning)
       description = String(decoding: data, as: UTF8.self)
       json = try? JSONSerialization.jsonObject(with: data)
     }
@@ -47,7 +48,8 @@ struct HTTPTrader: Sendable {
     request.httpMethod = method
     if let account { request.setValue("demo-\(account)", forHTTPHeaderField: "X-MBX-APIKEY") }
     let (data, response) = try await URLSession.shared.data(for: request)
-    return Reply((response as? HTTPURLResponse)?.statusCode ?? 0, data)
+    let head = try #require(response as? HTTPURLResponse)
+    return Reply(head.statusCode, data, warning: head.value(forHTTPHeaderField: "X-Rialto-Warning"))
   }
 
   /// About the test cluster's instrument.

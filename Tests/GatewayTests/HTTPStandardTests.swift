@@ -100,6 +100,32 @@ struct HTTPStandardTests {
     }
   }
 
+  @Test func aSiteThatPointsItsNameHereGetsNoDemoKeys() async throws {
+    let request = "GET /api/v3/account HTTP/1.1\nX-MBX-APIKEY: demo-7\nHost: "
+    try await withLonelyGateway {
+      $0.origins = ["https://desk.example:8443"]
+    } _: { gateway, address throws in
+      for host in ["other.example", "Other.Example.:80", "localhost.example", "127.0.0.1.example"] {
+        #expect(try await answer(to: request + host, at: address).body.contains("Host header"), "\(host)")
+      }
+      for host in ["127.0.0.1:80", "[::ffff:127.0.0.1]:80", "localhost:80", "n1.localhost", "node", "desk.example"] {
+        #expect(try await answer(to: request + host, at: address).body.contains("'signature'"), "\(host)")
+      }
+      #expect(try await answer(to: "GET /api/v3/ping HTTP/1.1\nHost: other.example", at: address).status == 200)
+      try await HTTPTestClient.connect(to: address) { client in
+        let handshake =
+          "GET /ws-api/v3 HTTP/1.1\r\nHost: other.example\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+          + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+        try await client.send(Array(handshake.utf8))
+        _ = try await client.answer()
+        try await client.say(#"{"method":"session.logon","params":{"apiKey":"demo-7"}}"#)
+        #expect(try await client.frame().contains("Host header"))
+      }
+      await gateway.setKeys([AccountKey(key: "demo-7", secret: [1], account: AccountID(7), scopes: .read)])
+      #expect(try await answer(to: request + "other.example", at: address).body.contains("'signature'"))
+    }
+  }
+
   @Test func thePageWorksBelowAnyPath() {
     let page = String(decoding: Page.response.body, as: UTF8.self)
     #expect(page.contains("api/v3/") && !page.contains(/["`]\/(api|rialto|ws)|location\.origin/))

@@ -98,10 +98,10 @@ struct OrderRequestTests {
     ("side=BUY&type=LIMIT&quantity=1&price=1&timeInForce=IOC&icebergQty=1", .combination),
     ("side=BUY&type=MARKET&quantity=1&selfTradePreventionMode=TRANSFER", .selfTradeMode),
     ("side=BUY&type=MARKET&quantity=1&newOrderRespType=ALL", .invalid("newOrderRespType")),
-    ("side=BUY&type=MARKET&quantity=1&finalWithin=10001", .invalid("finalWithin")),
+    ("side=BUY&type=MARKET&quantity=1&finalWithin=10001", .invalid("finalWithin", above: 10_000, "ms")),
     (
       "side=BUY&type=MARKET&quantity=1&newClientOrderId=1234567890123456789012345678901234567",
-      .invalid("newClientOrderId")
+      .invalid("newClientOrderId", above: 36, "bytes")
     ),
     ("side=BUY&type=MARKET&quantity=1e3", .illegal("quantity", range: Decimal.range)),
     ("side=BUY&type=MARKET&quantity=-1", .illegal("quantity", range: Decimal.range)),

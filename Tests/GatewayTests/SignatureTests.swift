@@ -120,7 +120,7 @@ struct SignatureTests {
     #expect(throws: APIError.late) { try check(now - 5_001) }
     #expect(throws: APIError.late) { try check(now - 8, "7.9") }
     #expect(throws: APIError.early) { try check(now + 1_000) }
-    #expect(throws: APIError.invalid("recvWindow")) { try check(now, "60000.001") }
+    #expect(throws: APIError.invalid("recvWindow", above: 60_000, "ms")) { try check(now, "60000.001") }
     #expect(throws: APIError.illegal("recvWindow", range: Decimal.range)) { try check(now, "-1") }
     #expect(throws: APIError.missing("timestamp")) { try Parameters().checkTime(now: now) }
   }

@@ -80,13 +80,9 @@ final class Access: @unchecked Sendable {
     }
   }
 
-  /// - Throws: -2015 if a proxy would give another machine the demo keys, which trade for every account.
-  func checkProxy(isForOtherHost: Bool) throws(APIError) {
-    guard isForOtherHost, keys.takesDemoKeys else { return }
-    throw APIError(
-      401, APIError.permission.code,
-      "Demo keys work on this machine only, and a proxy has forwarded this request for another one. Start the gateway "
-        + "with --keys.")
+  /// - Parameter refusal: why this client may not have the demo keys, which trade for every account; nil if it may.
+  func checkDemoKeys(_ refusal: @autoclosure () -> APIError?) throws(APIError) {
+    if keys.takesDemoKeys, let refusal = refusal() { throw refusal }
   }
 
   func listenKey(_ call: Call) throws(APIError) -> JSON { try listenKeys.answer(call) }

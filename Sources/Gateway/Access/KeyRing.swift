@@ -85,9 +85,10 @@ extension Parameters {
     var windowMicroseconds: Int64 = 5_000_000
     if let text = self["recvWindow"] {
       let thousandth = Increment(mantissa: 1, scale: 3)!
-      guard let window = try Decimal.count(text, of: thousandth, "recvWindow"),
-        window <= Self.windowMillisecondsMax * 1_000
-      else { throw .invalid("recvWindow") }
+      guard let window = try Decimal.count(text, of: thousandth, "recvWindow") else { throw .invalid("recvWindow") }
+      guard window <= Self.windowMillisecondsMax * 1_000 else {
+        throw .invalid("recvWindow", above: Self.windowMillisecondsMax, "ms")
+      }
       windowMicroseconds = window
     }
     if sent > now {

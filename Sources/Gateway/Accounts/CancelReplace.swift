@@ -51,7 +51,7 @@ extension Trading {
     // Parse the order first, so that a malformed request cancels nothing.
     let order = try orderRequest(call, market)
     // A replacement that the book is bound to reject must not cost the old order.
-    if let refusal = order.refusal(in: market) { throw refusal }
+    try await checkTerms(of: order, in: market)
     let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
     // The new order counts before the cancel is sent, whatever becomes of it.
     let count = Result { () throws(APIError) in try access.countOrder(of: account) }

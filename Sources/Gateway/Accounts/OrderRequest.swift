@@ -60,10 +60,12 @@ struct OrderRequest: Sendable {
 
   /// Why the instrument's status or minimum would make the book reject it. A new order leaves that to the book, since
   /// it may repeat one that was taken under earlier terms.
-  func refusal(in market: Market) -> APIError? {
+  /// - Parameter bestTicks: for a market order, the best price of the other side; 0 if that is empty.
+  func refusal(in market: Market, bestTicks: Int64) -> APIError? {
     guard market.status == .trading else { return .marketClosed }
-    let price = order.priceTicks == 0 ? order.stopPriceTicks : order.priceTicks
-    // It is 0 for a market order with a quantity, which only the book can value.
+    // The amount is less than one lot.
+    if order.quoteValue > 0, order.quoteValue < bestTicks { return .notional }
+    let price = order.type == .market ? bestTicks : order.type == .stop ? order.stopPriceTicks : order.priceTicks
     let value = UInt128(price) * UInt128(order.quantityLots) + UInt128(order.quoteValue)
     guard value > 0, let amount = market.instrument.amount(ofValue: value) else { return nil }
     return amount < market.minNotional ? .notional : nil
@@ -77,14 +79,16 @@ extension Parameters {
   /// For how many milliseconds a request waits for its effect to be final.
   func finalWithin() throws(APIError) -> UInt64 {
     let milliseconds = try integer("finalWithin") ?? Self.finalWithinMillisecondsDefault
-    guard milliseconds <= Self.finalWithinMillisecondsMax else { throw .invalid("finalWithin") }
+    guard milliseconds <= Self.finalWithinMillisecondsMax else {
+      throw .invalid("finalWithin", above: Self.finalWithinMillisecondsMax, "ms")
+    }
     return milliseconds
   }
 
   /// A name that a client gives to an order; none if it gives none.
   func clientOrderID(_ name: String) throws(APIError) -> ClientOrderID {
     guard let text = self[name] else { return .none }
-    guard let id = ClientOrderID(text) else { throw .invalid(name) }
+    guard let id = ClientOrderID(text) else { throw .invalid(name, above: Limits.clientOrderIDBytesMax, "bytes") }
     return id
   }
 

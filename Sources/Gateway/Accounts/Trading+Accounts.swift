@@ -81,6 +81,27 @@ extension Trading {
     let market = try await marketData.market(call)
     let (account, asked) = (try call.signer(), try call.parameters.window(first: "orderId"))
     let window = try await byTime(asked, of: account)
+    let history = SymbolHistory(market, catalog.markets, for: call)
+    let isByTime = try await client(of: account).features.contains(.ordersByTime)
+    if !isByTime, asked.first > 0, asked.since > 0 {
+      call.parameters.warn(ignoring: "startTime", because: "the node's version cannot combine it with 'orderId'")
+    }
+    // An order whose first fills are gone has no stamp.
+    func rank(_ order: AccountOrder) -> UInt64 {
+      (order.detail.stamp == .zero ? order.changed : order.detail.stamp).value
+    }
+    let page = try await history.rows(window, by: rank) { (market) throws(APIError) in
+      try await self.orders(of: account, in: market, window, asking: isByTime ? window : asked)
+    }
+    if let last = page.last { accounts.all[account]?.lastListed = last.row.dot }
+    return JSON.array { json in for (market, order) in page { json.element(order.json(market)) } }
+  }
+
+  /// The final orders of a window in one listing, and then the tentative ones.
+  /// - Parameter asked: the window as the node understands it.
+  private func orders(
+    of account: AccountID, in market: Market, _ window: HistoryWindow, asking asked: HistoryWindow
+  ) async throws(APIError) -> [AccountOrder] {
     // Read these before the final orders, or an order that becomes final in between would be in neither list.
     let tentative = try await session(account).tentativeOrders.filter {
       $0.isIn(market) && $0.dot.orderNumber >= window.first
@@ -88,16 +109,12 @@ extension Trading {
         && $0.detail.stamp.milliseconds <= window.until
     }
     let final = try await ask(account) { (client) throws(ClientError) in
-      try await client.finalOrders(of: market.dot, client.features.contains(.ordersByTime) ? window : asked)
+      try await client.finalOrders(of: market.dot, asked)
     }
     let known = Set(final.map(\.dot))
     // A repeat is not a separate order.
-    let orders =
-      final.filter { $0.detail.rejectCause != .repeated }
+    return final.filter { $0.detail.rejectCause != .repeated }
       + tentative.filter { !known.contains($0.dot) }.sorted { $0.isOlder(than: $1) }
-    let page = window.isFromEnd ? orders.suffix(window.count) : orders.prefix(window.count)
-    if let last = page.last { accounts.all[account]?.lastListed = last.dot }
-    return JSON.array { json in for order in page { json.element(order.json(market)) } }
   }
 
   /// Turns `orderId` into a time.
@@ -122,27 +139,41 @@ extension Trading {
       if dot == session.lastListed { break }
     }
     var byTime = window
-    (byTime.start, byTime.since) = (starts.min() ?? .zero, 0)
+    (byTime.start, byTime.since) = (max(starts.min() ?? .zero, Stamp(milliseconds: window.since)), 0)
     if !starts.isEmpty { byTime.first = 0 }
     return byTime
   }
 
   func accountTrades(_ call: Call) async throws(APIError) -> JSON {
-    var market = try await marketData.market(call)
+    let market = try await marketData.market(call)
     let (account, window) = (try call.signer(), try call.parameters.window(first: "fromId"))
     var order = Dot.none
     if let number = try call.parameters.integer("orderId") {
       guard let dot = Dot(orderNumber: number) else { return .raw("[]") }
       order = dot
-      if catalog.markets.hasNamesake(market) {
-        let found = try await ask(account) { (client) throws(ClientError) in try await client.finalOrder(.dot(dot)) }
-        if let found { market = catalog.markets.namesake(of: market, with: found.order) }
-      }
     }
-    let trades = try await ask(account) { [market] (client) throws(ClientError) in
-      try await client.finalTrades(of: market.dot, order: order, window)
+    let history = SymbolHistory(market, catalog.markets, for: call)
+    // A node never parts the two sides of a self-trade, so a page that is one row short may not be a listing's last.
+    var wider = window
+    if !history.namesakes.isEmpty { wider.count = min(window.count + 1, HistoryWindow.countMax) }
+    func isFull(_ page: [AccountTrade]) -> Bool { window.isFromEnd && page.count >= window.count }
+    let pages = try await history.pages(needsAll: !order.isNone, isEnough: isFull) {
+      [order, wider] (market) throws(APIError) in try await self.trades(of: account, in: market, order: order, wider)
     }
-    return JSON.array { json in for trade in trades { json.element(trade.json(market)) } }
+    let rows = SymbolHistory.merge(trades: pages, window)
+    return JSON.array { json in for (market, trade) in rows { json.element(trade.json(market)) } }
+  }
+
+  private func trades(
+    of account: AccountID, in market: Market, order: Dot, _ window: HistoryWindow
+  ) async throws(APIError) -> [AccountTrade] {
+    try await ask(account) { (client) throws(ClientError) in
+      let page = try await client.finalTrades(of: market.dot, order: order, window)
+      // A node takes one lower bound. Numbers ascend with time, so the later bound covers both.
+      guard let first = page.first, first.stamp.milliseconds < window.since else { return page }
+      let byTime = HistoryWindow(since: window.since, until: window.until, count: window.count)
+      return try await client.finalTrades(of: market.dot, order: order, byTime)
+    }
   }
 }
 

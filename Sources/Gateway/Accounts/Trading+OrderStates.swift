@@ -5,7 +5,9 @@ extension Trading {
   /// `GET /rialto/v1/orders/ID`.
   func bothStates(of id: Substring, _ account: AccountID, _ parameters: Parameters) async throws(APIError) -> JSON {
     let wait = try parameters.integer("wait") ?? 0
-    guard wait <= Parameters.finalWithinMillisecondsMax else { throw .invalid("wait") }
+    guard wait <= Parameters.finalWithinMillisecondsMax else {
+      throw .invalid("wait", above: Parameters.finalWithinMillisecondsMax, "ms")
+    }
     guard let dot = Dot(id) ?? UInt64(id).flatMap({ Dot(orderNumber: $0) }), dot.sequence > 0,
       dot.origin.int < Limits.originsMax, let order = try await find([.dot(dot)], of: account)
     else { throw .unknownOrder }

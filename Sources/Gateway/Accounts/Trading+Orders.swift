@@ -46,11 +46,19 @@ extension Trading {
     }
   }
 
-  /// Checks an order as far as that needs no book.
+  /// Checks an order against its instrument's terms. It does not look at the account's money.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
-    if let refusal = try orderRequest(call, market).refusal(in: market) { throw refusal }
+    try await checkTerms(of: try orderRequest(call, market), in: market)
     return try call.parameters.flag("computeCommissionRates") == true ? market.commissionsOfOrder : .raw("{}")
+  }
+
+  /// - Throws: what the book would answer now, because of the instrument's status, lot or minimum.
+  func checkTerms(of request: OrderRequest, in market: Market) async throws(APIError) {
+    let order = request.order
+    let needsPrice = order.type == .market && (market.minNotional > .zero || order.quoteValue > 0)
+    let best = needsPrice ? try await marketData.bestTicks(of: market, for: order.side) : 0
+    if let refusal = request.refusal(in: market, bestTicks: best) { throw refusal }
   }
 
   func orderRequest(_ call: Call, _ market: Market) throws(APIError) -> OrderRequest {

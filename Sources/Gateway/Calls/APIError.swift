@@ -9,6 +9,8 @@ struct APIError: Error, Hashable, Sendable {
   var data: JSON?
   /// Seconds after which it may be tried again.
   var retryAfter: Int?
+  /// The answer reaches back before the history that members keep, so a retry would not help.
+  var isBeforeHistory = false
 
   init(_ status: Int, _ code: Int, _ message: String, data: JSON? = nil, retryAfter: Int? = nil) {
     self.status = status
@@ -97,6 +99,9 @@ extension APIError {
   }
   static func invalid(_ name: String, because reason: String) -> APIError {
     APIError(400, -1130, invalid(name).message + " " + reason)
+  }
+  static func invalid(_ name: String, above limit: some BinaryInteger, _ unit: String) -> APIError {
+    invalid(name, because: "It is above the limit of \(limit) \(unit).")
   }
   /// The book has rejected a command that only Rialto has.
   static func rejected(_ reason: String) -> APIError { APIError(400, -1130, reason) }

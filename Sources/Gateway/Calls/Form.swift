@@ -2,7 +2,7 @@
 struct Form {
   /// Decoded, in their order, without the signature.
   private(set) var pairs: [(String, String)] = []
-  /// Names that stand without a value, as `orders` does in `?orders&timestamp=…`.
+  /// Names that stand without a value, as `orders` does in `?orders&timestamp=…`, or that cannot be decoded.
   private(set) var flags: [String] = []
   /// Hexadecimal digits, as they were sent.
   private(set) var signature: String?
@@ -43,9 +43,9 @@ struct Form {
 
   /// - Parameter isPlain: both are ASCII without escapes.
   private mutating func take(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>, isPlain: Bool) {
-    if value.isEmpty { return flags.append(String(decoding: name, as: UTF8.self)) }
+    if value.isEmpty { return flags.append(Self.decoded(name) ?? String(decoding: name, as: UTF8.self)) }
     if isPlain { return pairs.append((String(decoding: name, as: UTF8.self), String(decoding: value, as: UTF8.self))) }
-    guard let name = Self.decoded(name) else { return }
+    guard let name = Self.decoded(name) else { return flags.append(String(decoding: name, as: UTF8.self)) }
     if let value = Self.decoded(value) { pairs.append((name, value)) } else { malformed = malformed ?? name }
   }
 

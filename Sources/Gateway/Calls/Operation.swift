@@ -142,19 +142,22 @@ enum Operation: Int, CaseIterable, Sendable {
     func operation(_ method: String) -> Operation? { all.first { $0.method == method }?.operation }
   }
 
-  static let byPath: [String: Methods] = zip(routes, allCases).reduce(into: [:]) { paths, pair in
-    let parts = pair.0.request.split(separator: " ").map(String.init)
-    paths[parts[1], default: Methods()].all.append((parts[0], pair.1))
+  static let byPath: [String: Methods] = allCases.reduce(into: [:]) { paths, operation in
+    let parts = operation.request.split(separator: " ").map(String.init)
+    paths[parts[1], default: Methods()].all.append((parts[0], operation))
   }
   /// By name in the WebSocket API.
   static let byName = Dictionary(uniqueKeysWithValues: allCases.compactMap { one in one.route.name.map { ($0, one) } })
 
   var permission: Permission { Self.routes[rawValue].permission }
+  /// Method and path.
+  var request: String { Self.routes[rawValue].request }
+  var parameters: Set<String> { Self.routes[rawValue].parameters }
   var placesOrder: Bool { self == .placeOrder || self == .cancelReplace }
 
-  /// Refuses parameters that the operation does not take, so that none is silently ignored.
+  /// Refuses parameters that the operation does not take, before it has any effect.
   ///
-  /// A read of the trading API does ignore names that the API does not have at all: clients add them to bypass caches.
+  /// A read of the trading API only warns of names that the API lacks altogether: clients add them to bypass caches.
   /// Rialto's own operations refuse empty values too: an unset variable must not send money to a default account.
   /// - Throws: -1106 or -1105 with the name of the first such parameter.
   func check(_ parameters: Parameters) throws(APIError) {

@@ -1,32 +1,81 @@
 import RialtoClient
 
 /// Names and values as a client gave them, decoded; an empty value counts as missing.
-struct Parameters: Sendable {
+///
+/// It notes which of them are read, and the answer warns of all others. So no route can ignore one in silence, as long
+/// as it reads only what it uses. Belongs to the one task that answers the request.
+final class Parameters: @unchecked Sendable {
   /// Requests have few, and most of their names fit into a word: looking through them all is faster than a table.
-  private var pairs: [(String, String)] = []
+  private var pairs: [(name: String, value: String, isRead: Bool)] = []
   /// The names that came with an empty value.
   private(set) var emptyNames: [String] = []
-  /// As it was sent. A form has it apart from the other parameters.
-  var signature: String?
-
-  init() {}
+  /// What the route has assumed or left out.
+  private var remarks = Warnings()
 
   /// - Parameter pairs: where a name comes twice, the first counts.
-  init(_ pairs: [(String, String)]) { add(pairs) }
+  init(_ pairs: [(String, String)] = []) { add(pairs) }
 
-  mutating func add(_ more: [(String, String)]) {
-    guard more.contains(where: \.1.isEmpty) else {
-      // Shares the array.
-      if pairs.isEmpty { pairs = more } else { pairs += more }
-      return
+  /// The query counts before the body.
+  convenience init(query: Form, body: Form) {
+    self.init()
+    add(query)
+    add(body)
+  }
+
+  private func add(_ form: Form) {
+    let start = pairs.count
+    add(form.pairs)
+    // Before a second pair of that name, which is part of the signed text.
+    if let signature = form.signature { pairs.insert(("signature", signature, false), at: start) }
+    for name in form.flags where !name.isEmpty { emptyNames.append(name) }
+    if let name = form.malformed { warn(ignoring: name, because: "its value is not percent-encoded UTF-8") }
+  }
+
+  private func add(_ more: [(String, String)]) {
+    if more.isEmpty { return }
+    // With room for the signature.
+    pairs.reserveCapacity(pairs.count + more.count + 1)
+    for (name, value) in more {
+      if value.isEmpty { emptyNames.append(name) } else { pairs.append((name, value, false)) }
     }
-    for (name, value) in more { if value.isEmpty { emptyNames.append(name) } else { pairs.append((name, value)) } }
   }
 
   subscript(_ name: String) -> String? {
     let count = name.utf8.count
-    return pairs.firstIndex { $0.0.utf8.count == count && $0.0 == name }.map { pairs[$0].1 }
+    guard let place = pairs.firstIndex(where: { $0.name.utf8.count == count && $0.name == name }) else { return nil }
+    pairs[place].isRead = true
+    return pairs[place].value
   }
+
+  var signature: String? { self["signature"] }
+
+  /// Reads names that came without a value, and removes them from `emptyNames`.
+  func takeEmptyNames(where isMeant: (String) -> Bool) -> [String] {
+    defer { emptyNames.removeAll(where: isMeant) }
+    return emptyNames.filter(isMeant)
+  }
+
+  // MARK: Warnings
+
+  /// Adds a sentence to the answer's warnings.
+  func warn(_ text: String) { remarks.add(text) }
+  func warn(ignoring name: String, because reason: String) { remarks.add(ignoring: name, because: reason) }
+
+  /// - Parameter isRefused: a refusal may come before all parameters are read, so it does not name the unread ones.
+  func warnings(isRefused: Bool = false) -> Warnings {
+    var all = remarks
+    if isRefused { return all }
+    for (place, pair) in pairs.enumerated() where !pair.isRead && !all.isFull {
+      let isRepeat = pairs[..<place].contains { $0.isRead && $0.name == pair.name }
+      all.add(
+        ignoring: pair.name,
+        because: isRepeat ? "it was sent before, and the first value counts" : "this request does not use it")
+    }
+    for name in emptyNames { all.add(ignoring: name, because: "it has no value") }
+    return all
+  }
+
+  // MARK: Values
 
   /// - Throws: -1102 if it is missing.
   func text(_ name: String) throws(APIError) -> String {
@@ -66,7 +115,7 @@ struct Parameters: Sendable {
 
   /// - Throws: -1106 with the first name that is refused.
   func refuse(where isRefused: (String) -> Bool) throws(APIError) {
-    for (name, _) in pairs where isRefused(name) { throw .superfluous(name) }
+    for (name, _, _) in pairs where isRefused(name) { throw .superfluous(name) }
   }
 
   /// A value from a fixed set.
@@ -77,11 +126,12 @@ struct Parameters: Sendable {
     return value
   }
 
-  /// How many rows are wanted; more than `max` are taken as `max`.
+  /// How many rows are wanted; more than `max` are taken as `max`, with a warning.
   /// - Throws: -1130 for 0.
   func limit(default usual: Int = 500, max: Int = HistoryWindow.countMax) throws(APIError) -> Int {
     guard let limit = try integer("limit") else { return usual }
     guard limit > 0 else { throw .invalid("limit") }
+    if limit > max { warn("Parameter 'limit' was lowered to its maximum of \(max).") }
     return min(Int(limit), max)
   }
 

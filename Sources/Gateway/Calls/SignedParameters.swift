@@ -9,9 +9,7 @@ struct SignedParameters {
       (parameters, payload) = (Parameters(), [])
       return
     }
-    var parameters = Parameters(members.map { ($0.name, $0.value.content == .null ? "" : $0.value.text) })
-    parameters.signature = parameters["signature"]
-    self.parameters = parameters
+    parameters = Parameters(members.map { ($0.name, $0.value.content == .null ? "" : $0.value.text) })
     var payload: [UInt8] = []
     for member in members.sorted(by: { $0.name < $1.name }) where member.name != "signature" {
       if !payload.isEmpty { payload.append(UInt8(ascii: "&")) }

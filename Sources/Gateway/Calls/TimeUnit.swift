@@ -36,7 +36,9 @@ extension HTTPRequest {
   func timeUnit(ofSocket query: Parameters) throws(APIError) -> TimeUnit {
     guard query["responseFormat"]?.lowercased() ?? "json" == "json" else { throw .binaryEncoding }
     try query.refuseOthers(than: ["streams", "timeUnit", "returnRateLimits", "responseFormat"])
-    return query["timeUnit"] == nil ? try timeUnit() : try TimeUnit(query["timeUnit"], "timeUnit")
+    guard let text = query["timeUnit"] else { return try timeUnit() }
+    if self[TimeUnit.header] != nil { query.warn(ignoring: TimeUnit.header, because: "'timeUnit' counts") }
+    return try TimeUnit(text, "timeUnit")
   }
 }
 

@@ -29,6 +29,7 @@ extension Gateway {
       guard let operation else { throw operations == nil ? MissingFeature.refusal(of: request.path) : .otherMethod }
       unit = try request.timeUnit()
       let (key, parameters) = try caller(request, operation.permission)
+      parameters.forgiveEmptyValues(in: operation)
       serve(Call(operation: operation, parameters: parameters, account: key), of: request, unit, on: connection)
     } catch {
       finish(request, operation, with: .failure(error), unit, on: connection)
@@ -57,7 +58,7 @@ extension Gateway {
     case .success(let answer):
       response = HTTPResponse(200, answer.json.converted(to: unit))
       if let count = answer.orderCount { response["X-MBX-ORDER-COUNT-10S"] = String(count) }
-      response["X-MBX-USED-WEIGHT-1M"] = String(access.limits.requests(of: connection.address))
+      response.add(usedWeight: access.limits.requests(of: connection.address))
     case .failure(let error): response = refusal(error.converted(to: unit), to: connection.address)
     }
     send(response, to: request, isSigned: (operation?.permission ?? .anybody) != .anybody, on: connection)
@@ -67,6 +68,7 @@ extension Gateway {
     _ response: consuming HTTPResponse, to request: HTTPRequest, isSigned: Bool, on connection: HTTPConnection
   ) {
     origins.allow(request, isSigned: isSigned, &response)
+    response.add(warningsOf: request)
     if response.status == 405 { response["Allow"] = Self.methods(of: request.path) }
     connection.finish(response)
   }
@@ -91,17 +93,21 @@ extension Gateway {
   nonisolated func refusal(_ error: APIError, to address: ClientAddress) -> HTTPResponse {
     access.note(error, from: address)
     var response = HTTPResponse(error)
-    response["X-MBX-USED-WEIGHT-1M"] = "\(access.limits.requests(of: address))"
+    response.add(usedWeight: access.limits.requests(of: address))
     return response
   }
 
   /// Answers paths outside the trading API: Rialto's own routes, the page and the metrics.
   private func answerOutsideAPI(_ request: HTTPRequest, on connection: HTTPConnection) async {
+    if request[TimeUnit.header] != nil {
+      request.parameters.warn(ignoring: TimeUnit.header, because: "this route has only milliseconds")
+    }
     if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
     var response: HTTPResponse
     do throws(APIError) {
       if request.method == .OPTIONS { return connection.finish(try origins.preflight(request)) }
       response = try await respondOutsideAPI(request, from: connection.address)
+      response.add(usedWeight: access.limits.requests(of: connection.address))
     } catch {
       response = refusal(error, to: connection.address)
     }
@@ -133,20 +139,16 @@ extension Gateway {
   func caller(
     _ request: HTTPRequest, _ permission: Operation.Permission
   ) throws(APIError) -> (key: AccountKey?, parameters: Parameters) {
-    let (query, body) = (Form(request.query), Form(request.body))
-    var parameters = Parameters(query.pairs)
-    if request.method != .GET { parameters.add(body.pairs) }
+    let ((query, body), parameters) = (request.forms, request.parameters)
     var signer: AccountKey?
     if permission != .anybody {
       try origins.check(request, status: 401)
-      try access.checkProxy(isForOtherHost: request.isForOtherHost)
+      try access.checkDemoKeys(origins.demoKeyRefusal(of: request))
       // A browser's `EventSource` sends no headers.
       let name = request["X-MBX-APIKEY"] ?? (request.path.hasPrefix(Self.ownPrefix) ? parameters["apiKey"] : nil)
       let key = try access.key(name, for: permission.scopes)
       if permission != .key {
-        let signature = query.signature ?? body.signature
-        try access.keys.check(signature, of: query.signed + body.signed, by: key)
-        parameters.signature = signature
+        try access.keys.check(parameters.signature, of: query.signed + body.signed, by: key)
         try parameters.checkTime(now: NodeClock.machineMilliseconds)
       }
       signer = key

@@ -48,11 +48,10 @@ extension Gateway {
 
   /// Answers with a stream, or with why there is none.
   func openEvents(_ request: HTTPRequest, on connection: HTTPConnection) async {
-    let query = Form(request.query)
-    let names = query.flags + query.pairs.filter { $0.1 != "false" }.map(\.0)
+    let (wantsOrders, wantsCluster) = (request.parameters.isOn("orders"), request.parameters.isOn("cluster"))
     do throws(APIError) {
       try access.countRequest(of: connection.address)
-      let key = try caller(request, names.contains("orders") ? .read : .anybody).key
+      let key = try caller(request, wantsOrders ? .read : .anybody).key
       let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
       try listener?.checkRoomToListen()
       if let session { try trading.accounts.checkRoom(toFollow: session) }
@@ -61,6 +60,7 @@ extension Gateway {
       // nginx would hold events back until its buffer is full.
       response["X-Accel-Buffering"] = "no"
       origins.allow(request, isSigned: key != nil, &response)
+      response.add(warningsOf: request)
       guard request.head.method != .HEAD else { return connection.finish(response) }
       if let key {
         // It may have been removed while the node was asked.
@@ -68,7 +68,7 @@ extension Gateway {
         try access.attach(key, to: connection) { connection.stop() }
       }
       guard let channel = connection.beginStream(response) else { return access.detach(connection) }
-      let stream = EventStream(channel, wantsCluster: names.contains("cluster"))
+      let stream = EventStream(channel, wantsCluster: wantsCluster)
       session?.watch(stream)
       stream.whenClosed { [access] in
         access.detach(connection)
@@ -76,7 +76,7 @@ extension Gateway {
       }
       await cluster.add(stream)
     } catch {
-      send(refusal(error, to: connection.address), to: request, isSigned: names.contains("orders"), on: connection)
+      send(refusal(error, to: connection.address), to: request, isSigned: wantsOrders, on: connection)
     }
   }
 
@@ -85,7 +85,7 @@ extension Gateway {
   private func perform(_ name: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
     guard let demo = configuration.demo, access.keys.takesDemoKeys else { throw .unknownPath }
     try origins.check(request, status: 403)
-    try access.checkProxy(isForOtherHost: request.isForOtherHost)
+    try access.checkDemoKeys(origins.demoKeyRefusal(of: request))
     let parameters = try caller(request, .anybody).parameters
     let action: DemoAction =
       switch name {
@@ -98,5 +98,15 @@ extension Gateway {
       default: throw .unknownPath
       }
     return try await cluster.perform(action, in: demo)
+  }
+}
+
+extension Parameters {
+  /// A switch that needs no value, as in `?orders`.
+  fileprivate func isOn(_ name: String) -> Bool {
+    guard takeEmptyNames(where: { $0 == name }).isEmpty else { return true }
+    guard let text = self[name]?.lowercased(), text != "false", text != "0" else { return false }
+    if text != "true", text != "1" { warn("Parameter '\(name)' was taken as true. Send true or false.") }
+    return true
   }
 }

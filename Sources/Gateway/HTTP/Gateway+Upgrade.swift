@@ -13,7 +13,7 @@ extension Gateway {
   /// - Throws: what the client is told before the connection closes.
   func upgrade(_ request: HTTPRequest, on connection: HTTPConnection) throws(APIError) {
     let parts = request.path.split(separator: "/").map(String.init)
-    let query = Parameters(Form(request.query).pairs)
+    let query = request.parameters
     let session: any SocketSession
     var accounts: [AccountID] = []
     try access.countRequest(of: connection.address)
@@ -22,25 +22,32 @@ extension Gateway {
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
+      guard names.count == parts.count - 1, request.forms.query.malformed != "streams" else {
+        throw .invalid("streams")
+      }
       names += (query["streams"] ?? "").split(separator: "/").map(String.init)
       // The plus sign of a time zone arrives as a space, unless the client has escaped it.
       names = names.map { $0.replacing(" ", with: "+") }
       if let name = names.first(where: Stream.isImpossible) { throw .noStream(name) }
-      guard names.count <= StreamSession.streamsMax else { throw .invalid("streams") }
+      guard names.count <= StreamSession.streamsMax else {
+        throw .invalid("streams", above: StreamSession.streamsMax, "streams")
+      }
+      if let text = StreamSession.warning(of: names, catalog) { query.warn(text) }
       accounts = names.compactMap { access.listenKeys.owner(of: $0)?.account }
       session = StreamSession(connection.address, names, isCombined: parts[0] == "stream")
     case "ws-api" where parts == ["ws-api", "v3"]:
       try origins.check(request, status: 403)
       session = CallSession(
         connection.address, returnsLimits: try query.flag("returnRateLimits") ?? true,
-        isForOtherHost: request.isForOtherHost)
+        demoKeyRefusal: origins.demoKeyRefusal(of: request))
     default: throw .unknownPath
     }
     let answer = Self.answer(to: try Self.handshakeKey(of: request))
     let unit = try request.timeUnit(ofSocket: query)
+    let warnings = query.warnings()
     let wakesMarket = session is StreamSession && marketData.assumeIsolated { $0.isResting }
     guard wakesMarket || !accounts.isEmpty else {
-      return connection.upgrade(to: session, unit, answer: answer)
+      return connection.upgrade(to: session, unit, answer: answer, warnings)
     }
     // The client expects every event from the answer on, so the gateway must follow market and accounts first.
     connection.holdForUpgrade()
@@ -48,7 +55,7 @@ extension Gateway {
       if wakesMarket { try? await marketData.synchronizeBooks() }
       // After a failure the socket tries again, and closes with the reason.
       for account in accounts { if (try? await trading.sessionForFollower(account)) == nil { break } }
-      connection.upgrade(to: session, unit, answer: answer)
+      connection.upgrade(to: session, unit, answer: answer, warnings)
     }
   }
 

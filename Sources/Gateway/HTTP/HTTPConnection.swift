@@ -226,10 +226,11 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
 
   /// Ends HTTP here: what comes next are frames, those included that the decoder holds already.
   /// - Precondition: the request that was given to the gateway last asked for it.
-  func upgrade(to session: any SocketSession, _ timeUnit: TimeUnit, answer: String) {
+  func upgrade(to session: any SocketSession, _ timeUnit: TimeUnit, answer: String, _ warnings: Warnings) {
     guard let context else { return }
     if exchange(&awaitsUpgrade, with: false), isInputClosed || listener.isClosing { return context.close(promise: nil) }
-    let headers = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: \(answer)"
+    var headers = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: \(answer)"
+    if let text = warnings.header { headers += "\r\nX-Rialto-Warning: \(text)" }
     write(ByteBuffer(string: "HTTP/1.1 101 Switching Protocols\r\n\(headers)\r\n\r\n"))
     let (channel, pipeline) = (context.channel, context.pipeline.syncOperations)
     let socket = WebSocket(gateway, session, timeUnit)

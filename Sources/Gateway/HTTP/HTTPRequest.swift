@@ -9,6 +9,9 @@ final class HTTPRequest: @unchecked Sendable {
   /// Still percent-encoded.
   let path: String
   let query: [UInt8]
+  /// Read these only once the body is whole.
+  private(set) lazy var forms = (query: Form(query), body: Form(body))
+  private(set) lazy var parameters = Parameters(query: forms.query, body: forms.body)
   /// A bit for the length of each header's name, modulo 64. Most headers that the gateway looks for are missing.
   private let nameLengths: UInt64
 
@@ -94,6 +97,18 @@ struct HTTPResponse: Sendable {
       if headers.isEmpty { headers.reserveCapacity(Self.headerBytes) }
       headers.append(atMost: header.utf8CodeUnitCount + newValue.utf8.count + 4) { $0.write(header: header, newValue) }
     }
+  }
+
+  /// Binance sends the count under both names, and libraries read either.
+  mutating func add(usedWeight: Int) {
+    let text = String(usedWeight)
+    self["X-MBX-USED-WEIGHT"] = text
+    self["X-MBX-USED-WEIGHT-1M"] = text
+  }
+
+  /// Call it after the route has read the parameters that it uses.
+  mutating func add(warningsOf request: HTTPRequest) {
+    if let text = request.parameters.warnings(isRefused: status >= 400).header { self["X-Rialto-Warning"] = text }
   }
 
   /// As HTTP/1.1 writes it.

@@ -4,10 +4,13 @@ import RialtoClient
 
 /// Which web pages may read and sign.
 struct OriginPolicy {
-  private static let exposedHeaders = "Retry-After, Date, X-MBX-USED-WEIGHT-1M, X-MBX-ORDER-COUNT-10S"
+  private static let exposedHeaders =
+    "Retry-After, Date, X-MBX-USED-WEIGHT, X-MBX-USED-WEIGHT-1M, X-MBX-ORDER-COUNT-10S, X-Rialto-Warning"
 
   /// Pages of other origins that may sign requests.
   let trusted: [String]
+  /// As the operator has named it.
+  let listenHost: String
   let access: Access
 
   /// Any page may read what is public; only trusted ones may read the answer to what they signed.
@@ -49,6 +52,33 @@ struct OriginPolicy {
     throw APIError(status, APIError.permission.code, Self.advice(for: origin))
   }
 
+  /// Why a request may not use demo keys; nil if it may.
+  ///
+  /// A site can point its name at this machine. Its page then sends a `GET` without `Origin`, and only `Host` tells.
+  func demoKeyRefusal(of request: HTTPRequest) -> APIError? {
+    func refusal(_ reason: String) -> APIError {
+      APIError(401, APIError.permission.code, "Demo keys work on this machine only, and \(reason).")
+    }
+    if request.isForOtherHost {
+      return refusal("a proxy has forwarded this request for another one. Start the gateway with --keys")
+    }
+    guard let site = request["Host"].flatMap(Self.site), site != Self.site(listenHost),
+      !trusted.contains(where: { Self.site(String($0.split(separator: "/").last ?? "")) == site })
+    else { return nil }
+    return refusal(
+      "the Host header names the site \(site.clipped(utf8Max: 300)). Use localhost, or start the gateway with --keys, "
+        + "or with --http-origin and that site's origin")
+  }
+
+  /// The name in `host:port`, if a stranger could own it. Nobody can register an IP address, a name without a dot, or
+  /// a name in a private top-level domain.
+  private static func site(_ host: String) -> String? {
+    let name = host.utf8.prefix { $0 != UInt8(ascii: ":") }
+    guard name.contains(where: { $0 > UInt8(ascii: "9") }), name.contains(UInt8(ascii: ".")) else { return nil }
+    let labels = String(decoding: name, as: UTF8.self).lowercased().split(separator: ".")
+    return ["localhost", "localdomain", "internal"].contains(labels.last) ? nil : labels.joined(separator: ".")
+  }
+
   private static func advice(for origin: String) -> String {
     "A page of the origin \(origin.clipped(utf8Max: 300)) may not sign requests. Start the gateway with --http-origin "
       + "and that origin, or make the proxy forward the Host header."
@@ -78,7 +108,7 @@ struct OriginPolicy {
 
 extension HTTPRequest {
   /// Whether a proxy says that it passes the request on for a client that is not on this machine, or that it hides.
-  var isForOtherHost: Bool {
+  fileprivate var isForOtherHost: Bool {
     var clients: [String] = []
     guard mayHave("Forwarded") || mayHave("X-Forwarded-For") || mayHave("X-Real-IP") else { return false }
     for (name, value) in head.headers where name.utf8.count >= "Forwarded".utf8.count {

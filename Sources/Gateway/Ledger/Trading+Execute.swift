@@ -6,7 +6,7 @@ extension Trading {
   func cancelAfter(_ call: Call) async throws(APIError) -> JSON {
     guard let timeout = try call.parameters.integer("timeout") else { throw .missing("timeout") }
     guard timeout <= Limits.cancelAfterMillisecondsMax else {
-      throw .invalid("timeout", because: "It is above the limit of \(Limits.cancelAfterMillisecondsMax) ms.")
+      throw .invalid("timeout", above: Limits.cancelAfterMillisecondsMax, "ms")
     }
     let account = try call.signer()
     try access.refuseReplay(call.parameters, of: account)

@@ -48,6 +48,9 @@ extension Instrument {
     self.init(symbol: symbol, tick: tick, lot: try Decimal.increment(try parameters.text("lot"), "lot"))
     guard try parameters.flag("funded") == true else {
       try parameters.refuse(where: ["base", "quote", "makerFee", "takerFee", "minNotional"].contains)
+      if parameters["funded"] == nil {
+        parameters.warn("Parameter 'funded' was not sent, so the instrument's orders need and move no money.")
+      }
       return
     }
     let pair = symbol.assetNames

@@ -6,13 +6,19 @@ import RialtoClient
 extension Trading {
   func transfer(_ call: Call) async throws(APIError) -> JSON {
     let transfer = try Transfer(call)
+    call.warnOfDefaultAccount()
     let outcome = try await execute(as: try call.signer()) { (client) throws(ClientError) in
       try await client.transfer(transfer)
+    }
+    if transfer.kind == .deposit, outcome.rejectCause == nil, let text = await warning(depositing: transfer.asset) {
+      call.parameters.warn(text)
     }
     let json = outcome.record.map { record in
       JSON.object { json in
         record.write(to: &json)
         json["repeated"] = outcome.isRepeat
+        // People move money with curl, which shows no headers.
+        call.parameters.warnings().write(to: &json)
       }
     }
     guard let rejection = outcome.rejectCause else { return json ?? .raw("{}") }
@@ -21,11 +27,19 @@ extension Trading {
     throw error
   }
 
+  private func warning(depositing asset: Asset) async -> String? {
+    if let known = catalog.finalListings, known.warning(depositing: asset) == nil { return nil }
+    // Its instrument may have been defined a moment ago.
+    let listings = (try? await marketData.client?.listings(level: .tentative)) ?? catalog.finalListings
+    return listings?.warning(depositing: asset).map { "The deposit is booked, but \($0)." }
+  }
+
   /// One transfer by its id, or a page of an account's history.
   func transfers(_ call: Call) async throws(APIError) -> JSON {
     let (signer, account, parameters) = (try call.signer(), try call.subject(), call.parameters)
     guard parameters["id"] == nil else { return try await transfer(named: call, of: account) }
     try parameters.refuse { $0 == "type" }
+    call.warnOfDefaultAccount()
     let before = try parameters.integer("before")
     let count = try parameters.limit(default: 100, max: TransferPage.countMax)
     let page = try await ask(signer) { (client) throws(ClientError) in
@@ -40,10 +54,17 @@ extension Trading {
   private func transfer(named call: Call, of account: AccountID) async throws(APIError) -> JSON {
     try call.parameters.refuse { $0 == "before" || $0 == "limit" }
     let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
+    if type == .payment { call.warnOfDefaultAccount() }
     let record = try await ask(try call.signer()) { (client) throws(ClientError) in
       try await client.transfer(id: id, owner: type == .payment ? account : nil)
     }
     guard let record, call.isAdmin || record.transfer.account == account else { throw .unknownTransfer }
+    // Deposits and withdrawals of all accounts share their ids.
+    let (found, owner) = (TransferType(record.transfer.kind), record.transfer.account)
+    if found != type { call.parameters.warn(ignoring: "type", because: "the id belongs to a \(found.rawValue)") }
+    if owner != account, call.parameters["account"] != nil {
+      call.parameters.warn(ignoring: "account", because: "the id belongs to a transfer of account \(owner)")
+    }
     return JSON.object { record.write(to: &$0) }
   }
 
@@ -99,6 +120,12 @@ extension Transfer {
 
 extension Call {
   var isAdmin: Bool { account?.scopes.contains(.admin) == true }
+
+  /// Only an admin could have meant another account.
+  fileprivate func warnOfDefaultAccount() {
+    guard isAdmin, let own = account?.account, parameters["account"] == nil else { return }
+    parameters.warn("Parameter 'account' was not sent, so the key's own account \(own) was assumed.")
+  }
 
   /// The account that the parameter `account` names, or else the signer's.
   /// - Throws: -2015 if it is another one, and the key is no admin's.

@@ -8,18 +8,49 @@ extension MarketData {
     let grid = CandleGrid(interval, zoneMinutes: try call.parameters.zoneMinutes())
     let window = try call.parameters.window()
     try await synchronizeBooks()
+    let (now, history) = (catalog.milliseconds, SymbolHistory(asked, catalog.markets, for: call))
+    // Even a full page may share its first candle with an earlier listing.
+    let pages = try await history.pages(isEnough: { (_: [Candle]) in false }) { (market) throws(APIError) in
+      try await self.candles(of: market, grid, window, now: now)
+    }
+    // A listing repeats its last price for ever, so each one replaces the candles of those before it.
+    var rows: [(market: Market, candle: Candle)] = []
+    for (market, page) in try await oldestFirst(pages.filter { !$0.page.isEmpty }) {
+      if let shared = rows.first(where: { $0.candle.period >= page[0].period && $0.candle.count > 0 }) {
+        call.parameters.warn(
+          "\(asked.name) was defined again; the candle that opens at \(grid.opening(of: shared.candle.period)) lacks "
+            + "the earlier listing's trades.")
+      }
+      rows = rows.filter { $0.candle.period < page[0].period } + page.map { (market, $0) }
+    }
+    return JSON.array { json in
+      for (market, candle) in rows.prefix(window.count) { json.list { market.write(candle, grid, to: &$0) } }
+    }
+  }
+
+  /// Sorts listings by their first trades. Their dots do not tell which came first.
+  private func oldestFirst(
+    _ pages: [(market: Market, page: [Candle])]
+  ) async throws(APIError) -> [(market: Market, page: [Candle])] {
+    guard pages.count > 1 else { return pages }
+    var starts: [Dot: UInt64] = [:]
+    for (market, _) in pages where market.status == .delisted { starts[market.dot] = try await firstTrade(of: market) }
+    return pages.sorted { starts[$0.market.dot, default: .max] < starts[$1.market.dot, default: .max] }
+  }
+
+  private func candles(
+    of asked: Market, _ grid: CandleGrid, _ window: HistoryWindow, now: UInt64
+  ) async throws(APIError) -> [Candle] {
     // Bounds are those of opening times.
-    let now = catalog.milliseconds
     var last = grid.period(of: min(now, window.until))
     var first = last - min(last, UInt64(window.count) - 1)
     if window.since > 0 {
-      guard let begin = try await firstTrade(of: asked) else { return .array { _ in } }
+      guard let begin = try await firstTrade(of: asked) else { return [] }
       first = max(grid.firstPeriod(from: window.since), grid.period(of: begin))
       last = min(last, first + UInt64(window.count) - 1)
     }
-    guard first <= last else { return .array { _ in } }
-    let candles = try await candles(of: asked, grid, first...last, now: now)
-    return JSON.array { json in for candle in candles { json.list { asked.write(candle, grid, to: &$0) } } }
+    guard first <= last else { return [] }
+    return try await candles(of: asked, grid, first...last, now: now)
   }
 
   /// When an instrument was first traded, in milliseconds; nil if it has not been, and 0 if the node lacks that trade.

@@ -74,6 +74,8 @@ struct Markets: Sendable {
   private var byName: [String: Int] = [:]
   private var byDot: [Dot: Int] = [:]
   private var bySymbol: [Symbol: Int] = [:]
+  /// Of all that have had a symbol.
+  private var places: [Symbol: [Int]] = [:]
 
   init() {}
 
@@ -90,6 +92,7 @@ struct Markets: Sendable {
       for key in freeNames { byName[key] = place }
       if self[instrument.symbol]?.status ?? .delisted == .delisted { bySymbol[instrument.symbol] = place }
       byDot[listing.dot] = place
+      places[instrument.symbol, default: []].append(place)
       // A symbol that is no pair is quoted in ISO 4217's code for no currency.
       includingDelisted.append(
         Market(
@@ -113,9 +116,9 @@ struct Markets: Sendable {
   /// As streams call it: in lower case.
   func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
 
-  /// Whether another instrument has had its symbol.
-  func hasNamesake(_ market: Market) -> Bool {
-    includingDelisted.contains { $0.dot != market.dot && $0.instrument.symbol == market.instrument.symbol }
+  /// The other instruments that have had its symbol.
+  func namesakes(of market: Market) -> [Market] {
+    places[market.instrument.symbol, default: []].map { includingDelisted[$0] }.filter { $0.dot != market.dot }
   }
 
   /// The order's own instrument if that has had the symbol of `market`; else `market`.

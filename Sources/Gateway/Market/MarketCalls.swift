@@ -86,6 +86,13 @@ extension MarketData {
     }
   }
 
+  /// The first price that a taker meets; 0 if there is none.
+  func bestTicks(of market: Market, for taker: Side) async throws(APIError) -> Int64 {
+    try await synchronizeBooks()
+    let book = book(of: market)
+    return (taker == .buy ? book.asks : book.bids).best?.priceTicks ?? 0
+  }
+
   func depth(_ call: Call) async throws(APIError) -> JSON {
     let asked = try await market(call)
     guard try call.parameters.symbolStatus() ?? asked.status == asked.status else { throw .otherStatus }

@@ -71,7 +71,7 @@ struct Ticker {
 
 /// The average price of an instrument's last minutes, weighted by volume, in JSON.
 struct AveragePrice {
-  private static let minutes: UInt64 = 5
+  static let minutes: UInt64 = 5
 
   private let market: Market
   private let price: String

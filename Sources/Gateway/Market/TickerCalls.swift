@@ -24,6 +24,7 @@ extension MarketData {
       if let head = span.minutesBeyondMemory(now: now) {
         summary.total = try await total(of: one, minutes: head, before: summary.total, until: deadline)
       }
+      await warnOfEarlierTrades(of: one, since: span.opening(now: now), call)
       let ticker = Ticker(one, span, summary, book(of: one), now)
       tickers.append(ticker.json(isMini: isMini))
     }
@@ -51,6 +52,7 @@ extension MarketData {
       AveragePrice.total(in: &$0, now: now)
     }
     let last = try await trades(of: asked, HistoryWindow(count: 1)).last
+    await warnOfEarlierTrades(of: asked, since: last == nil ? 0 : now - AveragePrice.minutes * 60_000, call)
     return AveragePrice(asked, total, last: last).json
   }
 
@@ -60,6 +62,7 @@ extension MarketData {
     var tickers: [JSON] = []
     for one in asked {
       let last = try await trades(of: one, HistoryWindow(count: 1)).last
+      if last == nil { await warnOfEarlierTrades(of: one, since: 0, call) }
       tickers.append(
         JSON.object {
           $0["symbol"] = one.name

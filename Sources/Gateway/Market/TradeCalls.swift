@@ -10,8 +10,10 @@ extension MarketData {
     let asked = try await market(call)
     let window = try call.parameters.window(first: "fromId")
     try await synchronizeBooks()
-    let trades = try await trades(of: asked, HistoryWindow(first: window.first, count: window.count))
-    return JSON.array { json in for trade in trades { json.element { asked.write(trade, to: &$0) } } }
+    let rows = try await SymbolHistory(asked, catalog.markets, for: call).rows(window, by: \StoredFill.number) {
+      (market) throws(APIError) in try await self.trades(of: market, window)
+    }
+    return JSON.array { json in for (market, trade) in rows { json.element { market.write(trade, to: &$0) } } }
   }
 
   func aggregateTrades(_ call: Call) async throws(APIError) -> JSON {
@@ -19,9 +21,11 @@ extension MarketData {
     let window = try call.parameters.window(first: "fromId")
     if window.first > 0, window.since > 0 { throw .exclusive("fromId", "startTime") }
     try await synchronizeBooks()
-    let rows =
-      window.isFromEnd ? try await newestRows(of: asked, window) : try await rows(of: asked, from: window)
-    return JSON.array { json in for row in rows { json.element { asked.write(row, to: &$0) } } }
+    let rows = try await SymbolHistory(asked, catalog.markets, for: call).rows(window, by: \AggregateTrade.first) {
+      (market) throws(APIError) in
+      window.isFromEnd ? try await self.newestRows(of: market, window) : try await self.rows(of: market, from: window)
+    }
+    return JSON.array { json in for (market, row) in rows { json.element { market.write(row, to: &$0) } } }
   }
 
   private func newestRows(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [AggregateTrade] {
@@ -105,7 +109,9 @@ extension APIError {
     switch error {
     case .requestRefused(let refusal) where refusal.code == .timedOut: self = .timeout
     // The text says what history the node lacks.
-    case .requestRefused(let refusal): self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")
+    case .requestRefused(let refusal):
+      self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")
+      isBeforeHistory = refusal.code == .notFound
     case .timedOut: self = .timeout
     default: self = .unavailable("\(error)")
     }

@@ -139,6 +139,8 @@ private final class ProbeConnection: ChannelInboundHandler {
       isAnswering = true
       let channel = context.channel
       server.answer(request) { response in
+        var response = response
+        response.add(warningsOf: request)
         let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
         let buffer = response.bytes(request: request.head, date: date, isLast: true)
         channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }

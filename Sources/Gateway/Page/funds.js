@@ -104,6 +104,7 @@ async function sendTransfer() {
   if (record) transferForm.id.value = randomId();
   if (!failure) transferForm.amount.value = "";
   if (isUnknown) noteTransfer(unknownOutcome, "warn");
+  else if (!failure && record.warnings) noteTransfer([tellTransfer(record), ...record.warnings].join(" "), "warn");
   else noteTransfer(record ? tellTransfer(record, failure) : explainTransfer(failure), failure ? "bad" : "good");
   loadTransfers();
 }

@@ -10,7 +10,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   private let address: ClientAddress
   private let returnsLimits: Bool
-  private let isForOtherHost: Bool
+  private let demoKeyRefusal: APIError?
   private var socket: WebSocket?
   private var connectedSince: UInt64 = 0
   private var logon: (key: AccountKey, since: UInt64)?
@@ -26,9 +26,9 @@ final class CallSession: SocketSession, @unchecked Sendable {
     var ended: [Int] = []
   }
 
-  init(_ address: ClientAddress, returnsLimits: Bool, isForOtherHost: Bool) {
+  init(_ address: ClientAddress, returnsLimits: Bool, demoKeyRefusal: APIError?) {
     self.address = address
-    self.isForOtherHost = isForOtherHost
+    self.demoKeyRefusal = demoKeyRefusal
     self.returnsLimits = returnsLimits
   }
 
@@ -60,8 +60,8 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private func answer(_ request: JSONValue, _ gateway: isolated Gateway) async {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
+    let signed = SignedParameters(request["params"])
     do throws(APIError) {
-      let signed = SignedParameters(request["params"])
       showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
       try gateway.access.countRequest(of: address)
       _ = try signed.parameters.flag("returnRateLimits")
@@ -77,9 +77,11 @@ final class CallSession: SocketSession, @unchecked Sendable {
       gateway.access.note(error, from: address)
       (status, result) = (error.status, error.withRetryTime(now: gateway.catalog.milliseconds).json)
     }
+    var warnings = signed.parameters.warnings(isRefused: status >= 400)
+    warnings.add(strayMembersOf: request)
     answer(
       request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
-      limits: showsLimits ? gateway.access.limits.json(of: outcome.trader, address) : nil)
+      limits: showsLimits ? gateway.access.limits.json(of: outcome.trader, address) : nil, warnings)
     for id in outcome.ended {
       socket?.send(Self.wrap(.event("eventStreamTerminated", at: gateway.catalog.milliseconds), of: id))
     }
@@ -87,13 +89,14 @@ final class CallSession: SocketSession, @unchecked Sendable {
     if inFlight == Self.inFlightMax - 1 { socket?.isBusy = false }
   }
 
-  private func answer(_ id: JSON, _ status: Int, _ result: JSON, limits: JSON?) {
+  private func answer(_ id: JSON, _ status: Int, _ result: JSON, limits: JSON?, _ warnings: Warnings = Warnings()) {
     socket?.send(
       JSON.object {
         $0.member("id", id)
         $0["status"] = status
         $0.member(status < 400 ? "result" : "error", result)
         if let limits { $0.member("rateLimits", limits) }
+        warnings.write(to: &$0)
       })
   }
 
@@ -140,7 +143,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     _ signed: SignedParameters, for scopes: AccountKey.Scopes, _ gateway: isolated Gateway
   ) throws(APIError) -> AccountKey {
     let (name, signature) = (signed.parameters["apiKey"], signed.parameters.signature)
-    try gateway.access.checkProxy(isForOtherHost: isForOtherHost)
+    try gateway.access.checkDemoKeys(demoKeyRefusal)
     if let logon, !gateway.access.keys.isValid(logon.key) { throw .permission }
     let key = try gateway.access.key(name ?? logon?.key.key, for: scopes)
     if signature != nil || key.key != logon?.key.key {

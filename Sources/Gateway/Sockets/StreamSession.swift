@@ -143,9 +143,11 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       let parameters: [JSONValue] = if case .array(let elements)? = request["params"]?.content { elements } else { [] }
       var result = JSON.raw("null")
       var names: [String] = []
+      var warnings = Warnings()
+      warnings.add(strayMembersOf: request)
       switch request["method"]?.text {
       case "SUBSCRIBE":
-        names = try Self.names(parameters)
+        names = try Self.names(in: request, gateway.catalog, &warnings)
         if let name = names.first(where: Stream.isImpossible) { throw ControlError("no such stream: \(name)") }
         if let name = names.first(where: { Self.isWord($0) && gateway.access.listenKeys.owner(of: $0) == nil }) {
           throw ControlError("no such stream or listen key: \(name)")
@@ -153,8 +155,11 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
         guard streams.count + accounts.count + unknown.count + names.count <= Self.streamsMax else {
           throw ControlError("more than \(Self.streamsMax) streams")
         }
-      case "UNSUBSCRIBE": unfollow(try Self.names(parameters), gateway)
+      case "UNSUBSCRIBE": unfollow(try Self.names(in: request, gateway.catalog, &warnings), gateway)
       case "LIST_SUBSCRIPTIONS":
+        if let given = request["params"]?.content, given != .null, given != .array([]) {
+          warnings.add(ignoring: "params", because: "this request does not use it")
+        }
         let names = streams.values.sorted { $0.place < $1.place }.map(\.name)
         result = JSON.array { for name in names { $0.element(name) } }
       case "SET_PROPERTY":
@@ -172,14 +177,14 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       guard !names.contains(where: Self.isWord) else {
         // The client expects every report from the reply on.
         follow(names, gateway)
-        Task { [beginning, id] in
+        Task { [beginning, id, warnings] in
           await beginning?.value
           gateway.assertIsolated()
-          reply("result", .raw("null"), id: id)
+          reply("result", .raw("null"), id: id, warnings)
         }
         return
       }
-      reply("result", result, id: id)
+      reply("result", result, id: id, warnings)
       // Clients discard events that arrive before this reply.
       follow(names, gateway)
     } catch {
@@ -187,11 +192,12 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     }
   }
 
-  private func reply(_ name: StaticString, _ value: JSON, id: JSON) {
+  private func reply(_ name: StaticString, _ value: JSON, id: JSON, _ warnings: Warnings = Warnings()) {
     socket?.send(
       JSON.object {
         $0.member(name, value)
         $0.member("id", id)
+        warnings.write(to: &$0)
       })
   }
 
@@ -216,12 +222,27 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     }
   }
 
-  private static func names(_ parameters: [JSONValue]) throws(ControlError) -> [String] {
+  /// Names the streams of the market that do not exist now; nil if there is none, or the gateway cannot tell yet.
+  static func warning(of names: [String], _ catalog: MarketCatalog) -> String? {
+    let absent = names.filter { !isWord($0) && Stream($0, catalog.markets) == nil }
+    if absent.isEmpty || catalog.markets.includingDelisted.isEmpty { return nil }
+    return "No instrument has these streams now: \(absent.joined(separator: ", "))."
+  }
+
+  private static func names(
+    in request: JSONValue, _ catalog: MarketCatalog, _ warnings: inout Warnings
+  ) throws(ControlError) -> [String] {
+    guard let given = request["params"]?.content, given != .null else {
+      warnings.add("The message has no 'params', so it changes nothing.")
+      return []
+    }
+    guard case .array(let parameters) = given else { throw ControlError("params must be a list of streams") }
     var names: [String] = []
     for parameter in parameters {
       guard case .string(let name) = parameter.content else { throw ControlError("params must be a list of streams") }
       names.append(name)
     }
+    if let text = warning(of: names, catalog) { warnings.add(text) }
     return names
   }
 }
