@@ -125,6 +125,8 @@ public actor Gateway {
   /// Answers a call, whichever way it came.
   func answer(_ call: Call) async throws(APIError) -> Answer {
     try access.check(call)
+    let holder = try access.begin(call)
+    defer { access.end(holder) }
     return switch call.operation {
     case .ping: Answer(.raw("{}"))
     case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })

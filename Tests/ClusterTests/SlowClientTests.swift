@@ -89,7 +89,6 @@ import Wire
 
   @Test func aStalledClientIsToldWhy() async throws {
     try await withDeepBook { process, source, _ in
-      // All at once, so that the node is past its limit before it has sent anything to speak of.
       var writer = ByteWriter()
       for number in 1...2_000 as ClosedRange<UInt64> {
         ClientRequest.query(request: number, .book(TestCluster.symbol, depth: Self.levels, .tentative)).write(
@@ -99,7 +98,9 @@ import Wire
       // this was not fast enough.
       let reason = try await eventually("a goodbye") { () -> String? in
         let raw = try await process.rawClient()
+        let before = process.errors.ranges(of: "slow client dropped").count
         raw.send(writer.bytes)
+        try await eventually("it is dropped") { process.errors.ranges(of: "slow client dropped").count > before }
         guard case .goodbye(let reason) = try await raw.end() else { return nil }
         return reason
       }

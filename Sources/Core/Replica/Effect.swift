@@ -86,6 +86,9 @@ public struct Submission: Sendable {
   public var wantsReports: Bool
   /// Without reports: report what the book has rejected for good.
   public var wantsRejections: Bool
+  /// A `TailReserve` lets it exceed the limit of tentative entries.
+  package var usesReserve = false
+
   package init(
     session: SessionID, firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand], wantsReports: Bool,
     wantsRejections: Bool = false

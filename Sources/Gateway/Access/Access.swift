@@ -5,6 +5,10 @@ import RialtoClient
 
 /// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
 final class Access: @unchecked Sendable {
+  /// Calls that are not answered yet, and an account's share of them.
+  private static let callsMax = 65_536
+  private static let callsShare = CallSession.inFlightMax
+
   private let configuration: GatewayConfiguration
   private let upstream: Upstream
   private var logger: Logger { configuration.logger }
@@ -17,6 +21,7 @@ final class Access: @unchecked Sendable {
   private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
   private var socketCounts: [AccountID: Int] = [:]
 
+  private var calls = SharedLimit<CommandHolder>(callsMax, share: callsShare)
   private(set) var limits: RateLimits
   private(set) var accountLimits: [AccountID: AccountLimits]
   /// Set near the memory limit. The gateway then takes no new sockets and orders, so that the kernel does not kill it.
@@ -144,6 +149,33 @@ final class Access: @unchecked Sendable {
   }
 
   func countRequest(of address: ClientAddress) throws(APIError) { try limits.countRequest(of: address) }
+  func noteRequest(of account: AccountID) { limits.noteRequest(of: account) }
+
+  /// Customers behind a proxy share an address. So at its limit, a signed request still passes within its account's
+  /// share. The caller then counts it with `noteRequest`.
+  /// - Parameter signer: authenticates the request. It is called only at the limit.
+  func countRequest(
+    of address: ClientAddress, _ operation: @autoclosure () -> Operation?, signer: (Operation) -> AccountKey?
+  ) throws(APIError) {
+    do throws(APIError) {
+      try countRequest(of: address)
+    } catch {
+      guard let operation = operation(), operation.permission != .anybody, let key = signer(operation),
+        limits.isWithinShare(key.account, cancels: operation.cancels)
+      else { throw error }
+    }
+  }
+
+  /// Counts a call as unanswered, until `end`. New orders have a limit of their own in their account's session.
+  func begin(_ call: Call) throws(APIError) -> CommandHolder? {
+    if call.operation == .placeOrder { return nil }
+    let holder = CommandHolder(call.account?.account, cancels: call.operation.cancels)
+    guard calls.take(for: holder) else { throw .crowded }
+    return holder
+  }
+
+  func end(_ holder: CommandHolder?) { if let holder { calls.release(holder) } }
+
   func countOrder(of account: AccountID) throws(APIError) -> Int { try limits.countOrder(of: account) }
 
   /// Inside a node, the node decides about orders: it knows whether its book has room.
@@ -184,6 +216,10 @@ final class Access: @unchecked Sendable {
   }
 }
 
+extension Operation {
+  fileprivate var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders }
+}
+
 extension SocketAddress {
   var isLoopback: Bool {
     switch self {
@@ -201,5 +237,6 @@ extension APIError {
     withoutTLS.code: "tls", -1003: "address_limit", -1015: "account_limit",
   ]
 
+  static let crowded = unavailable("Too many requests are unanswered; wait for their answers.")
   static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
 }

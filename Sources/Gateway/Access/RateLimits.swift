@@ -4,7 +4,11 @@ import RialtoClient
 
 /// Counts requests and orders against their limits.
 struct RateLimits {
+  /// At the limit of its address, an account may still use one of so many parts of that limit.
+  private static let shareParts = 10
+
   private var requests: WindowCounter<ClientAddress>
+  private var signed = WindowCounter<AccountID>(seconds: 60, limit: .max)
   private var orders: WindowCounter<AccountID>
 
   init(_ configuration: GatewayConfiguration) {
@@ -20,6 +24,13 @@ struct RateLimits {
     guard requests.count(address) != nil else {
       throw .tooManyRequests(limit: requests.limit, retryAfter: requests.secondsLeft)
     }
+  }
+
+  mutating func noteRequest(of account: AccountID) { _ = signed.count(account) }
+
+  /// An account that has used the whole limit can still cancel every order that it has placed with it.
+  func isWithinShare(_ account: AccountID, cancels: Bool) -> Bool {
+    cancels ? signed[account] / 2 < requests.limit : signed[account] * Self.shareParts < requests.limit
   }
 
   /// Counts a new order.

@@ -39,9 +39,8 @@ extension AccountOrder {
   func originalMoney(_ market: Market) -> String { market.money(UInt128(detail.quoteValue.magnitude)) }
 
   /// By time, then by number.
-  func isOlder(than other: AccountOrder) -> Bool {
-    (detail.stamp.milliseconds, dot.orderNumber) < (other.detail.stamp.milliseconds, other.dot.orderNumber)
-  }
+  func isOlder(than other: AccountOrder) -> Bool { age < other.age }
+  var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
 
   /// Whether both orders have the same terms.
   func hasTerms(of other: AccountOrder) -> Bool {

@@ -307,7 +307,12 @@ final class AccountSession: @unchecked Sendable {
   }
 
   /// Includes orders that are not final yet; oldest first.
-  var openOrders: [AccountOrder] { (book.orders.values + tentativeOrders).sorted { $0.isOlder(than: $1) } }
+  var openOrders: [AccountOrder] {
+    let orders = book.orders.values + tentativeOrders
+    // The orders themselves are large.
+    let ages = orders.map(\.age)
+    return ages.indices.sorted { ages[$0] < ages[$1] }.map { orders[$0] }
+  }
 
   // MARK: Time
 

@@ -196,16 +196,6 @@ extension Trading {
     return order.json(own)
   }
 
-  func openOrders(_ call: Call) async throws(APIError) -> JSON {
-    let only = call.parameters["symbol"] == nil ? nil : try await marketData.market(call)
-    let orders = try await session(try call.signer()).openOrders
-    var texts: [JSON] = []
-    for order in orders where only.map(order.isIn) ?? true {
-      texts.append(order.json(try await marketData.market(of: order)))
-    }
-    return .array(texts)
-  }
-
   // MARK: Cancelling
 
   func cancelOrder(_ call: Call) async throws(APIError) -> JSON {

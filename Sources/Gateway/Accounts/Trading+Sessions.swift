@@ -28,6 +28,7 @@ extension Trading {
   func stop() async {
     let readers = accounts.all.values.compactMap(\.funds)
     for session in accounts.all.values { session.close() }
+    slicer.stop()
     for reader in readers { await reader.waitForEnd() }
     await examination?.value
   }

@@ -8,6 +8,7 @@ actor Trading {
   let marketData: MarketData
   let access: Access
   let accounts: AccountSessions
+  let slicer: TimeSlicer
   /// Asks the node why commands are late.
   var examination: Task<Void, Never>?
 
@@ -22,6 +23,7 @@ actor Trading {
     (self.configuration, self.executor) = (configuration, executor)
     (self.upstream, self.marketData, self.access) = (upstream, marketData, access)
     accounts = AccountSessions(executor.loop, upstream, listsVoidOrders: configuration.isInNode)
+    slicer = TimeSlicer(on: executor.loop)
   }
 
   /// Orders may become final there, whatever the last node said.

@@ -25,11 +25,15 @@ extension Gateway {
     let operation = operations?.operation(request.method.rawValue)
     var unit = TimeUnit.millisecond
     do throws(APIError) {
-      try access.countRequest(of: connection.address)
+      try access.countRequest(of: connection.address, operation) { try? caller(request, $0.permission).key }
       guard let operation else { throw operations == nil ? MissingFeature.refusal(of: request.path) : .otherMethod }
       unit = try request.timeUnit()
       let (key, parameters) = try caller(request, operation.permission)
       parameters.forgiveEmptyValues(in: operation)
+      if let key {
+        access.noteRequest(of: key.account)
+        connection.holder = .account(key.account)
+      }
       serve(Call(operation: operation, parameters: parameters, account: key), of: request, unit, on: connection)
     } catch {
       finish(request, operation, with: .failure(error), unit, on: connection)

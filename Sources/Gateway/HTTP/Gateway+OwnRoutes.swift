@@ -53,7 +53,8 @@ extension Gateway {
       try access.countRequest(of: connection.address)
       let key = try caller(request, wantsOrders ? .read : .anybody).key
       let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
-      try listener?.checkRoomToListen()
+      if let key { connection.holder = .account(key.account) }
+      try listener?.makeRoomToListen(for: connection.holder)
       if let session { try trading.accounts.checkRoom(toFollow: session) }
       var response = HTTPResponse(type: "text/event-stream", [])
       response["Cache-Control"] = "no-store"

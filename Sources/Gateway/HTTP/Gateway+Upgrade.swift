@@ -18,7 +18,6 @@ extension Gateway {
     var accounts: [AccountID] = []
     try access.countRequest(of: connection.address)
     if let reason = access.shortageForOrders { throw .unavailable(reason) }
-    try listener?.checkRoomToListen()
     switch parts.first {
     case "ws", "stream":
       var names = parts.dropFirst().compactMap { Form.decoded($0.utf8) }
@@ -45,6 +44,9 @@ extension Gateway {
     let answer = Self.answer(to: try Self.handshakeKey(of: request))
     let unit = try request.timeUnit(ofSocket: query)
     let warnings = query.warnings()
+    if let account = accounts.first { connection.holder = .account(account) }
+    // A socket of the API names its account only later.
+    try listener?.makeRoomToListen(for: session is StreamSession ? connection.holder : nil)
     let wakesMarket = session is StreamSession && marketData.assumeIsolated { $0.isResting }
     guard wakesMarket || !accounts.isEmpty else {
       return connection.upgrade(to: session, unit, answer: answer, warnings)

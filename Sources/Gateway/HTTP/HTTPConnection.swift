@@ -40,6 +40,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   }
 
   let address: ClientAddress
+  var holder: ConnectionHolder
   /// Stands before this handler.
   let decoder: ByteToMessageHandler<RequestDecoder>
   private let requests = RequestDecoder()
@@ -65,6 +66,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
     self.gateway = gateway
     self.listener = listener
     self.address = address
+    holder = .address(address)
     decoder = ByteToMessageHandler(requests)
   }
 

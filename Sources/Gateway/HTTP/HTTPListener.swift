@@ -5,8 +5,15 @@ import NIOPosix
 import Resources
 import RialtoClient
 
+/// Whose share a connection uses: that of the account whose key it has shown, or else that of its address.
+enum ConnectionHolder: Hashable, Sendable {
+  case account(AccountID)
+  case address(ClientAddress)
+}
+
 /// A connection of any protocol, as the listener sees it.
 protocol ListenerConnection: AnyObject {
+  var holder: ConnectionHolder { get }
   /// Once a second: ends what has been silent for too long.
   func check(_ now: NIODeadline)
   /// Bytes queued for a slow client, in addition to those in its channel.
@@ -17,10 +24,14 @@ protocol ListenerConnection: AnyObject {
 
 /// Accepts and supervises connections. Belongs to the gateway's event loop.
 final class HTTPListener: @unchecked Sendable {
-  /// Further ones are closed as they come. A node beside the gateway needs files, too.
+  /// A node beside the gateway needs files, too.
   private let connectionsMax = min(
     ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2),
     HTTPListener.filesMax - min(HTTPListener.filesMax / 2, 4_096))
+  /// At the limit, a holder with more connections gives way.
+  private static let share = 64
+  /// The search for that holder passes over all connections, so it makes room for several.
+  private static let displacedAtOnce = 32
   /// The limit on bytes queued for all slow clients together. Beyond it the connections with the most are closed.
   static let waitingBytesMax = ControlGroup.own.fit(512 * 1024 * 1024, parts: 8)
   /// The same near the memory limit.
@@ -28,9 +39,13 @@ final class HTTPListener: @unchecked Sendable {
   /// How long answers that are under way may take when the gateway stops.
   static let stoppingSeconds: Int64 = 3
 
+  private typealias Entry = (channel: any Channel, connection: any ListenerConnection, since: NIODeadline)
+
   private let gateway: Gateway
   private var serverChannel: (any Channel)?
-  private var connections: [ObjectIdentifier: (channel: any Channel, connection: any ListenerConnection)] = [:]
+  private var connections: [ObjectIdentifier: Entry] = [:]
+  /// By the count that was asked for: the newcomers for which a search has found no room in this second.
+  private var turnedAway: [Int: Set<ConnectionHolder?>] = [:]
   private var clock: RepeatedTask?
   /// How many HTTP requests were answered, by status code.
   private(set) var answers: [Int: UInt64] = [:]
@@ -40,8 +55,32 @@ final class HTTPListener: @unchecked Sendable {
   var connectionCount: Int { connections.count }
 
   /// The last eighth of the connections is kept for requests, so that a customer can always cancel.
-  func checkRoomToListen() throws(APIError) {
-    if connections.count > connectionsMax / 8 * 7 { throw .unavailable("This gateway has too many sockets.") }
+  /// - Parameter newcomer: nil if it is not known yet.
+  func makeRoomToListen(for newcomer: ConnectionHolder?) throws(APIError) {
+    guard shrink(to: connectionsMax / 8 * 7, for: newcomer) else {
+      throw .unavailable("This gateway has too many sockets.")
+    }
+  }
+
+  /// Closes the oldest connections of the largest holder, unless that is the newcomer. A new connection counts for its
+  /// address, and must live long enough to show its key.
+  /// - Returns: whether at most `count` are left.
+  private func shrink(to count: Int, for newcomer: ConnectionHolder?) -> Bool {
+    let needed = connections.count - count
+    if needed <= 0 { return true }
+    guard turnedAway[count]?.contains(newcomer) != true,
+      let (holder, own) = SharedLimit<ConnectionHolder>.largest(
+        of: connections.values, share: Self.share, by: { $0.connection.holder }),
+      holder != newcomer, own.count - needed >= Self.share
+    else {
+      turnedAway[count, default: []].insert(newcomer)
+      return false
+    }
+    for entry in own.sorted(by: { $0.since < $1.since }).dropLast(Self.share).prefix(needed + Self.displacedAtOnce) {
+      connections[ObjectIdentifier(entry.channel)] = nil
+      entry.channel.close(promise: nil)
+    }
+    return true
   }
 
   func count(_ status: Int) { answers[status, default: 0] += 1 }
@@ -96,9 +135,10 @@ final class HTTPListener: @unchecked Sendable {
   private func check() {
     let now = NIODeadline.now()
     gateway.access.tick(now)
+    turnedAway = [:]
     let bytesMax = gateway.access.memoryShortage == nil ? Self.waitingBytesMax : Self.waitingBytesMaxIfShort
     var slow: [(bytes: Int, channel: any Channel)] = []
-    for (channel, connection) in connections.values {
+    for (channel, connection, _) in connections.values {
       connection.check(now)
       if !channel.isWritable { slow.append((channel.waitingBytes + connection.waitingBytes, channel)) }
     }
@@ -111,7 +151,7 @@ final class HTTPListener: @unchecked Sendable {
   }
 
   private func take(_ channel: any Channel) throws {
-    guard connections.count < connectionsMax else { throw GatewayError("too many connections") }
+    guard shrink(to: connectionsMax - 1, for: nil) else { throw GatewayError("too many connections") }
     let connection = HTTPConnection(gateway, self, ClientAddress(channel.remoteAddress))
     if let tls = gateway.access.tls {
       try channel.pipeline.syncOperations.addHandler(TLSHandler(tls))
@@ -124,7 +164,7 @@ final class HTTPListener: @unchecked Sendable {
 
   /// Makes `connection` the owner of the channel.
   func watch(_ channel: any Channel, _ connection: any ListenerConnection) {
-    connections[ObjectIdentifier(channel)] = (channel, connection)
+    connections[ObjectIdentifier(channel)] = (channel, connection, .now())
   }
 
   /// Takes no more connections, and ends all there are.
@@ -132,7 +172,7 @@ final class HTTPListener: @unchecked Sendable {
     try? await serverChannel?.close()
     try? await gateway.loop.flatSubmit {
       self.isClosing = true
-      for (_, connection) in self.connections.values { connection.stop() }
+      for (_, connection, _) in self.connections.values { connection.stop() }
       let channels = self.connections.values.map(\.channel)
       let rest = self.gateway.loop.scheduleTask(in: .seconds(Self.stoppingSeconds)) {
         for channel in channels { channel.close(promise: nil) }

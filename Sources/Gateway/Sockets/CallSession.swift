@@ -17,6 +17,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var subscriptions: [Int: (sink: AccountSink, belongsToLogon: Bool)] = [:]
   private var subscribed = 0
   private var inFlight = 0
+  private(set) var holder: ConnectionHolder
 
   /// Side effects of a request that its answer reports, whether it succeeds or not.
   private struct Outcome {
@@ -29,6 +30,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   init(_ address: ClientAddress, returnsLimits: Bool, demoKeyRefusal: APIError?) {
     self.address = address
     self.demoKeyRefusal = demoKeyRefusal
+    holder = .address(address)
     self.returnsLimits = returnsLimits
   }
 
@@ -63,16 +65,18 @@ final class CallSession: SocketSession, @unchecked Sendable {
     let signed = SignedParameters(request["params"])
     do throws(APIError) {
       showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
-      try gateway.access.countRequest(of: address)
+      let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
+      try gateway.access.countRequest(of: address, method.flatMap { Operation.byName[$0] }) {
+        try? key(signed, for: $0.permission.scopes, gateway)
+      }
       _ = try signed.parameters.flag("returnRateLimits")
       switch request["params"]?.content {
       case nil, .null, .object: break
       case .array(let elements) where elements.isEmpty: break
       case .array, .string, .number, .boolean: throw .invalid("params")
       }
-      guard let method = request["method"]?.text else { throw .missing("method") }
-      result = try await answer(
-        method.hasPrefix("v3/") ? String(method.dropFirst(3)) : method, signed, &outcome, gateway)
+      guard let method else { throw .missing("method") }
+      result = try await answer(method, signed, &outcome, gateway)
     } catch {
       gateway.access.note(error, from: address)
       (status, result) = (error.status, error.withRetryTime(now: gateway.catalog.milliseconds).json)
@@ -133,6 +137,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
       var call = Call(operation: operation, parameters: signed.parameters)
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes, gateway) }
+      if let key = call.account { gateway.access.noteRequest(of: key.account) }
       if operation.placesOrder { outcome.trader = call.account?.account }
       return try await gateway.answer(call).json
     }
@@ -151,6 +156,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
     try signed.parameters.checkTime(now: NodeClock.machineMilliseconds)
     if socket != nil { try gateway.access.attach(key, to: self) { self.revoke() } }
+    holder = .account(key.account)
     return key
   }
 

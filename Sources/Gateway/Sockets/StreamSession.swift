@@ -31,6 +31,8 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
     self.isCombined = isCombined
   }
 
+  var holder: ConnectionHolder { accounts.values.first.map { .account($0.account) } ?? .address(address) }
+
   // MARK: Events
 
   var isWritable: Bool { socket?.isWritable ?? false }

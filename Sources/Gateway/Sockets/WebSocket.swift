@@ -4,6 +4,7 @@ import RialtoClient
 
 /// The protocol that runs over a socket. Belongs to the gateway's event loop.
 protocol SocketSession: AnyObject, Sendable {
+  var holder: ConnectionHolder { get }
   func open(_ socket: WebSocket, _ gateway: isolated Gateway)
   func take(_ text: [UInt8], _ gateway: isolated Gateway)
   /// Once a second.
@@ -210,6 +211,8 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
 }
 
 extension WebSocket: ListenerConnection {
+  var holder: ConnectionHolder { session.holder }
+
   func check(_ now: NIODeadline) {
     if now - heardAt > .seconds(isClosing ? Self.closingSeconds : Self.silenceSeconds) {
       context?.close(promise: nil)

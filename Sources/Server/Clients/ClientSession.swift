@@ -11,8 +11,10 @@ import Wire
 final class ClientSession {
   /// Subscriptions that one session may have.
   static let subscriptionsMax = 64
-  /// Unsent bytes of all lanes of a connection together.
-  private static let sharedQueueBytesMax = 8 * Limits.clientQueueBytesMax
+  /// The same for all sessions with the keys of one account, unless they are an admin's.
+  static let accountSubscriptionsMax = 4_096
+  /// Unsent bytes of all lanes of a connection together, and of all connections with the keys of one account.
+  static let sharedQueueBytesMax = 8 * Limits.clientQueueBytesMax
 
   let id: SessionID
   let lane: UInt64
@@ -20,6 +22,8 @@ final class ClientSession {
   let account: AccountID
   /// Nil if it may do everything.
   let key: AccountKey?
+  /// The only account whose money it may see; nil for an admin, and in an open cluster.
+  let confinement: AccountID?
   /// The client's. They do not change after its first frame.
   private(set) var features: Features
   private var hasSpoken: Bool
@@ -43,13 +47,14 @@ final class ClientSession {
     (self.id, self.lane, self.link, self.account) = (id, lane, link, account)
     (self.features, self.logger, hasSpoken) = (features, logger, lane != 0)
     key = if case .account(let key)? = link.connection.authenticator?.principal { key } else { nil }
+    confinement = key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account }
   }
 
   var connection: Connection { link.connection }
   var name: String { link.name }
 
-  /// The only account whose money it may see; nil for an admin, and in an open cluster.
-  var confinement: AccountID? { key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account } }
+  /// The account whose share of the node's queues it uses. A key gains nothing by naming another account.
+  var holder: AccountID { confinement ?? account }
 
   func close() { (isClosed, present) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }

@@ -102,6 +102,17 @@ final class ClientSessions {
 
   func dropAll(_ reason: String) { for session in all { session.drop(reason) } }
 
+  /// Keeps an account from multiplying the limit of unsent bytes by its connections.
+  func dropSlowAccounts() {
+    var unsent: [AccountID: Int] = [:]
+    for session in all where !session.isDropped {
+      guard let account = session.confinement, !session.connection.isWritable else { continue }
+      unsent[account, default: 0] += session.connection.queuedBytes
+      guard unsent[account, default: 0] > ClientSession.sharedQueueBytesMax else { continue }
+      session.drop("too slow: \(ClientSession.sharedQueueBytesMax >> 20) MiB wait to be read by this account")
+    }
+  }
+
   func dropSilent(at now: NIODeadline) {
     for session in all where now - session.connection.lastRead > .milliseconds(Self.silenceMilliseconds) {
       session.drop("nothing heard for \(Self.silenceMilliseconds / 1000) s; send pings when idle")

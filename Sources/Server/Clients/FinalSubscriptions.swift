@@ -38,6 +38,10 @@ final class FinalSubscriptions {
 
   func count(of session: ClientSession) -> Int { followers[session.id]?.subscriptions.count ?? 0 }
 
+  func count(confinedTo account: AccountID) -> Int {
+    [ofAccount[account] ?? [], ofMarket].joined().count { $0.call.session.confinement == account }
+  }
+
   /// Confirms the subscription, and sends the state that its changes start from.
   /// - Parameter after: see `Request.followAccount`.
   /// - Precondition: `content` is one of `accountOrders`, `tape`, `funds` and `catalog`.

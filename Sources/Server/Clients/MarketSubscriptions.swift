@@ -46,6 +46,8 @@ final class MarketSubscriptions {
 
   func count(of session: ClientSession) -> Int { subscriptions.count { $0.call.session === session } }
 
+  func count(confinedTo account: AccountID) -> Int { subscriptions.count { $0.call.session.confinement == account } }
+
   func add(_ call: ClientCall, _ request: SubscribeRequest) -> MarketSubscription {
     let subscription = MarketSubscription(call, request)
     if call.isOpen { subscriptions.append(subscription) }

@@ -32,6 +32,13 @@ extension NodeServer {
     // Orders that join others need no turn: one is set for those.
     defer { if !gathers(allOf: request, after: waitingBefore) { scheduleTurn() } }
     guard access.permits(request, session) else { return }
+    guard request.takesSlice(isConfined: session.confinement != nil) else { return serve(request, session) }
+    if inSlice(of: session, { [self] in serve(request, session) }) { return }
+    if case .unsubscribe = request { return serve(request, session) }
+    session.refuse(request.numbers.first, .crowded("for their turn"))
+  }
+
+  private func serve(_ request: Request, _ session: ClientSession) {
     switch request {
     case .features, .lane: break
     case .closeLane:
@@ -95,7 +102,7 @@ extension NodeServer {
     let isStalled = disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax
     guard isStalled || orders.waitingCommands > Limits.tentativeEntriesMax else { return [] }
     let refusal = RequestRefusal(.notReady, "this node's disk is stalled; retry on another node")
-    for submission in orders.takeAll() {
+    for submission in isStalled ? orders.takeAll() : orders.takeExcess() {
       sessions[submission.session]?.refuse(submission.firstRequest, count: submission.commands.count, refusal)
     }
     return []
@@ -130,6 +137,11 @@ extension NodeServer {
     }
     guard market.count(of: session) + followers.count(of: session) < ClientSession.subscriptionsMax else {
       return call.refuse(.tooMany, "at most \(ClientSession.subscriptionsMax) subscriptions per connection")
+    }
+    if let account = session.confinement,
+      market.count(confinedTo: account) + followers.count(confinedTo: account) >= ClientSession.accountSubscriptionsMax
+    {
+      return call.refuse(.tooMany, "at most \(ClientSession.accountSubscriptionsMax) subscriptions per account")
     }
     if content.isDisjoint(with: [.levels, .trades]) {
       if let fetchingRefusal { return call.refuse(fetchingRefusal) }

@@ -10,6 +10,8 @@ final class OrderIntake {
   /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
   static let holdMillisecondsMax: Int64 = 3_000
   static let heldCommandsMax = 16_384
+  /// An account's share of the held commands.
+  static let commandsShare = 256
   /// With so many commands, the cost of their batch does not matter any more.
   static let gatheredCommandsMax = 2_048
 
@@ -18,14 +20,25 @@ final class OrderIntake {
   private(set) var waitingCommands = 0
   /// They wait until the node takes orders again, and are older than those in `waiting`.
   private var held: [Submission] = []
-  private var heldCommands = 0
+  private var heldPlaces = SharedLimit<CommandHolder>(heldCommandsMax, share: commandsShare)
+  private var tailReserve = TailReserve()
+  private let account: (SessionID) -> AccountID?
   /// Set by the first submission that finds the node not ready. After this time, none is held until it has been ready.
   private var holdDeadline: NIODeadline?
   private var pace: BatchPace
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
 
-  init(gatherMicroseconds: UInt64) { pace = BatchPace(interval: .microseconds(Int64(gatherMicroseconds))) }
+  /// - Parameter account: the holder of a session; nil if it is closed.
+  init(gatherMicroseconds: UInt64, account: @escaping (SessionID) -> AccountID?) {
+    (pace, self.account) = (BatchPace(interval: .microseconds(Int64(gatherMicroseconds))), account)
+  }
+
+  private func holder(of submission: Submission) -> CommandHolder { submission.holder(of: account(submission.session)) }
+
+  func grantsReserve(to submission: Submission, room: Int) -> Bool {
+    tailReserve.grants(submission, of: account(submission.session), room: room)
+  }
 
   /// An account's new orders that wait.
   func count(of account: AccountID) -> Int {
@@ -71,6 +84,19 @@ final class OrderIntake {
     return release()
   }
 
+  /// Leaves as many submissions waiting as a hold would.
+  /// - Returns: the others, to refuse.
+  func takeExcess() -> [Submission] {
+    var places = SharedLimit<CommandHolder>(Self.heldCommandsMax, share: Self.commandsShare)
+    var excess: [Submission] = []
+    for submission in exchange(&waiting, with: []) {
+      let fits = places.take(submission.commands.count, for: holder(of: submission))
+      if fits { waiting.append(submission) } else { excess.append(submission) }
+    }
+    waitingCommands = places.total
+    return excess
+  }
+
   /// Holds submissions back from a node that is not ready, so that a short pause delays orders and refuses none.
   /// - Parameter mayHold: false for a submission that is refused at once; nil if the node does not expect to be ready.
   /// - Returns: the submissions to refuse.
@@ -81,20 +107,15 @@ final class OrderIntake {
     var refused: [Submission] = []
     waitingCommands = 0
     for submission in exchange(&waiting, with: []) {
-      guard mayHold(submission) else {
-        refused.append(submission)
-        continue
-      }
-      held.append(submission)
-      heldCommands += submission.commands.count
+      let isHeld = mayHold(submission) && heldPlaces.take(submission.commands.count, for: holder(of: submission))
+      if isHeld { held.append(submission) } else { refused.append(submission) }
     }
-    guard now >= deadline || heldCommands > Self.heldCommandsMax else { return refused }
-    holdDeadline = min(deadline, now)
-    return release() + refused
+    return now < deadline ? refused : release() + refused
   }
 
   private func release() -> [Submission] {
-    if isHolding { (waiting, held, heldCommands) = (held + waiting, [], 0) }
+    if isHolding { (waiting, held) = (held + waiting, []) }
+    heldPlaces.releaseAll()
     waitingCommands = 0
     defer { waiting.removeAll(keepingCapacity: true) }
     return waiting

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOPosix
+import RialtoClient
 import Storage
 
 /// Reads this node's file on another thread, so that a long read delays no order.
@@ -7,14 +8,15 @@ import Storage
 /// It has its own SQLite connection, which sees the latest commit.
 final class BackgroundReader: @unchecked Sendable {
   /// Reads that may wait.
-  static let queueMax = 64
+  private static let queueMax = 64
+  private static let share = 4
 
   private let directory: String
   private let pool = NIOThreadPool(numberOfThreads: 1)
   // On that thread only.
   private var store: Store?
   /// On the event loop only.
-  private(set) var waiting = 0
+  private var places = SharedLimit<AccountID>(queueMax, share: share)
 
   init(directory: String) {
     self.directory = directory
@@ -22,20 +24,22 @@ final class BackgroundReader: @unchecked Sendable {
   }
 
   /// - Parameter then: called on the loop.
+  /// - Returns: false, and never calls `then`, if too many reads of the account wait.
   func read<Value: Sendable>(
-    on loop: any EventLoop, _ body: @escaping @Sendable (Store) throws -> Value,
+    for account: AccountID, on loop: any EventLoop, _ body: @escaping @Sendable (Store) throws -> Value,
     then: @escaping (Result<Value, any Error>) -> Void
-  ) {
-    waiting += 1
+  ) -> Bool {
+    guard places.take(for: account) else { return false }
     let result = pool.runIfActive(eventLoop: loop) { [self] in
       let store = try store ?? Store.openReadOnly(directory: directory)
       self.store = store
       return try body(store)
     }
     result.assumeIsolated().whenComplete { [self] result in
-      waiting -= 1
+      places.release(account)
       then(result)
     }
+    return true
   }
 
   /// The file was replaced: the next read opens the new one.

@@ -73,6 +73,7 @@ extension NodeServer {
     }
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
       if sessions[submission.session] == nil { submission.wantsReports = false }
+      submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
       runtime.input(.submit(submission))
     }
     runtime.endTurn(mayWrite: !awaitsBatches())

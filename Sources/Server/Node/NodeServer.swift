@@ -67,6 +67,7 @@ public final class NodeServer: @unchecked Sendable {
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
   let reads = WaitingReads()
+  let slicer: TimeSlicer
   let peerQueries: PeerQueries
   /// The newest backup that a client has asked for.
   var backup: BackupSender?
@@ -82,10 +83,11 @@ public final class NodeServer: @unchecked Sendable {
     runtime = Runtime(settings, signatures: configuration.key)
     runtime.retainedEntries = configuration.retainedEntries
     timer = TurnTimer(on: loop)
+    slicer = TimeSlicer(on: loop)
     health = HealthMonitor(configuration)
     inspector = NodeInspector(name: configuration.name)
     sessions = ClientSessions(outbox: outbox, logger: logger)
-    orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds)
+    orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds) { [sessions] in sessions[$0]?.holder }
     connections = ConnectionTable(sessions: sessions, logger: logger)
     links = PeerLinks(outbox: outbox)
     dials = DialHistory(logger: logger)
@@ -376,6 +378,7 @@ public final class NodeServer: @unchecked Sendable {
   private func closeFiles() -> Bool {
     guard phase.endStop() else { return false }
     backup?.end(.shuttingDown, "this node is stopping")
+    slicer.stop()
     backgroundReader.close()
     keyExchange?.file.close()
     disk.close()

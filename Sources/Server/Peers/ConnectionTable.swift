@@ -1,6 +1,8 @@
 import Foundation
 import Logging
 import NIOCore
+import Replica
+import RialtoClient
 import Transport
 import Wire
 
@@ -9,6 +11,8 @@ final class ConnectionTable {
   /// A handshake takes milliseconds, so a connection that has not begun one by then is idle.
   private static let handshakeMilliseconds: Int64 = 1_000
   private static let idleMilliseconds = ClientSessions.silenceMilliseconds / 2
+  /// At the limit, an account with more connections gives way to one with fewer.
+  private static let share = 8
   private static let warningSeconds: Int64 = 60
 
   private let limits = ConnectionLimits()
@@ -51,12 +55,30 @@ final class ConnectionTable {
 
   /// Why a client is refused now. Only open sessions count: otherwise the clients of a burst would all be refused
   /// because of each other.
-  func clientRefusal(members: Int) -> Refusal? {
+  /// - Parameter account: nil for an admin.
+  func clientRefusal(for account: AccountID?, members: Int) -> Refusal? {
     let limit = limits.forClients(members: members)
     if connections.count > limit { closeIdle() }
     guard sessions.all.count >= limit else { return nil }
+    let open = sessions.all.filter { !$0.isDropped }
+    guard open.count >= limit else { return nil }
     warnOfLimit()
+    if displace(among: open, for: account) { return nil }
     return Refusal(.busy, "this node has reached its limit of clients; try another one")
+  }
+
+  /// Drops the newest connection of the account that has the most. Admins and gateways keep theirs.
+  /// - Returns: whether it has.
+  private func displace(among open: [ClientSession], for account: AccountID?) -> Bool {
+    let customers = open.filter {
+      $0.confinement != nil || $0.connection.authenticator?.principal == .anonymous && $0.link.lanes.count == 1
+    }
+    guard customers.count(where: { $0.holder == account }) < Self.share,
+      let largest = SharedLimit<AccountID>.largest(of: customers, share: Self.share, by: \.holder),
+      let newest = largest.places.max(by: { $0.id < $1.id })
+    else { return false }
+    newest.drop("this node is full, and account \(largest.holder) has the most connections; use fewer")
+    return true
   }
 
   /// Makes room if the system could not accept a connection for lack of file descriptors.

@@ -5,6 +5,7 @@ import NIOCore
 import OrderBook
 import Primitives
 import Replica
+import RialtoClient
 import Transport
 import Wire
 
@@ -70,10 +71,12 @@ extension NodeServer: ConnectionOwner {
     }
     let here = NIOLoopBound(self, eventLoop: loop)
     let connection = Connection(dialedAddress: nil, owner: self) { [self] connection in
+      let gate = connection.authenticator
       var handshake = Handshake.responder(
         clusterID: cluster, boot: boot, listenAddress: addresses.advertised(over: connection),
         welcome: Welcome(nodeName: name, origin: replica.member, stamp: replica.clockStamp), nonce: Hello.newNonce(),
-        signatures: configuration.key, admits: { _ in true }, admission: { here.value.refusal(of: $0) })
+        signatures: configuration.key, admits: { _ in true }, admission: { here.value.refusal(of: $0, gate?.principal) }
+      )
       handshake.earlierClusters = configuration.genesis.earlierClusterIDs
       return handshake
     }
@@ -91,9 +94,11 @@ extension NodeServer: ConnectionOwner {
     connections.add(connection, to: channel, mayUseTLS: mayUseTLS)
   }
 
-  private func refusal(of hello: Hello) -> Refusal? {
+  private func refusal(of hello: Hello, _ principal: Principal?) -> Refusal? {
     switch hello.sender {
-    case .client: connections.clientRefusal(members: replica.viewValue.members.count)
+    case .client(let named, _):
+      connections.clientRefusal(
+        for: principal?.holder(naming: AccountID(named)), members: replica.viewValue.members.count)
     case .member(let key, let boot, _) where isOutdated(key, boot: boot): PeerLinks.outdatedRefusal
     case .member(let key, let boot, _):
       phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
@@ -256,6 +261,15 @@ extension NodeServer: ConnectionOwner {
     rememberAddresses()
     watchForLostDisks(at: now)
     sessions.dropSilent(at: now)
+    sessions.dropSlowAccounts()
+  }
+}
+
+extension Principal {
+  /// The account whose share of the connections a client uses; nil for an admin.
+  fileprivate func holder(naming account: AccountID) -> AccountID? {
+    if case .account(let key) = self, !key.scopes.isSuperset(of: .admin) { return key.account }
+    return self == .anonymous ? account : nil
   }
 }
 

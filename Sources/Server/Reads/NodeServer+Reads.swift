@@ -18,7 +18,7 @@ extension NodeServer {
     switch query.level {
     case .atLeast(let stamp, let wait)? where replica.viewStamp < stamp:
       if reads.wait(read, for: stamp, until: .now() + .milliseconds(Int64(wait))) { return }
-      call.refuse(.busy, "\(WaitingReads.waitingMax) reads are already waiting at this node; try another one")
+      call.refuse(.crowded("for a stamp"))
     case .final?, .atLeast?: answerFinal(read)
     // The tentative entries of a read-only node may never have left it.
     case .tentative?, nil: if phase.outage == nil { answer(query, call, isFinal: false) } else { answerFinal(read) }
@@ -33,7 +33,7 @@ extension NodeServer {
     for read in reads.takeReached(replica.viewStamp) {
       // The client has said how far the log must reach, and it does.
       health.noteCaughtUp()
-      if read.call.isOpen { answerFinal(read) }
+      inSlice(read.call) { [self] in answerFinal(read) }
     }
     let now = NIODeadline.now()
     for (read, stamp) in reads.takeLate(now) {
@@ -55,7 +55,7 @@ extension NodeServer {
       return answer(read.query, read.call, isFinal: true)
     }
     if reads.add(ofBook: read) { return }
-    read.call.refuse(.busy, "\(WaitingReads.waitingMax) reads of the final book are already waiting")
+    read.call.refuse(.crowded("for the final book"))
   }
 
   private func answer(_ query: Query, _ call: ClientCall, isFinal: Bool) {
@@ -156,10 +156,7 @@ extension NodeServer {
   func readInBackground<Value: Sendable>(
     _ call: ClientCall, _ body: @escaping @Sendable (Store) throws -> Value, then: @escaping (Value) -> Void
   ) {
-    guard backgroundReader.waiting < BackgroundReader.queueMax else {
-      return call.refuse(.busy, "\(BackgroundReader.queueMax) reads of the file are already waiting")
-    }
-    backgroundReader.read(on: loop, body) { [weak self] result in
+    let isTaken = backgroundReader.read(for: call.session.holder, on: loop, body) { [weak self] result in
       guard let self else { return }
       if case .failure(let error as StoreError) = result { _ = salvages(after: error) }
       guard call.isOpen else { return }
@@ -169,6 +166,7 @@ extension NodeServer {
       }
       scheduleTurn()
     }
+    if !isTaken { call.refuse(.crowded("for the file")) }
   }
 }
 
@@ -243,8 +241,8 @@ extension NodeServer {
       guard let retry, phase.outage == nil, tables.lag(replica) <= Self.awaitedEntriesMax else { return refuse() }
       waitForTables(read.call) { [disk] in
         $0.counts.entries >= entries && $0.counts.fills >= fills && disk.hasFiledCuts
-      } then: { isReached in
-        if isReached { retry() } else { refuse() }
+      } then: { [self] isReached in
+        if isReached { inSlice(read.call, retry) } else { refuse() }
       }
     case .beforeBeginning:
       let since = ((try? disk.store.historyBeginning())?.stamp ?? .zero).utcText
@@ -265,13 +263,11 @@ extension NodeServer {
   private func forward(_ read: HistoryRead, otherwise: @escaping (PeerQueries.Outcome<QueryAnswer>) -> Void) {
     let call = read.call
     guard call.session.name != PeerQueries.clientName else { return otherwise(PeerQueries.Outcome()) }
-    guard peerQueries.underWay < PeerQueries.queriesMax else {
-      return call.refuse(.busy, "\(PeerQueries.queriesMax) reads of older history are already waiting for peers")
-    }
-    peerQueries.ask(reachablePeers, as: call.session.account, read.forward) { [self] outcome in
+    let isTaken = peerQueries.forward(to: reachablePeers, for: call.session, read.forward) { [self] outcome in
       if let answer = outcome.value { call.answer(history: answer) } else { otherwise(outcome) }
       scheduleTurn()
     }
+    if !isTaken { call.refuse(.crowded("for the history of peers")) }
   }
 
   var reachablePeers: [PeerQueries.Peer] {

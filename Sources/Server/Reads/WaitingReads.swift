@@ -1,22 +1,30 @@
 import NIOCore
+import OrderBook
 import Primitives
 import RialtoClient
 
 /// Reads that wait: for a stamp to become final, or for the next look at the book without its tentative tail.
 final class WaitingReads {
-  /// For each kind; further ones are refused.
+  /// For each kind.
   static let waitingMax = 4_096
+  private static let share = 64
+  /// Of one account. Each read of price levels rolls the tail back by itself, and lengthens the pause for all.
+  private static let levelReadsPerLookMax = 16
   /// The pause after a look at the final book, as a multiple of the time that the look took.
   private static let restFactor: Int64 = 9
 
   struct Read {
     let call: ClientCall
     let query: Query
+
+    fileprivate var holder: AccountID { call.session.holder }
   }
 
   /// Ascending by stamp.
   private var waiting: [(read: Read, stamp: Stamp, deadline: NIODeadline)] = []
   private var ofBook: [Read] = []
+  private var waitingPlaces = SharedLimit<AccountID>(waitingMax, share: share)
+  private var bookPlaces = SharedLimit<AccountID>(waitingMax, share: share)
   private var nextLook = NIODeadline.now()
 
   var isEmpty: Bool { waiting.isEmpty && ofBook.isEmpty }
@@ -26,7 +34,7 @@ final class WaitingReads {
 
   /// - Returns: false if too many wait.
   func wait(_ read: Read, for stamp: Stamp, until deadline: NIODeadline) -> Bool {
-    guard waiting.count < Self.waitingMax else { return false }
+    guard waitingPlaces.take(for: read.holder) else { return false }
     let place = waiting.firstIndex { $0.stamp > stamp } ?? waiting.count
     waiting.insert((read, stamp, deadline), at: place)
     return true
@@ -34,7 +42,7 @@ final class WaitingReads {
 
   /// - Returns: false if too many wait.
   func add(ofBook read: Read) -> Bool {
-    guard ofBook.count < Self.waitingMax else { return false }
+    guard bookPlaces.take(for: read.holder) else { return false }
     ofBook.append(read)
     return true
   }
@@ -42,6 +50,7 @@ final class WaitingReads {
   func takeReached(_ stamp: Stamp) -> [Read] {
     let end = waiting.firstIndex { $0.stamp > stamp } ?? waiting.count
     defer { waiting.removeFirst(end) }
+    for reached in waiting[..<end] { waitingPlaces.release(reached.read.holder) }
     return waiting[..<end].map(\.read)
   }
 
@@ -49,19 +58,36 @@ final class WaitingReads {
     guard waiting.contains(where: { $0.deadline <= now }) else { return [] }
     let late = waiting.filter { $0.deadline <= now }
     waiting.removeAll { $0.deadline <= now }
+    for one in late { waitingPlaces.release(one.read.holder) }
     return late.map { ($0.read, $0.stamp) }
   }
 
-  /// Serves all reads of the final book in one look. The pauses bound the share of the time that looks take.
+  /// Serves the reads of the final book in one look. The pauses bound the share of the time that looks take.
   /// - Parameter isAwaited: whether followers need a look, even if no read does.
   func serveBook(at now: NIODeadline, isAwaited: Bool, _ serve: ([Read]) -> Void) {
     guard isAwaited || !ofBook.isEmpty, now >= nextLook else { return }
-    serve(exchange(&ofBook, with: []))
+    serve(takeForLook())
     let end = NIODeadline.now()
     nextLook = end + .nanoseconds((end - now).nanoseconds * Self.restFactor)
   }
 
+  private func takeForLook() -> [Read] {
+    var levelReads = SharedLimit<AccountID>(0, share: Self.levelReadsPerLookMax, reserve: Self.waitingMax)
+    var taken: [Read] = []
+    for read in exchange(&ofBook, with: []) {
+      if case .book = read.query, !levelReads.take(for: read.holder) {
+        ofBook.append(read)
+      } else {
+        bookPlaces.release(read.holder)
+        taken.append(read)
+      }
+    }
+    return taken
+  }
+
   func removeClosed() {
+    for one in waiting where !one.read.call.isOpen { waitingPlaces.release(one.read.holder) }
+    for read in ofBook where !read.call.isOpen { bookPlaces.release(read.holder) }
     waiting.removeAll { !$0.read.call.isOpen }
     ofBook.removeAll { !$0.call.isOpen }
   }

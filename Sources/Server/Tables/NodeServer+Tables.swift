@@ -114,7 +114,9 @@ extension NodeServer {
     _ call: ClientCall, milliseconds: Int64 = TableKeeper.waitMilliseconds,
     until isReached: @escaping (StoreProgress) -> Bool, then: @escaping (_ isReached: Bool) -> Void
   ) {
-    let isFirst = tables.wait(milliseconds: milliseconds, until: isReached) { if call.isOpen { then($0) } }
+    let isFirst = tables.wait(for: call.session.holder, milliseconds: milliseconds, until: isReached) {
+      if call.isOpen { then($0) }
+    }
     if isFirst { loop.execute { [self] in tendTablesBetweenTicks() } }
   }
 }

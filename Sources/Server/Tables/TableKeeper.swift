@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import Primitives
 import Replica
+import RialtoClient
 import Storage
 
 /// The node's side of its tables: keeps their backlog, wakes their thread, and lets reads wait for them.
@@ -10,6 +11,7 @@ final class TableKeeper {
   /// How long a client waits for the tables.
   static let waitMilliseconds: Int64 = 5_000
   private static let waitersMax = 10_000
+  private static let waitersShare = 64
   /// Commits wait this long for more: a few long transactions write fewer pages than many short ones.
   private static let lingerMilliseconds: Int64 = 250
   /// After this long without a final entry, waiting for more gains nothing.
@@ -20,6 +22,7 @@ final class TableKeeper {
   private static let retryMilliseconds: Int64 = 10_000
 
   private struct Waiter {
+    let account: AccountID
     let isReached: (StoreProgress) -> Bool
     let deadline: NIODeadline
     let then: (_ isReached: Bool) -> Void
@@ -32,6 +35,7 @@ final class TableKeeper {
   private(set) var backlog = AuditBacklog()
   private var pace = TablePace()
   private var waiters: [Waiter] = []
+  private var places = SharedLimit<AccountID>(waitersMax, share: waitersShare)
   private var lastAccepted: UInt64 = 0
   /// Whether a reader wants the tables written now.
   private var isUrgent = false
@@ -186,16 +190,18 @@ final class TableKeeper {
   /// Calls `then` when the tables have come far enough, perhaps at once, or when the time is up.
   /// - Returns: whether this is the only waiter. The caller then tends the tables soon.
   func wait(
-    milliseconds: Int64, until isReached: @escaping (StoreProgress) -> Bool, then: @escaping (Bool) -> Void
+    for account: AccountID, milliseconds: Int64, until isReached: @escaping (StoreProgress) -> Bool,
+    then: @escaping (Bool) -> Void
   ) -> Bool {
     disk.poll()
     let isDone = isReached(disk.tables)
     // A lock that has already lasted will not be released in a moment.
-    guard !isDone, waiters.count < Self.waitersMax, !others.holdsLock else {
+    guard !isDone, !others.holdsLock, places.take(for: account) else {
       then(isDone)
       return false
     }
-    waiters.append(Waiter(isReached: isReached, deadline: .now() + .milliseconds(milliseconds), then: then))
+    waiters.append(
+      Waiter(account: account, isReached: isReached, deadline: .now() + .milliseconds(milliseconds), then: then))
     pace.want(at: .now())
     return waiters.count == 1
   }
@@ -207,6 +213,7 @@ final class TableKeeper {
     for waiter in exchange(&waiters, with: []) {
       let isReached = waiter.isReached(progress)
       if isReached || now >= waiter.deadline {
+        places.release(waiter.account)
         waiter.then(isReached)
         hasServed = true
       } else {

@@ -53,6 +53,9 @@ struct Clients {
 extension Replica {
   // MARK: Orders
 
+  /// How many more entries may be tentative; negative beyond the limit.
+  package var roomForCommands: Int { tentativeRoom - own.openCount }
+
   mutating func submit(_ submission: Submission) {
     let count = submission.commands.count
     guard count > 0 else { return }
@@ -61,7 +64,7 @@ extension Replica {
     }
     guard seam(.serving, health.state.serves) else { return refuse(.rebuilding) }
     guard isReady, let me else { return refuse(.notReady) }
-    guard orderedLog.tentative + UInt64(own.openCount + count) <= UInt64(configuration.tentativeEntriesMax) else {
+    guard count - (submission.usesReserve ? TailReserve.entriesMax : 0) <= roomForCommands else {
       return refuse(.tailFull)
     }
     guard submission.commands.allSatisfy(\.isOfFirstRules) || mayLogMoney else {

@@ -1,0 +1,42 @@
+/// The limit of a table or queue that accounts share.
+///
+/// One holder alone may fill it. Beyond the limit lies a reserve, in which only holders within their share get a place.
+/// So a full table refuses those that have filled it, and nobody else.
+package struct SharedLimit<Holder: Hashable & Sendable>: Sendable {
+  private let limit: Int
+  private let share: Int
+  private let reserve: Int
+  /// Looked up only.
+  private var held: [Holder: Int] = [:]
+  package private(set) var total = 0
+
+  /// - Parameter reserve: nil for as much as the limit.
+  package init(_ limit: Int, share: Int, reserve: Int? = nil) {
+    (self.limit, self.share, self.reserve) = (limit, share, reserve ?? limit)
+  }
+
+  /// - Returns: false, and takes nothing, if the holder gets no more places.
+  package mutating func take(_ count: Int = 1, for holder: Holder) -> Bool {
+    let own = held[holder, default: 0] + count
+    guard total + count <= limit + (own <= share ? reserve : 0) else { return false }
+    (held[holder], total) = (own, total + count)
+    return true
+  }
+
+  /// Frees one place.
+  package mutating func release(_ holder: Holder) {
+    guard let own = held[holder] else { preconditionFailure("a place was released that nobody had taken") }
+    (held[holder], total) = (own > 1 ? own - 1 : nil, total - 1)
+  }
+
+  package mutating func releaseAll() { if total > 0 { (held, total) = ([:], 0) } }
+}
+
+/// A holder in a queue of commands. An account's cancels have a share of their own, so its orders cannot block them.
+package struct CommandHolder: Hashable, Sendable {
+  private let account: AccountID?
+  private let cancels: Bool
+
+  /// - Parameter account: nil for all callers without one.
+  package init(_ account: AccountID?, cancels: Bool) { (self.account, self.cancels) = (account, cancels) }
+}

@@ -1,0 +1,31 @@
+import OrderBook
+
+/// Shares out the entries that a node takes beyond its limit of tentative ones. It counts nothing below that limit.
+package struct TailReserve: Sendable {
+  package static let entriesMax = 65_536
+  package static let share = 256
+
+  private var places = SharedLimit<CommandHolder>(0, share: share, reserve: entriesMax)
+
+  package init() {}
+
+  /// Whether a submission may use the reserve. Shares are renewed once the tail has room for all that was granted.
+  /// - Parameter room: the replica's `roomForCommands`.
+  package mutating func grants(_ submission: Submission, of account: AccountID?, room: Int) -> Bool {
+    if room >= places.total { places.releaseAll() }
+    let count = submission.commands.count
+    return count > room && places.take(count, for: submission.holder(of: account))
+  }
+}
+
+extension Submission {
+  package func holder(of account: AccountID?) -> CommandHolder {
+    let cancels = commands.allSatisfy {
+      switch $0 {
+      case .cancel, .cancelAll: true
+      default: false
+      }
+    }
+    return CommandHolder(account, cancels: cancels)
+  }
+}

@@ -1,0 +1,10 @@
+extension SharedLimit {
+  /// For connections, which have no room for a reserve: the largest holder gives way instead.
+  /// - Returns: that holder and all of its places; nil if it is within its share.
+  package static func largest<Place>(
+    of places: some Sequence<Place>, share: Int, by holder: (Place) -> Holder
+  ) -> (holder: Holder, places: [Place])? {
+    let largest = Dictionary(grouping: places, by: holder).max { $0.value.count < $1.value.count }
+    return largest.flatMap { $0.value.count > share ? ($0.key, $0.value) : nil }
+  }
+}

@@ -1,0 +1,41 @@
+import RialtoClient
+
+/// Keeps the reads of one account from taking all of the loop's time.
+extension NodeServer {
+  /// Runs a read now, or after the account's earlier ones. Refuses the call if too many of those wait.
+  func inSlice(_ call: ClientCall, _ read: @escaping () -> Void) {
+    if !inSlice(of: call.session, read) { call.refuse(.crowded("for their turn")) }
+  }
+
+  /// - Returns: false if too many reads of the account wait.
+  func inSlice(of session: ClientSession, _ read: @escaping () -> Void) -> Bool {
+    slicer.run(for: session.holder) { [self] in
+      guard !phase.isStopping, !session.isClosed, !session.isDropped else { return true }
+      read()
+      scheduleTurn()
+      return true
+    }
+  }
+}
+
+extension RequestRefusal {
+  /// A queue of reads has no place for the account.
+  static func crowded(_ purpose: String) -> RequestRefusal {
+    RequestRefusal(.busy, "too many reads are already waiting \(purpose); wait for answers, or try another node")
+  }
+}
+
+extension Request {
+  /// Whether it is a read that waits for a slice. Of an admin's requests only those do that a gateway makes for its
+  /// customers: the others test the node's health, or must precede the next command.
+  func takesSlice(isConfined: Bool) -> Bool {
+    switch self {
+    case .query(_, .book), .query(_, .order), .query(_, .openOrders), .query(_, .trades), .query(_, .history),
+      .query(_, .money):
+      true
+    case .query, .followAccount, .unsubscribe: isConfined
+    case .subscribe(let request): isConfined && request.content != .ownRejections
+    case .submit, .features, .ping, .ownUpdates, .lane, .closeLane: false
+    }
+  }
+}

@@ -1,0 +1,92 @@
+import NIOCore
+import NIOPosix
+import Replica
+import RialtoClient
+import Testing
+
+@testable import Server
+
+/// The account that fills a queue is the one that feels it. `Scripts/hostile` shows the same on real nodes.
+@Suite(.endsIfItHangs) struct SharedQueueTests {
+  private let (hostile, honest) = (AccountID(66), AccountID(7))
+
+  @Test func aFullTableKeepsABoundedReserveForSmallHolders() {
+    var places = SharedLimit<Int>(10, share: 2, reserve: 3)
+    func fill(_ holder: Int) -> Int { (0..<20).count { _ in places.take(for: holder) } }
+    let taken = [1, 2, 3, 4].map(fill)
+    #expect(taken == [10, 2, 1, 0])
+    places.release(2)
+    let again = [1, 2].map(fill)
+    #expect(again == [0, 1])
+  }
+
+  @Test func aFullTailTakesAShareOfEachAccountAndOfItsCancels() {
+    var reserve = TailReserve()
+    func fill(_ command: EngineCommand, _ account: AccountID, room: Int = 0) -> Int {
+      let submission = Submission(session: SessionID(1), firstRequest: 1, commands: [command], wantsReports: false)
+      return (0..<1_000).count { _ in reserve.grants(submission, of: account, room: room) }
+    }
+    let (order, cancel) = (EngineCommand.limit(.none, .buy, 1, 1), EngineCommand.cancelAll(CancelAll(account: hostile)))
+    let taken = [
+      fill(order, hostile), fill(order, hostile), fill(cancel, hostile), fill(order, honest),
+      fill(order, hostile, room: 10_000), fill(order, hostile),
+    ]
+    #expect(taken == [256, 0, 256, 256, 0, 256])
+  }
+
+  @Test(arguments: [true, false])
+  func onlyTheExcessOfWaitingCommandsIsRefused(isHeld: Bool) async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let clients = [try await cluster.connect("n1", account: 66), try await cluster.connect("n1", account: 7)]
+      let server = try cluster.server("n1")
+      let (refused, kept) = try await server.loop.submit { () -> ([UInt64], [UInt64]) in
+        let intake = OrderIntake(gatherMicroseconds: 0) { server.sessions[$0]?.holder }
+        func add(_ commands: [EngineCommand], as number: UInt64, _ account: AccountID) {
+          for session in server.sessions.all where session.account == account {
+            intake.add(commands.indices, of: SubmitRequest(firstRequest: number, commands: commands), from: session)
+          }
+        }
+        let order = EngineCommand.limit(.none, .buy, 1, 1)
+        add(Array(repeating: order, count: OrderIntake.heldCommandsMax), as: 1, hostile)
+        add([order], as: 20_000, hostile)
+        add([.cancelAll(CancelAll(account: hostile))], as: 20_001, hostile)
+        add([order], as: 2, honest)
+        let refused = isHeld ? intake.takeUnheld(now: .now()) { _ in true } : intake.takeExcess()
+        return (refused.map(\.firstRequest), intake.takeAll().map(\.firstRequest))
+      }.get()
+      #expect(refused == [20_000] && kept == [1, 20_001, 2])
+      withExtendedLifetime(clients) {}
+    }
+  }
+
+  @Test func readsOfOneAccountKeepTheirOrderAndAccountsTakeTurns() async throws {
+    let loop = MultiThreadedEventLoopGroup.singleton.next()
+    let done = loop.makePromise(of: String.self)
+    loop.execute {
+      let slicer = TimeSlicer(on: loop, slice: .zero)
+      var steps = ""
+      for (name, account, count) in [("a", hostile, 3), ("b", hostile, 2), ("X", honest, 1), ("Y", honest, 1)] {
+        var left = count
+        _ = slicer.run(for: account) {
+          (steps, left) = (steps + name, left - 1)
+          if steps.count == 7 { done.succeed(steps) }
+          return left == 0
+        }
+      }
+    }
+    #expect(try await done.futureResult.get() == "aXaYabb")
+  }
+
+  @Test func aFullQueueOfReadsRefusesOnlyItsFiller() async throws {
+    let loop = MultiThreadedEventLoopGroup.singleton.next()
+    let taken = try await loop.submit {
+      let slicer = TimeSlicer(on: loop, slice: .zero)
+      defer { slicer.stop() }
+      return [(hostile, 66_000), (honest, 300)].map { account, count in
+        (0..<count).count { _ in slicer.run(for: account) { true } }
+      }
+    }.get()
+    #expect(taken == [65_536, 256])
+  }
+}
