@@ -127,7 +127,16 @@ public actor Gateway {
     try access.check(call)
     let holder = try access.begin(call)
     defer { access.end(holder) }
-    return switch call.operation {
+    guard call.operation.readsAccounts else { return try await dispatch(call) }
+    try await trading.requireCurrent()
+    let answer = try await dispatch(call)
+    // The gateway may have come to another node meanwhile.
+    try await trading.requireCurrent()
+    return answer
+  }
+
+  private func dispatch(_ call: Call) async throws(APIError) -> Answer {
+    switch call.operation {
     case .ping: Answer(.raw("{}"))
     case .time: Answer(JSON.object { $0[time: "serverTime"] = NodeClock.machineMilliseconds })
     case .exchangeInfo: Answer(try await marketData.exchangeInfo(call, limits: access.limits.json))

@@ -133,7 +133,8 @@ extension ClusterReport.Node {
       "finality_stopped": status?.isFinalityStopped, "finality_lag_ms": status?.lagMilliseconds,
       "entries": status?.entries, "tentative": status?.tentative, "orders": status?.orders, "fills": status?.fills,
       "cut_from": status?.cutFrom.sorted(byName: \.self), "book_hash": bookHash, "missing": isMissing,
-      "not_ready": status?.notReadyReason, "writer": isWriter, "holding_up": holdsUpFinality,
+      "not_ready": status?.notReadyReason, "stale": status?.staleness, "writer": isWriter,
+      "holding_up": holdsUpFinality,
       "starting": status?.isAboutToWrite ?? false,
     ])
   }

@@ -98,7 +98,7 @@ extension NodeStatus {
       Row("former_members", (condition.formerMembers ?? []).map { JSONLine(["name": $0.name, "id": $0.id]) }),
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
-    ] + writerFields + moneyFields + historyFields + clientOrderIDFields
+    ] + writerFields + moneyFields + historyFields + clientOrderIDFields + [Row("stale", condition.staleness)]
   }
 
   /// An earlier version tells none of these, and follows rules 1.

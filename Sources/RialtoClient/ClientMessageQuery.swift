@@ -49,6 +49,7 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 12 | the cases from `briefStatus` to `members` | see `enveloped` | 12, unless the case names another |
 /// | 13 | stored batches of one origin's log | origin, from, through: sequences, from 1 … through | 13 |
 /// | 14 | what the node has found to be wrong | | 14 |
+/// | 16 | whether the node is current | whether a majority must confirm it | 12: `FreshnessAnswer` |
 ///
 /// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
 /// level, neither is one that is not final yet; a log that is not kept from there on any more).
@@ -65,6 +66,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
   /// Whole batches, as many as fit into a frame; the first is the one that holds `from`, or begins after it.
   case log(OriginIndex, from: UInt64, through: UInt64)
   case findings
+  case freshness(asksMajority: Bool)
   /// The status without the hash of the trades. Answered by `status`.
   case briefStatus
   case history(HistoryQuestion)
@@ -119,6 +121,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
     case .fault(let fault): writer.writeKind(11, fault)
     case .log(let origin, let from, let through): writer.writeKind(13, origin, from, through)
     case .findings: writer.write(14)
+    case .freshness(let asksMajority): writer.writeKind(16, asksMajority)
     case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
@@ -149,6 +152,7 @@ package enum Query: Equatable, Sendable, ByteMessage {
       let from = try reader.readVarint("first sequence", in: 1...UInt64.max >> 1)
       self = .log(origin, from: from, through: try reader.readVarint("last sequence", in: from...UInt64.max >> 1))
     case 14: self = .findings
+    case 16: self = .freshness(asksMajority: try reader.readFlag("asks majority"))
     case let kind: throw .unknown(field: "query kind", value: UInt64(kind))
     }
   }

@@ -53,9 +53,15 @@ extension NodeStatus {
     return silent.map { MissingNode(name: $0.name, address: $0.address) } + (self.dropped ?? [])
   }
 
+  /// Nil also if `notReadyReason` is shown as a fault, which says more.
+  private var staleWarning: String? {
+    isOutOfService ? nil : self.staleness.map { "its answers may be out of date: \($0)" }
+  }
+
   /// Lasting problems that need attention, although orders still become final.
   package var warnings: [String] {
-    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, transfersWarning].compactMap(\.self)
+    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, transfersWarning, staleWarning].compactMap(
+      \.self)
   }
 
   package static func lostDisksText(_ names: [String]) -> String {

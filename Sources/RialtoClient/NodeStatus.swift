@@ -230,6 +230,8 @@ extension NodeStatus {
     public var ready = false
     /// Why an order could not become final there. Earlier versions do not tell it: read `notReadyReason`.
     public var obstacle: String?
+    /// Why its answers may be out of date. Earlier versions do not tell it: ask `RialtoClient.staleness`.
+    package var staleness: String?
     /// `sound`, `suspect`, `rebuilding` or `unreconciled`; in the latter two it serves nothing but this. Or `diskFull`.
     public var health = "sound"
     /// Digests with the same entries and another book; anything but 0 is an error.

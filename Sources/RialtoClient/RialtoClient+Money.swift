@@ -93,8 +93,15 @@ extension RialtoClient {
   /// The first transfer of an id; nil if none is final. For a withdrawal it waits until a majority has confirmed it.
   /// - Parameter owner: the paying account of a payment; nil for a deposit or withdrawal. Without the scope `admin`,
   ///   only this account's transfers are found.
+  /// - Throws: `requestRefused` with `notReady` instead of nil, unless a majority confirms that the node lacks nothing.
   public func transfer(id: TransferID, owner: AccountID?) async throws(ClientError) -> TransferRecord? {
-    try await transfer(id: id, owner: owner, until: .now + .seconds(10))
+    let deadline = ContinuousClock.now + .seconds(10)
+    let record = try await transfer(id: id, owner: owner, until: deadline)
+    guard record == nil, !features.contains(.freshness) else { return record }
+    if let cause = try await staleness(askingMajority: true) {
+      throw .requestRefused(.unconfirmedAbsence(because: cause))
+    }
+    return try await transfer(id: id, owner: owner, until: deadline)
   }
 
   private func transfer(

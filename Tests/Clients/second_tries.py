@@ -5,7 +5,7 @@ The second address is of a gateway that checks funds, with a credit of 100. Node
 
 import asyncio
 
-from raw import Connection, ask, final_order, now, signed, succeed
+from raw import Connection, ask, final_order, now, signed
 from support import new_key, rialto, run
 
 ORDER = {"symbol": "ETHUSD", "side": "BUY", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1", "price": "0.01"}
@@ -33,17 +33,20 @@ def candle_of_the_subscription(node):
 
 
 def without_a_majority(node, key, final):
-    for name, (terms, number) in final.items():
-        assert place(node, key, name, **terms)[1]["orderId"] == number, name
-        assert place(node, key, name, price="0.02") == DUPLICATE, name
-    status, first = place(node, key, "tentative")
+    status, first = place(node, key, "tentative", finalWithin=0)
     assert status == 200 and not first["rialto"]["final"], first
-    assert place(node, key, "tentative")[1]["orderId"] == first["orderId"]
-    assert place(node, key, "tentative", price="0.02") == DUPLICATE
+    assert place(node, key, "tentative", finalWithin=0)[1]["orderId"] == first["orderId"]
+    assert place(node, key, "tentative", price="0.02", finalWithin=0) == DUPLICATE
     for path in ("openOrders", "allOrders"):
-        orders = succeed(node, signed("GET", path, key, {"symbol": "ETHUSD"}))
-        named = [order["orderId"] for order in orders if order["clientOrderId"] == "tentative"]
-        assert named == [first["orderId"]], (path, orders)
+        status, orders = ask(node, signed("GET", path, key, {"symbol": "ETHUSD"}))
+        if status == 503 and "out of date" in orders["msg"]:
+            continue
+        named = [(order["orderId"], order["status"]) for order in orders if order["clientOrderId"] == "tentative"]
+        assert named == [(first["orderId"], "PENDING_NEW")], (path, orders)
+    for name, (terms, number) in final.items():
+        assert place(node, key, name, finalWithin=0, **terms)[1]["orderId"] == number, name
+        assert place(node, key, name, price="0.02", finalWithin=0) == DUPLICATE, name
+    assert place(node, key, "tentative")[1]["code"] == -1007
     replace = {**ORDER, "cancelReplaceMode": "ALLOW_FAILURE", "cancelOrigClientOrderId": "open"}
     assert ask(node, signed("POST", "order/cancelReplace", key, replace))[0] == 504
 

@@ -47,6 +47,10 @@ import Testing
       }
       #expect(refusal.code == .storage && refusal.text.contains("free space"))
       try await expectWriters(cluster, ["n1", "n2"])
+      #expect(try await reader.staleness()?.contains("disk is full") == true)
+      let survey = try await rialto("status", "--cluster", "--to", cluster.address("n1").description)
+      #expect(survey.code == 1 && survey.output.contains("n3: the disk is full"), "\(survey)")
+      #expect(!survey.output.contains("is down"), "\(survey)")
       let later = try await reader.status()
       #expect(
         later.messagesSent == status.messagesSent && later.view == status.view

@@ -75,7 +75,7 @@ import Testing
         try await third.funds(level: .tentative).balances == [Balance(1, usd, free: 0, locked: 600)]
       }
       #expect(try await third.funds().balances == [Balance(1, usd, free: 1_000)])
-      #expect(try await third.transfer(id: lost.id, owner: nil) == nil)
+      #expect(try await refusalCode { _ = try await third.transfer(id: lost.id, owner: nil) } == .notReady)
       #expect(try await third.transfers().records.count == 1)
 
       try await expectWriters(cluster, ["n1", "n2"])

@@ -63,13 +63,14 @@ struct OrderAnswerTests {
         """)
   }
 
-  @Test func whatIsNotFinalIsNew() {
+  @Test func aLookupCallsATentativeOrderPending() {
     let order = Order(
       instrument: Market.bitcoin.dot, account: AccountID(7), side: .buy, type: .stop, priceTicks: 0, quantityLots: 1,
       stopPriceTicks: 5)
     let taken = AccountOrder(
       tentative: order, Acceptance(dot: Dot("0-5")!, stamp: Stamp(milliseconds: 9)), Market.bitcoin.instrument.symbol)
     #expect(taken.status == "NEW")
+    #expect(taken.json(.bitcoin).text.contains(#""status":"PENDING_NEW""#))
     #expect(taken.workingTime == -1)
     #expect(taken.name == "rialto-0-5")
     #expect(taken.json(.bitcoin).text.hasSuffix(#""rialto":{"id":"0-5","final":false}}"#))

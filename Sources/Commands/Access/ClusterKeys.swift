@@ -12,6 +12,7 @@ struct ClusterKeys {
   init(_ member: MemberOptions) async throws { client = try await member.connect() }
 
   func read() async throws -> SharedKeys {
+    try await client.warnIfStale()
     var (keys, serial): (SharedKeys, UInt64) = (SharedKeys(), 0)
     while true {
       let page = try KeyPage(bytes: try await ask(.changes(after: serial, waits: false)))

@@ -24,7 +24,7 @@ struct FundsCommand: AsyncParsableCommand {
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {
-      let client = try await nodes.connectToAny()
+      let client = try await nodes.connectToRead()
       let funds = try await client.funds(level: read.level(usual: .final))
       await client.close()
       let deadline = funds.deadline.map(EntryText.time)
@@ -72,7 +72,7 @@ struct FundsCommand: AsyncParsableCommand {
 
     func run() async throws {
       let id = try id.map(parseTransferID)
-      let client = try await nodes.connectToAny()
+      let client = try await nodes.connectToRead()
       var page = TransferPage(records: [], next: nil)
       if let id {
         for owner in [nil, client.account] {
@@ -115,7 +115,7 @@ struct FundsCommand: AsyncParsableCommand {
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {
-      let client = try await nodes.connectToAny()
+      let client = try await nodes.connectToRead()
       let audit = try await client.auditFunds()
       await client.close()
       let node = client.welcome.nodeName

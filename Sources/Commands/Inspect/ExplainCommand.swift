@@ -47,7 +47,7 @@ struct ExplainCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let client = try await nodes.connectToAny()
+    let client = try await nodes.connectToRead()
     let source = NodeSource(client: client, address: client.address)
     guard let dot = try await find(client) else {
       throw ExitCode.notGood("there is no order \(order) of account \(nodes.account)")

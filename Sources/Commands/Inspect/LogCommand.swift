@@ -80,6 +80,7 @@ struct LogCommand: AsyncParsableCommand {
 
   private func printNode(_ address: Address) async throws {
     let client = try await NodeConnector.connect(to: address)
+    try await client.warnIfStale()
     let status = try await client.statusWithAllLogs()
     let names = try await names(NodeSource(client: client, address: address), status)
     var chosen: OriginIndex?

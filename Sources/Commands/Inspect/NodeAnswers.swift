@@ -3,7 +3,7 @@ import RialtoClient
 /// The answers of one cluster's nodes to a request.
 struct NodeAnswers<Row> {
   var rows: [Row] = []
-  /// The node that gave each row, in the order of the rows.
+  /// The node that gave each row, in the order of the rows. Nodes that gave only their status may follow.
   var nodes: [(address: Address, status: NodeStatus)] = []
   var failures: [(address: Address, error: any Error)] = []
 
@@ -23,6 +23,9 @@ struct NodeAnswers<Row> {
     let member = nodes.filter { $0.status.origin != nil && $0.status.dropped != nil }
       .max { $0.status.view < $1.status.view }
     return missing.map { node in
+      if nodes.contains(where: { $0.status.name == node.name && $0.status.hasDiskOutage }) {
+        return "\(node.name) runs, but cannot write to its disk"
+      }
       if nodes.contains(where: { $0.status.name == node.name && $0.status.isObserver != true }) {
         return "\(node.name) runs, but is no member now; it joins once it reaches a majority"
       }
@@ -36,7 +39,33 @@ struct NodeAnswers<Row> {
   }
 }
 
+extension NodeStatus {
+  fileprivate var hasDiskOutage: Bool { self.health == Self.diskFull || self.tablesLock != nil && !self.ready }
+}
+
 extension NodeOptions {
+  /// A missing node is usually down, so it gets little time.
+  private static let missingMilliseconds: Int64 = 1_000
+
+  /// The missing nodes that cannot write to their disks. Such a node drops its links, and so looks down to the others.
+  func diskOutages(
+    missedIn answers: NodeAnswers<RialtoClient>
+  ) async throws -> [(address: Address, status: NodeStatus)] {
+    let asked = answers.nodes.map(\.status.name)
+    let addresses = answers.missing.filter { !asked.contains($0.name) }.compactMap { Address($0.address) }
+    let (cluster, credential) = (answers.rows.first?.clusterID, try ClientKey.given()?.credential)
+    let statuses = try await addresses.mapAtOnce { [account] address in
+      try? await RialtoClient.connect(
+        to: address, account: AccountID(account), name: "rialto", clusterID: cluster,
+        timeoutMilliseconds: Self.missingMilliseconds, requestTimeoutMilliseconds: Self.missingMilliseconds,
+        credential: credential
+      ).briefStatus()
+    }
+    return zip(addresses, statuses).compactMap { address, status in
+      status.flatMap { $0.hasDiskOutage ? (address, $0) : nil }
+    }
+  }
+
   /// Asks the given nodes, and with `isWhole` also the members that they know of.
   /// - Parameter body: gives what is wanted of a node, and its status.
   /// - Throws: if the given nodes belong to two clusters.

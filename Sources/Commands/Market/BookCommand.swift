@@ -29,7 +29,7 @@ struct BookCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let client = try await nodes.connectToAny()
+    let client = try await nodes.connectToRead()
     let level = read.level(usual: .tentative)
     // A node that is catching up may know the instrument only once it has what is waited for.
     if case .atLeast = level { _ = try await client.finalStamp(level: level) }

@@ -128,7 +128,7 @@ struct InstrumentCommand: AsyncParsableCommand {
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {
-      let client = try await nodes.connectToAny()
+      let client = try await nodes.connectToRead()
       let known = try await client.listings(level: .tentative)
       await client.close()
       let listings = known.filter { all || $0.status != .delisted }

@@ -29,7 +29,7 @@ struct TradesCommand: AsyncParsableCommand {
 
   func run() async throws {
     let wanted = try symbol.map(parseSymbol)
-    let client = try await nodes.connectToAny()
+    let client = try await nodes.connectToRead()
     let trades = try await self.trades(of: wanted, at: client)
     let instruments = try await Instruments.known(to: client, live: wanted)
     let namesakes = try await Namesakes(of: Set(trades.map(\.symbol).filter { instruments[$0] == nil }), at: client)

@@ -38,7 +38,7 @@ struct ClientIDsCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let client = try await final.nodes.connectToAny()
+    let client = try await final.nodes.connectToRead()
     // First, since an older node would take the command for a broken frame.
     var ids = try await Self.memory(at: client)
     if let max {

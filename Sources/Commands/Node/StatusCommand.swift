@@ -56,8 +56,9 @@ struct StatusCommand: AsyncParsableCommand {
   }
 
   private func survey(_ ended: [String]) async throws -> Survey {
-    let answers = try await nodes.ask(isWhole: cluster) { client, _ in (client, try await client.status()) }
+    var answers = try await nodes.ask(isWhole: cluster) { client, _ in (client, try await client.status()) }
     let agreement = try await nodes.judge(answers, answers.rows, isWhole: cluster)
+    if cluster { answers.nodes += try await nodes.diskOutages(missedIn: answers) }
     for client in answers.rows { await client.close() }
     return Survey(answers, agreement, isCluster: cluster, ended: ended)
   }

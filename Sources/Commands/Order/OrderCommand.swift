@@ -107,6 +107,7 @@ struct OrderCancelCommand: AsyncParsableCommand {
     let client = try await submission.nodes.connectToAny()
     var answer = try await ask(for: reference, at: client)
     if answer.order == nil, !inAdvance, case .client = reference {
+      try await client.warnIfStale()
       // A later order may reuse the id, so leave no cancel waiting for it.
       throw answer.explained()
     }
@@ -171,8 +172,12 @@ struct OrderShowCommand: AsyncParsableCommand {
     let reference = try target.reference()
     let level = read.level(usual: .tentative)
     let client = try await nodes.connectToAny()
+    let isStale = try await client.warnIfStale()
     if let reference {
-      let answer = try await ask(for: reference, at: client, level)
+      var answer = try await ask(for: reference, at: client, level)
+      if answer.order == nil, !isStale, try await !client.warnIfStale(askingMajority: true) {
+        answer = try await ask(for: reference, at: client, level)
+      }
       guard let detail = answer.order else { throw answer.explained() }
       let instrument = try await client.listings(level: .tentative)[detail]
       var fills = FillsText(detail.fills, side: detail.side, instrument: instrument)

@@ -113,6 +113,19 @@ public struct Gossip: Sendable {
 
   public var connectedMembers: Int { peers.count { $0.isConnected && $0.isMember } }
 
+  /// The newest time since which a majority of the members, this node included, has sent heartbeats in this view.
+  /// - Returns: nil if too few are linked, or if a peer is in a later view.
+  package func majorityHeardMicroseconds(now: UInt64) -> UInt64? {
+    var times = me == nil ? [] : [now]
+    for index in peers.indices where peers[index].isConnected {
+      guard let heard = peers[index].heardView, heard >= view.number else { continue }
+      if heard > view.number { return nil }
+      if let speaker = peers[index].speaker, view.contains(speaker) { times.append(peers[index].heardMicroseconds) }
+    }
+    times.sort(by: >)
+    return times.dropFirst(view.majority - 1).first
+  }
+
   public func isConnected(_ peer: PeerIndex) -> Bool { peer.int < peers.count && peers[peer.int].isConnected }
 
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) {

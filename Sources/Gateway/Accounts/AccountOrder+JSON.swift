@@ -1,7 +1,7 @@
 import RialtoClient
 
 extension AccountOrder {
-  /// An accepted order that is not final yet. Its outcome may still change, so it is shown as new.
+  /// An accepted order that is not final yet. Its outcome may still change, so none is shown.
   init(tentative order: Order, _ acceptance: Acceptance, _ symbol: Symbol) {
     self.init(
       detail: OrderDetail(
@@ -63,6 +63,10 @@ extension AccountOrder {
 
   var status: String { ending.status }
 
+  /// Clients take `NEW` for an order that rests.
+  /// - Parameter isInBook: whether the final book has taken the order.
+  func status(isInBook: Bool) -> String { isInBook || status != "NEW" ? status : "PENDING_NEW" }
+
   /// `status`, and why an order expired.
   var ending: (status: String, expiryReason: String?) {
     switch detail.status {
@@ -104,7 +108,7 @@ extension AccountOrder {
   func json(_ market: Market) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)
-      writeTerms(market, to: &json)
+      writeTerms(market, isInBook: detail.isFinal, to: &json)
       json["stopPrice"] = market.price(detail.stopPriceTicks)
       json["icebergQty"] = market.quantity(detail.displayLots)
       json[time: "time"] = detail.stamp.milliseconds
@@ -116,7 +120,7 @@ extension AccountOrder {
     }
   }
 
-  /// The answer to the request that placed it.
+  /// The answer to the request that placed it. A client that accepts a tentative answer gets `NEW` for that, too.
   /// - Parameter trades: the trades that it made on arrival.
   func placed(_ market: Market, _ type: OrderRequest.ResponseType, _ trades: [AccountTrade]) -> JSON {
     JSON.object { json in
@@ -161,18 +165,18 @@ extension AccountOrder {
   }
 
   /// Writes the members from `price` to `side`.
-  private func writeTerms(_ market: Market, to json: inout JSON) {
+  private func writeTerms(_ market: Market, isInBook: Bool = true, to json: inout JSON) {
     json["price"] = market.price(detail.priceTicks)
     json["origQty"] = market.quantity(originalLots)
     json["executedQty"] = market.quantity(detail.filledLots)
     json["origQuoteOrderQty"] = originalMoney(market)
     json["cummulativeQuoteQty"] = filledMoney(market)
-    writeKind(to: &json)
+    writeKind(isInBook: isInBook, to: &json)
   }
 
   /// Writes the members from `status` to `side`.
-  func writeKind(to json: inout JSON) {
-    json["status"] = status
+  func writeKind(isInBook: Bool = true, to json: inout JSON) {
+    json["status"] = status(isInBook: isInBook)
     json["timeInForce"] = APINames.word(detail.timeInForce)
     json["type"] = APINames.word(detail.type, postOnly: detail.postOnly)
     json["side"] = APINames.word(detail.side)

@@ -10,6 +10,8 @@ struct OrderRequest: Sendable {
   var order: Order
   var responseType: ResponseType
   var finalWithinMilliseconds: UInt64
+  /// Whether the client has chosen that time, and so knows that the answer may not be final.
+  var acceptsTentative: Bool
 
   /// - Parameter now: the node's time, in milliseconds since 1970.
   /// - Throws: the first error that needs no book to find: parameter errors first, then tick and lot errors.
@@ -36,6 +38,7 @@ struct OrderRequest: Sendable {
       try parameters.word("newOrderRespType", APINames.responseTypes)
       ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
     finalWithinMilliseconds = try parameters.finalWithin()
+    acceptsTentative = parameters["finalWithin"] != nil
     // The request is fresh by the machine's clock, and the cluster's time may be far ahead of that.
     let oldest = now - min(now, UInt64(Parameters.windowMillisecondsMax))
     let clientTime = try parameters.time("timestamp").map { min(max($0, oldest), now) } ?? now

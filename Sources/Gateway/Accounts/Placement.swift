@@ -7,12 +7,14 @@ final class Placement: Sendable {
   let market: Market
   /// None if the gateway has made up the id.
   let givenID: ClientOrderID
+  let acceptsTentative: Bool
   private let responseType: OrderRequest.ResponseType
   private let orderCount: Int
 
   init(_ order: Order, of request: OrderRequest, in market: Market, orderCount: Int) {
     (self.order, self.market, self.orderCount) = (order, market, orderCount)
     (givenID, responseType) = (request.order.clientOrderID, request.responseType)
+    acceptsTentative = request.acceptsTentative
   }
 
   func answer(_ state: AccountOrder, _ trades: [AccountTrade]) -> Answer {

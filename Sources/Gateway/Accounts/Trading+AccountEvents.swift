@@ -11,6 +11,7 @@ enum AccountNews {
 extension Trading {
   /// An account's session, once it receives every change of the account's credit and money.
   func sessionForFollower(_ account: AccountID) async throws(APIError) -> AccountSession {
+    try await requireCurrent()
     while true {
       let session = try await sessionWithBalances(account)
       try accounts.checkRoom(toFollow: session)

@@ -8,6 +8,7 @@ extension Trading {
     guard wait <= Parameters.finalWithinMillisecondsMax else {
       throw .invalid("wait", above: Parameters.finalWithinMillisecondsMax, "ms")
     }
+    try await requireCurrent()
     guard let dot = Dot(id) ?? UInt64(id).flatMap({ Dot(orderNumber: $0) }), dot.sequence > 0,
       dot.origin.int < Limits.originsMax, let order = try await find([.dot(dot)], of: account)
     else { throw .unknownOrder }
@@ -24,7 +25,7 @@ extension Trading {
           continue
         }
         json.object(name) { json in
-          AccountOrder(detail: detail, changed: detail.stamp).writeState(market, to: &json)
+          AccountOrder(detail: detail, changed: detail.stamp).writeState(market, isInBook: final != nil, to: &json)
           json.array("fills") { for fill in detail.fills { $0.element { fill.write(market, to: &$0) } } }
           json["fillsOmitted"] = detail.fillsOmitted
         }
@@ -59,7 +60,7 @@ extension Trading {
     let event = ServerEvent(
       "order", at: catalog.milliseconds,
       JSON.object { json in
-        order.writeState(market, to: &json)
+        order.writeState(market, isInBook: order.detail.isFinal || session.book[.dot(order.dot)] != nil, to: &json)
         json["correction"] = isCorrection
       })
     for stream in session.watchers { stream.send(event) }
@@ -79,7 +80,7 @@ extension AccountOrder {
     return order
   }
 
-  fileprivate func writeState(_ market: Market, to json: inout JSON) {
+  fileprivate func writeState(_ market: Market, isInBook: Bool, to json: inout JSON) {
     json["id"] = dot.description
     json["orderId"] = dot.orderNumber
     json["clientOrderId"] = name
@@ -90,7 +91,7 @@ extension AccountOrder {
     json["origQty"] = market.quantity(originalLots)
     json["origQuoteOrderQty"] = originalMoney(market)
     json["executedQty"] = market.quantity(detail.filledLots)
-    json["status"] = status
+    json["status"] = status(isInBook: isInBook)
     json["reason"] = reason
     json["final"] = detail.isFinal
   }

@@ -126,6 +126,7 @@ extension Trading {
       let (original, trades) = try await original(repeatedBy: entry, session.account)
       return placement.answer(original, trades)
     case .taken(let acceptance):
+      guard placement.acceptsTentative else { throw .timeout }
       let taken = AccountOrder(tentative: placement.order, acceptance, placement.market.instrument.symbol)
       let first = await first(named: placement.givenID, in: session) ?? taken
       guard first.dot == taken.dot || first.hasTerms(of: taken) else { throw .duplicate }
@@ -144,6 +145,7 @@ extension Trading {
     let final = try? await ask(session.account) { (client) throws(ClientError) in
       try await client.finalOrder(.dot(first.dot))
     }
+    guard final != nil || first.detail.isFinal || request.acceptsTentative else { throw .timeout }
     return Answer((final?.order ?? first).placed(market, request.responseType, final?.trades ?? []))
   }
 

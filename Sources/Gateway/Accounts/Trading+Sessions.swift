@@ -31,9 +31,12 @@ extension Trading {
     slicer.stop()
     for reader in readers { await reader.waitForEnd() }
     await examination?.value
+    freshnessCheck?.cancel()
+    await freshnessCheck?.value
   }
 
   func tickAccounts() {
+    checkFollowersAreCurrent()
     let now = catalog.milliseconds
     for session in accounts.all.values where session.expire(now) {
       let openings = session.openings
@@ -66,16 +69,17 @@ extension Trading {
     do { return try await question(client) } catch { throw APIError(reading: error) }
   }
 
-  /// Finds an order in its final state. An order that is not final yet is shown as new.
+  /// Finds an order in its final state. An order that is not final yet is shown without its outcome.
   /// - Parameters:
   ///   - references: its possible names, the likeliest first.
   ///   - isOpen: only an open order is of use, so history that is behind or lacking does not matter.
-  /// - Returns: nil if there is none.
+  /// - Returns: nil if there is none, and a majority has confirmed that the node lacks nothing final.
   /// - Throws: -2013 with the reason, if only history that no node has could have it.
   func find(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool = false
   ) async throws(APIError) -> AccountOrder? {
     let end = Uptime.milliseconds + Self.searchMilliseconds
+    var isConfirmed = false
     while !references.isEmpty {
       let session = try await session(account)
       if let order = references.lazy.compactMap({ session[$0] }).first { return order }
@@ -86,6 +90,10 @@ extension Trading {
         }
         if let order = found.order { return order }
         lack = lack ?? found.lack
+      }
+      guard exchange(&isConfirmed, with: true) else {
+        try await requireMajority(for: account)
+        continue
       }
       guard Uptime.milliseconds < end else {
         if let lack { throw .unknownOrder(because: lack) }

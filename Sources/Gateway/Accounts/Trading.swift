@@ -11,6 +11,7 @@ actor Trading {
   let slicer: TimeSlicer
   /// Asks the node why commands are late.
   var examination: Task<Void, Never>?
+  var freshnessCheck: Task<Void, Never>?
 
   var catalog: MarketCatalog { marketData.catalog }
 
@@ -37,6 +38,8 @@ protocol AccountFollower: AnyObject, Sendable {
   func send(_ event: SocketEvent)
   /// It has missed events that no later one replaces, and gets no more.
   func lose()
+  /// The node is stale, so events may be overdue.
+  func turnAway(because cause: String)
 }
 
 /// Takes the tentative and final states of an account's orders, on the gateway's event loop.

@@ -52,6 +52,7 @@ extension Gateway {
     do throws(APIError) {
       try access.countRequest(of: connection.address)
       let key = try caller(request, wantsOrders ? .read : .anybody).key
+      if key != nil { try await trading.requireCurrent() }
       let session = if let key { try await trading.session(key.account) } else { nil as AccountSession? }
       if let key { connection.holder = .account(key.account) }
       try listener?.makeRoomToListen(for: connection.holder)

@@ -6,7 +6,7 @@ const ordersShown = 50;
 const endedOrdersKept = 20;
 const statusWords = {
   NEW: "open", PARTIALLY_FILLED: "partly filled", FILLED: "filled", CANCELED: "cancelled", EXPIRED: "expired",
-  EXPIRED_IN_MATCH: "expired: self-trade", REJECTED: "rejected",
+  EXPIRED_IN_MATCH: "expired: self-trade", REJECTED: "rejected", PENDING_NEW: "pending",
 };
 /** Reasons that are not listed show in lower case. */
 const reasonWords = {
@@ -29,7 +29,7 @@ let wantsPriceSuggestion = false;
 /** Why the key cannot be used; empty if it can. */
 let keyTrouble = "";
 
-const isOpen = order => order.status === "NEW" || order.status === "PARTIALLY_FILLED";
+const isOpen = order => ["PENDING_NEW", "NEW", "PARTIALLY_FILLED"].includes(order.status);
 const reasonInWords = reason => reasonWords[reason] ?? reason.toLowerCase().replaceAll("_", " ");
 const noteOrder = (text, tone = "") => show(byId("order-note"), text, `note ${tone}`);
 

@@ -97,6 +97,9 @@ function drawConnection() {
     }
   } else if (servingMember()?.finality_stopped) {
     parts = [element("b", "", "Finality has stopped."), ` Orders stay tentative until ${node} reaches a majority.`];
+    if (servingMember().stale) parts.push(" The data below may be out of date.");
+  } else if (servingMember()?.stale) {
+    parts = [element("b", "", "The data below may be out of date."), ` ${node}: ${servingMember().stale}.`];
   } else if (exposure) {
     parts = [element("b", "", "Not secure:"), ` ${exposure}.`];
   }

@@ -19,6 +19,11 @@ final class AccountSink: AccountFollower, @unchecked Sendable {
   /// The client has to reconnect and query what it missed.
   func lose() { socket.close(.goingAway, "events were missed") }
 
+  func turnAway(because cause: String) {
+    // A close frame has room for 123 bytes of text.
+    socket.close(.unknown(1013), "out of date: \(cause)".clipped(utf8Max: 123))
+  }
+
   /// Delivers the events of orders and balances from the moment this returns.
   func begin(_ trading: isolated Trading) async throws(APIError) {
     let session = try await trading.sessionForFollower(account)

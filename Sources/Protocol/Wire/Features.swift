@@ -24,12 +24,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let sharedKeys = Features(rawValue: 1 << 8)
   /// The node serves many accounts on one connection, and resumes their streams.
   package static let lanes = Features(rawValue: 1 << 9)
+  /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
+  package static let freshness = Features(rawValue: 1 << 11)
 
   /// Every client of this program names these.
   package static let client: Features = [.namesFeatures, .money]
   /// Every node of this program names these.
   package static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes,
+    .freshness,
   ]
 
   package let rawValue: UInt64

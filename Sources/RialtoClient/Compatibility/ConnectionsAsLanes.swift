@@ -8,7 +8,8 @@ extension NodeLink {
   /// Puts a call that may have been made while a newer node was in use. A node of 0.1.0 would end the connection at
   /// money, again at every attempt.
   func putIfKnown(_ call: ClientCall) -> ClientError? {
-    features.contains(.money) || !call.needsMoney ? outbox.put(call) : .requestRefused(.keepsNoMoney)
+    if case .query(.freshness, _) = call, !features.contains(.freshness) { return .requestRefused(.judgesNoFreshness) }
+    return features.contains(.money) || !call.needsMoney ? outbox.put(call) : .requestRefused(.keepsNoMoney)
   }
 
   func connectAsLane(

@@ -35,6 +35,8 @@ final class MovingConnection: @unchecked Sendable {
   var ticketMin: UInt64 = 0
   /// Everything up to here was final at the node before the routers moved to it.
   var settledStamp = Stamp.zero
+  /// The node has vouched for its state until then: see `FreshnessLease`.
+  var currentUntil = NIODeadline.distantPast
   /// Lanes that are being opened.
   private(set) var openings = 0
   /// Nil between two nodes, and after the end.
@@ -166,7 +168,7 @@ final class MovingConnection: @unchecked Sendable {
 
   private func noticeLoss() {
     guard let link = node?.link, let error = link.outbox.endReason else { return }
-    (node, lostAt) = (nil, .now())
+    (node, lostAt, currentUntil) = (nil, .now(), .distantPast)
     for router in Array(routers.values) { router.detach(error) }
     policy.onEvent?(.disconnected(link.address, error))
     requestReview()

@@ -7,6 +7,8 @@ enum NodeFitness: Comparable, Sendable {
   case silent
   /// It only tells its status.
   case answers
+  /// Its answers may be out of date.
+  case stale
   case reads
   /// Orders become final there.
   case ready
@@ -34,6 +36,9 @@ struct NodeCondition: Sendable {
     defer { timer.cancel() }
     do {
       let status = try await question.value
+      if let cause = status.staleness, status.serves {
+        return NodeCondition(fitness: .stale, reason: status.notReadyReason ?? cause, status: status)
+      }
       guard let reason = status.notReadyReason else { return NodeCondition(fitness: .ready, status: status) }
       return NodeCondition(
         fitness: status.serves ? .reads : .answers, reason: reason,

@@ -14,6 +14,7 @@ package final class SharedConnection: @unchecked Sendable {
   private let connection: MovingConnection
   private let nodes: KnownNodes
   private let supervisor: ConnectionSupervisor
+  private let lease: FreshnessLease
   private var supervision: Task<Void, Never>?
 
   /// - Parameters:
@@ -44,6 +45,7 @@ package final class SharedConnection: @unchecked Sendable {
     supervisor = ConnectionSupervisor(connection, nodes, patienceMilliseconds: patienceMilliseconds) {
       onEvent(.moved(from: $0, to: $1, reason: $2))
     }
+    lease = FreshnessLease(connection, supervisor)
   }
 
   package func start() {
@@ -58,6 +60,7 @@ package final class SharedConnection: @unchecked Sendable {
     await nodes.close()
     await supervisor.stop()
     await supervision?.value
+    await lease.waitForEnd()
     while connection.openings > 0 {
       try? await connection.loop.scheduleTask(in: .milliseconds(10)) {}.futureResult.get()
     }
@@ -94,6 +97,14 @@ package final class SharedConnection: @unchecked Sendable {
     if condition.fitness == .ready { return (condition.status, nil) }
     if connection.node !== node { return await examine(moves: false) }
     return (condition.status, "\(node.welcome.nodeName): \(condition.reason)")
+  }
+
+  package var isKnownCurrent: Bool { .now() < connection.currentUntil }
+
+  /// Why the node's answers may be out of date; nil if they are current, or if no node is connected. It first moves to
+  /// a better node if there is one.
+  package nonisolated(nonsending) func staleness() async -> String? {
+    isKnownCurrent || connection.node == nil ? nil : await lease.renew()
   }
 
   /// A client of account 0 that ends when the connection leaves its node.

@@ -16,12 +16,14 @@ extension NodeServer {
     let reader = ExportReader(
       ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
       final: (replica.finalEntries, replica.finalKey.stamp))
+    // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
+    let stall = doubt ?? (health.reachesMajority(replica) ? "" : causeOfDoubt)
     readInBackground(call) { store in
       try store.withTables { try reader.answer(question, from: store) }
     } then: { [self] found in
       var answer = found
       if case .page(var page) = found {
-        page.stall = exportStall.clipped(utf8Max: Limits.reasonBytesMax)
+        page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
         if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
         answer = .page(page)
       }
@@ -36,10 +38,5 @@ extension NodeServer {
     let old = Int64(clamping: time.wallMilliseconds) + replica.clockLeadMilliseconds(time)
     let waited = Stamp(UInt64(clamping: old - Self.attestationWaitMilliseconds) << 16)
     return max(waited, attested == 0 ? .zero : Checkpoint.lastStamp(attested))
-  }
-
-  private var exportStall: String {
-    let status = briefStatus(isOnSameHost: false)
-    return status.isOutOfService || status.isFinalityStopped ? status.notReadyReason ?? "" : ""
   }
 }

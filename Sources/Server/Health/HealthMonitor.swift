@@ -22,6 +22,7 @@ final class HealthMonitor {
   /// Whether a probe has become final, which shows that other nodes relay for the silent members.
   private var isRelayed = false
   private(set) var isFinalityStopped = false
+  private(set) var freshness = Freshness()
   /// Since when the node is between two views.
   private var wedgedSince: NIODeadline?
   private var isClockLogged = false
@@ -41,6 +42,7 @@ final class HealthMonitor {
   func noteCaughtUp() { isNew = false }
 
   func resetHistory(_ status: ReplicaStatus) {
+    freshness = Freshness()
     history = NodeHistory(view: status.view, members: status.members, writers: status.writers, me: status.me)
   }
 
@@ -76,7 +78,10 @@ final class HealthMonitor {
       (probe, isRelayed) = (Stamp(milliseconds: time), probe != nil)
     }
     wedgedSince = replica.isWedged ? wedgedSince ?? .now() : nil
-    replica.awaitedStamp = [awaitedByReads, probe].compactMap(\.self).min()
+    freshness.observe(
+      final: replica.viewStamp, time: Stamp(milliseconds: time), writes: replica.isReady,
+      inStepAt: replica.inStepMicroseconds(now).map { Int64($0 / 1_000) }, now: now.monotonicMilliseconds)
+    replica.awaitedStamp = [awaitedByReads, probe, freshness.probe].compactMap(\.self).min()
     let isStopped = probe.map { time > $0.milliseconds + Self.stoppedMilliseconds } ?? false
     if isStopped, !isFinalityStopped {
       let missing = replica.awaitedNodes(now).map { ": waiting for \($0)" } ?? ""
@@ -105,6 +110,11 @@ final class HealthMonitor {
   /// Whether the node has started without a log and has not caught up with its peers.
   func isFetchingLog(_ replica: borrowing Replica) -> Bool { isNew && replica.member == nil && wantsMembership }
 
+  /// Whether a majority is heard, directly or through other nodes.
+  func reachesMajority(_ replica: borrowing Replica) -> Bool {
+    !isFinalityStopped && (isRelayed || replica.hearsMajority)
+  }
+
   /// Why an order that arrives now could not become final; nil if it could.
   func obstacle(_ replica: borrowing Replica, _ phase: NodePhase, now: LogicalTime, _ leave: PendingLeave) -> String? {
     if phase.isStopping || leave.isHandingOver { return "this node is stopping" }
@@ -114,7 +124,7 @@ final class HealthMonitor {
     }
     if !replica.healthState.serves { return RequestRefusal.rebuilding.text }
     if !replica.status.isReady { return notReady(replica, now: now, leave).text }
-    if isFinalityStopped || !replica.hearsMajority && !isRelayed {
+    if !reachesMajority(replica) {
       let awaited = replica.awaitedNodes(now).map { " and waits for \($0)" } ?? ""
       return "this node hears no majority of the members\(awaited); start what is down, or repair the network"
     }

@@ -77,6 +77,7 @@ extension NodeServer {
     status.walBytes = disk.tables.walBytes
     status.longReader = tables.others.longReaderText
     status.isWedged = inner.isWedged
+    status.staleness = staleness
     status.isFinalityStopped = health.isFinalityStopped
     status.awaited = replica.awaitedNodes(now)?.description
     status.viewChanges = inner.viewChanges

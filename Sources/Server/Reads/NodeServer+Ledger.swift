@@ -12,6 +12,12 @@ extension NodeServer {
     call.send(replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) })
   }
 
+  func lacksTransfer(_ id: TransferID, owner: AccountID?, for call: ClientCall) -> Bool {
+    var reader = ledgerReader(at: replica.finalThrough)
+    let found = replica.withBook { reader.answer(.transfer(id, owner: owner), for: call.session.confinement, from: $0) }
+    return found == .success(.transfer(nil))
+  }
+
   /// Answers the questions and updates the followers, all from one look at the final book.
   func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
     collectFinal()

@@ -15,14 +15,19 @@ extension NodeServer {
     if query.readsBook, !replica.healthState.serves { return call.refuse(.rebuilding) }
     if query.readsBook, !query.waits, let fetchingRefusal { return call.refuse(fetchingRefusal) }
     let read = WaitingReads.Read(call: call, query: query)
+    if needsMajority(read) { return awaitMajority(read) }
     switch query.level {
     case .atLeast(let stamp, let wait)? where replica.viewStamp < stamp:
-      if reads.wait(read, for: stamp, until: .now() + .milliseconds(Int64(wait))) { return }
-      call.refuse(.crowded("for a stamp"))
+      self.wait(read, for: stamp, milliseconds: wait)
     case .final?, .atLeast?: answerFinal(read)
     // The tentative entries of a read-only node may never have left it.
     case .tentative?, nil: if phase.outage == nil { answer(query, call, isFinal: false) } else { answerFinal(read) }
     }
+  }
+
+  func wait(_ read: WaitingReads.Read, for stamp: Stamp, milliseconds: UInt64) {
+    if reads.wait(read, for: stamp, until: .now() + .milliseconds(Int64(milliseconds))) { return }
+    read.call.refuse(.crowded("for a stamp"))
   }
 
   /// Answers the reads whose stamp is final or whose time is up. Called at the end of every turn.
@@ -37,6 +42,10 @@ extension NodeServer {
     }
     let now = NIODeadline.now()
     for (read, stamp) in reads.takeLate(now) {
+      guard read.query.waits else {
+        endWithoutMajority(read)
+        continue
+      }
       read.call.refuse(
         .timedOut,
         "stamp \(stamp) is not final here yet, only \(replica.viewStamp) is; "
@@ -49,7 +58,7 @@ extension NodeServer {
   }
 
   /// - Precondition: the stamp that the read asks for, if any, has been reached.
-  private func answerFinal(_ read: WaitingReads.Read) {
+  func answerFinal(_ read: WaitingReads.Read) {
     // A read of the final book must roll back the tentative tail and apply it again, so such reads share one look.
     guard read.query.needsLook(hasTentative: replica.hasTentative) else {
       return answer(read.query, read.call, isFinal: true)
@@ -82,6 +91,7 @@ extension NodeServer {
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
       case .finality: call.answer(.finality(replica.viewStamp))
+      case .freshness: answerCurrent(call)
       case .findings:
         call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(FindingFormatter(replica, disk).report)))
       case .log(let origin, let from, let through):
@@ -334,7 +344,7 @@ extension Query {
   fileprivate var readsBook: Bool {
     switch self {
     case .status, .peers, .fault, .findings, .log, .briefStatus, .history, .present, .leave, .damage, .slowSyncs,
-      .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable:
+      .paidOut, .backup, .candidate, .comparison, .olderHistory, .export, .keys, .members, .unreadable, .freshness:
       false
     case .book, .order, .openOrders, .trades, .instruments, .finality, .money: true
     }

@@ -1,0 +1,53 @@
+import NIOCore
+
+/// Remembers how long the node of a `SharedConnection` has vouched for its state, so that most reads need no question.
+///
+/// The lease runs out by itself, so a node that hangs cannot pass for current.
+actor FreshnessLease {
+  /// Longer than a node's own wait for a majority.
+  private static let silenceMilliseconds = FreshnessAnswer.waitMilliseconds + 1_000
+
+  private let connection: MovingConnection
+  private let supervisor: ConnectionSupervisor
+  private var renewal: Task<String?, Never>?
+
+  init(_ connection: MovingConnection, _ supervisor: ConnectionSupervisor) {
+    (self.connection, self.supervisor) = (connection, supervisor)
+  }
+
+  /// Sets the connection's `currentUntil`, at a better node if one is needed. Calls that overlap share one question.
+  /// - Returns: the node's name and why it is stale; nil if it is current, or if no node is connected.
+  func renew() async -> String? {
+    let task = renewal ?? Task { await askAndMove() }
+    renewal = task
+    return await task.value
+  }
+
+  func waitForEnd() async { _ = await renewal?.value }
+
+  private var node: RialtoClient? { get async { await connection.onLoop { $0.node } ?? nil } }
+
+  private func askAndMove() async -> String? {
+    defer { renewal = nil }
+    guard let first = await node, let cause = await ask(first) else { return nil }
+    await supervisor.review()
+    guard let next = await node else { return nil }
+    return next === first ? cause : await ask(next)
+  }
+
+  private func ask(_ node: RialtoClient) async -> String? {
+    let asked = NIODeadline.now()
+    let question = Task { try await node.freshness(askingMajority: false) }
+    let timer = Task {
+      try await Task.sleep(for: .milliseconds(Self.silenceMilliseconds))
+      question.cancel()
+    }
+    defer { timer.cancel() }
+    switch (try? await question.value) ?? .stale("this node does not answer") {
+    case .stale(let cause): return "\(node.welcome.nodeName): \(cause)"
+    case .current(let milliseconds):
+      await connection.onLoop { if $0.node === node { $0.currentUntil = asked + .milliseconds(Int64(milliseconds)) } }
+      return nil
+    }
+  }
+}

@@ -1,0 +1,55 @@
+/// The answer to `Query.freshness`, in the bytes of a `record` answer: `1 · milliseconds`, or `2 · cause`.
+package enum FreshnessAnswer: Equatable, Sendable, ByteMessage {
+  /// How long a node waits for a majority before it answers.
+  package static let waitMilliseconds: UInt64 = 2_000
+
+  /// The client need not ask again for so long, counted from its question.
+  case current(forMilliseconds: UInt64)
+  case stale(String)
+
+  package var cause: String? { if case .stale(let cause) = self { cause } else { nil } }
+
+  package func write(to writer: inout ByteWriter) {
+    switch self {
+    case .current(let milliseconds): writer.writeKind(1, milliseconds)
+    case .stale(let cause): writer.writeKind(2, cause.clipped(utf8Max: Limits.reasonBytesMax))
+    }
+  }
+
+  package init(from reader: inout ByteReader) throws(CodecError) {
+    switch try reader.readByte("freshness") {
+    case 1: self = .current(forMilliseconds: try reader.readVarint("time", max: ClientLimits.waitMillisecondsMax))
+    case 2: self = .stale(try reader.readText("cause", max: Limits.reasonBytesMax))
+    case let kind: throw .unknown(field: "freshness", value: UInt64(kind))
+    }
+  }
+}
+
+extension RialtoClient {
+  /// Why the node's answers may be out of date; nil if it has all that was final two seconds ago.
+  ///
+  /// A node that is cut off or behind still answers reads, from the state that it has. Ask this before a read that you
+  /// will act on. A node that is in doubt takes up to two seconds to answer.
+  /// - Parameter askingMajority: nil then means that the node has all that was final when you asked.
+  public func staleness(askingMajority: Bool = false) async throws(ClientError) -> String? {
+    try await freshness(askingMajority: askingMajority).cause
+  }
+
+  func freshness(askingMajority: Bool) async throws(ClientError) -> FreshnessAnswer {
+    if features.contains(.freshness) {
+      do throws(ClientError) {
+        return try await FreshnessAnswer(received: record(.freshness(asksMajority: askingMajority)))
+      } catch {
+        // The client may have moved to an older node meanwhile.
+        guard error == .requestRefused(.judgesNoFreshness) else { throw error }
+      }
+    }
+    return try await freshnessOfReleasedNode(askingMajority: askingMajority)
+  }
+}
+
+extension RequestRefusal {
+  package static func unconfirmedAbsence(because cause: String) -> RequestRefusal {
+    RequestRefusal(.notReady, "the transfer is unknown here, but may be final elsewhere; ask another node (\(cause))")
+  }
+}

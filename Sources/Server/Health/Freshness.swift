@@ -1,0 +1,64 @@
+import Primitives
+
+/// Judges whether a node's final state is current: whether it lacks nothing that was final elsewhere two seconds ago.
+///
+/// A recent stamp that becomes final proves that. An idle cluster makes no stamp final and an overloaded one only old
+/// ones, so signs that the node is in step count too. But a node that was paused reads old heartbeats as if they were
+/// new. So after a lapse, signs count only once they have lasted. Without proof or signs, the node asks for a proof.
+///
+/// All times but stamps are milliseconds of the monotonic clock.
+/// - Source: `docs/internals/protocol.md`.
+struct Freshness {
+  static let ageMillisecondsMax: Int64 = 2_000
+  /// From this age on the node asks for a proof. Idle members send four heartbeats meanwhile.
+  private static let doubtMilliseconds: Int64 = 900
+  /// A proof takes less than this in a healthy cluster, and so does reading a backlog of heartbeats.
+  private static let settleMilliseconds: Int64 = 1_000
+
+  /// When the state was last known to be current; nil if never since the start.
+  private(set) var currentAt: Int64?
+  /// A stamp that the node waits for as a reader would.
+  private(set) var probe: Stamp?
+  private var doubtedSince: Int64?
+  private var signs: ClosedRange<Int64>?
+  private var final = Stamp.zero
+
+  /// - Parameters:
+  ///   - newest: everything up to here is final and applied.
+  ///   - time: the cluster's time.
+  ///   - writes: finality waits for this node, so any progress is a sign.
+  ///   - inStepAt: when a majority had no entry that is not final here.
+  mutating func observe(final newest: Stamp, time: Stamp, writes: Bool, inStepAt: Int64?, now: Int64) {
+    if newest > exchange(&final, with: newest) {
+      confirm(now - max(0, Int64(time.milliseconds) - Int64(newest.milliseconds)))
+      if writes { takeSign(now) }
+    }
+    if let inStepAt { takeSign(inStepAt) }
+    if let currentAt, now - currentAt < Self.doubtMilliseconds {
+      (probe, doubtedSince) = (nil, nil)
+    } else {
+      // The time may go back when the node first hears the others' clocks.
+      probe = probe.flatMap { $0 > newest ? min($0, time) : nil } ?? time
+      doubtedSince = doubtedSince ?? now
+    }
+  }
+
+  private mutating func takeSign(_ moment: Int64) {
+    var run = moment...moment
+    if let signs, moment - signs.upperBound < Self.ageMillisecondsMax {
+      run = signs.lowerBound...max(moment, signs.upperBound)
+    }
+    signs = run
+    if remaining(at: moment) != nil || moment - run.lowerBound >= Self.settleMilliseconds { confirm(moment) }
+  }
+
+  private mutating func confirm(_ moment: Int64) { currentAt = max(currentAt ?? moment, moment) }
+
+  /// How much longer the state counts as current without further news; nil if it does not count so now.
+  func remaining(at now: Int64) -> Int64? {
+    currentAt.map { $0 + Self.ageMillisecondsMax - now }.flatMap { $0 > 0 ? $0 : nil }
+  }
+
+  /// Whether the node has asked for a proof in vain. Just after a start or a pause it has had no time to.
+  func hasProbeFailed(at now: Int64) -> Bool { doubtedSince.map { now - $0 >= Self.settleMilliseconds } ?? false }
+}

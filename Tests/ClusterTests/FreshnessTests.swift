@@ -1,0 +1,61 @@
+import Primitives
+import Testing
+
+@testable import Server
+
+/// The judgement of "current", on a clock that the test moves.
+@Suite struct FreshnessTests {
+  private final class Node {
+    var freshness = Freshness()
+    var now: Int64 = 1_000_000
+    var hasProbed = false
+    private var final = Stamp.zero
+
+    /// It begins current.
+    init() { run(100, finalLag: 0) }
+
+    var isCurrent: Bool { freshness.remaining(at: now) != nil }
+
+    /// - Parameter finalLag: the age of the stamps that become final; nil if none does.
+    func run(_ milliseconds: Int64, finalLag: Int64? = nil, writes: Bool = true, isInStep: Bool = false) {
+      for _ in 0..<milliseconds / 100 {
+        now += 100
+        if let finalLag { final = max(Stamp(final.value + 1), Stamp(milliseconds: UInt64(now - finalLag))) }
+        freshness.observe(
+          final: final, time: Stamp(milliseconds: UInt64(now)), writes: writes, inStepAt: isInStep ? now : nil, now: now
+        )
+        hasProbed = hasProbed || freshness.probe != nil
+      }
+    }
+  }
+
+  private let node = Node()
+
+  @Test func anIdleNodeStaysCurrentWithoutAsking() {
+    node.run(60_000, isInStep: true)
+    #expect(node.isCurrent && !node.hasProbed)
+  }
+
+  @Test func aNodeThatHearsNothingAsksAndIsStaleAfterTwoSeconds() {
+    node.run(1_900)
+    #expect(node.isCurrent && node.hasProbed)
+    node.run(100)
+    #expect(!node.isCurrent && node.freshness.hasProbeFailed(at: node.now))
+    node.run(100, finalLag: 50)
+    #expect(node.isCurrent && node.freshness.probe == nil)
+  }
+
+  @Test(arguments: [true, false]) func lateProgressCountsOnlyAtAWriter(writes: Bool) {
+    node.run(10_000, finalLag: 4_000, writes: writes)
+    #expect(node.isCurrent == writes)
+  }
+
+  @Test func messagesThatWaitedDuringAPauseProveNothing() {
+    node.now += 30_000
+    #expect(!node.isCurrent && !node.freshness.hasProbeFailed(at: node.now))
+    node.run(300, finalLag: 30_000, isInStep: true)
+    #expect(!node.isCurrent && node.hasProbed)
+    node.run(1_000, isInStep: true)
+    #expect(node.isCurrent)
+  }
+}

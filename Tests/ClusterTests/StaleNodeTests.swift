@@ -1,0 +1,61 @@
+import RialtoClient
+import Synchronization
+import Testing
+
+@testable import Gateway
+
+/// What the clients of a node that is cut off are told.
+@Suite(.endsIfItHangs) struct StaleNodeTests {
+  private final class Follower: AccountFollower {
+    let cause = Mutex<String?>(nil)
+    func send(_ event: SocketEvent) {}
+    func lose() {}
+    func turnAway(because cause: String) { self.cause.withLock { $0 = cause } }
+  }
+
+  @Test func oldStateDoesNotPassForThePresent() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      let (third, unknown) = (try await cluster.connect("n3"), try #require(TransferID("unknown")))
+      try await cluster.withOwnGateway(at: "n3") { gateway, http in
+        let order = "symbol=\(TestCluster.symbol)&orderId=\(try await http.place("BUY", 1, at: 5, as: 7)["orderId"])"
+        let follower = Follower()
+        try await gateway.trading.follow(AccountID(7), follower)
+        #expect(try await third.staleness() == nil)
+        #expect(try await third.transfer(id: unknown, owner: nil) == nil)
+        #expect(try await http.get("order", "origClientOrderId=unknown", as: 7)["code"] == "-2013")
+        try await expectWriters(cluster, cluster.names)
+
+        try await cluster.partition([["n1", "n2"], ["n3"]])
+        async let lookup = http.get("order", "origClientOrderId=unknown", as: 7)
+        let terms = "symbol=\(TestCluster.symbol)&side=BUY&type=MARKET&quantity=1"
+        async let placed = http.ask("POST", "order", terms, as: 7)
+        #expect(try await refusalCode { _ = try await third.transfer(id: unknown, owner: nil) } == .notReady)
+        #expect(try await lookup.status == 503)
+        #expect(try await placed["code"] == "-1007")
+
+        try await eventually("the stream ends") { follower.cause.withLock { $0 != nil } }
+        for path in ["account", "openOrders", "/rialto/v1/transfers", "/rialto/v1/orders/0-1"] {
+          let reply = try await http.ask("GET", path, as: 7)
+          #expect(reply.status == 503 && reply["msg"].contains("n3: this node hears no majority"), "\(path): \(reply)")
+        }
+        #expect(try await http.get("depth").status == 200)
+        let shown = try await rialto("funds", "show", "--to", third.address.description)
+        #expect(shown.code == 0 && shown.errors.contains("n3 may be out of date"), "\(shown)")
+        #expect(try await http.ask("DELETE", "order", order, as: 7)["code"] == "-1007")
+
+        try await cluster.partition([])
+        try await eventually("the cancel has taken effect") {
+          try await http.ask("GET", "order", order, as: 7)["status"] == "CANCELED"
+        }
+      }
+    }
+  }
+}
+
+extension Trading {
+  fileprivate func follow(_ account: AccountID, _ follower: any AccountFollower) async throws {
+    try await sessionForFollower(account).follow(follower)
+  }
+}
