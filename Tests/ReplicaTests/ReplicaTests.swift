@@ -68,6 +68,18 @@ struct ReplicaTests {
     #expect(cluster.nodes.allSatisfy { $0.replica.status.restingOrders == 101 }, "and nothing was lost")
   }
 
+  @Test(arguments: [true, false])
+  func theReserveAdmitsCommandsBeyondTheCap(usesReserve: Bool) throws {
+    let cluster = try VirtualCluster(nodes: 1, seed: 2, tentativeEntriesMax: 100)
+    let order = limit(cluster.defineInstrument(), .buy, price: 1, quantity: 1)
+    var submission = Submission(
+      session: SessionID(1), firstRequest: 9, commands: Array(repeating: order, count: 101), wantsReports: false)
+    submission.usesReserve = usesReserve
+    cluster.give(.submit(submission), to: 0)
+    #expect(cluster.settle())
+    #expect(cluster.nodes[0].replica.status.restingOrders == (usesReserve ? 101 : 0))
+  }
+
   @Test func aStampToFollowIsFollowedOrRefused() throws {
     let cluster = try VirtualCluster(nodes: 1, seed: 3)
     let instrument = cluster.defineInstrument()
