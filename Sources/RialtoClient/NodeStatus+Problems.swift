@@ -64,11 +64,6 @@ extension NodeStatus {
       \.self)
   }
 
-  package static func lostDisksText(_ names: [String]) -> String {
-    "a majority of the disks is gone (\(names.prefix(4).joined(separator: ", "))): stop all nodes, and run `rialto "
-      + "restore` on a surviving directory or a backup"
-  }
-
   /// Set once three quarters of all transfer ids are taken.
   package var transfersWarning: String? {
     guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 4 else { return nil }

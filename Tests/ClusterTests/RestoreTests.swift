@@ -113,6 +113,38 @@ import Testing
     for name in ["new", "joiner"] { try await succeed("verify @\(name)") }
   }
 
+  @Test func aSurvivorSaysThatTheOthersWereSetBackAndKeepsItsHistory() async throws {
+    let (old, others) = (try await startCluster(), ["n2", "n3"])
+    for (name, node) in zip(others, old.dropFirst()) {
+      node.process.signal(SIGSTOP)
+      try FileManager.default.copyItem(atPath: path(name), toPath: path(name + "-copy"))
+      node.process.signal(SIGCONT)
+    }
+    try await succeed("funds deposit 500 USD --account 7 --id later", to: old[0].address)
+    let before = try await state(old[0].address)
+    for node in old { node.process.signal(SIGKILL) }
+    for node in old { _ = try await node.process.outcome() }
+    let genesis = ["--genesis", path("genesis.json")]
+    let second = try await start("n2-copy", genesis)
+    let third = try await start("n3-copy", genesis + ["--peer", second.address])
+    try await eventually("the copies trade") {
+      try await run("funds deposit 1 USD --account 7 --id other", to: second.address).code == 0
+    }
+
+    let survivor = try await start("n1", genesis + ["--peer", second.address, "--peer", third.address])
+    let advice = "set back to older copies: stop all nodes, and restore from this node's directory: `rialto restore "
+    try await eventually("the survivor logs the advice") { survivor.process.errors.contains(advice) }
+    #expect(try await run("status --cluster", to: survivor.address).output.contains("from the directory of n1"))
+    #expect(try await run("order place buy 1 --price 1 --account 7", to: survivor.address).errors.contains(advice))
+    try await eventually("a copy names the survivor") { second.process.errors.contains("on the directory of n1") }
+    for node in [second, third, survivor] { node.process.signal(SIGKILL) }
+    _ = try await survivor.process.outcome()
+    try await succeed("restore @n1 --data @new")
+    let new = try await start("new")
+    try await waitUntilReady(new.address)
+    #expect(try await state(new.address) == before)
+  }
+
   @Test func withdrawalsAfterABackupWaitUntilTheyAreReconciled() async throws {
     let old = try await startCluster()
     let observer = try await start("eye", ["--genesis", path("genesis.json"), "--peer", old[0].address, "--observe"])

@@ -135,7 +135,9 @@ private struct Survey {
   /// Warnings about single nodes, a line each.
   var remarks: [String] {
     // The view is of no use then, and neither is advice to wait.
-    guard lostDisks == nil, replacement == nil else { return faults + exposure }
+    guard lostDisks == nil, replacement == nil else {
+      return faults + exposure + survivors.prefix(1).map { "\($0.name): \($0.notReadyReason ?? "")" }
+    }
     return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
       + restoreAdvice + found.compactMap(\.status.historyRemark) + shortMemory
   }
@@ -205,6 +207,11 @@ private struct Survey {
   /// The members whose disks are gone; nil unless that leaves no majority.
   private var lostDisks: [String]? { found.compactMap(\.status.lostDisks).first { !$0.isEmpty } }
 
+  /// The members that report the loss and have kept their own disk, the one with the most entries first.
+  private var survivors: [NodeStatus] {
+    found.map(\.status).filter { $0.lostDisks?.isEmpty == false && $0.origin != nil }.sorted { $0.entries > $1.entries }
+  }
+
   /// What a node of a restored cluster has told one of these; nil if none has.
   private var replacement: String? { found.compactMap(\.status.obstacle).first { $0.contains(Refusal.restoreWords) } }
 
@@ -221,12 +228,14 @@ private struct Survey {
       return full.joined(separator: ", ")
         + ": the disk is full and orders are refused; free space, then restart the node"
     }
-    if agreement.hasFault { return judgement }
+    if agreement.hasFault, lostDisks == nil { return judgement }
     if let replacement { return "REPLACED: " + replacement }
     if let lost = lostDisks {
-      return
-        "A MAJORITY OF THE DISKS IS GONE (\(lost.joined(separator: ", "))): waiting does not help. Stop all nodes, "
-        + "and run `rialto restore DIR|FILE --data NEW` with a surviving directory or a backup"
+      let advice =
+        survivors.first.map { "restore from the directory of \($0.name): `rialto restore DIR --data NEW`" }
+        ?? "run `rialto restore DIR|FILE --data NEW` with a surviving directory or a backup"
+      return "A MAJORITY OF THE DISKS IS GONE (\(lost.joined(separator: ", "))), or was set back to older copies: "
+        + "waiting does not help. Stop all nodes, and " + advice
     }
     if !stopped.isEmpty {
       let waiting = found.compactMap { node in node.status.awaited.map { "\(node.status.name) waits for \($0)" } }

@@ -70,6 +70,8 @@ extension NodeServer {
     let account = session.account
     guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
+    // A restore would keep these commands.
+    if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
       if foreign == .tick { return refuse(.malformed, "only nodes log ticks; leave the command out") }
       access.count(.scope, from: session.connection)

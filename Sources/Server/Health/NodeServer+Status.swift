@@ -66,8 +66,9 @@ extension NodeServer {
     status.ready = inner.isReady && phase.outage == nil
     status.members = names(inner.members)
     addWriters(to: &status, inner, now: now)
-    status.obstacle = lostDisks.obstacle ?? health.obstacle(replica, phase, now: now, leaving)
+    status.obstacle = lastingObstacle ?? health.obstacle(replica, phase, now: now, leaving)
     status.lostDisks = lostDisks.names
+    if !lostDisks.names.isEmpty { status.ready = false }
     status.awaitsReconciliation = awaitsReconciliation
     status.isObserver = !configuration.wantsMembership && inner.me == nil
     status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in

@@ -61,6 +61,7 @@ public final class NodeServer: @unchecked Sendable {
   /// Whether the node has stopped for a cause that a restart would meet again. Read it after `waitUntilStopped`.
   package private(set) var needsOperator = false
   let lostDisks = LostDisks()
+  let parted = PartedPeers()
 
   let sessions: ClientSessions
   let orders: OrderIntake

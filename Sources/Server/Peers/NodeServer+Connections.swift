@@ -162,7 +162,9 @@ extension NodeServer: ConnectionOwner {
     case .member:
       if SharedKeyExchange.isOwn(frame) { return receiveKeys(frame, from: connection) }
       guard let peer = links.peer(of: connection), !links.isCut(from: connection.established?.publicKey) else { return }
+      guard !parted.contains(connection) else { return }
       do throws(CodecError) {
+        if frame.type == PartedPeers.frameType { return try receiveExtent(frame, from: peer, over: connection) }
         if frame.type == AccessControl.expelledFrameType {
           return expelOrLog(try access.credibleKeys(in: frame, from: connection, replica.viewValue))
         }
@@ -177,6 +179,7 @@ extension NodeServer: ConnectionOwner {
         }
         if case .batch = message { orders.noteBatch(from: peer) }
         input(.message(from: peer, message))
+        if case .version = message { sendExtent(to: peer) }
       } catch {
         logger.warning("unreadable frame", metadata: ["node": "\(name(of: peer))", "error": "\(error)"])
         connection.abort(reason: "unreadable frame: \(error)")
@@ -259,6 +262,7 @@ extension NodeServer: ConnectionOwner {
     reviewConnections()
     replaceAbsentNamesake()
     rememberAddresses()
+    repeatExtent(at: now)
     watchForLostDisks(at: now)
     sessions.dropSilent(at: now)
     sessions.dropSlowAccounts()

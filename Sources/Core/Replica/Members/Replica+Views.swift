@@ -263,7 +263,9 @@ extension Replica {
     guard orderedLog.logs[place].final <= head.sequence else {
       return halt(
         "origin \(origin) was sealed at \(head.sequence), and \(orderedLog.logs[place].final) of its entries are "
-          + "final here: this is a bug. Keep the data directories of all nodes and report it")
+          + "final here. If a majority's directories were set back to older copies, stop all nodes, and restore from "
+          + "this node's directory: `rialto restore DIR --data NEW`. Otherwise this is a bug: keep the directories of "
+          + "all nodes and report it")
     }
     if let key = orderedLog.logs[place].key(after: head.sequence) { rollBack(through: key) }
     let end = head.sequence == 0 ? orderedLog.logs[place].chainStart : head.hash

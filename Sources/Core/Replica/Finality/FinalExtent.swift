@@ -1,0 +1,55 @@
+import EventLog
+import Gossip
+import Primitives
+
+/// How far a node's final history reaches.
+///
+/// All nodes have the same final entries up to any stamp. A majority that was set back to older copies breaks that: it
+/// makes a time final without the entries that it has forgotten.
+/// - Source: `docs/internals/views.md`, rule 40.
+package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
+  /// Above what a `CheckpointList` keeps.
+  private static let secondsMax = 1_024
+
+  /// Every entry up to here is final.
+  var through: Stamp
+  /// The stamp of the newest final entry.
+  var newest: Stamp
+  /// The last final entry of each log.
+  var logs: ActiveLogs
+  /// The numbers of the kept checkpoints, and of the open one; ascending.
+  var seconds: [UInt64]
+
+  /// Whether this history has passed the end of another one, and lacks some of its entries.
+  package func omits(_ other: FinalExtent) -> Bool {
+    guard other.newest > .zero, through >= other.newest else { return false }
+    if other.logs.ends.contains(where: { end in logs[end.origin].map { $0 < end.sequence } ?? false }) { return true }
+    // New entries may have taken the sequences of the forgotten ones, but not their time.
+    let second = Checkpoint.number(closing: other.newest)
+    return !seconds.contains(second) && CheckpointList.thinned((seconds + [second]).sorted()).contains(second)
+  }
+}
+
+extension FinalExtent {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    through = try field(\.through)
+    newest = try field(\.newest)
+    logs = try field(\.logs)
+    seconds = try field.list(\.seconds, "seconds", max: Self.secondsMax)
+    try field.require(zip(seconds, seconds.dropFirst()).allSatisfy { $0 < $1 }, "seconds")
+  }
+}
+
+extension Replica {
+  /// Nil while this node doubts its own history.
+  package var finalExtent: FinalExtent? {
+    guard orderedLog.hasRecovered, health.state == .sound, membership.holdsBase else { return nil }
+    let ends = orderedLog.active.map { Dot(origin: OriginIndex(UInt32($0)), sequence: orderedLog.logs[$0].final) }
+    // Finality is known before its entries are taken.
+    let taken = orderedLog.oldestTentative.map { Stamp($0.value - 1) } ?? Stamp(.max)
+    let open = audit.checkpoints.interval.number.map { [$0] } ?? []
+    return FinalExtent(
+      through: min(finalThrough, taken), newest: newestFinalStamp,
+      logs: ActiveLogs(originCount: orderedLog.logs.count, ends: ends), seconds: checkpoints.kept.map(\.number) + open)
+  }
+}
