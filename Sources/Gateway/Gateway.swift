@@ -80,7 +80,12 @@ public actor Gateway {
 
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.
   public func setKeys(_ new: [AccountKey]) { setKeys(table: GatewayKeyTable(new)) }
-  package func setKeys(table: GatewayKeyTable) { access.setKeys(table) }
+
+  package func setKeys(table: GatewayKeyTable) {
+    let revoked = access.setKeys(table)
+    if !revoked.isEmpty { trading.assumeIsolated { $0.withdrawCommands(of: revoked) } }
+  }
+
   package func noteKeysArrived() { access.noteKeysArrived() }
 
   /// For connections from now on.
@@ -89,6 +94,11 @@ public actor Gateway {
   /// A lane of this gateway's connection. It ends when the gateway moves to another.
   package func connectToNode() async throws -> RialtoClient {
     try await upstream.connection.openLane()
+  }
+
+  /// - Parameter prepare: gets the next node before any command is sent there.
+  package func beforeEachMove(_ prepare: @escaping @Sendable (RialtoClient) async -> Void) async {
+    await upstream.connection.beforeEachMove(prepare)
   }
 
   // MARK: Operations

@@ -28,6 +28,9 @@ public struct AccountKey: Hashable, Sendable {
     self.limits = limits
   }
 
+  /// Nil for an admin's key, which acts for any account.
+  package var onlyAccount: AccountID? { scopes.isSuperset(of: .admin) ? nil : account }
+
   /// Whether a session that proved the other key may continue under this one.
   package func grantsSame(as other: AccountKey) -> Bool {
     key == other.key && secret == other.secret && account == other.account && scopes == other.scopes

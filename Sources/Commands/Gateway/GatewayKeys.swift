@@ -62,6 +62,17 @@ actor GatewayKeys {
     }
   }
 
+  /// Takes the keys of the gateway's next node. The last one may have been cut off, and have missed a removal.
+  func catchUp(with client: RialtoClient) async {
+    var (serial, hasNews): (UInt64, Bool) = (0, false)
+    while let page = try? await client.keyChanges(after: serial, waits: false) {
+      serial = page.through
+      if !shared.merge(page.records).isEmpty { hasNews = true }
+      if page.isLast { break }
+    }
+    if hasNews { await deliver() }
+  }
+
   /// A node that shares no keys will not begin to before it restarts.
   private func stay(with client: RialtoClient) async {
     let level: Logger.Level = file.isEmpty || !shared.all.isEmpty ? .warning : .info

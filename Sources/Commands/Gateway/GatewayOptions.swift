@@ -134,6 +134,9 @@ struct RunningGateway {
     keyring = GatewayKeys(for: gateway, configuration)
     (keys, followsKeys) = (configuration.keys, configuration.awaitsKeys)
     scheme = configuration.tls == nil ? "http" : "https"
+    // A gateway in a node moves only to writers that its node is linked to.
+    guard followsKeys, !configuration.isInNode else { return }
+    await gateway.beforeEachMove { [weak keyring] in await keyring?.catchUp(with: $0) }
   }
 
   /// Follows the cluster's keys, if the gateway awaits them.

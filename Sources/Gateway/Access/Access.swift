@@ -53,10 +53,14 @@ final class Access: @unchecked Sendable {
 
   // MARK: Keys
 
-  func setKeys(_ table: GatewayKeyTable) {
+  /// - Returns: as `KeyRing.accounts(revokedBy:)`.
+  @discardableResult
+  func setKeys(_ table: GatewayKeyTable) -> Set<AccountID?> {
+    let old = keys
     (keys, accountLimits) = (KeyRing(table: table), table.limits)
     listenKeys.keep(where: keys.isValid)
     for socket in sockets.values where !socket.keys.allSatisfy(keys.isValid) { socket.close() }
+    return old.accounts(revokedBy: keys)
   }
 
   func noteKeysArrived() { awaitsKeys = false }

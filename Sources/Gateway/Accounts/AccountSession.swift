@@ -139,6 +139,8 @@ final class AccountSession: @unchecked Sendable {
     lane?.writeNow()
   }
 
+  func withdrawCommands() { lane?.withdrawCommands() }
+
   private func flush() {
     let submissions = exchange(&outgoing, with: [])
     guard let lane, !submissions.isEmpty else {
@@ -218,7 +220,8 @@ final class AccountSession: @unchecked Sendable {
   /// Handles tentative states, and entries that were dropped from a sealed log. `AccountUpdate` brings all the rest.
   private func take(_ updates: [OrderUpdate]) {
     for update in updates {
-      let (isCutOff, isCorrection) = (update.rejectCause == .sealed, update.flags.contains(.correction))
+      let isCutOff = update.rejectCause == .sealed && update.flags.contains(.final)
+      let isCorrection = update.flags.contains(.correction)
       if !watchers.isEmpty, isCutOff || isCorrection || !update.flags.contains(.final),
         let order = self[.dot(update.entry)]?.after(update)
       {

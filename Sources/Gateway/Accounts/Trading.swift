@@ -30,6 +30,14 @@ actor Trading {
   /// Orders may become final there, whatever the last node said.
   func noteNewNode() { accounts.isFinalityStopped = false }
 
+  /// A removed key may have signed the commands under way, so none of them goes to a node again.
+  /// - Parameter revoked: nil stands for all accounts.
+  func withdrawCommands(of revoked: Set<AccountID?>) {
+    for (account, session) in accounts.all where revoked.contains(nil) || revoked.contains(account) {
+      session.withdrawCommands()
+    }
+  }
+
   func unfollow(_ account: AccountID, _ follower: any AccountFollower) { accounts.all[account]?.unfollow(follower) }
 }
 

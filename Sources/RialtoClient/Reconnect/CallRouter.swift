@@ -117,6 +117,11 @@ final class CallRouter: @unchecked Sendable {
   /// - Returns: the first of `count` consecutive tickets.
   func takeTickets(_ count: Int) -> UInt64 { connection.takeTickets(count) }
 
+  /// Commands with a lower ticket are not sent any more.
+  private(set) var commandTicketMin: UInt64 = 0
+
+  func withdrawCommands() { commandTicketMin = takeTickets(0) }
+
   var settledStamp: Stamp { connection.settledStamp }
 
   /// The deadline of a call that is made now.

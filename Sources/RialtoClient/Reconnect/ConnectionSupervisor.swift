@@ -12,6 +12,7 @@ actor ConnectionSupervisor {
   /// Set for a shared connection: see `SharedConnection.init`.
   private let patienceMilliseconds: Int64?
   private let onMove: @Sendable (_ from: Address, _ to: Address, _ reason: String) -> Void
+  private var prepareMove: (@Sendable (RialtoClient) async -> Void)?
   private var running: Task<Bool, Never>?
   /// How often the node has refused calls although it says that it is ready.
   private var refusedRounds = 0
@@ -27,6 +28,8 @@ actor ConnectionSupervisor {
   }
 
   private var silenceMilliseconds: Int64 { connection.policy.silenceMilliseconds }
+
+  func beforeEachMove(_ prepare: @escaping @Sendable (RialtoClient) async -> Void) { prepareMove = prepare }
 
   /// Ends with the connection.
   func run() async {
@@ -124,6 +127,7 @@ actor ConnectionSupervisor {
       reached = try? await next.finalStamp(level: .atLeast(seen, waitMilliseconds: UInt64(patienceMilliseconds)))
     }
     if let old = connection.latestLink?.address, old != next.address { onMove(old, next.address, condition.reason) }
+    if connection.latestLink != nil { await prepareMove?(next) }
     let isPolled = await nodes.settle(at: next)
     await connection.onLoop { [reached] in
       ($0.isPolled, $0.settledStamp) = (isPolled, reached ?? .zero)

@@ -44,6 +44,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
 
   func send(on link: NodeLink) {
     if case .reply(let reply) = sink, reply.isResolved { return giveUp(.cancelled) }
+    guard ticket >= router.commandTicketMin else { return giveUp(nil) }
     var all = exchange(&waiting, with: []).sorted()
     if let waiter {
       for (position, stamp) in exchange(&unsettled, with: [:]) where stamp > router.settledStamp {
@@ -150,6 +151,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
 
   func send(on link: NodeLink) {
     guard !reply.isResolved else { return giveUp(.cancelled) }
+    guard ticket >= router.commandTicketMin else { return giveUp(nil) }
     // A move need not wait for a command that can be sent again.
     if !command.isIdempotent { router.commandsInFlight += 1 }
     let attempt = Reply<FinalOutcome> { self.take($0) }

@@ -66,6 +66,11 @@ package final class SharedConnection: @unchecked Sendable {
     }
   }
 
+  /// - Parameter prepare: gets the next node before any call is sent there.
+  package func beforeEachMove(_ prepare: @escaping @Sendable (RialtoClient) async -> Void) async {
+    await supervisor.beforeEachMove(prepare)
+  }
+
   /// How many accounts the node serves at once.
   package var accountsMax: Int { connection.latestLink?.lanesMax ?? 0 }
 
@@ -147,6 +152,9 @@ package struct AccountLane {
   /// Writes the commands so far without waiting for the end of the event loop's turn.
   /// - Precondition: not called from a callback of the connection.
   package func writeNow() { router.link?.writeNow() }
+
+  /// Sends none of the commands so far again. Each ends with the outcome of its last attempt.
+  package func withdrawCommands() { router.withdrawCommands() }
 
   package func close() { router.end(.closed) }
 }
