@@ -7,6 +7,7 @@ extension ReplicaConfiguration {
   /// Takes what the last run has left in its records.
   package mutating func restore(from disk: some Disk) throws {
     if let record = try disk.record(RecordKey.equivocations) { equivocations = try Equivocation.read(record) }
+    if let record = try disk.record(RecordKey.revocations) { revocations = try Revocations(bytes: record) }
     if let record = try disk.record(RecordKey.findings) { findings = try FindingLog(bytes: record) }
     if let record = try disk.record(RecordKey.clockCeiling) {
       clockCeiling = Stamp(try record.withReader { (reader) throws(CodecError) in try reader.readFixed("ceiling") })

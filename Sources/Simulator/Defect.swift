@@ -116,6 +116,8 @@ package enum Defect: Sendable {
   case forgetsFirstDot
   /// Drops the rest of a void tail at a restart.
   case forgetsVoidTail
+  /// Calls void orders and transfers `sealed` without asking the book.
+  case sealsWithoutBook
   /// Takes a void order although the book may have forgotten its cancel.
   case outlivesCancel
   /// Takes a void order although its account has cancelled all its orders since.
@@ -248,6 +250,7 @@ package enum Defect: Sendable {
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]
     case .forgetsVoidTail: return [.voidTail: no]
+    case .sealsWithoutBook: return [.voidOutcome: no]
     case .outlivesCancel: return [.forgottenCancel: no]
     case .escapesCancelAll: return [.laterCancelAll: no]
 

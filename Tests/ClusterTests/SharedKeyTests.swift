@@ -102,6 +102,24 @@ import Wire
     }
   }
 
+  @Test func theVoidOrdersOfARemovedKeyAreSealed() async throws {
+    try await withSecureCluster(3) { cluster in
+      let key = try #require(try await change(Self.add, at: "n3", cluster).key)
+      let admin = try await cluster.administrator("n3")
+      let definition = try await admin.accepted(.instrument(Instrument(symbol: TestCluster.symbol)))
+      try await admin.waitUntilFinal(definition, timeoutMilliseconds: 60_000)
+      for name in ["n1", "n2"] { try await cluster.stop(name) }
+      let thief = try await cluster.connect("n3", with: Credential(key))
+      let void = try await thief.accepted(.limit(definition.dot, .buy, 7, 1)).dot
+      try await cluster.stop("n3")
+      for name in ["n1", "n2"] { try await cluster.startSecure(name) }
+      try await cluster.waitForWriters(["n1", "n2"])
+      #expect(try await change(.remove(key: key.key), at: "n1", cluster).isStoredByMajority)
+      try await cluster.startSecure("n3")
+      #expect(try await cluster.administrator().order(void, is: .rejected).rejectCause == .sealed)
+    }
+  }
+
   @Test func aMajorityOfANewClusterTakesKeys() async throws {
     try await withCluster(3) { cluster in
       for name in ["n1", "n2"] { try await cluster.startSecure(name) }

@@ -46,8 +46,10 @@ struct BulkRejectionsTests {
   @Test func whatIsCutOffIsTold() {
     var desk = BulkRejections()
     desk.follow(dot(3), count: 2, session: SessionID(7))
-    desk.reject(dot(4), .sealed)
-    desk.reject(dot(5), .sealed)
+    for void in [dot(4), dot(5)] {
+      desk.noteVoid(void)
+      desk.reject(void: void, .sealed)
+    }
     #expect(told(&desk) == ["7: 2-4 sealed final true"])
     // It writes another log now.
     desk.follow(dot(1, 9), count: 2, session: SessionID(7))

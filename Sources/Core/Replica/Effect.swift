@@ -38,6 +38,10 @@ public enum Input: Sendable {
   case handOver
   /// All origins that have left or were expelled. Members among them are removed from the view.
   case departed([OriginIndex])
+  /// Keys that could trade for these accounts are gone; nil stands for an admin's key, which acts for all.
+  case keysRemoved([AccountID?])
+  /// Whether the host has the account keys of its peers. A host that shares keys MUST give it before any message.
+  case keysCompared(Bool)
   /// The process is about to shut down cleanly; one more turn follows.
   case stop
   /// Stop to be a member: take no more orders, let what was taken become final, then ask for a view without this node.

@@ -90,6 +90,7 @@ public struct Replica: ~Copyable {
       seam: seam)
     clock = NodeClock(ceiling: configuration.clockCeiling, seam: seam)
     own = OwnLog(views.me, configuration.records.resubmission)
+    own.revocations = configuration.revocations
     if me != nil, configuration.ahead == me { own.term = .over() }
     commits = Commits(durableCeiling: configuration.clockCeiling)
     audit = AuditTrail(cluster: configuration.cluster)
@@ -147,6 +148,8 @@ public struct Replica: ~Copyable {
     case .handOver: standby.stoppingSinceMicroseconds = standby.stoppingSinceMicroseconds ?? now.monotonicMicroseconds
     case .stop: closeTerm()
     case .departed(let origins): membership.departed = Set(origins)
+    case .keysRemoved(let accounts): revoke(accounts)
+    case .keysCompared(let areCompared): own.areKeysCompared = areCompared
     case .leave: membership.leave()
     case .stay: membership.stay()
     case .logRead(let piece): receive(piece)

@@ -54,6 +54,7 @@ public struct ReplicaConfiguration: Sendable {
   public var findings = FindingLog()
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
+  package var revocations = Revocations()
   package var seam = Seam()
 
   public init(
@@ -79,6 +80,8 @@ public enum RecordKey {
   /// `FindingLog.bytes`.
   public static let findings = "findings"
   public static let equivocations = "equivocations"
+  /// `Revocations.bytes`.
+  public static let revocations = "revoked"
   /// Four bytes, little-endian: `ReplicaConfiguration.ahead`. Empty if there is none.
   public static let ahead = "ahead"
 }

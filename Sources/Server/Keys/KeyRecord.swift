@@ -32,6 +32,8 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
     }
   }
 
+  var isRemoval: Bool { if case .removal = self { true } else { false } }
+
   /// Milliseconds since 1970, or later if the record replaces one from the future.
   var version: UInt64 {
     switch self {

@@ -15,15 +15,38 @@ extension NodeServer {
 
   /// Called at every tick, and after each message or request about keys.
   func shareKeys() {
+    reportRemovedKeys()
     guard let keyExchange else { return }
     if access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
       access.noteKeysAreCurrent()
       keyExchange.file.noteIntact()
     }
     let now = NIODeadline.now()
-    keyExchange.tend(replica.viewValue, now: now)
+    let areCompared = replica.hasVoidCommands && hasKeysOfPeers(keyExchange)
+    if replica.areKeysCompared != areCompared { input(.keysCompared(areCompared)) }
+    // In the file a removal replaces its key, and does not name the account.
+    keyExchange.tend(replica.viewValue, mayStore: replica.hasStoredRevocations || phase.outage != nil, now: now)
     guard !keyExchange.calls.isEmpty else { return }
     keyExchange.calls.answer(access.policy.shared, now: now) { progress(through: $0, keyExchange) }
+  }
+
+  /// Keeps the commands of removed keys out of the book, if they are held or become void.
+  private func reportRemovedKeys() {
+    guard phase.isActive else { return }
+    let accounts = access.takeRevoked()
+    guard !accounts.isEmpty else { return }
+    input(.keysRemoved(accounts))
+    guard orders.isHolding else { return }
+    // A held command does not name its key, and its client may have gone.
+    for held in orders.takeUnheld(now: .now(), mayHold: nil) {
+      refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
+    }
+  }
+
+  /// Whether this node has compared its keys over its present links: with a majority, or with all that it can reach.
+  private func hasKeysOfPeers(_ exchange: SharedKeyExchange) -> Bool {
+    let sharing = links.all.map(\.link).filter(exchange.isShared)
+    return !access.policy.awaitsKeys && (sharing.allSatisfy(exchange.isCompared) || hasComparedKeys(exchange))
   }
 
   func receiveKeys(_ frame: Frame, from link: Connection) {

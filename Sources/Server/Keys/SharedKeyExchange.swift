@@ -88,6 +88,8 @@ final class SharedKeyExchange {
     case .page(let isCurrent, let page):
       guard peer.isTrusted else { return false }
       let hasChanged = access.merge(page.records)
+      // A lost file may have had any of the removed keys.
+      if hasChanged, !file.isIntact, page.records.contains(where: \.isRemoval) { access.revokeAll() }
       guard page.isLast else { return hasChanged }
       peer.isCompared = true
       if isCurrent { access.noteKeysAreCurrent() }
@@ -101,8 +103,8 @@ final class SharedKeyExchange {
   }
 
   /// Stores what has changed, and sends what peers lack.
-  func tend(_ view: ViewValue, now: NIODeadline) {
-    file.save(access.policy.shared, now: now)
+  func tend(_ view: ViewValue, mayStore: Bool, now: NIODeadline) {
+    if mayStore { file.save(access.policy.shared, now: now) }
     peers.removeAll { !$0.link.isOpen }
     for peer in peers where peer.hasOffered {
       if !peer.isTrusted {

@@ -1,4 +1,5 @@
 import EventLog
+import Membership
 import OrderBook
 import Present
 import Primitives
@@ -164,12 +165,23 @@ struct OrderLookup {
     else { return nil }
     var state = OrderState(order, dot, entry.stamp)
     // A node resubmits nothing from a forked log.
-    if order.isResubmittable, !replica.forkProofs.contains(where: { $0.origin == dot.origin }) {
+    let isForked = replica.forkProofs.contains { $0.origin == dot.origin }
+    if !isForked, mayGetCopy(dot, entry.stamp, replica) {
+      return FoundOrder(order: FinalOrder(state), name: dot, isFinal: false)
+    }
+    if order.isResubmittable, !isForked {
       state.expire(asOf: replica.viewStamp)
     } else {
       state.apply(.rejected(entry: dot, reason: .sealed, order: .none), by: .init(entry: dot, stamp: entry.stamp))
     }
     return FoundOrder(order: FinalOrder(state), name: dot, isFinal: state.status.isTerminal)
+  }
+
+  /// Whether the book has yet to say if a void order repeats another. Under the first rules it is never asked.
+  private func mayGetCopy(_ dot: Dot, _ stamp: Stamp, _ replica: borrowing Replica) -> Bool {
+    if replica.isOwn(dot.origin), replica.hasVoidCommands { return true }
+    return replica.viewValue.rules > .first
+      && replica.finalThrough.milliseconds <= stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds
   }
 
   /// The final fills of an order, ascending.

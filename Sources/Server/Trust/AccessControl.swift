@@ -24,6 +24,8 @@ final class AccessControl {
   private var fileLimits: [AccountID: AccountLimits]
   /// How many departures were sent to each peer without TLS, by its boot number. Looked up only.
   private var departuresSent: [UInt64: Int] = [:]
+  /// The accounts for which removed keys could trade, until the replica is told; nil for all.
+  private var revoked: Set<AccountID?> = []
   /// This node is asking for a new invitation, or has just asked.
   var isRenewingInvitation = false
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
@@ -38,7 +40,9 @@ final class AccessControl {
 
   /// Replaces the keys of the key file.
   func setKeys(_ keys: [AccountKey]) {
+    let held = (policy.keys ?? [:]).keys.compactMap(policy.key)
     policy.setKeys(keys)
+    noteRemovals(among: held)
     let before = exchange(&fileLimits, with: AccountLimits.of(keys))
     let keyed = Set(keys.map(\.account))
     for account in keyed.union(before.keys) {
@@ -48,6 +52,17 @@ final class AccessControl {
       logger.warning("account \(account) has lost a limit: none of its keys names it any more")
     }
   }
+
+  private func noteRemovals(among held: [AccountKey]) {
+    for key in held where key.scopes.contains(.trade) && policy.key(key.key)?.grantsSame(as: key) != true {
+      revoked.insert(key.onlyAccount)
+    }
+  }
+
+  /// A key is gone, and this node cannot tell whose it was.
+  func revokeAll() { revoked.insert(nil) }
+
+  func takeRevoked() -> [AccountID?] { revoked.isEmpty ? [] : Array(exchange(&revoked, with: [])) }
 
   /// An account whose limits are unchanged keeps its counts.
   @discardableResult
@@ -71,6 +86,8 @@ final class AccessControl {
   /// - Returns: whether a key has changed.
   func merge(_ records: [KeyRecord]) -> Bool {
     var (added, removed, limits) = (0, 0, 0)
+    let held = records.compactMap { if case .key(let name) = $0.subject { policy.key(name) } else { nil } }
+    defer { noteRemovals(among: held) }
     for record in policy.shared.merge(records) {
       switch record {
       case .key: added += 1

@@ -71,7 +71,7 @@ struct AccessPolicy {
     self.keys = Dictionary(keys.map { ($0.key, $0) }) { first, _ in first }
   }
 
-  private func key(_ name: String) -> AccountKey? { shared.key(name, orOfFile: keys) }
+  func key(_ name: String) -> AccountKey? { shared.key(name, orOfFile: keys) }
 
   /// - Returns: whether one of them is new.
   mutating func expel(_ nodes: [PublicKey]) -> Bool {

@@ -62,7 +62,7 @@ package enum Checkers {
       ConservationChecker(), FundsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
       CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
-      ResubmissionChecker(nodes: nodes), LimitsChecker(), StructureChecker(),
+      ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(),
     ]
   }

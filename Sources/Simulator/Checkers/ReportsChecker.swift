@@ -104,8 +104,10 @@ struct ReportsChecker: Checker {
         let last = told[node.index][dot]?.last
         if isVoid, again[dot] == nil {
           // It could not be sent again, or its node cannot any more.
-          let isToldSo = last?.state == .rejected && last?.reason == RejectCause.sealed.rawValue
-          if isToldSo || last?.state == .expired || node.hasLostData { continue }
+          // `OutcomesChecker` judges the reason.
+          if last?.state == .rejected && last?.isFinal == true || last?.state == .expired || node.hasLostData {
+            continue
+          }
           return "\(dot) is void and was last reported as \(last.map { "\($0.state)" } ?? "nothing")"
         }
         if let rejection = outcomeByEntry[dot] {

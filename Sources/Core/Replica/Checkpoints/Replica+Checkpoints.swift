@@ -30,7 +30,7 @@ extension Replica {
   /// Nothing waits: not to become final, not to be closed, not to be published. Then nothing more is written unless
   /// somebody asks for something.
   public var isAtRest: Bool {
-    orderedLog.tentative == 0 && audit.checkpoints.interval.number == nil && unpublished == 0 && own.voidTails.isDone
+    orderedLog.tentative == 0 && audit.checkpoints.interval.number == nil && unpublished == 0 && !hasVoidCommands
   }
 
   /// Describes why the replica is not at rest.

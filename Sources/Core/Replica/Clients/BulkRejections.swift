@@ -15,6 +15,8 @@ struct BulkRejections: Sendable {
 
   /// Ascending. An origin's entries become final in this order.
   private var stretches = Deque<Stretch>()
+  /// Void entries whose outcome is open. Looked up only.
+  private var voids: [Dot: SessionID] = [:]
   /// Not taken yet, in the order in which entries became final.
   private var reports: [(session: SessionID, reports: [OrderReport])] = []
 
@@ -44,11 +46,25 @@ struct BulkRejections: Sendable {
     }
   }
 
-  /// An entry that was cut off with the end of its log, and is not written again.
-  mutating func reject(_ dot: Dot, _ reason: RejectCause) {
-    guard let stretch = stretches.first(where: { $0.first <= dot && dot <= $0.last }) else { return }
-    report(dot, reason, .none, to: stretch.session)
+  // MARK: Void entries
+
+  var followsVoids: Bool { !voids.isEmpty }
+
+  func follows(void dot: Dot) -> Bool { voids[dot] != nil }
+
+  /// An entry was cut off with the end of its log. It is followed until it is rejected or forgotten.
+  mutating func noteVoid(_ dot: Dot) {
+    let place = stretches.indices.firstInOrder { dot <= stretches[$0].last }
+    if place < stretches.count, stretches[place].first <= dot { voids[dot] = stretches[place].session }
   }
+
+  mutating func reject(void dot: Dot, _ reason: RejectCause, other: Dot = .none) {
+    if let session = voids.removeValue(forKey: dot) { report(dot, reason, other, to: session) }
+  }
+
+  mutating func forget(void dot: Dot) { voids[dot] = nil }
+
+  // MARK: Reports
 
   private mutating func report(_ dot: Dot, _ reason: RejectCause, _ other: Dot, to session: SessionID) {
     var report = OrderReport(entry: dot, state: .rejected)

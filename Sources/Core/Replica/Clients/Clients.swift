@@ -6,6 +6,8 @@ import Primitives
 struct Clients {
   var orders = FollowedOrders()
   var rejections = BulkRejections()
+  /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
+  var voids: [(dot: Dot, command: EngineCommand)] = []
   var awaitedStamp: Stamp?
   var captures: [Replica.CaptureRequest] = []
   var captured: [Replica.CapturedBook] = []

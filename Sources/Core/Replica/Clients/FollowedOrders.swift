@@ -76,6 +76,8 @@ struct FollowedOrders: Sendable {
   var count: Int { tracked.count }
   var awaitsCopies: Bool { !awaitingCopy.isEmpty }
 
+  func follows(_ dot: Dot) -> Bool { tracked[dot] != nil }
+
   mutating func follow(_ dot: Dot, session: SessionID, isOrder: Bool) {
     tracked[dot] = Tracked(session: session, isOrder: isOrder, name: dot)
   }
@@ -107,8 +109,8 @@ struct FollowedOrders: Sendable {
   }
 
   /// A void entry that cannot take effect any more: that is the last its client hears of it.
-  mutating func reject(_ dot: Dot, _ reason: RejectCause) {
-    finish(dot, with: .event(.rejected(entry: dot, reason: reason, order: .none)))
+  mutating func reject(_ dot: Dot, _ reason: RejectCause, other: Dot = .none) {
+    finish(dot, with: .event(.rejected(entry: dot, reason: reason, order: other)))
   }
 
   private mutating func finish(_ dot: Dot, with end: Happening) {

@@ -114,7 +114,7 @@ extension Replica {
   private static let unseenCopyMillisecondsMax = Limits.clientOrderIDWindowMilliseconds / 2
 
   /// Whether this node has written a log, as the member that it is or as one that it was before.
-  func isOwn(_ origin: OriginIndex) -> Bool {
+  package func isOwn(_ origin: OriginIndex) -> Bool {
     origin == membership.former || register[origin]?.publicKey == signatures.publicKey
   }
 
@@ -145,27 +145,13 @@ extension Replica {
   /// Like `wasVoided`, but the caller writes the record, in the transaction that sets the entries aside.
   mutating func noteVoided(_ batches: [Batch]) {
     for batch in batches { reportVoid(batch) }
+    if own.areKeysCompared != nil { awaitPresent() }
     let isOwn = mayBeOwn
     guard let given = own.voidTails.voided(batches, isOwn: isOwn) else { return }
-    notify(.voidTailLost(given.origin, entries: given.last + 1 - given.next))
-  }
-
-  /// Rejects the commands that cannot take effect any more. Clients of other orders hear of the copies.
-  private mutating func reportVoid(_ batch: Batch) {
-    for (place, entry) in batch.entries.enumerated() {
-      guard case .command(let command) = entry.payload else { continue }
-      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
-      if !command.isResubmittable {
-        rejectVoid(dot)
-      } else if command.isOrder {
-        clients.orders.awaitCopy(of: dot)
-      }
+    for sequence in given.first...given.last {
+      clients.rejections.forget(void: Dot(origin: given.origin, sequence: sequence))
     }
-  }
-
-  private mutating func rejectVoid(_ dot: Dot) {
-    clients.orders.reject(dot, .sealed)
-    clients.rejections.reject(dot, .sealed)
+    notify(.voidTailLost(given.origin, entries: given.last + 1 - given.next))
   }
 
   private mutating func persistResubmission() {
@@ -192,8 +178,10 @@ extension Replica {
   /// Sends a few commands again, so that no turn is long and the limit on tentative entries holds. Own entries are
   /// sealed in this turn, and the record joins their commit.
   mutating func resubmitVoidTail() {
+    guard hasVoidCommands else { return }
+    settleVoids()
     guard !own.voidTails.isDone else { return }
-    if hasSeenOldCopies() {
+    if hasSeenOldCopies(), knowsRemovedKeys {
       if mayWrite {
         let room = min(configuration.resubmittedPerTurnMax, tentativeRoom)
         for item in own.voidTails.takeNext(atMost: room) { resubmit(item) }
@@ -226,7 +214,7 @@ extension Replica {
       let (commands, attempt) = own.voidTails.nextRequest(
         atMost: configuration.resubmittedPerTurnMax, nowMicroseconds: now.monotonicMicroseconds)
     else { return }
-    send(.voids(commands), to: links[attempt % links.count])
+    send(.voids(VoidCommands(commands.items.map(own.revocations.applied))), to: links[attempt % links.count])
   }
 
   /// Logs all of another member's void commands, or none: the member asks again until they are final.
@@ -241,17 +229,11 @@ extension Replica {
   }
 
   private mutating func resubmit(_ item: VoidTail.Item) {
-    var (command, stamp) = stamped(item.copy)
+    let copy = own.revocations.applied(to: item.copy)
+    var (command, stamp) = stamped(copy)
     if view.rules < .writers {
-      guard command.isResubmittable else { return }
-      if case .order(var order) = command {
-        if order.expiry != .zero, order.expiry <= stamp {
-          return clients.orders.expired(order.firstDot, openLots: order.quantityLots)
-        }
-        if item.copy.stamp < stamp, order.cancellableSince(at: stamp) == nil { return rejectVoid(order.firstDot) }
-        order.voidAge = 0
-        command = .order(order)
-      }
+      guard let old = copyUnderFirstRules(command, first: copy.stamp, at: stamp) else { return }
+      command = old
     }
     let dot = log(command, at: stamp)
     if case .cancel = command { clients.orders.rename(item.dot, to: dot) }
@@ -276,23 +258,5 @@ extension Replica {
     own.open.append(command, stamp: stamp)
     own.openCount += 1
     return dot
-  }
-
-  // MARK: Copies
-
-  /// Lets a client follow its void order in the entry that is about to be reported, if that is a copy of it.
-  mutating func followCopy(_ dot: Dot) {
-    guard case .command(.order(let order))? = entry(dot)?.payload, !order.firstDot.isNone else { return }
-    clients.orders.follow(copy: dot, of: order.firstDot)
-  }
-
-  /// An entry becomes final while void commands wait for their copies.
-  mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [EngineEvent]) {
-    guard case .command(let command) = entry.payload, let void = own.voidTails.finalized(command, at: entry.stamp)
-    else { return }
-    if case .cancel = command { clients.orders.finishCancel(void, as: dot, events) }
-    for case .rejected(dot, .sealed, _) in events where command.isResubmittable {
-      clients.rejections.reject(void, .sealed)
-    }
   }
 }

@@ -20,7 +20,7 @@ extension Replica {
     var count = 0
     while let final = orderedLog.takeFinal(at: count, through: stamp) {
       orderedLog.keepFinal(final, at: count)
-      if !own.voidTails.isDone {
+      if !own.voidTails.isDone || clients.rejections.followsVoids {
         for (offset, place) in final.places.enumerated() {
           let index = count + offset
           noteFinalCopy(final.batch.entries[place], orderedLog.tail[index].dot, Array(orderedLog.events(ofTail: index)))

@@ -97,8 +97,9 @@ extension Replica {
   private var awaited: Stamp? {
     let final = viewStamp
     let others = gossip.awaitedByOthers(beyond: final)
-    guard awaitedStamp != nil || own.voidTails.awaited != nil || !clients.captures.isEmpty else { return others }
-    let stamps: [Stamp?] = [awaitedStamp, own.voidTails.awaited, others]
+    let ofVoids = own.presentStamp ?? own.voidTails.awaited
+    guard awaitedStamp != nil || ofVoids != nil || !clients.captures.isEmpty else { return others }
+    let stamps: [Stamp?] = [awaitedStamp, ofVoids, others]
     return (stamps.compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()
   }
 

@@ -16,6 +16,13 @@ struct OwnLog: Sendable {
   private(set) var hasBeaten = false
   /// Entries that were cut off this node's earlier logs and are resubmitted.
   var voidTails: Resubmitter
+  /// When the node learnt of void entries. Once that is final here, it has heard all that the writers had sent by then.
+  var presentStamp: Stamp?
+  var revocations = Revocations()
+  /// The commit that stores them.
+  var revocationsCommit: CommitNumber = 0
+  /// Nil at a node that shares no account keys.
+  var areKeysCompared: Bool?
   var confirmation = DiskConfirmation()
   var term = Term.plain
 

@@ -1,0 +1,93 @@
+import EventLog
+import OrderBook
+import Primitives
+
+/// Tells clients how their void commands have ended.
+///
+/// A client may have sent the same id to another node, so only the book knows the outcome. An order or a cancel ends
+/// like its copy. A transfer is not logged again: the node catches up, and then looks up its id.
+extension Replica {
+  /// Whether void commands of this node wait to be sent again or to be answered.
+  package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.presentStamp != nil }
+
+  mutating func reportVoid(_ batch: Batch) {
+    for (place, entry) in batch.entries.enumerated() {
+      guard case .command(let command) = entry.payload else { continue }
+      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+      if case .cancel = command { continue }
+      clients.rejections.noteVoid(dot)
+      switch command {
+      case .order where seam(.voidOutcome, true): clients.orders.awaitCopy(of: dot)
+      case .transfer where seam(.voidOutcome, true): lookUpLater(dot, command)
+      default: rejectVoid(dot, .sealed)
+      }
+    }
+  }
+
+  private mutating func rejectVoid(_ dot: Dot, _ reason: RejectCause, other: Dot = .none) {
+    clients.orders.reject(dot, reason, other: other)
+    clients.rejections.reject(void: dot, reason, other: other)
+  }
+
+  // MARK: Commands without a copy
+
+  mutating func lookUpLater(_ dot: Dot, _ command: EngineCommand) {
+    guard clients.orders.follows(dot) || clients.rejections.follows(void: dot) else { return }
+    clients.voids.append((dot, command))
+    awaitPresent()
+  }
+
+  mutating func awaitPresent() { own.presentStamp = Stamp(milliseconds: now.wallMilliseconds) }
+
+  /// Answers the commands without a copy, once this node has caught up.
+  mutating func settleVoids() {
+    if let stamp = own.presentStamp {
+      // The time may have been corrected since.
+      let present = min(stamp, Stamp(milliseconds: now.wallMilliseconds))
+      own.presentStamp = clock.median.isSet && finalThrough >= present ? nil : present
+    }
+    // A gateway sends a void transfer again, unless it has learnt by then that the key is gone.
+    guard own.presentStamp == nil, knowsRemovedKeys, health.state.serves else { return }
+    for (dot, command) in exchange(&clients.voids, with: []) {
+      if let (first, reason) = firstEntry(withIDOf: command) {
+        if isFinal(first) { rejectVoid(dot, reason, other: first) } else { clients.voids.append((dot, command)) }
+      } else if case .order(let order) = command, order.isResubmittable, order.expiry != .zero,
+        clock.reaches(order.expiry)
+      {
+        clients.orders.expired(dot, openLots: order.quantityLots)
+        clients.rejections.forget(void: dot)
+      } else {
+        rejectVoid(dot, .sealed)
+      }
+    }
+  }
+
+  /// - Returns: with the reason for which the book would reject the command.
+  private func firstEntry(withIDOf command: EngineCommand) -> (Dot, RejectCause)? {
+    if case .order(let order) = command { return original(of: order).map { ($0, .repeated) } }
+    guard case .transfer(let transfer) = command,
+      let first = orderedLog.engine.transfer(transfer.id, owner: transfer.idOwner)
+    else { return nil }
+    return (first.entry, first.transfer == transfer ? .repeated : .duplicateID)
+  }
+
+  // MARK: Copies
+
+  /// Lets a client follow its void order in the entry that is about to be reported, if that is a copy of it.
+  mutating func followCopy(_ dot: Dot) {
+    guard case .command(.order(let order))? = entry(dot)?.payload, !order.firstDot.isNone else { return }
+    clients.orders.follow(copy: dot, of: order.firstDot)
+  }
+
+  /// An entry becomes final while void commands wait for their copies.
+  mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [EngineEvent]) {
+    guard case .command(let command) = entry.payload else { return }
+    let void = own.voidTails.finalized(command, at: entry.stamp)
+    if case .cancel = command, let void { clients.orders.finishCancel(void, as: dot, events) }
+    guard case .order(let order) = command, !order.firstDot.isNone else { return }
+    for case .rejected(dot, let reason, let other) in events {
+      clients.rejections.reject(void: order.firstDot, reason, other: other)
+    }
+    clients.rejections.forget(void: order.firstDot)
+  }
+}

@@ -1,0 +1,126 @@
+import EventLog
+import Membership
+import OrderBook
+import Primitives
+import Replica
+
+/// Every end that a client was told as final is the book's: its state, its reason, and the entry that it repeats.
+///
+/// A void order ends like its first final copy, and a void cancel like a final cancel of its account. A void command
+/// without a copy is `sealed`, unless the book had its id before.
+struct OutcomesChecker: Checker {
+  let name = "outcomes"
+
+  private struct Outcome: Hashable {
+    var state: EntryState
+    var reason: UInt8 = 0
+    var other = Dot.none
+
+    static func rejected(_ cause: RejectCause, _ other: Dot = .none) -> Outcome {
+      Outcome(state: .rejected, reason: cause.rawValue, other: other)
+    }
+  }
+
+  private enum Name: Hashable {
+    case order(AccountID, ClientOrderID)
+    case transfer(AccountID?, TransferID)
+
+    init?(_ command: EngineCommand) {
+      switch command {
+      case .order(let order) where !order.clientOrderID.isNone: self = .order(order.account, order.clientOrderID)
+      case .transfer(let transfer): self = .transfer(transfer.idOwner, transfer.id)
+      default: return nil
+      }
+    }
+  }
+
+  private var told: [(report: OrderReport, node: Int)] = []
+  /// With the final entry that had its id when it was accepted. Looked up only, like all below.
+  private var sent: [Dot: (entry: Acknowledged, first: Acknowledged?)] = [:]
+  private var ends: [Dot: Outcome] = [:]
+  private var copies: [Dot: Dot] = [:]
+  private var cancelEnds: [AccountID: Set<Outcome>] = [:]
+  private var names: [Dot: Name] = [:]
+  /// The first entry that has taken effect under each id.
+  private var firsts: [Name: Acknowledged] = [:]
+  private var hadFirstRules = false
+  /// Machines whose book was damaged: they may have told anything.
+  private var damaged: Set<Int> = []
+
+  mutating func faultBegan(_ fault: Fault, _ world: Simulation) {
+    if fault.kind.isDamage, fault.kind != .falseAttestation { damaged.insert(fault.node) }
+  }
+
+  mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? {
+    hadFirstRules = hadFirstRules || value.rules == .first
+    return nil
+  }
+
+  mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
+    for entry in entries { sent[entry.dot] = (entry, Name(entry.command).flatMap { firsts[$0] }) }
+  }
+
+  mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
+    guard !damaged.contains(node.index) else { return nil }
+    for report in reports where report.isFinal && report.state.isTerminal { told.append((report, node.index)) }
+    return nil
+  }
+
+  mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
+    for event in item.events {
+      switch event {
+      case .rejected(let entry, let reason, let other): ends[entry] = .rejected(reason, other)
+      case .cancelled(let order, let reason, _): ends[order] = Outcome(state: .cancelled, reason: reason.rawValue)
+      case .expired(let order, _): ends[order] = Outcome(state: .expired)
+      case .filled(let fill):
+        if fill.makerOpenLots == 0 { ends[fill.maker] = Outcome(state: .filled) }
+        if fill.takerOpenLots == 0 { ends[fill.taker] = Outcome(state: .filled) }
+      default: break
+      }
+    }
+    guard let command = item.entry.command else { return nil }
+    if case .order(let order) = command {
+      if !order.firstDot.isNone, copies[order.firstDot] == nil { copies[order.firstDot] = item.dot }
+    } else {
+      let end = ends[item.dot] ?? Outcome(state: .done)
+      ends[item.dot] = end
+      if case .cancel(let cancel) = command { cancelEnds[cancel.account, default: []].insert(end) }
+    }
+    guard let name = Name(command) else { return nil }
+    names[item.dot] = name
+    if item.rejection == nil, firsts[name] == nil {
+      firsts[name] = Acknowledged(dot: item.dot, stamp: item.entry.stamp, command: command)
+    }
+    return nil
+  }
+
+  mutating func end(_ world: Simulation) -> String? {
+    for (report, node) in told where !world.isForked(report.entry.origin) {
+      let other = report.state == .rejected ? report.other : .none
+      let outcome = Outcome(state: report.state, reason: report.reason, other: other)
+      guard let truth = contradiction(to: outcome, of: report.entry, world) else { continue }
+      return "\(world.nodes[node].name) has told \(report.entry) as \(outcome), final; \(truth)"
+    }
+    return nil
+  }
+
+  private func contradiction(to outcome: Outcome, of dot: Dot, _ world: Simulation) -> String? {
+    if let end = ends[copies[dot] ?? dot] { return end == outcome ? nil : "the book has \(end)" }
+    guard let (entry, first) = sent[dot] else { return "no node has accepted it" }
+    // An order's date may be final before an entry takes it out of the book.
+    if case .order(let order) = entry.command, order.expiry > .zero, outcome.state == .expired { return nil }
+    guard world.views.isVoid(dot), copies[dot] == nil else { return "it has not ended in the book" }
+    switch entry.command {
+    case .cancel(let cancel):
+      return cancelEnds[cancel.account]?.contains(outcome) == true ? nil : "no cancel of its account has ended so"
+    case .order where !hadFirstRules: return "the book has no copy of it"
+    default: break
+    }
+    if outcome == .rejected(.sealed) {
+      guard let first, first.stamp < entry.stamp, first.command == entry.command.canonical else { return nil }
+      return "it repeats \(first.dot)"
+    }
+    let isOfID = [.rejected(.repeated, outcome.other), .rejected(.duplicateID, outcome.other)].contains(outcome)
+    return isOfID && names[outcome.other] != nil && names[outcome.other] == Name(entry.command) ? nil : "it is void"
+  }
+}

@@ -1,0 +1,33 @@
+import Simulator
+import Testing
+
+/// A command takes effect at one node, and its client sends it again to a node that is cut off.
+@Suite struct VoidOutcomeTests {
+  private func script(_ command: String, settings: String = "") -> String {
+    """
+    \(settings)
+    at 0 ms    n1 defines BTC-USD
+    at 100 ms  n2 sell 10 @ 100
+    at 200 ms  partition n3 | n1 n2
+    at 300 ms  n1 \(command) id once account 7
+    at 4 s     n3 repeats once
+    at 4.1 s   heal
+    at 8 s     expect agreement
+    """
+  }
+
+  @Test(arguments: [
+    ("buy 1 market", ""), ("buy 1 @ 100 ioc", ""), ("buy 1 @ 100 fok", ""), ("buy 1 stop 200", ""),
+    ("buy 1 @ 100 until 3.75 s", ""), ("deposit 5 USD", ""), ("buy 1 market", "rules 1"),
+  ])
+  func itIsToldAsARepeat(command: String, settings: String) throws {
+    let result = try ScenarioRun.run(script(command, settings: settings))
+    #expect(result.failure == nil)
+    #expect(result.transcript.contains { $0.hasSuffix("(once): rejected (repeated), final") }, "\(result.transcript)")
+  }
+
+  @Test(arguments: ["buy 1 market", "deposit 5 USD"]) func aNodeThatDecidesAloneIsNoticed(command: String) throws {
+    let failure = try ScenarioRun.run(script(command), defect: .sealsWithoutBook).failure
+    #expect(failure?.contains("outcomes") == true, "\(failure ?? "")")
+  }
+}
