@@ -9,10 +9,20 @@ public enum ScratchPlace {
     return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp"
   }
 
+  private static let own: ScratchDirectory? = {
+    atexit { ScratchPlace.removeAll() }
+    return ScratchDirectory.create(in: parent)
+  }()
+
   /// A path there that nobody has used, for a file or a directory.
+  ///
+  /// It is removed when this process exits or, if that is killed, when the next one asks for a path.
   public static func path(_ name: String) -> String {
-    "\(parent)/\(name)-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
+    "\(own?.path ?? parent)/\(name)-\(String(UInt64.random(in: 0 ... .max), radix: 16))"
   }
+
+  /// Removes all paths of this process, which is about to end.
+  package static func removeAll() { own?.remove() }
 
   /// Whether a path, or what of it exists, lies on a file system in memory.
   public static func isInMemory(_ path: String) -> Bool {

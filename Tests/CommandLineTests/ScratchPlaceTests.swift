@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -19,6 +20,19 @@ struct ScratchPlaceTests {
   @Test func aPathIsUsedOnce() {
     let paths = (0..<100).map { _ in ScratchPlace.path("name") }
     #expect(Set(paths).count == 100)
-    #expect(paths.allSatisfy { $0.hasPrefix(ScratchPlace.parent + "/name-") })
+    #expect(paths.allSatisfy { $0.hasPrefix(ScratchPlace.parent + "/rialto-scratch-") && $0.contains("/name-") })
+  }
+
+  @Test func onlyADirectoryWhoseOwnerIsGoneIsRemoved() throws {
+    let (folder, files) = (try TemporaryDirectory(), FileManager.default)
+    let living = try #require(ScratchDirectory.create(in: folder.path))
+    let paths = [living.path, folder.path + "/rialto-scratch-1", folder.path + "/other"].map { $0 + "/copy" }
+    for path in paths { try files.createDirectory(atPath: path, withIntermediateDirectories: true) }
+    try files.createSymbolicLink(atPath: folder.path + "/rialto-scratch-2", withDestinationPath: "other")
+    try #require(ScratchDirectory.create(in: folder.path)).remove()
+    #expect(paths.map(files.fileExists) == [true, false, true])
+    living.remove()
+    #expect(try files.contentsOfDirectory(atPath: folder.path).sorted() == ["other", "rialto-scratch-2"])
+    withExtendedLifetime(folder) {}
   }
 }

@@ -28,6 +28,7 @@ extension Backup {
     // The copy is as large as a node's file, and may hold keys.
     let signals = StopSignals { number in
       try? FileManager.default.removeItem(atPath: scratch)
+      ScratchPlace.removeAll()
       kill(getpid(), number)
     }
     defer { signals.cancel() }

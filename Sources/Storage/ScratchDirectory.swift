@@ -1,0 +1,58 @@
+import Foundation
+
+/// A private directory for the temporary files of one process.
+///
+/// The process holds a lock in it, which the kernel drops however the process ends. So a directory whose lock is free
+/// is a leftover, and the next process removes it.
+final class ScratchDirectory: Sendable {
+  private static let prefix = "rialto-scratch-"
+  private static let lockName = "lock"
+  /// Another process may take a new directory for a leftover before it is locked.
+  private static let attemptsMax = 10
+
+  let path: String
+  private let lock: Int32
+
+  /// Removes this user's leftovers in `parent`, and creates a directory there.
+  /// - Returns: nil if `parent` cannot be written, or has no locks.
+  static func create(in parent: String) -> ScratchDirectory? {
+    try? FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
+    for name in names(in: parent) where name.hasPrefix(prefix) {
+      ScratchDirectory(locking: "\(parent)/\(name)")?.remove()
+    }
+    for _ in 0..<attemptsMax {
+      let path = "\(parent)/\(prefix)\(String(UInt64.random(in: 0 ... .max), radix: 16))"
+      guard mkdir(path, 0o700) == 0 else { return nil }
+      if let directory = ScratchDirectory(locking: path) { return directory }
+      try? FileManager.default.removeItem(atPath: path)
+    }
+    return nil
+  }
+
+  /// Fails if it is in use, is a link, or belongs to another user.
+  private init?(locking path: String) {
+    var status = stat()
+    guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid() else { return nil }
+    let lock = open("\(path)/\(Self.lockName)", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
+    guard lock >= 0 else { return nil }
+    guard flock(lock, LOCK_EX | LOCK_NB) == 0, fstat(lock, &status) == 0, status.st_nlink > 0 else {
+      close(lock)
+      return nil
+    }
+    (self.path, self.lock) = (path, lock)
+  }
+
+  deinit { close(lock) }
+
+  /// The lock goes last, so that no other process can own the directory while its files are removed.
+  func remove() {
+    for name in Self.names(in: path).filter({ $0 != Self.lockName }) + [Self.lockName] {
+      try? FileManager.default.removeItem(atPath: "\(path)/\(name)")
+    }
+    rmdir(path)
+  }
+
+  private static func names(in path: String) -> [String] {
+    (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+  }
+}
