@@ -14,6 +14,10 @@ struct FlowNumbers {
   private var habit: FlowNumber.DecimalMark?
   private var habitLine = 0
   private var doubt: Dispute?
+  /// Decimal marks of the row `T` and of plain decimals. They bind no other number, but they may contradict a guess.
+  private var hints = (point: false, comma: false)
+  /// The first number that can be read in two ways, and the decimal mark that it was read with.
+  private var guess: (error: FlowFileError, mark: FlowNumber.DecimalMark)?
 
   private static let powersOfTen = (0...18).map { exponent in
     (0..<exponent).reduce(Int64(1)) { power, _ in power * 10 }
@@ -34,7 +38,7 @@ struct FlowNumbers {
   }
 
   /// The count of a plain decimal such as `236.47`; nil for one that has to be looked at more closely.
-  func decimal(_ bytes: UnsafeBufferPointer<UInt8>, _ field: Range<Int>, of increment: Increment) -> Int64? {
+  mutating func decimal(_ bytes: UnsafeBufferPointer<UInt8>, _ field: Range<Int>, of increment: Increment) -> Int64? {
     guard !field.isEmpty, field.count <= 18, habit == .point || habit == nil && separator != FlowRows.semicolon else {
       return nil
     }
@@ -53,6 +57,7 @@ struct FlowNumbers {
     guard decimals <= increment.scale, decimals != 3 || habit == .point, field.count > 1 || point == nil else {
       return nil
     }
+    if point != nil { hints.point = true }
     let (product, overflow) = value.multipliedReportingOverflow(by: Self.powersOfTen[Int(increment.scale) - decimals])
     guard !overflow, product <= FlowFile.integerMax else { return nil }
     if increment.mantissa == 1 { return product }
@@ -122,6 +127,7 @@ struct FlowNumbers {
       habit = mark
       habitLine = rows.line
     }
+    if number.isDoubtful, guess == nil { guess = (failure(.conflict(Self.doubtText)), reading) }
     if number.isDoubtful, habit == nil {
       let isPoint = bytes.contains(FlowNumber.DecimalMark.point.rawValue)
       try remember(
@@ -146,6 +152,25 @@ struct FlowNumbers {
   /// - Throws: if one of them can be read in two ways, and no other tells which is right.
   func finish() throws(FlowFileError) {
     if habit == nil, let doubt, !doubt.isUsual { throw doubt.error }
+    if let guess, !isShown(guess.mark), isShown(guess.mark.other) { throw guess.error }
+  }
+
+  mutating func hint(_ mark: FlowNumber.DecimalMark) {
+    if mark == .point { hints.point = true } else { hints.comma = true }
+  }
+
+  private func isShown(_ mark: FlowNumber.DecimalMark) -> Bool {
+    habit == mark || (mark == .point ? hints.point : hints.comma)
+  }
+
+  /// Says what was assumed, if the other numbers show no decimal mark, or both.
+  var note: String? {
+    guard let guess, isShown(.point) == isShown(.comma) else { return nil }
+    return Self.note(line: guess.error.line, guess.error.value, readWith: guess.mark)
+  }
+
+  static func note(line: Int, _ text: String, readWith mark: FlowNumber.DecimalMark) -> String {
+    "line \(line): '\(text)' may have decimals or thousands; the decimal mark is assumed to be the \(mark)"
   }
 
   private static let doubtText =

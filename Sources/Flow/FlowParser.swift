@@ -22,9 +22,14 @@ struct FlowParser {
   private var stray: FlowFileError?
   /// About the first transfer of an asset that the file's instrument does not trade: it may be misspelt.
   private var assetNote: String?
+  /// About the row `T`.
+  private var unitNotes: [String] = []
+  /// By operation's letter: a bit for each column in which it has skipped a value, and the first such line.
+  private var skipped = [(columns: UInt16, line: Int)](repeating: (0, 0), count: 128)
 
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
   private static let furtherBytes = 96
+  private static let unitNotesMax = 4
   private static let columnCount = FlowColumn.allCases.count
   private static let cancelAfterMax = Int64(Limits.cancelAfterMillisecondsMax)
   static let unitsLetter = UInt8(ascii: "T")
@@ -41,7 +46,19 @@ struct FlowParser {
     instruments = header.instrumentPositions.map { _ in nil }
   }
 
-  var notes: [String] { header.notes(hasLedgerRows: hasLedgerRows) + (assetNote.map { [$0] } ?? []) }
+  var notes: [String] {
+    header.notes(hasLedgerRows: hasLedgerRows) + unitNotes + [assetNote, numbers.note].compactMap(\.self)
+      + skipped.enumerated().filter { $0.element.columns != 0 }.map { letter, found in
+        let names = FlowColumn.allCases.filter { found.columns & 1 << $0.index != 0 }.map(\.rawValue)
+        return
+          "op \(UnicodeScalar(UInt8(letter))) ignores \(names.joined(separator: ", ")); first in line \(found.line)"
+      }
+  }
+
+  private mutating func skip(_ column: FlowColumn, of letter: UInt8) {
+    if skipped[Int(letter)].columns == 0 { skipped[Int(letter)].line = rows.line }
+    skipped[Int(letter)].columns |= 1 << column.index
+  }
 
   mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
     var operations = ContiguousArray<FlowOperation>()
@@ -111,6 +128,13 @@ struct FlowParser {
         .conflict("defines tick and lot, and must be the first row"))
     }
     let found = FlowUnits(tick: try increment(fields, .price), lot: try increment(fields, .quantity))
+    if hasGivenUnits, found.tick ?? units.tick != units.tick || found.lot ?? units.lot != units.lot {
+      noteOfUnits("--tick or --lot replaces both tick and lot of the row T")
+    }
+    if units.funding != nil || !hasGivenUnits && units != FlowUnits() { noteOfUnits("only the last row T counts") }
+    for column in FlowColumn.allCases where ![.op, .price, .quantity].contains(column) && !isMissing(fields, column) {
+      skip(column, of: Self.unitsLetter)
+    }
     if !hasGivenUnits { units = found }
     let ledger = ledgerRow(fields)
     units.funding = try ledger.funding(&numbers)
@@ -126,15 +150,22 @@ struct FlowParser {
     }
   }
 
-  private func increment(_ fields: Fields, _ column: FlowColumn) throws(FlowFileError) -> Increment? {
+  private mutating func noteOfUnits(_ note: String) {
+    if unitNotes.count < Self.unitNotesMax { unitNotes.append(note) }
+  }
+
+  private mutating func increment(_ fields: Fields, _ column: FlowColumn) throws(FlowFileError) -> Increment? {
     let field = rows.trimmed(fields[column.index])
     if field.isEmpty { return nil }
     let bytes = UnsafeBufferPointer(rebasing: rows.bytes[field])
-    guard let number = try? FlowNumber(bytes, habit: bytes.contains(FlowRows.comma) ? .comma : .point),
+    let habit: FlowNumber.DecimalMark = bytes.contains(FlowRows.comma) ? .comma : .point
+    guard let number = try? FlowNumber(bytes, habit: habit),
       let increment = number.increment
     else {
       throw invalid(column, fields, expected: "a positive decimal with at most \(Increment.scaleMax) decimals")
     }
+    if let mark = number.mark { numbers.hint(mark) }
+    if number.isDoubtful { noteOfUnits(FlowNumbers.note(line: rows.line, rows.text(field), readWith: habit)) }
     return increment
   }
 
@@ -175,6 +206,14 @@ struct FlowParser {
     if kind == .cancelAfter, isMissing(fields, .expire) || !(0...Self.cancelAfterMax).contains(lifetime) {
       throw lacking(.expire, fields, expected: "milliseconds from 0 to \(Self.cancelAfterMax)")
     }
+    if !kind.isOrder {
+      if timeInForce != nil { skip(.timeInForce, of: kind.rawValue) }
+      if lifetime != 0, kind != .cancelAfter { skip(.expire, of: kind.rawValue) }
+      if display != 0 { skip(.display, of: kind.rawValue) }
+      if stop != 0 { skip(.stop, of: kind.rawValue) }
+      if selfTradePrevention != .none { skip(.selfTradePrevention, of: kind.rawValue) }
+      if postOnly { skip(.postOnly, of: kind.rawValue) }
+    }
     return FlowOperation(
       kind, id: plain.id, side: plain.side, priceTicks: plain.priceTicks, quantityLots: plain.quantityLots,
       account: account, timeInForce: timeInForce, lifetimeMilliseconds: lifetime, displayLots: display,
@@ -185,10 +224,13 @@ struct FlowParser {
   /// Fields that the operation ignores are empty, or what their column holds: anything else is a row that has shifted.
   private mutating func checkUnused(_ kind: FlowOperation.Kind, _ fields: Fields) throws(FlowFileError) {
     do throws(FlowFileError) {
-      if !kind.uses(.id), !isMissing(fields, .id) { _ = try id(fields) }
-      if !kind.usesSide, !isMissing(fields, .side) { _ = try side(fields) }
-      if !kind.usesPrice { _ = try amountOrZero(fields, .price) }
-      if !kind.usesQuantity { _ = try amountOrZero(fields, .quantity) }
+      if !kind.uses(.id), !isMissing(fields, .id), try id(fields) != 0 { skip(.id, of: kind.rawValue) }
+      if !kind.usesSide, !isMissing(fields, .side) {
+        _ = try side(fields)
+        skip(.side, of: kind.rawValue)
+      }
+      if !kind.usesPrice, try amountOrZero(fields, .price) != 0 { skip(.price, of: kind.rawValue) }
+      if !kind.usesQuantity, try amountOrZero(fields, .quantity) != 0 { skip(.quantity, of: kind.rawValue) }
     } catch {
       guard case .invalid(let expected) = error.problem else { throw error }
       var error = error
@@ -218,6 +260,13 @@ extension FlowParser {
     hasLedgerRows = true
     try checkUnused(kind, fields)
     let row = ledgerRow(fields)
+    if kind == .change, let account {
+      // The venue's account may only say who acts.
+      guard account == .fees else {
+        throw conflict(.account, fields, "cannot limit op U, which holds for all accounts; leave this field empty")
+      }
+      skip(.account, of: kind.rawValue)
+    }
     if kind == .change { return FlowOperation(kind, id: 0, terms: .change(try row.change(&numbers))) }
     if kind == .quoteOrder {
       let terms = try row.quote(in: units, &numbers)

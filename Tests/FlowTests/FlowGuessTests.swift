@@ -1,0 +1,43 @@
+import Testing
+
+@testable import Flow
+
+/// A file's reader refuses a guess, or names it.
+@Suite struct FlowGuessTests {
+  /// Fields are separated by `|` here, and rows are filled up with empty ones.
+  private func read(_ rows: String..., units: FlowUnits? = nil) throws(FlowFileError) -> FlowContent {
+    let lines = (["op|id|side|price|qty|account|stop|display|asset|amount|min_notional"] + rows).map { row in
+      row.replacing("|", with: "\t") + String(repeating: "\t", count: 10 - row.count { $0 == "|" }) + "\n"
+    }
+    return try FlowFile.read(Array((lines.joined() + "D\tz\t\t\t\t7\t\t\tUSD\t1\t\n").utf8), units: units)
+  }
+
+  @Test(arguments: ["L|1|B|#|1", "L|1|B|1|#", "L|1|B|1|1||#", "L|1|B|1|9|||#", "D|a||||7|||USD|#", "U||||||||||#"])
+  func thousandsAreNotReadAsDecimals(row: String) throws {
+    for (tick, number) in [("0,01", "1.500"), ("0.01", "1,500")] {
+      let error = #expect(throws: FlowFileError.self) {
+        try read("T|||\(tick)|\(tick)", row.replacing("#", with: number))
+      }
+      #expect(error?.line == 3 && error?.value == number)
+    }
+    #expect(try read("T|||0.01|0.01", row.replacing("#", with: "1.500")).notes == [])
+  }
+
+  @Test func aGuessIsNamedIfTheFileShowsNoMarkOrBoth() throws {
+    let deposit = "D|a||||7|||USD|1.500"
+    #expect(try read(deposit).notes.first?.hasPrefix("line 2: '1.500' may have") == true)
+    #expect(try read("T|||0,01|1", "L|1|B|2.25|1", deposit).notes.first?.hasPrefix("line 4: '1.500' may have") == true)
+    #expect(try read("T|||1|1,000").notes.first?.hasPrefix("line 2: '1,000' may have") == true)
+  }
+
+  @Test func ignoredValuesAreNamed() throws {
+    #expect(
+      try read("M|1|B|0|1", "M|2|B|5|1", "A|1|B|5|1||4", "C|1|||3").notes == [
+        "op A ignores side, stop; first in line 4", "op C ignores qty; first in line 5",
+        "op M ignores price; first in line 3",
+      ])
+    #expect(try read("T|||1|0.01", units: FlowUnits(tick: .one, lot: nil)).notes.count == 1)
+    let error = #expect(throws: FlowFileError.self) { try read("U|||||8|||||5") }
+    #expect(error?.column == "account")
+  }
+}
