@@ -13,6 +13,10 @@ struct TidyTests {
     ("links resolve", { $0.links() }),
     ("files and lines are short enough", { $0.sizes() }),
     ("every limit is used", { $0.limits() }),
+    (
+      "every option is read",
+      { UnreadOptions(in: $0.tree.files(of: "Commands") + $0.tree.files(of: "Laboratory")).faults }
+    ),
     ("pure targets iterate nothing unordered", { $0.unorderedIteration() }),
     ("scripts are sound", { $0.scripts() }),
     ("targets have folders, folders have targets", { $0.targets() }),

@@ -3,7 +3,7 @@ import Commands
 import Foundation
 
 extension BenchCommand {
-  struct All: AsyncParsableCommand {
+  struct All: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "all",
       abstract: "Run all benchmarks, one after the other, and write a report with pictures.",
@@ -83,6 +83,13 @@ extension BenchCommand {
       comparison.rounds = rounds ?? (quick ? 1 : comparison.rounds)
       if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.tablesRate }
       return BenchStep.plan(isQuick: quick, seed: seed, peers: peers, comparison: comparison)
+    }
+
+    func review(_ options: inout OptionReview) {
+      guard !only.isEmpty else { return }
+      options.ignores("long", if: !only.contains("long"), "unless --only names long")
+      let compares = only.contains(where: ["market", "job", "steady", "signed", "tables", "long"].contains)
+      options.ignores("before", "rounds", if: !compares, "unless --only names a part of the first table")
     }
 
     func run() async throws {

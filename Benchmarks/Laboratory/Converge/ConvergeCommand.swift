@@ -60,9 +60,12 @@ extension BenchCommand {
     @Option(help: "Milliseconds that payloads wait for others to the same peer.") var pushMilliseconds: UInt64 = 0
     @Option(help: "Milliseconds that announcements wait for others to the same peer.")
     var announceMilliseconds: UInt64 = 50
-    @Option(help: "When the network falls into two halves, after the first measured batch; with --partition-length.")
+    @Option(
+      help: "When the network falls into two halves, after the first measured batch; with --partition-length.",
+      transform: TimeSpan.parse)
     var partitionStart: TimeSpan?
-    @Option(help: "How long the halves do not hear each other.") var partitionLength: TimeSpan?
+    @Option(help: "How long the halves do not hear each other.", transform: TimeSpan.parse) var partitionLength:
+      TimeSpan?
     @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
     @Flag(
       help: ArgumentHelp(

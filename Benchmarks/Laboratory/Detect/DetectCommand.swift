@@ -12,7 +12,7 @@ extension BenchCommand {
     case pause
   }
 
-  struct Detect: AsyncParsableCommand {
+  struct Detect: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "detect",
       abstract: "Measure how soon a cluster detects a failed member, and that it drops no healthy one.",
@@ -54,6 +54,10 @@ extension BenchCommand {
       try require("--rounds", rounds, in: 0...1_000)
       try require("--overload", overload, in: 0...86_400)
       guard rounds > 0 || overload > 0 else { throw ValidationError("No round and no overload: nothing to measure.") }
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("fault", if: rounds == 0, "with --rounds 0")
     }
 
     func run() async throws {

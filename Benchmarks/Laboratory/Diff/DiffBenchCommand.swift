@@ -7,7 +7,7 @@ import Inspect
 import Primitives
 
 extension BenchCommand {
-  struct Diff: AsyncParsableCommand {
+  struct Diff: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "diff",
       abstract: "Measure whether `diff` names an injected fault correctly, and at what cost.",
@@ -63,6 +63,11 @@ extension BenchCommand {
       guard scales.count == (scale ?? "").split(separator: ",").count, scales.allSatisfy({ $0 >= 1_000 }) else {
         throw ValidationError("--scale takes numbers of entries with commas between them, 1,000 at least.")
       }
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("nodes", if: !live, "without --live")
+      options.ignores("entries", "scale", if: live, "with --live")
     }
 
     func run() async throws {

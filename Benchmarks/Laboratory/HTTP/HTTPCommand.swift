@@ -13,7 +13,7 @@ extension BenchCommand {
     case latency, rate, followers, nginx
   }
 
-  struct HTTP: AsyncParsableCommand {
+  struct HTTP: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "http",
       abstract: "Measure the gateway: signed orders a second, added latency, and the cost of followers.",
@@ -69,6 +69,15 @@ extension BenchCommand {
       try require("--sockets", sockets, in: 1...8_000)
       try require("--rounds", rounds, in: 1...100)
       try require(program: program, "--program")
+    }
+
+    func review(_ options: inout OptionReview) {
+      func skips(_ parts: HTTPPart...) -> Bool { parts.allSatisfy(skipped.contains) }
+      options.ignores("sockets", "rounds", if: skips(.followers), "on the parts that --skip leaves")
+      options.ignores("peers", if: skips(.nginx), "on the parts that --skip leaves")
+      options.ignores("orders", if: skips(.latency, .nginx), "on the parts that --skip leaves")
+      options.ignores("connections", if: skips(.rate, .nginx), "on the parts that --skip leaves")
+      options.ignores("seconds", "warm-up", if: skips(.rate, .nginx, .followers), "on the parts that --skip leaves")
     }
 
     func run() async throws {

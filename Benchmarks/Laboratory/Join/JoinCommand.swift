@@ -16,7 +16,7 @@ extension BenchCommand {
     case storm
   }
 
-  struct Join: AsyncParsableCommand {
+  struct Join: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "join",
       abstract: "Measure how soon a new node becomes a member, and the cost to the others.",
@@ -72,6 +72,10 @@ extension BenchCommand {
       try require("--rate", rate, in: 1...50_000)
       try require("--rounds", rounds, in: 1...100)
       try require("--storm", storm, in: 1...100)
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("storm", if: skipped.contains(.storm), "with --skip storm")
     }
 
     func run() async throws {

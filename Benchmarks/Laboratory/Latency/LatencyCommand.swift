@@ -10,7 +10,7 @@ extension BenchCommand {
     case etcd
   }
 
-  struct Latency: AsyncParsableCommand {
+  struct Latency: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "latency",
       abstract: "Measure how long one order takes on an unloaded cluster, beside NATS JetStream and etcd.",
@@ -57,6 +57,10 @@ extension BenchCommand {
       try require("--orders", orders, in: 1...10_000_000)
       try require("--warm-up", warmUp, in: 0...1_000_000)
       try require("--block", block, in: 1...100_000)
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("peers", if: LatencyPeer.allCases.allSatisfy(skipped.contains), "when all peers are skipped")
     }
 
     func run() async throws {

@@ -10,7 +10,7 @@ import Server
 import Workloads
 
 extension BenchCommand {
-  struct Replicate: AsyncParsableCommand {
+  struct Replicate: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "replicate",
       abstract: "Measure how many orders a second a cluster makes final, and the cost of each.",
@@ -115,6 +115,12 @@ extension BenchCommand {
       }
       try require(program: program, "--program")
       try require("--limit-ms", limitMs, in: 1...10_000)
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("limit-ms", if: !search, "without --search")
+      options.ignores("window", "no-latency", if: rate != nil || searchTables, "with --rate or --search-tables")
+      options.ignores("peers", if: beside.isEmpty, "without --peer")
     }
 
     func run() async throws {

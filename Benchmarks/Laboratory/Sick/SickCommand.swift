@@ -7,7 +7,7 @@ extension BenchCommand {
     case etcd
   }
 
-  struct Sick: AsyncParsableCommand {
+  struct Sick: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "sick",
       abstract: "Measure what one sick node of three costs the other two, beside etcd.",
@@ -61,6 +61,10 @@ extension BenchCommand {
     func validate() throws {
       try require("--rounds", rounds, in: 1...100)
       try require("--seconds", seconds, in: 1...600)
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("peers", if: !skipped.isEmpty, "with --skip etcd")
     }
 
     func run() async throws {

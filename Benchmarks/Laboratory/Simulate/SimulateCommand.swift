@@ -7,7 +7,7 @@ import Simulator
 extension SimulationProfile.Name: ExpressibleByArgument {}
 
 /// `rialto simulate`: whole nodes in virtual time, with everything that may go wrong.
-struct SimulateCommand: ParsableCommand {
+struct SimulateCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "simulate",
     abstract: "Run a cluster in virtual time with random faults, and check its invariants.",
@@ -120,6 +120,11 @@ struct SimulateCommand: ParsableCommand {
       if without != nil { throw ValidationError("--without is for one seed: each has its own plan of faults.") }
       if timeline { throw ValidationError("--timeline is for one seed; a failure always prints its timeline.") }
     }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("shrink-runs", if: !shrink, "without --shrink")
+    options.ignores("jobs", if: seeds == 1, "on a single seed")
   }
 
   func run() throws {

@@ -33,7 +33,7 @@ struct AccountCommand: ParsableCommand {
       """,
     subcommands: [Add.self, List.self, Remove.self, Limit.self])
 
-  struct Common: ParsableArguments {
+  struct Common: ParsableArguments, ReviewsOptions {
     @OptionGroup var member: MemberOptions
     @Option(help: ArgumentHelp("Use this key file instead of a cluster's keys.", valueName: "file")) var keys: String?
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -43,9 +43,13 @@ struct AccountCommand: ParsableCommand {
         throw ValidationError("Name either a file with --keys, or a member with --data or --to.")
       }
     }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("cluster-secret", if: keys != nil, "with --keys")
+    }
   }
 
-  struct Add: AsyncParsableCommand {
+  struct Add: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "add", abstract: "Create a key and its secret.",
       discussion: """
@@ -87,6 +91,10 @@ struct AccountCommand: ParsableCommand {
     }
 
     private var done: String { "added a key for account \(account)" + (out.map { "; its user needs \($0)" } ?? "") }
+
+    func review(_ options: inout OptionReview) {
+      if !options.isGiven("scopes") { options.warn("no --scopes were given, so the key may read, trade and pay") }
+    }
 
     func run() async throws {
       var granted: AccountKey.Scopes = []

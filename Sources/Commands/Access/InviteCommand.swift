@@ -3,7 +3,7 @@ import RialtoClient
 import Server
 
 /// Which member an administrator asks; by default a local one.
-struct MemberOptions: ParsableArguments {
+struct MemberOptions: ParsableArguments, ReviewsOptions {
   @Option(help: ArgumentHelp("Data directory of a member that runs on this host.", valueName: "directory"))
   var data: String?
   @Option(
@@ -36,6 +36,10 @@ struct MemberOptions: ParsableArguments {
       throw ValidationError("A node's name has 1 to \(Limits.nameBytesMax) bytes.")
     }
   }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("cluster-secret", if: data != nil, "with --data")
+  }
 }
 
 struct InviteCommand: AsyncParsableCommand {
@@ -61,12 +65,13 @@ struct InviteCommand: AsyncParsableCommand {
 
   func run() async throws {
     guard let time = TimeSpan(argument: expires), time.milliseconds <= MemberRequest.millisecondsMax else {
-      throw CommandError("--expires \(expires) must be a duration such as 10m, 1h or 7d, at most ten years")
+      throw CommandError("--expires \(expires) must be a duration of at most ten years", advice: TimeSpan.advice)
     }
     let invitation = try await Invitation(name: name, milliseconds: time.milliseconds, from: try await member.connect())
     let introduction = invitation.introduction
     Output.note(
-      "valid for \(expires) and one node; on its machine, run: rialto node --data \(name.quotedForShell) --join LINE")
+      "valid for \(time.words) and one node; on its machine, run: "
+        + "rialto node --data \(name.quotedForShell) --join LINE")
     if introduction.addresses.allSatisfy({ HostReach(host: $0.host) == .sameHost }) {
       Output.note("the members listen on loopback: only a node on this host can reach them")
     }

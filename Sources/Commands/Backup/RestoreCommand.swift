@@ -5,7 +5,7 @@ import Membership
 import RialtoClient
 import Server
 
-struct RestoreCommand: ParsableCommand {
+struct RestoreCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Found a new cluster from a backup, or from a surviving node's directory.",
     discussion: """
@@ -46,6 +46,10 @@ struct RestoreCommand: ParsableCommand {
     guard (1...Limits.nameBytesMax).contains(name?.utf8.count ?? 1) else {
       throw ValidationError("--name must have 1 to \(Limits.nameBytesMax) bytes")
     }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("genesis", if: !DataDirectory.isDirectory(source), "with a backup, which has its own member list")
   }
 
   func run() throws {

@@ -44,7 +44,7 @@ extension ClusterCommand {
     @Option(help: "Kind of corruption.") var kind: CorruptionKind
     @Option(help: "How many adjacent batches, rows or pages to corrupt.") var run: Int?
     @Option(help: "Seed that picks the target; if omitted, one is chosen and printed.") var seed: UInt64?
-    @Option(help: "Delay the node's repair by this long, such as 30s; ten minutes at most.")
+    @Option(help: "Delay the node's repair by this long, such as 30s; ten minutes at most.", transform: TimeSpan.parse)
     var keep: TimeSpan?
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false

@@ -69,6 +69,14 @@ extension ClusterCommand {
           "\(directory.path) holds a cluster of \(there.nodes) nodes with fanout \(there.fanout)",
           advice: "Leave the options out to start it again, or name another --dir.")
       }
+      if let logLevel, logLevel != there.logLevel {
+        Output.warning("--log-level has no effect on an existing cluster, which keeps the level \(there.logLevel)")
+      }
+      if try !directory.running().isEmpty {
+        for option in writers.given.keys.sorted() + (isWithoutHTTP && there.http == true ? ["--no-http"] : []) {
+          Output.warning("\(option) has no effect on the running nodes until they restart")
+        }
+      }
       if there.names.isEmpty {
         throw CommandError(
           "the cluster in \(directory.path) has no node left",

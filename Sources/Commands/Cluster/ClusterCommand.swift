@@ -18,7 +18,7 @@ struct ClusterCommand: AsyncParsableCommand {
 }
 
 extension ClusterCommand {
-  struct Run: AsyncParsableCommand {
+  struct Run: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "run",
       abstract: "Start nodes, trade, wait until they agree, print a summary and stop them.",
@@ -51,7 +51,7 @@ extension ClusterCommand {
       false
     @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
     @Option(help: "Peers that a new batch is offered to.") var fanout = 3
-    @Option(help: "Seed of the flow and of the nodes; if omitted, one is chosen and printed.") var seed: UInt64?
+    @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
     @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
     var causal = false
     @Option(help: "'kill' kills and restarts each node in turn while the flow runs.") var chaos: String?
@@ -80,6 +80,11 @@ extension ClusterCommand {
         throw ValidationError("\(funded ? "--funded" : "--mix") applies only to a random flow.")
       }
       if chaos != nil, nodes < 2 { throw ValidationError("--chaos kill needs at least two nodes.") }
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("mix", "seed", if: flow != "random", "with a file")
+      options.ignores("format", if: flow == "random", "on a random flow")
     }
 
     func run() async throws {

@@ -2,7 +2,7 @@ import ArgumentParser
 import RialtoClient
 import Server
 
-struct ExportCommand: AsyncParsableCommand {
+struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "export", abstract: "Write final fills, ended orders or transfers as JSON Lines or CSV.",
     discussion: """
@@ -55,6 +55,10 @@ struct ExportCommand: AsyncParsableCommand {
     guard data == nil || !follow else { throw ValidationError("--follow needs running nodes: give --to, not --data.") }
     guard format == .csv || !noHeader else { throw ValidationError("--no-header needs --format csv.") }
     guard table == .orders || !allowIncomplete else { throw ValidationError("--allow-incomplete is for orders only.") }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("cluster-secret", if: data != nil, "with --data")
   }
 
   func run() async throws {

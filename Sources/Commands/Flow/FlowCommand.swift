@@ -5,7 +5,7 @@ import Workloads
 
 extension RandomFlow.Mix: ExpressibleByArgument {}
 
-struct FlowCommand: AsyncParsableCommand {
+struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "flow",
     abstract: "Send an order flow to running nodes, or write a random one to a file.",
@@ -57,8 +57,12 @@ struct FlowCommand: AsyncParsableCommand {
   var causal = false
   @Option(help: "Which orders a random flow has: basic or all.") var mix: RandomFlow.Mix = .basic
   @Flag(help: "Run the random flow with money: deposits first, then fees of 0.1 % and 0.2 %.") var funded = false
-  @Option(help: "Account in whose name the orders are placed; the first of four with --mix all.")
-  var account: UInt64 = 1
+  @Option(
+    name: .customLong("account"),
+    help: ArgumentHelp(
+      "Account in whose name the orders are placed; the first of four with --mix all. (default: 1)",
+      valueName: "account"))
+  var givenAccount: UInt64?
   @Option(
     help: """
       Instrument; defined first, with tick 0.01 and lot 0.00000001, if the cluster does not know it. (default: \
@@ -95,6 +99,17 @@ struct FlowCommand: AsyncParsableCommand {
     if funded, !isRandom { throw ValidationError("--funded is for a random flow; a file has its assets in its row T.") }
   }
 
+  func review(_ options: inout OptionReview) {
+    options.ignores("seed", "mid", "first-id", "mix", if: !isRandom, "with a file")
+    options.ignores("format", if: isRandom, "on a random flow")
+    options.ignores("rate", "seconds", "causal", "cluster-secret", if: out != nil, "with --out, which sends nothing")
+    guard let out else { return }
+    options.ignores("symbol", if: !funded, "with --out; give it when you send the file")
+    options.ignores(
+      "account", if: !funded && mix == .basic && !flowFile.reuseIds, "with --out; give it when you send the file")
+    options.ignores("json", if: out == "-", "when the flow goes to stdout")
+  }
+
   func run() async throws {
     if let out {
       try write(to: out)
@@ -102,6 +117,8 @@ struct FlowCommand: AsyncParsableCommand {
       try await send()
     }
   }
+
+  private var account: UInt64 { givenAccount ?? 1 }
 
   private var isRandom: Bool { flow == "random" }
 
@@ -180,18 +197,17 @@ struct FlowCommand: AsyncParsableCommand {
         }
       }
     }
-    let record = try await Instruments.findOrDefine(
-      try units.instrument(symbol), at: nodes.prefix(addresses.addresses.count).map(\.client))
-    if funded {
-      guard record.instrument.funding != nil else {
-        throw CommandError(
-          "\(record.instrument.symbol) is not funded", advice: "name another --symbol; nothing was sent")
-      }
-      source.fund(record.instrument, besides: account)
-    } else {
-      try units.check(record.instrument)
+    let clients = nodes.prefix(addresses.addresses.count).map(\.client)
+    var settings = FlowDriver.Settings(instrument: .none, account: account)
+    let rows = content?.operations.prefix(count ?? .max) ?? []
+    let needsNoBook = !rows.isEmpty && rows.allSatisfy { $0.kind.isTransfer || $0.kind == .cancelAfter }
+    if !needsNoBook || symbol != nil || units != FlowUnits() {
+      let record = try await instrument(units, at: clients)
+      if funded { source.fund(record.instrument, besides: account) }
+      settings.instrument = record.dot
     }
-    var settings = FlowDriver.Settings(instrument: record.dot, account: account)
+    if !isRandom { warnOfAccount(in: rows) }
+    await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
     settings.ratePerSecond = rate
     settings.isCausal = causal
     settings.onNotice = { Output.note($0) }
@@ -206,6 +222,28 @@ struct FlowCommand: AsyncParsableCommand {
     let report = await driver.verdicts(on: taken)
     report.tell(file: flow, json: json)
     if !report.isGood || report.failures > 0 { throw ExitCode.notGood }
+  }
+
+  private func instrument(_ units: FlowUnits, at clients: [RialtoClient]) async throws -> InstrumentRecord {
+    let wanted = try units.instrument(symbol)
+    if !isRandom, symbol == nil, units.funding == nil {
+      Output.warning("no --symbol was given, so \(wanted.symbol) is assumed")
+    }
+    let record = try await Instruments.findOrDefine(wanted, at: clients, isImplicit: true)
+    if !funded {
+      try units.check(record.instrument)
+    } else if record.instrument.funding == nil {
+      throw CommandError("\(wanted.symbol) is not funded", advice: "name another --symbol; nothing was sent")
+    }
+    return record
+  }
+
+  private func warnOfAccount(in rows: ArraySlice<FlowOperation>) {
+    switch (rows.first { $0.account == nil && $0.kind != .change }, givenAccount) {
+    case (let row?, nil): Output.warning("line \(row.line) names no account, so account \(account) is assumed")
+    case (nil, _?): Output.warning("--account has no effect on rows that name their account, as all of these do")
+    case (nil, nil), (_?, _?): break
+    }
   }
 
   private func watch(_ driver: FlowDriver) async {

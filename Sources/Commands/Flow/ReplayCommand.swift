@@ -4,7 +4,7 @@ import Primitives
 import RialtoClient
 import Workloads
 
-struct ReplayCommand: ParsableCommand {
+struct ReplayCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "replay",
     abstract: "Run an order flow, or a node's history, through one matching engine.",
@@ -96,6 +96,11 @@ struct ReplayCommand: ParsableCommand {
   var genesis: String?
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+  func review(_ options: inout OptionReview) {
+    options.ignores(
+      "format", "tick", "lot", "reuse-ids", if: DataDirectory.isDirectory(file), "with a node's directory")
+  }
 
   func run() throws {
     if DataDirectory.isDirectory(file) {

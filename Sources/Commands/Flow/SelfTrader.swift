@@ -19,7 +19,7 @@ struct SelfTrader {
     await probe.close()
     let client = try await NodeConnector.connect(to: address, account: account, credential: credential)
     let instrument = try Instruments.standard(parseSymbol(symbol))
-    let record = try await retrying { try await Instruments.findOrDefine(instrument, at: [client]) }
+    let record = try await retrying { try await Instruments.findOrDefine(instrument, at: [client], isImplicit: true) }
     let reader = Task { for await update in client.updates { Self.print(update, record.instrument) } }
     defer { reader.cancel() }
     var configuration = RandomFlow.Configuration(firstID: try await client.clock().nowMilliseconds << 20)

@@ -19,7 +19,7 @@ extension FundsCommand {
 
         Exit codes: 0 withdrawals are allowed; 1 the outcome is not known; 2 error.
         """)
-    @OptionGroup var final: FinalOptions
+    @OptionGroup var final: FinalOptions<AllAccounts>
 
     func run() async throws {
       let client = try await final.nodes.connectToAny()

@@ -76,13 +76,13 @@ extension FundsCommand {
   }
 }
 
-struct TransferOptions: ParsableArguments {
+struct TransferOptions: ParsableArguments, ReviewsOptions {
   @Argument(help: "How much: a decimal above 0, with at most 18 decimals.") var amount: String
   @Argument(help: "Of what, such as USD.") var asset: String
-  @Option(help: "Your own id for the transfer.") var id: String
-  @OptionGroup var final: FinalOptions
+  @Option(help: "Your own id for the transfer: 1 to \(Limits.clientOrderIDBytesMax) bytes.") var id: String
+  @OptionGroup var final: FinalOptions<OneAccount>
 
-  var nodes: NodeOptions { final.nodes }
+  var nodes: NodeOptions<OneAccount> { final.nodes }
 
   /// An admin moves the money of others, so its own account is no sensible default.
   func requireAccount() throws {
@@ -94,6 +94,7 @@ struct TransferOptions: ParsableArguments {
       kind, try parseAmount(amount, "amount", mayBeZero: false), try parseAsset(asset),
       account: AccountID(nodes.account), id: try parseTransferID(id))
     let client = try await nodes.connectToAny()
+    await Instruments.warnOfUntradedAssets(in: [transfer], at: client)
     if isPaidOut { try await client.bookPaidOutWithdrawals() }
     let outcome: TransferOutcome
     do throws(ClientError) {
@@ -142,11 +143,18 @@ struct TransferOptions: ParsableArguments {
     let advice = [why?.advice, first == nil ? nil : "This id stays rejected: try again with a new --id."]
     return .notGood(why?.message ?? "rejected: \(reason)", advice: advice.compactMap { $0 }.joined(separator: " "))
   }
+
+  func review(_ options: inout OptionReview) {
+    options.namesAccount(of: nodes)
+  }
 }
 
 func parseTransferID(_ text: String) throws -> TransferID {
   guard let id = TransferID(text), !id.isNone else {
-    throw CommandError("'\(text)' is not a valid transfer id", advice: "use 1 to \(Limits.clientOrderIDBytesMax) bytes")
+    throw CommandError(
+      "'\(text)' is not a valid transfer id",
+      advice: "use 1 to \(Limits.clientOrderIDBytesMax) bytes. Do not cut a longer id, since two could become one; "
+        + "hash it: printf %s ID | sha256sum | cut -c1-32")
   }
   return id
 }

@@ -7,7 +7,7 @@ struct FundsCommand: AsyncParsableCommand {
     commandName: "funds", abstract: "Move money, show balances and audit the ledger.",
     subcommands: [Deposit.self, Withdraw.self, Pay.self, Show.self, History.self, Audit.self, Reconcile.self])
 
-  struct Show: AsyncParsableCommand {
+  struct Show: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "show", abstract: "Show the balances of an account.",
       discussion: """
@@ -20,8 +20,12 @@ struct FundsCommand: AsyncParsableCommand {
         Exit codes: 0 shown; 2 error.
         """)
     @OptionGroup var read: ReadOptions
-    @OptionGroup var nodes: NodeOptions
+    @OptionGroup var nodes: NodeOptions<OneAccount>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func review(_ options: inout OptionReview) {
+      options.namesAccount(of: nodes)
+    }
 
     func run() async throws {
       let client = try await nodes.connectToRead()
@@ -43,7 +47,7 @@ struct FundsCommand: AsyncParsableCommand {
     }
   }
 
-  struct History: AsyncParsableCommand {
+  struct History: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "history", abstract: "List the transfers of an account, newest first.",
       discussion: """
@@ -60,7 +64,7 @@ struct FundsCommand: AsyncParsableCommand {
     @Option(help: "Transfers to show at most.") var count = 100
     @Option(help: ArgumentHelp("Continue a list at the number that it printed.", valueName: "number"))
     var before: UInt64?
-    @OptionGroup var nodes: NodeOptions
+    @OptionGroup var nodes: NodeOptions<OneAccount>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func validate() throws {
@@ -68,6 +72,11 @@ struct FundsCommand: AsyncParsableCommand {
         throw ValidationError("--count must be 1 to \(TransferPage.countMax).")
       }
       guard id == nil || before == nil else { throw ValidationError("Give --id or --before, not both.") }
+    }
+
+    func review(_ options: inout OptionReview) {
+      options.ignores("count", if: id != nil, "with --id")
+      if id == nil { options.namesAccount(of: nodes) }
     }
 
     func run() async throws {
@@ -111,7 +120,7 @@ struct FundsCommand: AsyncParsableCommand {
 
         Exit codes: 0 every asset is conserved; 1 one is not; 2 error.
         """)
-    @OptionGroup var nodes: NodeOptions
+    @OptionGroup var nodes: NodeOptions<AllAccounts>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {

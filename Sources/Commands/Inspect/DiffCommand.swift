@@ -2,7 +2,7 @@ import ArgumentParser
 import Inspect
 import RialtoClient
 
-struct DiffCommand: AsyncParsableCommand {
+struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "diff",
     abstract: "Find the first difference between replicas: checkpoint, entry, fill, level or order.",
@@ -42,6 +42,11 @@ struct DiffCommand: AsyncParsableCommand {
     guard replicas.count == (cluster ? 1 : 2) else {
       throw ValidationError(cluster ? "with --cluster, name one node" : "name two replicas, or one and --cluster")
     }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("genesis", if: !replicas.contains(where: DataDirectory.isDirectory), "with running nodes")
+    options.ignores("cluster-secret", if: replicas.allSatisfy(DataDirectory.isDirectory), "with directories")
   }
 
   func run() async throws {

@@ -3,7 +3,7 @@ import EventLog
 import Inspect
 import RialtoClient
 
-struct ExplainCommand: AsyncParsableCommand {
+struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "explain",
     abstract: "Trace an order: where it entered, how it spread, when it became final, and its fills.",
@@ -24,7 +24,7 @@ struct ExplainCommand: AsyncParsableCommand {
 
   @Argument(help: "Order id, or client order id.") var order: String
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<OneAccount>
 
   func validate() throws {
     guard !order.isEmpty else {
@@ -44,6 +44,10 @@ struct ExplainCommand: AsyncParsableCommand {
     var fork: Divergence.Fork?
     /// Set if the order was first in a log that a view change cut off.
     var past: VoidHistory?
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("account", if: Dot(order) != nil, "with an order id, which is unique among all accounts")
   }
 
   func run() async throws {

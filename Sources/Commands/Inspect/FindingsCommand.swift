@@ -16,7 +16,7 @@ struct FindingsCommand: AsyncParsableCommand {
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<AllAccounts>
 
   private struct Row {
     var name: String

@@ -4,7 +4,7 @@ import Glibc
 import Inspect
 import RialtoClient
 
-struct LogCommand: AsyncParsableCommand {
+struct LogCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "log",
     abstract: "Print the entries of a node's log in key order.",
@@ -39,6 +39,11 @@ struct LogCommand: AsyncParsableCommand {
       guard let text, HistoryPosition(text) == nil else { continue }
       throw ValidationError("\(name) \(text) is not a position in a log: \(HistoryPosition.advice).")
     }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("genesis", if: !DataDirectory.isDirectory(place), "with an address")
+    options.ignores("cluster-secret", if: DataDirectory.isDirectory(place), "with a directory")
   }
 
   func run() async throws {

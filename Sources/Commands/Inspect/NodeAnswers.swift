@@ -45,7 +45,7 @@ extension NodeStatus {
 
 extension NodeOptions {
   /// A missing node is usually down, so it gets little time.
-  private static let missingMilliseconds: Int64 = 1_000
+  private static var missingMilliseconds: Int64 { 1_000 }
 
   /// The missing nodes that cannot write to their disks. Such a node drops its links, and so looks down to the others.
   func diskOutages(

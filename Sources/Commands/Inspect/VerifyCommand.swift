@@ -9,7 +9,7 @@ import Server
 import Storage
 import Workloads
 
-struct VerifyCommand: AsyncParsableCommand {
+struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "verify",
     abstract: "Check a backup or a node's file: log, signatures, checkpoints, snapshots and derived tables.",
@@ -49,6 +49,10 @@ struct VerifyCommand: AsyncParsableCommand {
   func validate() throws {
     guard (1...100_000).contains(list) else { throw ValidationError("--list must be 1 to 100000.") }
     guard from == nil || repair else { throw ValidationError("--from is for --repair.") }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("cluster-secret", if: !repair, "without --repair")
   }
 
   func run() async throws {

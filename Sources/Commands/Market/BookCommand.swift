@@ -20,7 +20,7 @@ struct BookCommand: AsyncParsableCommand {
   @Option(help: "Levels per side.") var depth = 10
   @OptionGroup var read: ReadOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<AllAccounts>
 
   func validate() throws {
     guard (1...ClientLimits.levelsPerSideMax).contains(depth) else {

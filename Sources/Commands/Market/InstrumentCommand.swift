@@ -30,7 +30,7 @@ struct InstrumentCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The asset that pays for it. (default: USD for BTC-USD)", valueName: "asset"))
     var quote: String?
     @OptionGroup var terms: TermsOptions
-    @OptionGroup var nodes: NodeOptions
+    @OptionGroup var nodes: NodeOptions<AllAccounts>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func validate() throws {
@@ -85,11 +85,16 @@ struct InstrumentCommand: AsyncParsableCommand {
     @Argument(help: "The instrument.") var symbol: String
     @Option(help: "The new status.") var status: TradingStatus?
     @OptionGroup var terms: TermsOptions
-    @OptionGroup var final: FinalOptions
+    @OptionGroup var final: FinalOptions<AllAccounts>
 
     func validate() throws {
       guard status != nil || !terms.isEmpty else {
         throw ValidationError("Give a new --status, --maker-fee, --taker-fee or --min-notional.")
+      }
+      // The admin's own account, or the venue's, may only say who acts.
+      if let account = final.nodes.givenAccount, ![.fees, NodeConnector.ownAccount].contains(AccountID(account)) {
+        throw ValidationError(
+          "This would change \(symbol) for all accounts, not only for \(account): leave --account out.")
       }
     }
 
@@ -124,7 +129,7 @@ struct InstrumentCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "list", abstract: "List the instruments with their status and terms.")
     @Flag(help: "List delisted instruments, too.") var all = false
-    @OptionGroup var nodes: NodeOptions
+    @OptionGroup var nodes: NodeOptions<AllAccounts>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {

@@ -19,7 +19,7 @@ struct TradesCommand: AsyncParsableCommand {
   @Option(help: "Number of trades to show.") var count = 20
   @OptionGroup var read: ReadOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<AllAccounts>
 
   func validate() throws {
     guard (1...ClientLimits.tradesMax).contains(count) else {

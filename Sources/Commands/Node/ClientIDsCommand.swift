@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-struct ClientIDsCommand: AsyncParsableCommand {
+struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
   /// With fewer, one burst of orders would be forgotten before its client could retry.
   static let limits = 1_000...RememberedIDs.limits.upperBound
 
@@ -29,12 +29,16 @@ struct ClientIDsCommand: AsyncParsableCommand {
       "How many ids to remember: \(limits.lowerBound.grouped) to \(limits.upperBound.grouped). A new cluster has "
         + "\(Limits.clientOrderIDsMax.grouped).", valueName: "count"))
   var max: UInt64?
-  @OptionGroup var final: FinalOptions
+  @OptionGroup var final: FinalOptions<AllAccounts>
 
   func validate() throws {
     guard let max, !Self.limits.contains(max) else { return }
     throw ValidationError(
       "--max must be from \(Self.limits.lowerBound.grouped) to \(Self.limits.upperBound.grouped), not \(max.grouped).")
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("timeout", if: max == nil, "without --max")
   }
 
   func run() async throws {

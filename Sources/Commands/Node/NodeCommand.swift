@@ -5,7 +5,7 @@ import Logging
 import RialtoClient
 import Server
 
-struct NodeCommand: AsyncParsableCommand {
+struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   private static let gatherMillisecondsMax: UInt64 = 100
 
   static let configuration = CommandConfiguration(
@@ -88,9 +88,10 @@ struct NodeCommand: AsyncParsableCommand {
       processor time; 0 sends each at once.
       """)
   var gatherMilliseconds: UInt64 = 6
-  @Option(name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.")
+  @Option(
+    name: .customLong("snapshot"), help: "Snapshot interval; must be the same on all nodes.", transform: TimeSpan.parse)
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
-  @Option(help: "Time for one full check of the book in memory against its hashes.")
+  @Option(help: "Time for one full check of the book in memory against its hashes.", transform: TimeSpan.parse)
   var scrubInterval = TimeSpan(milliseconds: 10_000)
   @Option(help: "Entries per origin to keep from before the older of two snapshots. (default: all)") var retain: UInt64?
   @Option(
@@ -98,7 +99,7 @@ struct NodeCommand: AsyncParsableCommand {
       """
       Drop log entries, ended orders, fills and rejections that are older, such as 30d. Open orders, balances, \
       instruments and transfers stay. At least twice --snapshot. (default: keep all)
-      """, valueName: "age"))
+      """, valueName: "age"), transform: TimeSpan.parse)
   var keep: TimeSpan?
   @Option(help: "Join from a snapshot rather than fetch more entries than this.") var joinEntries: UInt64 = 10_000_000
   @Option(help: "Lowest level to log on stderr: trace, debug, info, notice, warning, error or critical.")
@@ -142,6 +143,12 @@ struct NodeCommand: AsyncParsableCommand {
     }
   }
 
+  func review(_ options: inout OptionReview) {
+    options.doubtsMinutes(of: "keep")
+    options.ignores("expect", if: genesis != nil, "with --genesis, which names the cluster")
+    options.ignores("cluster-dir", if: !demo || http == nil, "without --demo and --http")
+  }
+
   func run() async throws {
     Output.stopWaitingForReaders()
     try RestoreTarget(path: data).expectNoRestore()
@@ -176,14 +183,21 @@ struct NodeCommand: AsyncParsableCommand {
     let files = NodeDirectory(path: data)
     let members = try invitation?.introduction.genesis ?? GenesisFile.load(genesis ?? files.genesisPath)
     let secret = try KeyFile.loadOrCreate(key ?? files.keyPath)
-    if let invited = invitation?.introduction.grant.name, let name, name != invited {
-      Output.note("the invitation names this node \(invited), so --name \(name) has no effect")
+    if invitation != nil, genesis != nil || founding.expect != nil {
+      Output.warning("the invitation names the cluster, so --\(genesis != nil ? "genesis" : "expect") has no effect")
     }
     if let invitation { try InvitationSetup.keep(invitation, key: secret.publicKey, in: files) }
     let accepted = try AcceptedInvitation.load(from: data)
     let addresses = accepted?.introduction.addresses ?? []
     let isFar = addresses.contains { HostReach(host: $0.host) == .network }
     let listed = members.founderName(of: secret.publicKey) ?? accepted?.introduction.grant.name
+    if let listed, let name, name != listed {
+      let source = members.founderName(of: secret.publicKey) == nil ? "invitation" : "member list"
+      Output.note("the \(source) names this node \(listed), so --name \(name) has no effect")
+    }
+    if observe, members.founderName(of: secret.publicKey) != nil {
+      Output.warning("--observe does not end a membership, and the member list names this node; see `rialto leave`")
+    }
     let own = listed ?? name ?? defaultName(in: members)
     guard !own.isEmpty, own.utf8.count <= Limits.nameBytesMax else {
       throw CommandError("--name \(own) must have 1 to \(Limits.nameBytesMax) bytes")
@@ -234,15 +248,20 @@ struct NodeCommand: AsyncParsableCommand {
   }
 }
 
-struct SelfTradingOptions: ParsableArguments {
+struct SelfTradingOptions: ParsableArguments, ReviewsOptions {
   @Option(help: "Place orders automatically and print each order and fill; 'random' is the only flow.") var flow:
     String?
-  @Option(help: "With --flow: time between two orders, such as 5s or 200ms.") var every = TimeSpan(milliseconds: 5_000)
+  @Option(help: "With --flow: time between two orders, such as 5s or 200ms.", transform: TimeSpan.parse) var every =
+    TimeSpan(milliseconds: 5_000)
   @Option(help: "With --flow: the instrument to trade; defined if the cluster has none of that name.")
   var symbol = "BTC-USD"
 
   func validate() throws {
     guard flow == nil || flow == "random" else { throw ValidationError("--flow must be 'random'") }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("every", "symbol", if: flow == nil, "without --flow")
   }
 }
 

@@ -20,7 +20,7 @@ struct StatusCommand: AsyncParsableCommand {
 
   @Flag(help: "Ask every node of the cluster.") var cluster = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<AllAccounts>
 
   func run() async throws { try await show() }
 

@@ -3,7 +3,7 @@ import Primitives
 import Replica
 
 /// When a node drops a writer or removes a member, on the command line of `node` and `cluster`.
-struct WriterOptions: ParsableArguments {
+struct WriterOptions: ParsableArguments, ReviewsOptions {
   private static let dropMilliseconds: ClosedRange<UInt64> = 10...60_000
   private static let removeMilliseconds: ClosedRange<UInt64> = 1_000...1_000 * 86_400_000
 
@@ -12,9 +12,11 @@ struct WriterOptions: ParsableArguments {
       """
       Drop a writer that holds finality up for this long, and for ten times as long as the others need. It stays a \
       member, and writes again once it keeps up. (default: 50ms)
-      """, valueName: "time"))
+      """, valueName: "time"), transform: TimeSpan.parse)
   var dropAfter: TimeSpan?
-  @Option(help: ArgumentHelp("Remove a member that has been silent for this long. (default: 1h)", valueName: "time"))
+  @Option(
+    help: ArgumentHelp("Remove a member that has been silent for this long. (default: 1h)", valueName: "time"),
+    transform: TimeSpan.parse)
   var removeAfter: TimeSpan?
   @Option(
     help: ArgumentHelp(
@@ -48,5 +50,9 @@ struct WriterOptions: ParsableArguments {
       "--drop-after": dropAfter?.description, "--remove-after": removeAfter?.description,
       "--members-min": membersMin?.description,
     ].compactMapValues(\.self)
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.doubtsMinutes(of: "remove-after")
   }
 }

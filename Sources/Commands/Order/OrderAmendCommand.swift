@@ -1,7 +1,7 @@
 import ArgumentParser
 import RialtoClient
 
-struct OrderAmendCommand: AsyncParsableCommand {
+struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "amend", abstract: "Change the price or the quantity of an order.",
     discussion: """
@@ -29,6 +29,10 @@ struct OrderAmendCommand: AsyncParsableCommand {
     }
   }
 
+  func review(_ options: inout OptionReview) {
+    if target.clientID != nil { options.namesAccount(of: submission.nodes) }
+  }
+
   func run() async throws {
     let reference = try target.required()
     let client = try await submission.nodes.connectToAny()
@@ -45,7 +49,7 @@ struct OrderAmendCommand: AsyncParsableCommand {
   }
 }
 
-struct OrderCancelAllCommand: AsyncParsableCommand {
+struct OrderCancelAllCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "cancel-all", abstract: "Cancel all orders of the account.",
     discussion: """
@@ -61,6 +65,10 @@ struct OrderCancelAllCommand: AsyncParsableCommand {
 
   @Argument(help: "Cancel only the orders in this instrument.") var symbol: String?
   @OptionGroup var submission: SubmissionOptions
+
+  func review(_ options: inout OptionReview) {
+    options.namesAccount(of: submission.nodes)
+  }
 
   func run() async throws {
     let client = try await submission.nodes.connectToAny()

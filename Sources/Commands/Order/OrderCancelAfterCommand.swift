@@ -2,7 +2,7 @@ import ArgumentParser
 import Inspect
 import RialtoClient
 
-struct OrderCancelAfterCommand: AsyncParsableCommand {
+struct OrderCancelAfterCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "cancel-after", abstract: "Cancel all orders of the account after a time, unless this is renewed.",
     discussion: """
@@ -28,11 +28,15 @@ struct OrderCancelAfterCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard let milliseconds else {
-      throw ValidationError("'\(time)' is not a duration: give a whole number and a unit, such as 30s, or 'off'.")
+      throw ValidationError("'\(time)' is not a duration: give a whole number and ms, s, m (minutes) or h, or 'off'.")
     }
     guard milliseconds <= Limits.cancelAfterMillisecondsMax else {
       throw ValidationError("The time may be at most 24h.")
     }
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.namesAccount(of: submission.nodes)
   }
 
   func run() async throws {

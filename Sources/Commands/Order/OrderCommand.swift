@@ -81,7 +81,7 @@ func parseClientID(_ text: String) throws -> ClientOrderID {
 
 // MARK: Cancel
 
-struct OrderCancelCommand: AsyncParsableCommand {
+struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "cancel", abstract: "Cancel an order.",
     discussion: """
@@ -101,6 +101,11 @@ struct OrderCancelCommand: AsyncParsableCommand {
   @Flag(help: "If the client order id is still unknown, cancel the order when it arrives.")
   var inAdvance = false
   @OptionGroup var submission: SubmissionOptions
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("in-advance", if: target.order != nil, "with an order id, whose cancel always waits for it")
+    if target.clientID != nil { options.namesAccount(of: submission.nodes) }
+  }
 
   func run() async throws {
     let reference = try target.required()
@@ -150,7 +155,7 @@ func ask(
 
 // MARK: Show
 
-struct OrderShowCommand: AsyncParsableCommand {
+struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an order with its fills, or all open orders of the account.",
     discussion: """
@@ -166,7 +171,11 @@ struct OrderShowCommand: AsyncParsableCommand {
   @OptionGroup var target: OrderReferenceOptions
   @OptionGroup var read: ReadOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<OneAccount>
+
+  func review(_ options: inout OptionReview) {
+    if target.order == nil { options.namesAccount(of: nodes) }
+  }
 
   func run() async throws {
     let reference = try target.reference()

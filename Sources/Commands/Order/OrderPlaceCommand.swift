@@ -3,7 +3,7 @@ import Foundation
 import Inspect
 import RialtoClient
 
-struct OrderPlaceCommand: AsyncParsableCommand {
+struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "place", abstract: "Place an order and print its immediate result.",
     discussion: """
@@ -63,7 +63,8 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     }
     if let expire, Expiry(expire) == nil {
       throw ValidationError(
-        "--expire: '\(expire)' is neither a duration such as 30s nor a time such as 2026-11-21T18:00:00Z.")
+        "--expire: '\(expire)' is neither a duration such as 30s nor a time such as 2026-11-21T18:00:00Z. "
+          + "For a duration, \(TimeSpan.advice).")
     }
     if let flaw { throw ValidationError(flaw) }
   }
@@ -93,10 +94,15 @@ struct OrderPlaceCommand: AsyncParsableCommand {
     return nil
   }
 
+  func review(_ options: inout OptionReview) {
+    options.doubtsMinutes(of: "expire")
+  }
+
   func run() async throws {
     let id = try clientID.map(parseClientID) ?? .none
     let client = try await submission.nodes.connectToAny()
     let record = try await Instruments.find(symbol, at: client)
+    if record.instrument.funding != nil, let assumption = submission.nodes.assumption { Output.warning(assumption) }
     // This machine's clock may show anything.
     let clock = expire == nil && id.isNone ? NodeClock.machine : try await client.clock()
     if case .at? = expire.flatMap({ Expiry($0) }), let difference = ClockDifference.words(clock) {

@@ -8,7 +8,7 @@ struct SubmissionOptions: ParsableArguments {
     transform: TimeSpan.wait)
   var waitFinal: TimeSpan?
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<OneAccount>
 
   func validate() throws { try ReadOptions.check(waitFinal, "--wait-final") }
 

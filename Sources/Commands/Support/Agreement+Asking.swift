@@ -21,7 +21,7 @@ extension Agreement {
 
 extension NodeOptions {
   /// A missing node is often down or paused.
-  private static let missingNodePatience = Duration.milliseconds(500)
+  private static var missingNodePatience: Duration { .milliseconds(500) }
 
   /// Judges the nodes that have answered. As on the page, a missing node counts after them if it answers.
   /// - Parameter clients: one for each answer.

@@ -3,12 +3,12 @@ import RialtoClient
 import Workloads
 
 /// Options of the commands that answer only when their outcome is final.
-struct FinalOptions: ParsableArguments {
+struct FinalOptions<Scope: AccountScope>: ParsableArguments {
   @Option(
     help: ArgumentHelp("How long to wait for the outcome to become final.", valueName: "time"),
     transform: TimeSpan.wait)
   var timeout = TimeSpan(milliseconds: 10_000)
-  @OptionGroup var nodes: NodeOptions
+  @OptionGroup var nodes: NodeOptions<Scope>
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   /// Says on stderr why there is no outcome.

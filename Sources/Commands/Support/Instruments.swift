@@ -36,8 +36,9 @@ package enum Instruments {
 
   /// The instrument, which is defined through the first node if no node knows it; all nodes know it, by one dot, when
   /// this returns.
+  /// - Parameter isImplicit: the user did not ask for a definition, and so is told of one.
   package static func findOrDefine(
-    _ instrument: Instrument, at clients: [RialtoClient]
+    _ instrument: Instrument, at clients: [RialtoClient], isImplicit: Bool = false
   ) async throws -> InstrumentRecord {
     guard let first = clients.first else { throw CommandError("there is no node to ask") }
     if try await listings(of: instrument.symbol, at: clients).allSatisfy({ $0 == nil }) {
@@ -49,6 +50,11 @@ package enum Instruments {
       }
       if let refusal {
         throw CommandError("\(first.welcome.nodeName) refused to define \(instrument.symbol): \(refusal)")
+      }
+      if isImplicit {
+        let sizes = "tick \(instrument.tick.decimal(Int64(1))), lot \(instrument.lot.decimal(Int64(1)))"
+        let terms = instrument.funding?.terms.joined(separator: ", ") ?? "not funded, so its orders need no money"
+        Output.warning("defined \(instrument.symbol), which the cluster did not have: \(sizes), \(terms)")
       }
     }
     // Two clients may define one symbol at once; the first in key order stays, so wait until all name the same.
@@ -83,6 +89,13 @@ package enum Instruments {
 
   private static func listings(of symbol: Symbol, at clients: [RialtoClient]) async throws -> [InstrumentRecord?] {
     try await clients.mapAtOnce { try await $0.instruments().first { $0.instrument.symbol == symbol } }
+  }
+
+  /// Warns of deposits whose asset may be misspelt. If the node does not answer, the deposit itself will say so.
+  static func warnOfUntradedAssets(in transfers: some Sequence<Transfer>, at client: RialtoClient) async {
+    let assets = Set(transfers.lazy.filter { $0.kind == .deposit }.map(\.asset))
+    guard !assets.isEmpty, let listings = try? await client.listings(level: .tentative) else { return }
+    assets.sorted().compactMap(listings.warning(depositing:)).forEach(Output.warning)
   }
 
   /// The default definition: a tick of 0.01 and a lot of 0.00000001.

@@ -19,7 +19,7 @@ package struct AddressList: ExpressibleByArgument {
 }
 
 /// Which nodes a command talks to, and in whose name.
-package struct NodeOptions: ParsableArguments {
+package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   package init() {}
 
   @Option(
@@ -31,10 +31,7 @@ package struct NodeOptions: ParsableArguments {
       valueName: "host:port"))
   package var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
-  @Option(
-    name: .customLong("account"),
-    help: ArgumentHelp("Account to act for. (default: the key's with RIALTO_KEY_FILE, else 1)", valueName: "account"))
-  var givenAccount: UInt64?
+  @Option(name: .customLong("account"), help: Scope.help) var givenAccount: UInt64?
 
   package var account: UInt64 { givenAccount ?? NodeConnector.ownAccount.value }
 

@@ -21,12 +21,16 @@ struct OptionVariables {
   }
 
   private static let prefix = "RIALTO_"
-  /// Variables that are not options. Kubernetes sets `RIALTO_PORT` beside a service named rialto, and a bot may keep
-  /// its API key in `RIALTO_KEY`. The checkout's scripts and tests read those from `tests` on.
-  private static let taken = [
-    "cluster", "key", "key-file", "options", "port", "tests", "ci", "kills", "long", "maelstrom", "record",
-    "regenerate", "seeds", "url",
+  /// Variables of the service's unit, and of the checkout's scripts and tests.
+  private static let ofScripts = [
+    "options", "image", "tests", "ci", "ci-inputs", "ci-lacks", "digester", "fuzz-target", "kills", "long", "maelstrom",
+    "record", "regenerate", "seeds", "url", "view-seeds",
   ]
+  /// Variables of clients that are not options. A bot may keep its API key in `RIALTO_KEY`.
+  private static let ofClients = ["cluster", "key", "key-file"]
+  /// Kubernetes sets `RIALTO_PORT` beside a service named rialto.
+  private static let taken = ofScripts + ofClients + ["port"]
+  private static let ofNodes = options(of: NodeCommand.self).map(\.name)
   /// Options that mean the same in a node and in other commands.
   private static let common = ["json", "log-level", "cluster-secret"]
   /// Options whose name says too little without their command.
@@ -38,6 +42,8 @@ struct OptionVariables {
     ("account", ["to", "data", "keys"]), ("flow", ["to", "out"]),
   ]
 
+  private let root: any ParsableCommand.Type
+  private let command: any ParsableCommand.Type
   /// The words that name the command, without the program's.
   private let path: [String]
   private let options: [Option]
@@ -52,10 +58,10 @@ struct OptionVariables {
       (command, path) = (next, path + [word])
     }
     if let next = command.configuration.defaultSubcommand { (command, path) = (next, path + [next._commandName]) }
-    (self.path, options) = (path, Self.options(of: command))
+    (self.root, self.command, self.path, options) = (root, command, path, Self.options(of: command))
     // A shell that holds a node's settings must not give its name to `invite`, or its directory to `restore`.
     let isServer = path == ["node"] || path == ["gateway"]
-    let ofNodes = isServer ? [] : Self.options(of: NodeCommand.self).map(\.name).filter { !Self.common.contains($0) }
+    let ofNodes = isServer ? [] : Self.ofNodes.filter { !Self.common.contains($0) }
     qualified = Self.taken + Self.ambiguous + ofNodes + (path == ["log"] ? ["to"] : [])
   }
 
@@ -65,20 +71,64 @@ struct OptionVariables {
     prefix + words.joined(separator: "_").uppercased().replacing("-", with: "_")
   }
 
-  /// Whether any variable may be an option's. If none is, the command's options need not be listed.
-  static func areAny(in environment: [String: String]) -> Bool { !names(in: environment).isEmpty }
+  /// Whether any variable may be meant for the command. If none is, its options need not be listed.
+  static func areAny(in environment: [String: String]) -> Bool { !names(in: environment, besides: ofScripts).isEmpty }
 
-  private static func names(in environment: [String: String]) -> [String] {
-    let others = taken.map { variable([$0]) }
-    return environment.keys.filter { $0.hasPrefix(prefix) && !others.contains($0) }
+  private static func names(in environment: [String: String], besides options: [String]) -> [String] {
+    let others = options.map { variable([$0]) }
+    return environment.keys.filter { $0.hasPrefix(prefix) && !others.contains($0) }.sorted()
+  }
+
+  /// A warning for each variable that is set in vain. It never shows a value, which may be a secret.
+  func warnings(about environment: [String: String]) -> [String] {
+    guard !(command is any LaboratoryCommand.Type), !path.isEmpty else { return [] }
+    let own = variables
+    return Self.names(in: environment, besides: Self.ofScripts).compactMap { name in
+      guard let value = environment[name], !value.isEmpty, !own.contains(name), !Self.isServiceLink(name, value),
+        !isExpected(name)
+      else { return nil }
+      let meant = options.first { option in [[], path].contains { Self.variable($0 + [option.name]) == name } }
+      let similar = own.map { String($0.dropFirst(Self.prefix.count)) }
+        .similar(to: String(name.dropFirst(Self.prefix.count))).first
+      let advice = meant.map { variable(of: $0.name) } ?? similar.map { Self.prefix + $0 }
+      return "`rialto \(path.joined(separator: " "))` ignores the variable \(name); "
+        + (advice.map { "did you mean \($0)?" } ?? "its --help lists those that it reads")
+    }
+  }
+
+  private var variables: [String] { options.map { variable(of: $0.name) } }
+
+  /// Whether a variable that sets no option of this command deserves no warning.
+  ///
+  /// A shell holds variables for many commands, but a server's environment is its configuration.
+  private func isExpected(_ name: String) -> Bool {
+    func isOf(_ options: [String]) -> Bool { options.contains { Self.variable([$0]) == name } }
+    if path == ["node"] { return isOf(["cluster"]) }
+    if path == ["gateway"] { return isOf(["cluster", "key-file"]) }
+    if isOf(Self.ofClients + Self.common) { return true }
+    // The nodes that these start do not get the variables.
+    if isOf(Self.ofNodes) { return ![["demo"], ["cluster", "up"], ["cluster", "run"]].contains(path) }
+    // These change the terms of all accounts.
+    if isOf(["account"]) { return ![["instrument", "set"], ["instrument", "define"]].contains(path) }
+    return [root, Rialto.self].contains { root in
+      Self.paths(below: root).contains { OptionVariables(of: root, $0).variables.contains(name) }
+    }
+  }
+
+  private static func paths(below command: any ParsableCommand.Type) -> [[String]] {
+    let commands = command.configuration.subcommands
+    return commands.isEmpty ? [[]] : commands.flatMap { next in paths(below: next).map { [next._commandName] + $0 } }
+  }
+
+  /// Whether Kubernetes has set it for a service whose name begins with rialto.
+  private static func isServiceLink(_ name: String, _ value: String) -> Bool {
+    name.contains(/_SERVICE_(HOST$|PORT)|_PORT_\d+_(TCP|UDP|SCTP)/) || name.hasSuffix("_PORT") && value.contains("://")
   }
 
   /// What the environment sets, and the command line does not.
   /// - Throws: `CommandError` if a flag's variable is neither true nor false.
   func settings(in environment: [String: String], beside arguments: [String]) throws -> [Setting] {
-    let given = arguments.prefix { $0 != "--" }.filter { $0.hasPrefix("--") }.map {
-      String($0.dropFirst(2).prefix { $0 != "=" })
-    }
+    let given = GivenOption.all(in: arguments).map(\.name)
     let groups = Self.rivals.filter { $0.command ?? path.first == path.first }.map(\.options)
     let overruled = given + groups.filter { $0.contains(where: given.contains) }.joined()
     return try options.filter { !overruled.contains($0.name) }.compactMap { option in
@@ -109,7 +159,7 @@ struct OptionVariables {
   /// Keeps the variables from the nodes that this command starts: each has its own address, name and cluster.
   func hideFromChildren(_ environment: [String: String]) {
     guard ["cluster", "demo", "bench"].contains(path.first) else { return }
-    for name in Self.names(in: environment) { unsetenv(name) }
+    for name in Self.names(in: environment, besides: Self.taken) { unsetenv(name) }
   }
 
   /// The end of the command's help.
@@ -128,7 +178,7 @@ struct OptionVariables {
   }
 
   /// The visible options, as ArgumentParser lists them for tools.
-  private static func options(of command: any ParsableCommand.Type) -> [Option] {
+  static func options(of command: any ParsableCommand.Type) -> [Option] {
     struct Dump: Decodable {
       struct Command: Decodable { let arguments: [Argument]? }
       struct Name: Decodable { let name: String }

@@ -81,6 +81,8 @@ package enum Output {
   /// One line on stderr, at once: tables, progress, warnings. Where it cannot be written there is nowhere to say so.
   package static func note(_ line: String) { note(lines: [line]) }
 
+  static func warning(_ text: String) { note("warning: " + text) }
+
   static func note(lines: [String]) {
     let text = lines.map(\.printable).joined(separator: "\n")
     if let queue = queues.withLock({ $0?.notes }) { return queue.add(text) }

@@ -23,12 +23,17 @@ extension AsyncParsableCommand {
       let usesVariables = !asksForHelp(arguments) && OptionVariables.areAny(in: environment)
       let variables = usesVariables ? OptionVariables(of: self, arguments) : nil
       if let variables {
+        // First: a misspelt variable may be the reason why an option is missing.
+        variables.warnings(about: environment).forEach(Output.warning)
         settings = try variables.settings(in: environment, beside: arguments)
         arguments = variables.adding(settings, to: arguments)
       }
       var command = try parseAsRoot(NegativeNumbers.asValues(arguments))
       // The laboratory takes this process's place, and reads the variables itself.
-      if !(command is any LaboratoryCommand) { variables?.hideFromChildren(environment) }
+      if !(command is any LaboratoryCommand) {
+        OptionReview(of: command, arguments, settings: settings).warnings.forEach(Output.warning)
+        variables?.hideFromChildren(environment)
+      }
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       Output.end(report(error, arguments, settings))

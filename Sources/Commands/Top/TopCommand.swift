@@ -5,7 +5,7 @@ import RialtoClient
 import Synchronization
 import Workloads
 
-struct TopCommand: AsyncParsableCommand {
+struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "top", abstract: "Watch a cluster and its market live in the terminal.",
     discussion: """
@@ -39,6 +39,11 @@ struct TopCommand: AsyncParsableCommand {
   private final class UserInput: Sendable {
     let steps = Atomic(0)
     let isOver = Atomic(false)
+  }
+
+  func review(_ options: inout OptionReview) {
+    options.ignores("dir", if: to != nil, "with --to")
+    if json, let symbol { options.warn("\(symbol) has no effect with --json, which shows no market") }
   }
 
   func run() async throws {

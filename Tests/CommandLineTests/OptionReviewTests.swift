@@ -1,0 +1,91 @@
+import ArgumentParser
+import Foundation
+import TestSupport
+import Testing
+
+@testable import Commands
+
+/// No option, variable or default passes in silence.
+@Suite(.endsIfItHangs) struct OptionReviewTests {
+  private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
+
+  private func warnings(_ line: String) throws -> [String] {
+    OptionReview(of: try Rialto.parseAsRoot(words(line)), words(line)).warnings
+  }
+
+  private func refusal(_ line: String) -> String {
+    do { _ = try Rialto.parseAsRoot(words(line)) } catch { return Rialto.message(for: error) }
+    return ""
+  }
+
+  @Test(arguments: [
+    ("trades", "--account 8"), ("funds audit", "--account 8"), ("instrument define A-B", "--account 8"),
+    ("instrument set A-B --maker-fee 0", "--account 0"), ("client-ids", "--account 8 --timeout 1s"),
+    ("flow f.csv --to a", "--seed 1 --mid 900000 --first-id 5"), ("cluster run --flow f.csv", "--seed 1"),
+    ("flow random --out -", "--rate 1 --seconds 1 --causal --symbol A-B --account 2 --json"),
+    ("replay /", "--format csv --tick 1 --lot 1 --reuse-ids"), ("restore - --data d", "--genesis g"),
+    ("funds history --id a", "--count 1"), ("order cancel 1-1", "--in-advance"), ("explain 1-1", "--account 8"),
+    ("log a:1", "--genesis g"), ("diff a:1 b:1", "--genesis g"), ("top --to a", "--dir d"),
+    ("node --data d --peer a --peer b --keep 30d", "--every 1s --symbol A-B"), ("book --to a", "--to=b"),
+    ("node --data d", "--keep 6m --remove-after=3m"), ("order place buy 1 --price 1", "--expire 3m"),
+  ])
+  func aWarningNamesTheOption(line: String, added: String) throws {
+    #expect(try warnings(line) == [])
+    let named = try warnings(line + " " + added).map { words($0)[0] }
+    #expect(named.sorted() == GivenOption.all(in: words(added)).map { "--" + $0.name }.sorted())
+  }
+
+  @Test(arguments: ["funds transfer 1 USD --to-account 8 --id a", "order cancel-all", "order cancel-after 1s"])
+  func aDefaultAccountIsNamed(line: String) throws {
+    #expect(try warnings(line) == ["no --account was given, so account 1 is assumed"])
+    #expect(try warnings(line + " --account 1") == [])
+  }
+
+  @Test func anInstrumentHasNoTermsForOneAccount() {
+    #expect(refusal("instrument set A-B --maker-fee 0 --account 8").contains("for all accounts"))
+  }
+
+  @Test(arguments: ["node --data d --keep", "order place buy 1 --price 1 --expire", "client-ids --timeout"])
+  func theRefusalOfATimeListsTheUnits(line: String) {
+    #expect(refusal(line + " 6M").contains("m (minutes), h or d (days)"))
+  }
+
+  @Test func aVariableThatIsSetInVainIsNamed() {
+    func warnings(_ line: String, _ name: String, _ value: String = "sesame") -> String {
+      OptionVariables(of: Rialto.self, words(line)).warnings(about: ["RIALTO_" + name: value]).joined()
+    }
+    for (line, name, meant) in [
+      ("node", "SECUER", "SECURE"), ("node", "KEY", "NODE_KEY"), ("gateway", "KEYS_FILE", "KEYS"),
+      ("backup", "FORCE", "BACKUP_FORCE"), ("funds show", "ACOUNT", "ACCOUNT"),
+    ] {
+      #expect(
+        warnings(line, name) == "`rialto \(line)` ignores the variable RIALTO_\(name); did you mean RIALTO_\(meant)?")
+    }
+    for (line, name) in [("node", "PORT"), ("node", "NODES"), ("cluster up", "SECURE"), ("instrument set", "ACCOUNT")] {
+      #expect(warnings(line, name).contains(name))
+    }
+    for name in ["PORT", "SERVICE_HOST", "PEERS_SERVICE_PORT_HTTP", "PORT_7001_TCP_ADDR", "OPTIONS", "PEER"] {
+      #expect(warnings("node", name, "tcp://a:1") == "")
+    }
+    for name in ["DATA", "ACCOUNT", "KEY_FILE", "DIR"] { #expect(warnings("status", name) == "") }
+  }
+
+  @Test func newAssetsAndInstrumentsAreNamed() async throws {
+    try await BackgroundCluster.with(nodes: 1) { cluster in
+      func flow(_ row: String) async throws -> String {
+        let path = cluster.path + "/flow.csv"
+        try "op,id,side,price,qty,account,asset,amount\n\(row)\n".write(
+          toFile: path, atomically: false, encoding: .utf8)
+        return try await cluster.command("flow \(path) --to \(cluster.address("n1"))").errors
+      }
+      #expect(try await flow("D,a,,,,7,USD,1").contains("the asset USD"))
+      #expect(try await cluster.command("instrument list").output == "")
+      try await cluster.command("instrument define ETH-USD --funded")
+      #expect(try await cluster.command("funds deposit 1 USD --account 8 --id b").errors == "")
+      let slip = try await cluster.command("funds deposit 1 UDS --account 8 --id c --id d").errors
+      #expect(slip.contains("the asset UDS") && slip.contains("--id is given more than once"), "\(slip)")
+      let order = try await flow("L,1,B,1,1,,,")
+      #expect(order.contains("defined BTC-USD") && order.contains("account 1 is assumed"), "\(order)")
+    }
+  }
+}
