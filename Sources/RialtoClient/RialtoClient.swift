@@ -155,7 +155,8 @@ extension RialtoClient {
 
   /// A node ends the connection if it cannot decode a command.
   func isKnownToNode(_ commands: [EngineCommand]) -> Bool {
-    keepsMoney || commands.allSatisfy(\.isOfFirstRules)
+    if features.contains(.shares) { return true }
+    return commands.allSatisfy { keepsMoney ? !$0.needsShares : $0.isOfFirstRules }
   }
 
   /// Turns the updates of this connection's own entries on (as they are at first) or off.

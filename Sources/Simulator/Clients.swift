@@ -26,8 +26,8 @@ extension EngineCommand {
   /// Whether only a client may send it again: no node does so from a void tail.
   var isLoggedOnce: Bool {
     switch self {
-    case .transfer, .change, .cancelAfter, .rememberIDs: true
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick: false
+    case .transfer, .change, .cancelAfter, .rememberIDs, .account: true
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules: false
     }
   }
 }

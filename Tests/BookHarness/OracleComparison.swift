@@ -65,6 +65,9 @@ enum OracleComparison {
       if engine.balances(of: account) != balances.filter({ $0.account == account }) {
         return "account \(account) owns \(engine.balances(of: account))"
       }
+      if engine.usage(of: account) != oracle.usage(of: account) {
+        return "account \(account) has used \(engine.usage(of: account))"
+      }
       if engine.deadline(of: account) != oracle.deadlines.first(where: { $0.account == account }) {
         return "account \(account) has another deadline"
       }

@@ -24,6 +24,7 @@ struct RandomFlow {
   private var stamp = Stamp(milliseconds: 1_000_000)
   private var defined: [Dot] = []
   private var money: MoneyFlow?
+  private var shares: SharesFlow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -32,6 +33,7 @@ struct RandomFlow {
     generator = SeededGenerator(seed: seed)
     self.profile = profile
     money = profile.money.map { MoneyFlow(seed: seed, $0, markets: 2, entryMilliseconds: 200) }
+    if profile.money != nil { shares = SharesFlow(seed: seed) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -61,6 +63,7 @@ struct RandomFlow {
   private mutating func happens(_ chance: UInt64) -> Bool { generator.chance(chance, of: 1000) }
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
+    if let command = shares?.command() { return command }
     if let command = money?.command(dot, priceTicks: 1000) {
       defined = money?.instruments ?? []
       return command

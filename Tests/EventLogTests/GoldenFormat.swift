@@ -15,6 +15,14 @@ enum GoldenFormat {
     case .command(.change(let change)): text(change)
     case .command(.cancelAfter(let after)): "cancel-after account=\(after.account) milliseconds=\(after.milliseconds)"
     case .command(.tick): "tick"
+    case .command(.adoptRules): "adopt-rules"
+    case .command(.account(let change)):
+      "account \(change.account)"
+        + zip(
+          ["unbacked", "payments", "refused"],
+          [change.unbackedOrdersMax, change.paymentsMax, change.refusedPaymentsMax]
+        )
+        .compactMap { name, cap in cap.map { " \(name)=\($0)" } }.joined()
     case .command(.rememberIDs(let count)): "remember-ids \(count)"
     case .command(.order(let order)): text(order)
     case .command(.cancel(let cancel)):

@@ -138,6 +138,13 @@ struct RandomPayloads {
     case .rememberIDs: .rememberIDs(atMost: number())
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
     case .tick: .tick
+    case .adoptRules: .adoptRules
+    case .account:
+      .account(
+        AccountChange(
+          account: account(), unbackedOrdersMax: UInt32(exactly: number()).map(UInt64.init),
+          paymentsMax: UInt32(exactly: number()).map(UInt64.init),
+          refusedPaymentsMax: UInt32(exactly: number()).map(UInt64.init)))
     case .cancel: .cancel(Cancel(account: account(), target: target(), targetStamp: stamp()))
     case .amend: .amend(amend())
     case .cancelAll:
@@ -157,7 +164,8 @@ struct RandomPayloads {
     case .checkpoint:
       .checkpoint(
         CheckpointAttestation(number: number(), fills: number(), bookHash: hash(), checkpointHash: hash()))
-    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs:
+    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs,
+      .adoptRules, .account:
       .command(command(kind))
     }
   }

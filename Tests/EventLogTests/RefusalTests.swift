@@ -18,9 +18,9 @@ struct RefusalTests {
   }
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
-    for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind == 13 {
-      // Kind 13 without flags sets the limit of client order ids.
-      for flags in UInt8.min...15 where kind != 13 || flags != 0 {
+    for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind >= 12 {
+      // Kinds from 12 on have no flags.
+      for flags in UInt8.min...15 where EntryKind(rawValue: kind) == nil || flags != 0 {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])
             == .unknown(field: "payload kind", value: UInt64(kind)))
@@ -47,7 +47,7 @@ struct RefusalTests {
     let used: [EntryKind: UInt8] = [
       .instrument: 1, .order: 15, .cancel: 7, .amend: 7, .cancelAll: 7, .fill: 0, .checkpoint: 0,
     ]
-    for kind in EntryKind.allCases where kind != .rememberIDs {
+    for kind in EntryKind.allCases where kind.rawValue < 12 {
       for flags in UInt8.min...15 where flags & ~(used[kind] ?? 0) != 0 {
         let bytes = [1, 0, 1, 1, 9, kind.rawValue << 4 | flags] + [UInt8](repeating: 1, count: 80)
         guard case .invalid(let field) = refusal(bytes) else {

@@ -180,6 +180,8 @@ struct RoundTripTests {
     case .command(.change): .change
     case .command(.cancelAfter): .cancelAfter
     case .command(.tick): .tick
+    case .command(.adoptRules): .adoptRules
+    case .command(.account): .account
     case .command(.rememberIDs): .rememberIDs
     }
   }

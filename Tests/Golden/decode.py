@@ -204,6 +204,18 @@ def read_tick(reader: Reader, state: State, flags: int) -> str:
     return "tick"
 
 
+def read_adopt_rules(reader: Reader, state: State, flags: int) -> str:
+    return "adopt-rules"
+
+
+def read_account_change(reader: Reader, state: State, flags: int) -> str:
+    out = f"account {reader.varint('account')}"
+    for name in ("unbacked", "payments", "refused"):
+        if is_present(reader):
+            out += f" {name}={reader.varint(name)}"
+    return out
+
+
 def read_remember_ids(reader: Reader, state: State, flags: int) -> str:
     return f"remember-ids max={reader.varint('ids at most')}"
 
@@ -327,13 +339,14 @@ def read_checkpoint(reader, state, flags):
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 0),
-    10: (read_cancel_after, 0), 11: (read_tick, 0), 13: (read_remember_ids, 0),
+    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 0), 13: (read_remember_ids, 0),
+    14: (read_account_change, 0),
 }
 
 
 def read_payload(reader, state):
     head = reader.u8("kind")
-    if head >> 4 not in PAYLOADS:
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

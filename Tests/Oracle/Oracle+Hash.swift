@@ -14,7 +14,23 @@ extension Oracle {
     if let ledger = ledgerHashes() {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
     }
+    if let adoption { root.writer.write(termsNode(adoption)) }
     return root.hash
+  }
+
+  private func termsNode(_ adoption: (stamp: Stamp, transfers: Int)) -> Hash256 {
+    let leaves = ownTerms.map { account, terms in
+      var leaf = Node(16)
+      leaf.writer.writeFixed(account.value)
+      for cap in [terms.unbackedOrdersMax, terms.paymentsMax, terms.refusedPaymentsMax] { leaf.writer.writeFixed(cap) }
+      return (price: account.value, hash: leaf.hash)
+    }
+    var node = Node(17)
+    node.writer.writeFixed(adoption.stamp.value)
+    node.writer.writeFixed(UInt64(adoption.transfers))
+    node.writer.writeFixed(UInt64(leaves.count))
+    node.writer.write(Self.trieNode(leaves, tier: 31) ?? .zero)
+    return node.hash
   }
 
   private func node(_ book: Book) -> Hash256 {

@@ -32,6 +32,7 @@ extension Oracle {
       open.openLots = lots
     }
     if let reason = refusal(of: open, quoteValue: order.quoteValue, book) { return reject(dot, reason) }
+    if isOneTooMany(open, book) { return reject(dot, .tooManyOrders) }
     if order.postOnly && wouldTrade(open, book) { return reject(dot, .wouldTrade) }
     if order.quoteValue != 0 { events.append(.sized(order: dot, quantityLots: open.openLots)) }
     events.append(.accepted(order: dot))

@@ -63,6 +63,9 @@ package struct Oracle: Sendable {
   var transferNumbers: [TransferName: Int] = [:]
   /// Earliest first.
   package internal(set) var deadlines: [Deadline] = []
+  /// When rules 4 were adopted, and how many of `transfers` there were then.
+  var adoption: (stamp: Stamp, transfers: Int)?
+  var ownTerms: [(account: AccountID, terms: AccountTerms)] = []
   var applied: [OriginIndex: UInt64] = [:]
   var second: UInt64 = 0
   /// Stops whose price was reached and that have not entered yet, each with its depth in the cascade.
@@ -98,6 +101,8 @@ package struct Oracle: Sendable {
     case .transfer(let transfer): apply(transfer, dot, stamp)
     case .change(let change): apply(change, dot)
     case .rememberIDs(let count): rememberIDs(atMost: count, dot)
+    case .adoptRules: adoptRules(dot, stamp)
+    case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
     }
     enterTriggered()

@@ -31,9 +31,9 @@ import Testing
     "stop that runs out of money", "fill-or-kill without the money", "buy starved by a triggered stop",
     "void order after a cancel-after", "deadline passed by an ignored entry", "symbol defined again",
   ]
-  /// No flow is long enough for the last three: `LedgerLimitTests` reach them.
+  /// No flow is long enough for the last four: `LedgerLimitTests` reach them.
   private static let unreached: [RejectCause] = [
-    .unsupported, .tooManyAssets, .tooManyTransfers, .tooManyCancelAfters,
+    .unsupported, .tooManyAssets, .tooManyTransfers, .tooManyCancelAfters, .tooManyAccounts,
   ]
   private static let moneyRejections: [String] = [
     "transfer rejected: invalidTransfer", "transfer rejected: invalidAmount", "transfer rejected: insufficientFunds",

@@ -24,11 +24,12 @@ extension ExplainCommand.Lifecycle {
     if let commandStatus { return ["now            \(commandStatus)"] + reasonLines }
     switch command {
     case .order: return ["not final yet: nothing is in the tables"]
+    case .account: return ["a setting, so the tables have no status for it; see `rialto account show`"]
     case .rememberIDs:
       return ["a setting, so the tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter:
       return ["not in the tables: it is not final yet, or older than the snapshot that they began with"]
-    case .cancel, .amend, .cancelAll, .tick: return ["not an order, so the tables have no status for it"]
+    case .cancel, .amend, .cancelAll, .tick, .adoptRules: return ["not an order, so the tables have no status for it"]
     }
   }
 
@@ -68,6 +69,7 @@ extension ExplainCommand.Lifecycle {
     case .notFunded: return "only a funded instrument has fees and a minimum"
     case .tooManyAssets: return "the ledger holds \(Limits.assetsMax.grouped) assets at most"
     case .tooManyTransfers: return "the ledger holds \(Limits.transfersMax.grouped) transfer ids at most"
+    case .tooManyOrders: return "the account had as many orders that lock nothing as its terms allow"
     case .tooManyCancelAfters: return "\(Limits.cancelAftersMax.grouped) accounts at most can have a cancel-after"
     default: return nil
     }

@@ -37,7 +37,7 @@ extension ExplainCommand {
         return "not sent again yet: its node does that as soon as it reaches a writer"
       case .cancel: return "sent again under another number, as all cancels are"
       case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
-      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs:
+      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
         return "rejected (sealed): only orders and cancels are sent again"
       }
     }

@@ -290,6 +290,12 @@ private struct LogPrinter {
     case .command(.change(let change)): return members(change)
     case .command(.cancelAfter(let after)): return ["account": after.account.value, "milliseconds": after.milliseconds]
     case .command(.tick): return [:]
+    case .command(.adoptRules): return ["rules": 4]
+    case .command(.account(let change)):
+      return [
+        "account": change.account.value, "unbacked_orders_max": change.unbackedOrdersMax,
+        "payments_max": change.paymentsMax, "refused_payments_max": change.refusedPaymentsMax,
+      ]
     case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
     }
   }

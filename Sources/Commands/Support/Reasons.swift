@@ -37,6 +37,12 @@ extension RejectCause {
       CommandError(
         "the ledger has no transfer id left: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
           + "deposits and withdrawals at \(Limits.transfersMax.grouped)", advice: "Trading continues.")
+    case .tooManyOrders:
+      CommandError(
+        "the account has as many orders that lock no money as its terms allow",
+        advice: "Cancel one, give the stop a limit with --price, or ask an admin for `rialto account set`.")
+    case .tooManyAccounts:
+      CommandError("no further account can get terms of its own", advice: "The account keeps the usual terms.")
     case .tooManyCancelAfters:
       CommandError(
         "\(Limits.cancelAftersMax.grouped) accounts have a cancel-after, which is the limit",

@@ -53,7 +53,7 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
     case .order(let order): !order.firstDot.isNone && order.voidAge == 0
     case .cancel: true
     case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
     }
   }
 }

@@ -102,6 +102,8 @@ extension RejectCause {
     case .tooManyInstruments: .rejected("The cluster has reached its limit of instruments.")
     case .tooManyAssets: .rejected("The cluster has reached its limit of assets.")
     case .tooManyTransfers: .rejected("The cluster has reached its limit of transfers.")
+    case .tooManyOrders: .rejected("Filter failure: EXCHANGE_MAX_NUM_ALGO_ORDERS")
+    case .tooManyAccounts: .rejected("No further account can get terms of its own.")
     case .tooManyCancelAfters: .rejected("Too many accounts have a cancel-after. Retry later.")
     case .unsupported: .unavailable("The book rejected it: \(self).")
     default: .rejected("The book rejected it: \(self).")

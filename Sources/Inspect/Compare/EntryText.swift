@@ -50,6 +50,8 @@ public struct EntryText: Sendable {
     case .command(.change), .command(.rememberIDs): "change"
     case .command(.cancelAfter): "cancel-after"
     case .command(.tick): "tick"
+    case .command(.adoptRules): "rules"
+    case .command(.account): "account"
     case .fill: "fill"
     case .checkpoint: "checkpoint"
     }
@@ -88,7 +90,7 @@ public struct EntryText: Sendable {
       [stamp, "checkpoint hash \(attestation.checkpointHash)", "book hash \(attestation.bookHash)"]
     case .command(.change(let change)): [stamp, "instrument \(change.instrument)"]
     case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .command(.rememberIDs),
-      .fill:
+      .command(.adoptRules), .command(.account), .fill:
       [stamp]
     }
   }
@@ -109,7 +111,18 @@ public struct EntryText: Sendable {
       (after.milliseconds == 0 ? "cancel-after off" : "cancel-after \(after.milliseconds) ms")
         + ", account \(after.account)"
     case .tick: "tick: something is due"
+    case .adoptRules: "follow rules 4 from here on"
+    case .account(let change): Self.describe(change)
     }
+  }
+
+  private static func describe(_ change: AccountChange) -> String {
+    let caps = [
+      (change.unbackedOrdersMax, "unbacked orders"), (change.paymentsMax, "payments"),
+      (change.refusedPaymentsMax, "refused payments"),
+    ]
+    let parts = caps.compactMap { cap, name in cap.map { "at most \($0.grouped) \(name)" } }
+    return (["terms of account \(change.account)"] + parts).joined(separator: ", ")
   }
 
   public func describe(_ instrument: Instrument) -> String {

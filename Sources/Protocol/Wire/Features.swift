@@ -24,14 +24,16 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let sharedKeys = Features(rawValue: 1 << 8)
   /// The node serves many accounts on one connection, and resumes their streams.
   package static let lanes = Features(rawValue: 1 << 9)
+  /// It knows the entries, reasons and exact fee rates of rules 4.
+  package static let shares = Features(rawValue: 1 << 10)
   /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
   package static let freshness = Features(rawValue: 1 << 11)
 
   /// Every client of this program names these.
-  package static let client: Features = [.namesFeatures, .money]
+  package static let client: Features = [.namesFeatures, .money, .shares]
   /// Every node of this program names these.
   package static let node: Features = [
-    .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes,
+    .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
     .freshness,
   ]
 

@@ -64,7 +64,8 @@ extension EngineCommand {
     switch self {
     case .order(let order): !order.clientOrderID.isNone
     case .transfer(let transfer): !transfer.id.isNone
-    case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs: false
+    case .instrument, .cancel, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+      false
     }
   }
 }

@@ -183,8 +183,8 @@ extension EngineCommand {
   fileprivate func mayBeSent(by sender: AccountID) -> Bool {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter: account == sender
-    case .instrument, .change, .transfer, .rememberIDs: true
-    case .tick: false
+    case .instrument, .change, .transfer, .rememberIDs, .account: true
+    case .tick, .adoptRules: false
     }
   }
 }

@@ -15,6 +15,7 @@ extension EngineCommand {
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs: .money
+    case .adoptRules, .account: .shares
     }
   }
 }

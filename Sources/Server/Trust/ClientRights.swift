@@ -31,7 +31,7 @@ extension EngineCommand {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter: false
     case .transfer(let transfer): transfer.idOwner != acting
-    case .instrument, .change, .tick, .rememberIDs: true
+    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account: true
     }
   }
 }

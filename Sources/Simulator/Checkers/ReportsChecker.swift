@@ -51,8 +51,8 @@ struct ReportsChecker: Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       switch entry.command {
-      case .order, .transfer, .change, .cancelAfter, .rememberIDs: break
-      case .instrument, .cancel, .amend, .cancelAll, .tick: continue
+      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .account: break
+      case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules: continue
       }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {
         followed[node.index].append(entry.dot)

@@ -130,6 +130,7 @@ final class ScenarioRecorder {
     case .fill: labelByDot[dot] = "fill"
     case .checkpoint: labelByDot[dot] = "checkpoint"
     case .command(.tick): labelByDot[dot] = "tick"
+    case .command(.adoptRules): labelByDot[dot] = "rules"
     case .command(.order(let order)) where !order.firstDot.isNone:
       labelByDot[dot] = labelByDot[order.firstDot]
       presentByDot[order.firstDot] = max(dot, presentByDot[order.firstDot] ?? dot)

@@ -72,7 +72,7 @@ extension Store {
     case .cancelAfter(let after):
       let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs: break
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .adoptRules, .account: break
     }
   }
 

@@ -254,8 +254,9 @@ extension Store {
     case .command(.change(let change)): (.change, AccountID(0), .dot(change.instrument))
     // Version 0.3.0 stores this kind, and every node must have the same rows.
     case .command(.rememberIDs): (.change, AccountID(0), .dot(.none))
+    case .command(.account(let change)): (.change, change.account, .dot(.none))
     case .command(.cancelAfter(let after)): (.cancelAfter, after.account, .dot(.none))
-    case .command(.instrument), .command(.order), .command(.tick), .fill, .checkpoint:
+    case .command(.instrument), .command(.order), .command(.tick), .command(.adoptRules), .fill, .checkpoint:
       (.instrument, AccountID(0), .dot(.none))
     }
   }

@@ -73,6 +73,7 @@ package struct ReplayRejections: Sendable {
     case .belowMinimum: return "order \(operation.id) is worth less than min_notional, or than one lot"
     case .notTrading: return "the instrument is cancel-only or delisted, by a row U above"
     case .notFunded: return "only a funded instrument has fees and a minimum; name base and quote in a first row T"
+    case .tooManyOrders: return "its account has \(AccountTerms().unbackedOrdersMax) stop buys that lock no money"
     case .tooManyCancelAfters: return "more than \(Limits.cancelAftersMax.grouped) accounts have a cancel-after"
     default: return nil
     }

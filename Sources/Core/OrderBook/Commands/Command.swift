@@ -16,11 +16,14 @@ import Primitives
   case tick
   /// Sets how many client order ids the cluster remembers.
   case rememberIDs(atMost: UInt64)
+  /// From here on the book follows rules 4. Writers log it; clients cannot.
+  case adoptRules
+  case account(AccountChange)
 
   /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
     switch self {
-    case .instrument, .change, .tick, .rememberIDs: nil
+    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account: nil
     case .order(let order): order.account
     case .cancel(let cancel): cancel.account
     case .amend(let amend): amend.account
@@ -32,13 +35,21 @@ import Primitives
 
   package var setsIDLimit: Bool { if case .rememberIDs = self { true } else { false } }
 
+  /// Whether only a cluster under rules 4 may log it: version 0.3.0 cannot read it.
+  package var needsShares: Bool {
+    switch self {
+    case .adoptRules, .account: true
+    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
+    }
+  }
+
   /// Whether version 0.1.0 can read it.
   package var isOfFirstRules: Bool {
     switch self {
     case .instrument(let instrument): instrument.funding == nil
     case .order(let order): order.quoteValue == 0
     case .cancel, .amend, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: false
     }
   }
 }

@@ -13,8 +13,10 @@ import Primitives
   case change = 9
   case cancelAfter = 10
   case tick = 11
-  /// Only without flags: the other 15 first bytes of this kind are free for later commands.
+  /// From here on only without flags: the other 15 first bytes of each kind are free for later commands.
+  case adoptRules = 12
   case rememberIDs = 13
+  case account = 14
 }
 
 /// The state after the last payload of a run; the next payload encodes only the differences.
@@ -64,7 +66,7 @@ extension EngineCommand {
   /// A writer MUST continue with this form after logging a command, or its book differs from all others.
   package var canonical: EngineCommand {
     switch self {
-    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return self
+    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return self
     case .order(var order):
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
@@ -102,7 +104,9 @@ extension ByteWriter {
     case .change(let change): writeKind(EntryKind.change.rawValue << 4, change)
     case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
+    case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
     case .tick: write(EntryKind.tick.rawValue << 4)
+    case .adoptRules: write(EntryKind.adoptRules.rawValue << 4)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
     case .amend(let amend): write(PackedEntry(amend, .none, .zero), &context)
@@ -157,7 +161,8 @@ extension ByteReader {
   package mutating func readCommand(head: UInt8, _ context: inout CommandContext) throws(CodecError) -> EngineCommand? {
     var packed = PackedEntry.blank
     if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
-    guard let kind = EntryKind(rawValue: head >> 4), kind != .rememberIDs || head & 15 == 0 else {
+    guard let kind = EntryKind(rawValue: head >> 4), kind.rawValue < EntryKind.adoptRules.rawValue || head & 15 == 0
+    else {
       throw .unknown(field: "payload kind", value: UInt64(head >> 4))
     }
     switch kind {
@@ -170,9 +175,10 @@ extension ByteReader {
     case .change: return .change(try readRecord(head))
     case .cancelAfter: return .cancelAfter(try readRecord(head))
     case .rememberIDs: return .rememberIDs(atMost: try readRecord(head))
-    case .tick:
+    case .account: return .account(try readRecord(head))
+    case .tick, .adoptRules:
       guard head & 15 == 0 else { throw .invalid(field: "command flags") }
-      return .tick
+      return kind == .tick ? .tick : .adoptRules
     case .order: return .order(try readOrder(head, &context))
     case .cancel, .amend: preconditionFailure("these are always packed")
     case .cancelAll: return .cancelAll(try readCancelAll(head, &context))

@@ -20,6 +20,8 @@ enum HashTag {
   static let balances: UInt8 = 13
   static let transfers: UInt8 = 14
   static let deadlines: UInt8 = 15
+  static let accountTerms: UInt8 = 16
+  static let terms: UInt8 = 17
 
   static let blockMax = 64
   static let hasName: UInt32 = 2048
@@ -60,7 +62,8 @@ extension MatchingEngine {
     }
     let hashes = (0..<books.count).map { books[$0].hash }
     let ledgerHashes = ledgerHashes()
-    return hasher.rootHash(hashes, ids: idsHash, stones: hasher.stonesHash, ledger: ledgerHashes)
+    let terms = hasher.termsHash(adoption)
+    return hasher.rootHash(hashes, ids: idsHash, stones: hasher.stonesHash, ledger: ledgerHashes, terms: terms)
   }
 
   /// `bookHash` from the raw fields of every order, with nothing cached: the same value, unless memory was damaged.
@@ -81,6 +84,8 @@ extension MatchingEngine {
     }
     let idsHash = hasher.idsHash(ids, second: second)
     let stonesHash = hasher.hash(tombstones)
-    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes())
+    for account in accountTable.changed { hasher.set(accountTable[account], of: account) }
+    let terms = hasher.termsHash(adoption)
+    return hasher.rootHash(hashes, ids: idsHash, stones: stonesHash, ledger: recomputedLedgerHashes(), terms: terms)
   }
 }

@@ -7,6 +7,8 @@ struct BookHasher: ~Copyable {
   var input = HashInput()
   var block = HashInput()
   var trie = PriceTrie()
+  /// The terms of accounts, in `trie`.
+  var termsRoot = TrieRoot()
   var blocks = Pool<LevelBlock>(capacity: 64)
   var stonesHash = Hash256.zero
   /// How often the tombstones were hashed: each time they had changed.
@@ -101,13 +103,16 @@ struct BookHasher: ~Copyable {
     return input.hash(with: sha)
   }
 
-  mutating func rootHash(_ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?) -> Hash256 {
+  mutating func rootHash(
+    _ books: [Hash256], ids: Hash256, stones: Hash256, ledger: LedgerHashes?, terms: Hash256?
+  ) -> Hash256 {
     input.put(HashTag.root)
     input.put(UInt32(books.count))
     for hash in books + [ids, stones] { input.put(hash) }
     if let ledger {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { input.put(hash) }
     }
+    if let terms { input.put(terms) }
     return input.hash(with: sha)
   }
 

@@ -97,9 +97,9 @@ extension MatchingEngine {
     if orders.terms[order.terms].expiryPlace != 0 { expiries.remove(slot, &orders) }
     if order.block != noSlot { hasher.blocks.leave(slot, orders) }
     if order.balance != noSlot { unlock(orders.address(slot), lots: order.openLots) }
+    count(stop: slot, -1)
     stops.unlink(slot, orders.address(slot), order.side.opposite, orders)
     index.clear(cell, order.dot, from: slot)
-    waitingStops -= 1
   }
 
   /// The open quantity of a resting order, or of a stop that waits, went down by `lots`.
@@ -188,7 +188,7 @@ extension MatchingEngine {
     let order = orders[slot]
     if order.isWaiting {
       stops.relink(slot, order.side.opposite, orders)
-      waitingStops += 1
+      count(stop: slot, 1)
       if orders.terms[order.terms].expiry != 0 { expiries.insert(slot, &orders) }
     } else {
       ladder.relink(slot, order.side, orders)

@@ -34,7 +34,7 @@ extension MatchingEngine {
       slot, orders.address(slot), incoming.side.opposite, orders, row: Self.stopRow(incoming.book, incoming.side),
       ticks: stop)
     index.set(incoming.dot, to: slot)
-    waitingStops += 1
+    count(stop: slot, 1)
     if accounts.isKept { accounts.add(slot, incoming.account) }
     if incoming.expiry != 0 { expiries.insert(slot, &orders) }
     undoLog.push(UndoRecord(.inserted, slot: slot))

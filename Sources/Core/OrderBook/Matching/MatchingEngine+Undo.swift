@@ -49,8 +49,9 @@ extension MatchingEngine {
       case .relisted: formerListings.remove(record.slot)
       case .disarmed: deadlines.release(record.slot)
       case .limited: formerLimits.removeFirst()
+      case .termsChanged: formerTerms.remove(record.slot)
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid,
-        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed:
+        .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted:
         break
       }
     }
@@ -98,6 +99,10 @@ extension MatchingEngine {
       deadlines.release(record.slot)
     case .disarmed: deadlines.enter(record.slot)
     case .limited: ids.limit = formerLimits.removeLast()
+    case .adopted: adoption = nil
+    case .termsChanged:
+      set(formerTerms[record.slot], of: AccountID(record.old))
+      formerTerms.remove(record.slot)
     }
   }
 

@@ -65,6 +65,11 @@ public struct MatchingEngine: ~Copyable {
   var formerListings = Pool<Listing>(capacity: 1)
   /// Likewise limits of client order ids, oldest first.
   var formerLimits: ContiguousArray<ClientIDLimit> = []
+  /// Nil before rules 4.
+  var adoption: Adoption?
+  var accountTable = AccountTable()
+  /// Terms of accounts from before the changes that may still be undone.
+  var formerTerms = Pool<AccountTerms?>(capacity: 1)
   /// Scratch space for listing an account's orders.
   var owned = SlabList<UInt32>(capacity: 64)
 
@@ -178,6 +183,10 @@ public struct MatchingEngine: ~Copyable {
     case .change(let change): applyChange(change, dot, &tape)
     case .cancelAfter(let after): applyCancelAfter(after, dot, &tape)
     case .rememberIDs(let count): applyLimit(count, dot, &tape)
+    case .account(let change): applyAccountChange(change, dot, &tape)
+    case .adoptRules:
+      adoptRules()
+      tape.append(.done(entry: dot))
     }
     finish()
     return tape.outcome(since: start)

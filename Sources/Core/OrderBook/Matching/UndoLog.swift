@@ -49,6 +49,10 @@ enum UndoKind: UInt8 {
   case disarmed = 22
   /// The limit of client order ids was set. The one before is the newest of the former ones.
   case limited = 23
+  /// Rules 4 were adopted.
+  case adopted = 24
+  /// An account's terms changed. slot: those before, among the former ones; old: the account.
+  case termsChanged = 25
 }
 
 /// Sixteen bytes that take one change back.
@@ -78,16 +82,16 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .tombstoneLifted, .relisted, .disarmed, .limited: other
+    case .clock, .identified, .tombstoneLifted, .relisted, .disarmed, .limited, .termsChanged: other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .tombstoneLaid, .defined, .shown, .requeued,
-      .freeLow, .freeHigh, .transferred, .assetAdded, .armed:
+      .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .adopted:
       0
     }
   }
 
   @inline(__always) var kind: UndoKind {
     // `init(rawValue:)` is a call with so many kinds. The cast is safe: they are declared in order, without gaps.
-    precondition(tag & 31 <= UndoKind.limited.rawValue, "the undo log is damaged")
+    precondition(tag & 31 <= UndoKind.termsChanged.rawValue, "the undo log is damaged")
     return unsafeBitCast(UInt8(truncatingIfNeeded: tag & 31), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 8 }

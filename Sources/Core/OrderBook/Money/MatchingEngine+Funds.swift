@@ -76,7 +76,10 @@ extension MatchingEngine {
     guard value == 0 || value >= books[book].money.valueMin else { return .refused(.belowMinimum) }
     if side == .sell { return cover(book, account, .sell, 0, lots) }
     // A stop is judged when it triggers. A market buy needs the value that it names, or else one lot at the best price.
-    if order.type == .stop { return .granted(balance: noSlot) }
+    if order.type == .stop {
+      let hasRoom = isReached(ticks, side, book) || hasRoomForUnbackedOrder(of: order.account)
+      return hasRoom ? .granted(balance: noSlot) : .refused(.tooManyOrders)
+    }
     return cover(book, account, .buy, order.quoteValue != 0 ? order.quoteValue : ticks, 1)
   }
 

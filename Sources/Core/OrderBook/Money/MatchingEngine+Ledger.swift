@@ -16,12 +16,15 @@ extension MatchingEngine {
       if let to = transfer.to { credit(ledger.open(to.value, asset), units) }
       ledger.assets[Int(asset)].supply &+= transfer.inflow
     }
-    transfers.append(TransferRecord(transfer, entry: dot, stamp: lastKey.stamp, rejection: rejection))
+    let record = TransferRecord(transfer, entry: dot, stamp: lastKey.stamp, rejection: rejection)
+    count(record, 1)
+    transfers.append(record)
     undoLog.push(UndoRecord(.transferred, slot: 0))
     if let rejection { tape.refuse(dot, rejection) } else { tape.append(.done(entry: dot)) }
   }
 
-  private func refusal(of transfer: Transfer) -> RejectCause? {
+  /// Why a transfer with a new id would move no money now.
+  package func refusal(of transfer: Transfer) -> RejectCause? {
     guard transfer.from != transfer.to else { return .invalidTransfer }
     guard transfer.amount > .zero, transfer.amount <= .max else { return .invalidAmount }
     guard let asset = ledger.place(of: transfer.asset) else {
@@ -42,9 +45,9 @@ extension MatchingEngine {
 
   /// Its balances have undo records of their own.
   mutating func undoTransfer() {
-    guard let record = transfers.removeLast(), record.rejectCause == nil,
-      let asset = ledger.place(of: record.transfer.asset)
-    else { return }
+    guard let record = transfers.removeLast() else { return }
+    count(record, -1)
+    guard record.rejectCause == nil, let asset = ledger.place(of: record.transfer.asset) else { return }
     ledger.assets[Int(asset)].supply &-= record.transfer.inflow
   }
 

@@ -66,6 +66,7 @@ extension MatchingEngine {
       guard isApplied(record.entry), record.stamp <= lastKey.stamp, !transfer.id.isNone,
         record.rejectCause?.isKnown ?? true, transfers.find(transfer.id, owner: transfer.idOwner) == nil
       else { throw .invalid(field: "transfer") }
+      count(record, 1)
       transfers.append(record)
       guard record.rejectCause == nil else { continue }
       guard let asset = ledger.place(of: transfer.asset) else { throw .invalid(field: "asset of a transfer") }

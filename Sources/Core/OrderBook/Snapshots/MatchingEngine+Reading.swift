@@ -18,8 +18,10 @@ extension MatchingEngine {
   /// - Precondition: nothing was applied.
   mutating func read(_ reader: inout ByteReader) throws(CodecError) {
     let found = try reader.readByte("book version")
-    let hasSetLimit = found > EngineFormat.versionWithMoney
-    let version = found - (hasSetLimit ? EngineFormat.withSetLimit : 0)
+    let withShares = found >= EngineFormat.version + EngineFormat.withShares
+    let earlier = found - (withShares ? EngineFormat.withShares : 0)
+    let hasSetLimit = earlier > EngineFormat.versionWithMoney
+    let version = earlier - (hasSetLimit ? EngineFormat.withSetLimit : 0)
     let withMoney = version == EngineFormat.versionWithMoney
     guard withMoney || version == EngineFormat.version else {
       throw .unknown(field: "book version", value: UInt64(found))
@@ -40,9 +42,11 @@ extension MatchingEngine {
       if origin + 1 == origins, applied == 0 { throw .invalid(field: "applied") }
       index.restore(OriginIndex(UInt32(origin)), applied: applied)
     }
+    if withShares { try readTerms(&reader) }
     try readNames(&reader)
     try readTombstones(&reader)
     if withMoney { try readLedger(&reader) }
+    guard adoption?.transfers ?? 0 <= transfers.count else { throw .invalid(field: "earlier transfers") }
     let books = try reader.readVarint("books", max: UInt64(Limits.instrumentsMax))
     for _ in 0..<books { try readBook(&reader, withMoney: withMoney) }
     guard hasMoney == withMoney else { throw .invalid(field: "book version") }

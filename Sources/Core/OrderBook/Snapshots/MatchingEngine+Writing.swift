@@ -12,6 +12,8 @@ enum EngineFormat {
   static let versionWithMoney: UInt8 = 3
   /// Added to either version if an operator has set the limit of client order ids.
   static let withSetLimit: UInt8 = 2
+  /// Added under rules 4.
+  static let withShares: UInt8 = 4
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
   /// A name with its second, account, fingerprint and dot.
@@ -26,7 +28,8 @@ extension MatchingEngine {
   public func write(to out: inout PieceWriter) {
     let hasMoney = hasMoney
     let version = hasMoney ? EngineFormat.versionWithMoney : EngineFormat.version
-    out.open.write(version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0))
+    out.open.write(
+      version + (hasSetIDLimit ? EngineFormat.withSetLimit : 0) + (hasShares ? EngineFormat.withShares : 0))
     out.open.writeVarint(lastKey.stamp.value)
     out.open.writeVarint(UInt64(lastKey.origin.value))
     out.open.writeVarint(second)
@@ -39,6 +42,7 @@ extension MatchingEngine {
       out.open.writeVarint(index.applied(OriginIndex(UInt32(origin))))
       out.cut()
     }
+    writeTerms(to: &out)
     let windowStart = ids.windowStart(at: second)
     writeNames(from: windowStart, &out)
     writeTombstones(&out)

@@ -50,8 +50,14 @@ public struct RejectCause: OpenEnum {
   public static let tooManyAssets = Self(rawValue: 28)
   public static let tooManyTransfers = Self(rawValue: 29)
   public static let tooManyCancelAfters = Self(rawValue: 30)
+  /// The account has as many open orders as its terms allow.
+  public static let tooManyOrders = Self(rawValue: 31)
+  /// No further account can get terms of its own.
+  public static let tooManyAccounts = Self(rawValue: 32)
 
-  public static let additions: [(value: Self, name: String, nearest: RejectReason)] = []
+  public static let additions: [(value: Self, name: String, nearest: RejectReason)] = [
+    (.tooManyOrders, "tooManyOrders", .insufficientFunds), (.tooManyAccounts, "tooManyAccounts", .unsupported),
+  ]
   public static let fallback = RejectReason.unsupported
 }
 

@@ -271,7 +271,9 @@ extension EngineCommand {
   var isOrder: Bool {
     switch self {
     case .order: true
-    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
+    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules,
+      .account:
+      false
     }
   }
 
@@ -280,7 +282,8 @@ extension EngineCommand {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
-    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: .zero
+    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+      .zero
     }
   }
 }

@@ -25,7 +25,8 @@ struct VoidTail: Sendable {
       case .order(let order) where !order.firstDot.isNone: self = .order(order.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
-      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return nil
+      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+        return nil
       }
     }
   }
@@ -107,7 +108,7 @@ struct VoidTail: Sendable {
     case .cancelAll(var all):
       if all.firstStamp == .zero { all.firstStamp = stamp }
       return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs: return nil
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account: return nil
     }
   }
 
@@ -180,7 +181,8 @@ extension EngineCommand {
     switch self {
     case .order(let order): order.isResubmittable
     case .cancel: true
-    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
+    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account:
+      false
     }
   }
 }

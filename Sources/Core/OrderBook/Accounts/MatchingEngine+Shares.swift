@@ -1,0 +1,105 @@
+import Primitives
+
+/// The first entry under rules 4.
+struct Adoption {
+  var stamp: Stamp
+  /// How many transfers the book had then. They count against no account.
+  var transfers: Int
+}
+
+/// Rules 4, under which each account has a share of every table: their adoption, and the terms of accounts.
+extension MatchingEngine {
+  /// Whether an entry has adopted rules 4. Entries before it follow the earlier rules, so old logs keep their hashes.
+  package var hasShares: Bool { adoption != nil }
+  package var sharesSince: Stamp? { adoption?.stamp }
+
+  /// Does nothing the second time.
+  mutating func adoptRules() {
+    guard !hasShares else { return }
+    adoption = Adoption(stamp: lastKey.stamp, transfers: transfers.count)
+    undoLog.push(UndoRecord(.adopted, slot: 0))
+  }
+
+  /// Only a cluster under rules 4 logs this entry, so it adopts them too. A lower cap ends no order.
+  @inline(never) mutating func applyAccountChange(_ change: AccountChange, _ dot: Dot, _ tape: inout EventTape) {
+    adoptRules()
+    let before = accountTable[change.account]
+    guard before != nil || accountTable.changed.count < AccountTable.countMax else {
+      return tape.refuse(dot, .tooManyAccounts)
+    }
+    undoLog.push(UndoRecord(.termsChanged, slot: formerTerms.insert(before), old: change.account.value))
+    set(change.applied(to: before ?? AccountTerms()), of: change.account)
+    tape.append(.done(entry: dot))
+  }
+
+  mutating func set(_ terms: AccountTerms?, of account: AccountID) {
+    accountTable[account] = terms
+    hasher.set(terms, of: account)
+  }
+
+  // MARK: Usage
+
+  package func usage(of account: AccountID) -> AccountUsage { accountTable.usage(of: account) }
+
+  @inline(never) func hasRoomForUnbackedOrder(of account: AccountID) -> Bool {
+    let usage = usage(of: account)
+    return !hasShares || usage.unbackedOrders < usage.terms.unbackedOrdersMax
+  }
+
+  /// A stop has begun to wait (1), or has ended that (-1).
+  mutating func count(stop slot: UInt32, _ step: Int) {
+    waitingStops += step
+    guard orders[slot].balance == noSlot, books[book(of: slot)].money.isFunded else { return }
+    accountTable.add(unbackedOrders: step, to: AccountID(orders[slot].account))
+  }
+
+  /// A transfer is about to be recorded (1), or has been taken back (-1).
+  mutating func count(_ record: TransferRecord, _ step: Int) {
+    guard let payer = record.transfer.idOwner, transfers.count >= adoption?.transfers ?? .max else { return }
+    accountTable.add(payments: step, refusedPayments: record.rejectCause == nil ? 0 : step, to: payer)
+  }
+
+  // MARK: Snapshots
+
+  func writeTerms(to out: inout PieceWriter) {
+    guard let adoption else { return }
+    out.open.writeFields(adoption.stamp, adoption.transfers, accountTable.changed.count)
+    for account in accountTable.changed {
+      out.open.writeFields(account, usage(of: account).terms)
+      out.cut()
+    }
+  }
+
+  mutating func readTerms(_ reader: inout ByteReader) throws(CodecError) {
+    adoption = Adoption(
+      stamp: Stamp(try reader.readVarint("adoption", max: lastKey.stamp.value)),
+      transfers: Int(try reader.readVarint("earlier transfers", max: UInt64(Limits.transfersMax))))
+    for _ in 0..<(try reader.readCount("accounts with terms", max: AccountTable.countMax)) {
+      let account: AccountID = try reader.readField()
+      guard accountTable[account] == nil else { throw .invalid(field: "account with terms") }
+      set(try AccountTerms(from: &reader), of: account)
+    }
+  }
+}
+
+extension BookHasher {
+  mutating func set(_ terms: AccountTerms?, of account: AccountID) {
+    guard let terms else { return trie.update(account.value, nil, &termsRoot) }
+    input.put(HashTag.accountTerms)
+    input.put(account.value)
+    for cap in [terms.unbackedOrdersMax, terms.paymentsMax, terms.refusedPaymentsMax] { input.put(cap) }
+    trie.update(account.value, input.hash(with: sha), &termsRoot)
+  }
+
+  /// Nil before rules 4.
+  mutating func termsHash(_ adoption: Adoption?) -> Hash256? {
+    guard let adoption else { return nil }
+    let top = trie.hash(root: termsRoot.node, &input, sha)
+    input.put(HashTag.terms)
+    input.put(adoption.stamp.value)
+    input.put(UInt64(adoption.transfers))
+    input.put(termsRoot.levels)
+    input.put(top)
+    return input.hash(with: sha)
+  }
+}
