@@ -150,7 +150,7 @@ extension RunningHash {
     case .rejected(let entry, let reason, let order):
       add(10, entry, Int64(reason.rawValue))
       add(order)
-    case .instrumentDefined(let entry): add(11, entry)
+    case .instrumentDefined(let entry, _): add(11, entry)
     case .sized(let order, let lots): add(12, order, lots)
     case .done(let entry): add(13, entry)
     }

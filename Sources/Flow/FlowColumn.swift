@@ -53,6 +53,8 @@ public struct FlowColumns: OptionSet, Hashable, Sendable {
   public static let all = FlowColumns(FlowColumn.allCases.map { FlowColumns($0) })
   /// All the columns of rows about money. They are not among `all`.
   public static let ledger = FlowColumns(rawValue: 1)
+  /// One more of them, which only the rows that turn on exact fees need.
+  package static let feeRounding = FlowColumns(rawValue: 2)
 
   public var columns: [FlowColumn] { FlowColumn.allCases.filter { !$0.isRequired && contains(FlowColumns($0)) } }
 }
@@ -64,6 +66,7 @@ extension FlowOperation {
     if account != nil { columns.insert(FlowColumns(.account)) }
     if !hasDefaultTimeInForce { columns.insert(FlowColumns(.timeInForce)) }
     if kind.hasTerms { columns.insert(.ledger) }
+    if case .change(let change)? = terms, change.makesFeesExact { columns.insert(.feeRounding) }
     if lifetimeMilliseconds != 0 || kind == .cancelAfter { columns.insert(FlowColumns(.expire)) }
     if displayLots != 0 { columns.insert(FlowColumns(.display)) }
     if stopPriceTicks != 0 { columns.insert(FlowColumns(.stop)) }

@@ -29,7 +29,7 @@ public enum FlowFile {
   /// The header that goes with `write(_:columns:units:to:)`; then the row `T`, if there are units.
   /// - Precondition: with a funded instrument, `columns` has `ledger`.
   public static func header(_ columns: FlowColumns, units: FlowUnits = FlowUnits()) -> String {
-    let ledger = columns.contains(.ledger) ? LedgerColumn.allCases : []
+    let ledger = columns.ledgerColumns
     let names = ([header] + columns.columns.map(\.rawValue) + ledger.map(\.rawValue)).joined(separator: ",")
     guard units != FlowUnits() else { return names }
     var row = ["T", "", ""] + [units.tick, units.lot].map { $0?.decimal(Int64(1)) ?? "" }
@@ -99,7 +99,7 @@ public enum FlowFile {
         out.append(comma)
         if needed.contains(FlowColumns(column)) { out.append(contentsOf: operation.text(of: column, units).utf8) }
       }
-      for column in columns.contains(.ledger) ? LedgerColumn.allCases : [] {
+      for column in columns.contains(.ledger) ? columns.ledgerColumns : [] {
         out.append(comma)
         out.append(contentsOf: (operation.terms?.text(of: column) ?? "").utf8)
       }
@@ -128,6 +128,7 @@ extension FlowOperation.Terms {
     case (.change(let change), .makerFee): change.makerFee?.description
     case (.change(let change), .takerFee): change.takerFee?.description
     case (.change(let change), .minNotional): change.minNotional?.description
+    case (.change(let change), .feeRounding): change.makesFeesExact ? "exact" : nil
     case (.quote(let amount, _), .amount): amount.description
     default: nil
     }
@@ -142,7 +143,7 @@ extension Funding {
     case .makerFee: makerFee.description
     case .takerFee: takerFee.description
     case .minNotional: minNotional.description
-    case .asset, .amount, .toAccount, .status: nil
+    case .asset, .amount, .toAccount, .status, .feeRounding: nil
     }
   }
 }

@@ -11,9 +11,16 @@ enum LedgerColumn: String, CaseIterable {
   case makerFee = "maker_fee"
   case takerFee = "taker_fee"
   case minNotional = "min_notional"
+  case feeRounding = "fee_rounding"
 
   /// Those of the row `T`.
   static let ofDefinition: [LedgerColumn] = [.base, .quote, .makerFee, .takerFee, .minNotional]
+}
+
+extension FlowColumns {
+  var ledgerColumns: [LedgerColumn] {
+    LedgerColumn.allCases.filter { contains($0 == .feeRounding ? .feeRounding : .ledger) }
+  }
 }
 
 extension FlowOperation.Kind {
@@ -21,7 +28,7 @@ extension FlowOperation.Kind {
     switch self {
     case .deposit, .withdrawal: [.asset, .amount]
     case .payment: [.asset, .amount, .toAccount]
-    case .change: [.status, .makerFee, .takerFee, .minNotional]
+    case .change: [.status, .makerFee, .takerFee, .minNotional, .feeRounding]
     case .quoteOrder: [.amount]
     case .limit, .market, .immediateOrCancel, .fillOrKill, .cancel, .replace, .amend, .partialCancel, .cancelAll,
       .cancelAfter:

@@ -58,6 +58,10 @@ struct LedgerRow {
       change.tradingStatus = TradingStatus.allCases.first { $0.fileName == rows.word(field) }
       guard change.tradingStatus != nil else { throw failure(.status, .invalid(expected: "one of \(names)")) }
     }
+    if let field = self[.feeRounding] {
+      guard rows.word(field) == "exact" else { throw failure(.feeRounding, .invalid(expected: "exact")) }
+      change.makesFeesExact = true
+    }
     guard change != InstrumentChange(instrument: .none) else {
       throw failure(.status, .invalid(expected: "one of \(names), or a maker_fee, taker_fee or min_notional"))
     }

@@ -29,6 +29,7 @@ struct ClientFunds {
   private var upkeepAtMilliseconds: UInt64 = 0
   /// A node has refused money, because a member has an older program. Only the upkeep tries again.
   private var awaitsUpgrade = false
+  private var knowsExactFees = false
 
   init(seed: UInt64, accounts: Int) {
     generator = SeededGenerator(seed: seed ^ 0x46_554E_4453)
@@ -55,12 +56,13 @@ struct ClientFunds {
   /// Clients read the listings from the final state, as a definition may become void.
   mutating func saw(_ item: FinalEntry) {
     switch item.entry.command {
-    case .instrument(let instrument)? where item.events.contains(.instrumentDefined(entry: item.dot)):
+    case .instrument(let instrument)? where item.rejection == nil:
       guard let index = markets.firstIndex(where: { $0.instrument == instrument }) else { return }
       (markets[index].dot, markets[index].status) = (item.dot, .trading)
     case .change(let change)? where item.events.contains(.done(entry: item.dot)):
       guard let index = markets.firstIndex(where: { $0.dot == change.instrument }) else { return }
       markets[index].status = change.tradingStatus ?? markets[index].status
+    case .adoptRules?: knowsExactFees = true
     case .transfer?: awaitsUpgrade = false
     default: break
     }
@@ -132,6 +134,7 @@ struct ClientFunds {
     case 0: change.tradingStatus = .delisted
     case 1, 2: change.tradingStatus = .cancelOnly
     case 3...5: change.minNotional = market.instrument.amount(ofValue: UInt128(generator.below(4_000)))
+    case 6...7 where knowsExactFees: change.makesFeesExact = true
     default: (change.makerFee, change.takerFee) = (feeRate(), feeRate())
     }
     return change

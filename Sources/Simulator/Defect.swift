@@ -128,6 +128,8 @@ package enum Defect: Sendable {
   case overdraws
   /// Credits the venue with one unit more than the fee that it has taken.
   case mintsFees
+  /// Rounds an exact fee up to a whole step.
+  case roundsExactFees
   /// Forgets the ids of transfers.
   case repeatsTransfers
   /// Frees a triggered stop's money until the stop enters.
@@ -256,6 +258,7 @@ package enum Defect: Sendable {
 
     case .overdraws: return [.funds: no]
     case .mintsFees: return [.fee: hook { (units: UInt128, _: Void) in units + 1 }]
+    case .roundsExactFees: return [.feeRate: hook { (rate: FeeRate, _: Void) in rate.exact(false) }]
     case .repeatsTransfers: return [.transferID: no]
     case .freesTriggeredStops: return [.triggeredLock: no]
     case .outlivesCancelAfter: return [.deadline: no]

@@ -60,7 +60,7 @@ struct MoneyFlow {
       }
     }
     if happens(transfers.count < 16 ? 800 : profile.transfers) { return .transfer(transfer(priceTicks)) }
-    if happens(profile.changes) { return .change(change()) }
+    if happens(profile.changes) { return .change(change(makesFeesExact: dot.sequence % 5 == 0)) }
     if happens(profile.cancelAfters) { return .cancelAfter(cancelAfter()) }
     if happens(profile.cancelAfters) { return .tick }
     return repair == nil && happens(profile.extreme / 2) ? .instrument(oddInstrument()) : nil
@@ -140,7 +140,7 @@ struct MoneyFlow {
     return value < .max ? Amount(units: value.units + UInt128(generator.below(2))) : value
   }
 
-  private mutating func change() -> InstrumentChange {
+  private mutating func change(makesFeesExact: Bool) -> InstrumentChange {
     let market = generator.pick(0...markets.count - 1)
     var change = InstrumentChange(instrument: markets[market].dot)
     if repair == nil, generator.chance(1, of: 3) {
@@ -149,6 +149,7 @@ struct MoneyFlow {
       if change.tradingStatus == .delisted { delisted.append(change.instrument) }
       return change
     }
+    change.makesFeesExact = makesFeesExact
     if generator.chance(1, of: 6) { change.instrument = pick(delisted + [Dot(origin: OriginIndex(0), sequence: 9999)]) }
     if generator.chance(1, of: 2) { change.makerFee = fee() }
     if generator.chance(1, of: 2) { change.takerFee = fee() }

@@ -97,7 +97,7 @@ def check_accounts(reported: list[Decimal], before: dict[str, Decimal], after: d
     first_fee = (before["BTC"] - after["BTC"]) * cost / traded("demo-7", is_buyer=True)
     dollars = after["USD"] - before["USD"]
     ledger = [first_fee, proceeds - cost - dollars, dollars - first_fee]
-    # freqtrade keeps one fee rate for an order, to 8 decimals. Rounding up to a lot makes those of its fills differ.
+    # freqtrade keeps one fee rate for an order, to 8 decimals. Its fills as maker and as taker have different ones.
     rates = [Decimal(f["commission"]) / Decimal(f["qty"]) for f in fills if f["isBuyer"]]
     tolerance = cost * (max(rates) - min(rates) + Decimal("1e-8"))
     for name, own, kept in zip(("buying fee", "selling fee", "profit"), reported, ledger, strict=True):

@@ -72,7 +72,7 @@ import Testing
     case .transfer: return ["type=PAYMENT&id=p&asset=B&amount=1&account=0&toAccount=8"]
     case .transfers: return ["type=DEPOSIT&id=A&account=0", "account=0&before=9&limit=5"]
     case .defineInstrument: return ["symbol=C-D&tick=1&lot=1&funded=true&base=C&quote=D&" + fees]
-    case .changeInstrument: return ["symbol=CD&status=TRADING&" + fees]
+    case .changeInstrument: return ["symbol=CD&status=TRADING&fees=EXACT&" + fees]
     case .cancelAfter: return ["timeout=0"]
     default: return [""]
     }

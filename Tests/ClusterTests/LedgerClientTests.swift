@@ -30,6 +30,7 @@ import Testing
         #expect(found.order.quoteValue == 1_005 && found.order.instrument == instrument)
         #expect(found.order.detail.quantityLots == 100 && found.trades.map(\.feeRate.description) == ["0.02"])
         #expect(try await client.finalTrades(of: instrument).map(\.feeRate.description) == ["0.02", "0"])
+        #expect(found.trades.map(\.feeRate.isExact) == [true])
         #expect(try await client.finalOrders(of: instrument).map(\.quoteValue) == [1_005, 0])
         #expect(try await client.holdings().holdings.isEmpty)
       }
@@ -177,6 +178,34 @@ import Testing
     }
     #expect(RejectReason.allCases.allSatisfy { $0.withoutMoney.rawValue <= 20 })
     #expect(CancelReason.allCases.allSatisfy { $0.withoutMoney.rawValue <= 7 })
+  }
+
+  @Test func aClientThatKnowsNoExactFeesGetsPlainRates() async throws {
+    try await withMarket { cluster, buyer, seller, instrument in
+      let old = try await cluster.rawClient(to: "n1", account: 1)
+      old.send(type: Features.frameType, Features([.namesFeatures, .money]).bytes)
+      func record<Value>(_ request: UInt64, _ read: ([UInt8]) throws -> Value?) async throws -> Value? {
+        try await old.find("answer \(request)") { frame -> Value? in
+          guard case .answer(request, .inspection(let bytes))? = try? NodeMessage.decode(frame) else { return nil }
+          return try read(bytes)
+        }
+      }
+      old.send(.subscribe(SubscribeRequest(request: 1, symbol: nil, content: .accountOrders)))
+      old.send(.subscribe(SubscribeRequest(request: 2, symbol: nil, content: .catalog)))
+      let listed = try await record(2) { try CatalogUpdate(bytes: $0).listings.first?.instrument.funding?.takerFee }
+      try await seller.settled(.limit(instrument, .sell, 10, 1, account: 2))
+      let order = try await buyer.settled(.limit(instrument, .buy, 10, 1)).dot
+      let streamed = try await record(1) { bytes -> FeeRate? in
+        guard case .entries(let entries) = try AccountUpdate(bytes: bytes) else { return nil }
+        return entries.flatMap(\.events).compactMap(\.trade).first?.feeRate
+      }
+      old.send(.query(request: 3, .inspect(HistoryQuestion.order(.dot(order)).bytes)))
+      let stored = try await record(3) { bytes -> FeeRate? in
+        if case .order(_, let trades) = try HistoryAnswer(bytes: bytes) { trades.first?.feeRate } else { nil }
+      }
+      #expect([listed, streamed, stored].allSatisfy { $0?.word == 20_000_000 })
+      #expect(try await buyer.listings().map(\.instrument.hasExactFees) == [true])
+    }
   }
 
   @Test func aClientMayNotTickOrSetAnotherAccountsTimer() async throws {

@@ -35,8 +35,10 @@ import Testing
       let other = try await cluster.connect(client.welcome.nodeName, account: 2)
       let resting = try await client.settled(.limit(instrument, .sell, 7, 10)).dot
       for _ in 1...3 { try await other.settled(.limit(instrument, .buy, 7, 1, account: 2)) }
-      // Each fill has paid 7, less a fee of 1.
-      try await client.done(.transfer(Transfer(.payment(to: AccountID(2)), 18, of: 1, id: "c")))
+      // Each fill has paid 7, less a fee of 0.07.
+      var proceeds = Transfer(.payment(to: AccountID(2)), 0, of: 1, id: "c")
+      proceeds.amount = try Amount(decimal: "20.79")
+      try await client.done(.transfer(proceeds))
       try await client.done(.instrument(Instrument(symbol: Symbol("B")!)))
 
       #expect(try await tape.next()?.trades.map(\.number) == [1, 2, 3])

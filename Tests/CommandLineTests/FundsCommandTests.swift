@@ -83,7 +83,10 @@ struct FundsCommandTests {
       // Neither a later rate nor a later instrument of the same symbol changes what the order shows.
       try await cluster.command("instrument set BTC-USD --status delisted")
       let coarse = try await cluster.command("instrument define BTC-USD --funded --lot 1 --taker-fee 0.001")
-      #expect(coarse.errors.contains("below 1000 BTC pays more"), "\(coarse)")
+      #expect(!coarse.errors.contains("rounded"), "\(coarse)")
+      let exact = try await cluster.command("instrument set BTC-USD --fees exact --json").json()
+      #expect(exact["fees"] as? String == "exact", "\(exact)")
+      #expect(try await cluster.command("status --json").json()["rounded_fees"] as? [String] == [])
       let shown = try await cluster.command("order show --client-id mine --account 8 --json").json()
       #expect(shown["fee"] as? String == "0.5" && shown["filled"] as? String == "0.50000000", "\(shown)")
 

@@ -83,6 +83,7 @@ enum GoldenFormat {
     if let fee = change.makerFee { out += " maker=\(fee)" }
     if let fee = change.takerFee { out += " taker=\(fee)" }
     if let minimum = change.minNotional { out += " minimum=\(minimum)" }
+    if change.makesFeesExact { out += " exact" }
     return out
   }
 

@@ -125,6 +125,7 @@ struct RandomPayloads {
     if generator.chance(1, of: 2) { change.makerFee = rate() }
     if generator.chance(1, of: 2) { change.takerFee = rate() }
     if generator.chance(1, of: 2) { change.minNotional = amount() }
+    change.makesFeesExact = generator.chance(1, of: 4)
     return change
   }
 

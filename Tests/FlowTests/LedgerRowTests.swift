@@ -51,6 +51,13 @@ struct LedgerRowTests {
     #expect(order.quoteValue == 1_250_000 && order.type == .market && order.side == .sell && order.quantityLots == 0)
   }
 
+  @Test func aRowTurnsOnExactFees() throws {
+    let start = "op,id,side,price,qty,fee_rounding\nU,,,,,"
+    let written = String(decoding: FlowFile.write(try read(start + "exact\n").operations), as: UTF8.self)
+    #expect(written.contains(",min_notional,fee_rounding\n") && written.hasSuffix(",exact\n"))
+    #expect(throws: FlowFileError.self) { try read(start + "up\n") }
+  }
+
   @Test func aFileIsWrittenAsItWasRead() throws {
     let content = try read(sample)
     #expect(String(decoding: FlowFile.write(content.operations, units: content.units), as: UTF8.self) == sample)

@@ -39,6 +39,20 @@ struct LedgerTests {
     }
   }
 
+  @Test func exactFeesReachTheCatalogAndTheCommission() throws {
+    var listing = try Self.funded()
+    let catalog = MarketCatalog()
+    catalog.take([listing])
+    listing.apply(try InstrumentChange(Self.parameters("fees=EXACT"), of: listing.dot))
+    catalog.take([listing])
+    let market = catalog.markets.all[0]
+    var trade = AccountOrder.limit("0-7", .buy, priceTicks: 1_000, lots: 1_001).trade(1, lots: 1_001, priceTicks: 1_000)
+    trade.feeRate = market.makerFee
+    #expect(trade.commission(market) == "0.00000001001")
+    #expect(market.description(showsPermissionSets: true).text.contains(#""baseCommissionPrecision":17"#))
+    #expect(throws: APIError.self) { try InstrumentChange(Self.parameters("fees=ROUNDED"), of: market.dot) }
+  }
+
   @Test func exchangeInfoHasTheTerms() throws {
     let text = Markets([try Self.funded("0-1", .cancelOnly)]).all[0].description(showsPermissionSets: true).text
     #expect(text.contains(#""status":"HALT""#) && text.contains(#""quoteOrderQtyMarketAllowed":true"#))

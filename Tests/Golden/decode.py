@@ -193,7 +193,7 @@ def read_change(reader: Reader, state: State, flags: int) -> str:
     for name, read in (("status", read_status), ("maker", read_rate), ("taker", read_rate), ("minimum", read_amount)):
         if is_present(reader):
             out += f" {name}={read(reader)}"
-    return out
+    return out + (" exact" if flags & 1 else "")
 
 
 def read_cancel_after(reader: Reader, state: State, flags: int) -> str:
@@ -338,7 +338,7 @@ def read_checkpoint(reader, state, flags):
 # Kind: reader, and the flags that it has.
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
-    6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 0),
+    6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 1),
     10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 0), 13: (read_remember_ids, 0),
     14: (read_account_change, 0),
 }

@@ -186,7 +186,7 @@ package struct LotTracker: Sendable {
     case .rejected(let by, _, let order):
       try expect(by == entry.dot && (order.isNone || order != entry.dot), "\(event) at \(entry)")
       if case .order = entry.command { try reject(by, event) }
-    case .instrumentDefined(let by), .done(let by): try expect(by == entry.dot, "\(event) at \(entry)")
+    case .instrumentDefined(let by, _), .done(let by): try expect(by == entry.dot, "\(event) at \(entry)")
     }
   }
 

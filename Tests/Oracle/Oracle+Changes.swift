@@ -135,6 +135,7 @@ extension Oracle {
     if !keepsPlace, let reason = refusal(of: order, replacing: self[place], place.book) {
       return reject(dot, reason, order.dot)
     }
+    if open < openBefore && isReducedTooFar(order, place.book) { return reject(dot, .belowMinimum, order.dot) }
     if order.postOnly && !keepsPlace && wouldTrade(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
     events.append(
       .amended(order: order.dot, by: dot, priceTicks: price, openLots: open, reducedLots: openBefore - open))

@@ -52,7 +52,9 @@ extension Oracle {
     if book.status != .trading || book.instrument.funding != nil { node.writer.write(book.status.rawValue) }
     if let funding = book.instrument.funding {
       for asset in [funding.base, funding.quote] { node.put(padded: asset.description) }
-      for fee in [funding.makerFee, funding.takerFee] { node.writer.writeFixed(fee.billionths) }
+      for fee in [funding.makerFee, funding.takerFee] {
+        node.writer.writeFixed(fee.billionths + (funding.hasExactFees ? 1 << 30 : 0))
+      }
       node.writer.writeFixed(funding.minNotional.units)
     }
     return node.hash

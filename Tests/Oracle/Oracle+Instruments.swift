@@ -19,16 +19,20 @@ extension Oracle {
       if vaults.count + new.count > Self.assetsMax { return reject(dot, .tooManyAssets) }
       vaults += new.map { Vault(asset: $0) }
     }
+    var instrument = instrument
+    instrument.funding?.hasExactFees = hasShares
     books.append(Book(dot: dot, instrument: instrument))
-    events.append(.instrumentDefined(entry: dot))
+    events.append(.instrumentDefined(entry: dot, hasExactFees: hasShares && instrument.funding != nil))
   }
 
   mutating func apply(_ change: InstrumentChange, _ dot: Dot) {
     guard let book = book(change.instrument) else { return reject(dot, .unknownInstrument) }
     if books[book].status == .delisted { return reject(dot, .notTrading) }
     if var funding = books[book].instrument.funding {
+      let wereExact = funding.hasExactFees
       funding.makerFee = change.makerFee ?? funding.makerFee
       funding.takerFee = change.takerFee ?? funding.takerFee
+      funding.hasExactFees = wereExact || change.makesFeesExact
       funding.minNotional = change.minNotional ?? funding.minNotional
       if Wide(funding.minNotional) > Self.amountMax { return reject(dot, .invalidAmount) }
       books[book].instrument.funding = funding

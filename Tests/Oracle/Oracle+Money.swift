@@ -122,6 +122,14 @@ extension Oracle {
     return instrument.lock(order) > free(order.account, asset) + instrument.lock(old) ? .insufficientFunds : nil
   }
 
+  /// Whether the minimum forbids reducing an order to this. Its filled lots count, and a stop has its stop price.
+  func isReducedTooFar(_ order: RestingOrder, _ book: Int) -> Bool {
+    let instrument = books[book].instrument
+    guard hasShares, let funding = instrument.funding else { return false }
+    let price = order.type == .stop ? order.stopPriceTicks : order.priceTicks
+    return instrument.worth(price, order.openLots + order.filledLots) < Wide(funding.minNotional)
+  }
+
   /// The quantity of a market order that names a value in ticks × lots.
   /// - Returns: 0 if nobody is there to trade with; nil if the value does not reach one lot.
   func quantity(of order: Order, _ book: Int) -> Int64? {
@@ -161,8 +169,9 @@ extension Oracle {
     if fill.takerSide == .sell { swap(&buyer, &seller) }
     func pay(_ steps: Wide, of step: UInt128, _ asset: Asset, from: AccountID, to: (account: AccountID, fee: FeeRate)) {
       move(steps.times(step), asset, from: from, to: to.account)
-      let (whole, rest) = steps.times(to.fee.billionths).divided(by: 1_000_000_000)
-      move((whole + Wide(rest == 0 ? 0 : 1)).times(step), asset, from: to.account, to: AccountID(0))
+      let (count, grain) = funding.hasExactFees ? (steps.times(step), 1) : (steps, step)
+      let (whole, rest) = count.times(to.fee.billionths).divided(by: 1_000_000_000)
+      move((whole + Wide(rest == 0 ? 0 : 1)).times(grain), asset, from: to.account, to: AccountID(0))
     }
     let lots = Wide(fill.quantityLots)
     pay(lots, of: instrument.size(1).narrow, funding.base, from: seller.account, to: buyer)

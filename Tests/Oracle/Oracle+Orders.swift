@@ -182,7 +182,7 @@ extension Oracle {
     while taker.openLots > 0, var maker = books[book].resting[side].first {
       if !Self.isWithinLimit(taker, maker.priceTicks) { return false }
       let isSelfTrade = taker.selfTradePrevention != .none && maker.account == taker.account
-      let isEnded = isSelfTrade ? prevent(&taker, &maker) : trade(&taker, &maker, book, depth: depth)
+      let isEnded = isSelfTrade ? prevent(&taker, &maker, book) : trade(&taker, &maker, book, depth: depth)
       if maker.openLots == 0 {
         books[book].resting[side].removeFirst()
       } else if maker.visibleLots == 0 {
@@ -235,7 +235,7 @@ extension Oracle {
 
   /// Both belong to one account, and the incoming order says what then.
   /// - Returns: true if the incoming order ends; a maker that ends has nothing open afterwards.
-  private mutating func prevent(_ taker: inout RestingOrder, _ maker: inout RestingOrder) -> Bool {
+  private mutating func prevent(_ taker: inout RestingOrder, _ maker: inout RestingOrder, _ book: Int) -> Bool {
     tally.selfTrades[taker.selfTradePrevention, default: 0] += 1
     switch taker.selfTradePrevention {
     case .none, .cancelNewest: return true
@@ -250,8 +250,11 @@ extension Oracle {
       taker.openLots -= lots
       events.append(.reduced(order: maker.dot, lots: lots, openLots: maker.openLots))
       events.append(.reduced(order: taker.dot, lots: lots, openLots: taker.openLots))
-      if maker.openLots == 0 { events.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: 0)) }
-      return taker.openLots == 0
+      if maker.openLots == 0 || isReducedTooFar(maker, book) {
+        events.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: maker.openLots))
+        maker.openLots = 0
+      }
+      return taker.openLots == 0 || taker.priceTicks != 0 && isReducedTooFar(taker, book)
     }
   }
 }

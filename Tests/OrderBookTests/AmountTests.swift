@@ -65,12 +65,11 @@ import Testing
   @Test func aFeeIsTheLeastWholeNumberOfStepsThatCoversItsShare() throws {
     var generator = SeededGenerator(seed: 2)
     for _ in 0..<2_000 {
-      let steps = (UInt128(generator.next()) << 64 | UInt128(generator.next())) >> generator.pick(32...127)
+      let steps = (UInt128(generator.next()) << 64 | UInt128(generator.next())) >> generator.pick(0...127)
       let billionths = [0, 1, 1_000_000_000, UInt32(generator.below(1_000_000_000))][generator.pick(0...3)]
       let fee = try #require(FeeRate(billionths: billionths)).fee(on: steps)
-      let share = steps * UInt128(billionths)
-      #expect(
-        fee <= steps && (share..<share + 1_000_000_000).contains(fee * 1_000_000_000), "\(billionths) of \(steps)")
+      let (whole, rest) = UInt128(1_000_000_000).dividingFullWidth(steps.multipliedFullWidth(by: UInt128(billionths)))
+      #expect(fee <= steps && fee == whole + min(rest, 1), "\(billionths) of \(steps)")
     }
   }
 

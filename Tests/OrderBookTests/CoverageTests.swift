@@ -30,6 +30,7 @@ import Testing
     "funded fill", "fill with a fee", "quote order on an empty side", "quote order that the book does not use up",
     "stop that runs out of money", "fill-or-kill without the money", "buy starved by a triggered stop",
     "void order after a cancel-after", "deadline passed by an ignored entry", "symbol defined again",
+    "exact fee", "rounded fee", "defined with exact fees", "fees made exact", "reduced below the minimum",
   ]
   /// No flow is long enough for the last four: `LedgerLimitTests` reach them.
   private static let unreached: [RejectCause] = [
@@ -151,13 +152,21 @@ import Testing
         counts.see("funded fill")
       }
       if fill.fees != .none { counts.see("fill with a fee") }
+      if fill.fees.taker != .zero { counts.see(fill.fees.taker.isExact ? "exact fee" : "rounded fee") }
+    case (.done, .change(let change)) where change.makesFeesExact:
+      if before.books.contains(where: { $0.dot == change.instrument && !$0.instrument.hasExactFees }) {
+        counts.see("fees made exact")
+      }
+    case (.rejected(_, .belowMinimum, _), .amend(let amend)) where amend.priceTicks == nil && !amend.forfeitsPriority:
+      counts.see("reduced below the minimum")
     case (.sized(_, 0), _): counts.see("quote order on an empty side")
     case (.cancelled(entry.dot, .market, 1...), .order(let order)) where order.quoteValue != 0:
       counts.see("quote order that the book does not use up")
     case (.cancelled(entry.dot, .insufficientFunds, _), .order(let order)) where order.timeInForce == .fillOrKill:
       counts.see("fill-or-kill without the money")
     case (.cancelled(_, .cancelAfter, _), nil): counts.see("deadline passed by an ignored entry")
-    case (.instrumentDefined, .instrument(let instrument)):
+    case (.instrumentDefined(_, let hasExactFees), .instrument(let instrument)):
+      if hasExactFees { counts.see("defined with exact fees") }
       if before.books.contains(where: { $0.instrument.symbol == instrument.symbol }) {
         counts.see("symbol defined again")
       }

@@ -19,11 +19,11 @@ import Testing
 /// alice amend 1-2 [price=101] [total=9] [open=3] [requeue]
 /// alice cancel-all [of=1-1]
 /// define BTC-USD funded [maker=0.001] [taker=0.002] [min=5] [tick=0.01] [lot=0.001]
-/// set [of=1-1] [trading] [cancel-only] [delisted] [maker=…] [taker=…] [min=…]
+/// set [of=1-1] [trading] [cancel-only] [delisted] [maker=…] [taker=…] [min=…] [exact]
 /// alice deposit 100 USD id=1   alice withdraw 5 USD id=2      alice pay 5 USD to=bob id=3
 /// alice buy 0 market value=500                                a quote value, in ticks × lots
 /// alice buy 5 @ 100 void=2-1 taken=3s                         comes again: its first dot, and how long ago
-/// alice cancel-after 30s       tick
+/// alice cancel-after 30s       tick                           adopt-rules
 /// nothing                      an entry that the book ignores
 /// wait 601s                    or in milliseconds: 500ms
 /// book                         levels with their orders, icebergs as visible+hidden; then what waits
@@ -75,6 +75,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private mutating func command(_ words: [Substring], _ dot: Dot) -> EngineCommand? {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
+    if words[0] == "adopt-rules" { return .adoptRules }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
     if words[0] == "define" {
       if instrument.isNone { instrument = dot }
@@ -144,10 +145,12 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     let statuses: [(Substring, TradingStatus)] = [
       ("trading", .trading), ("cancel-only", .cancelOnly), ("delisted", .delisted),
     ]
-    return InstrumentChange(
+    var change = InstrumentChange(
       instrument: options.dot("of") ?? instrument, status: statuses.first { options.has($0.0) }?.1,
       makerFee: options.text("maker").map { Self.rate($0) }, takerFee: options.text("taker").map { Self.rate($0) },
       minNotional: options.text("min").map { Self.amount($0) })
+    change.makesFeesExact = options.has("exact")
+    return change
   }
 
   private func order(_ account: AccountID, _ words: [Substring], _ options: Options) -> Order {
@@ -248,7 +251,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
       "amended \(order) by \(by): \(open) @ \(price), reduced by \(reduced)"
     case .rejected(let entry, let reason, let order):
       "rejected \(entry): \(reason)" + (order.isNone ? "" : " (\(order))")
-    case .instrumentDefined(let entry): "defined \(entry)"
+    case .instrumentDefined(let entry, _): "defined \(entry)"
     case .sized(let order, let lots): "sized \(order) to \(lots)"
     case .done(let entry): "done \(entry)"
     }

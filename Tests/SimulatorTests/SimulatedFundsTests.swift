@@ -46,7 +46,7 @@ import Testing
   @Test(arguments: [
     (Defect.overdraws, "its open orders need"), (.mintsFees, "deposits less withdrawals"),
     (.repeatsTransfers, "is decided again"), (.freesTriggeredStops, "its open orders need"),
-    (.outlivesCancelAfter, "after its account's cancel-after"),
+    (.outlivesCancelAfter, "after its account's cancel-after"), (.roundsExactFees, "differ from their rates"),
   ])
   func aDefectIsSeen(_ defect: Defect, words: String) throws {
     let (seed, seen) = try #require(firstViolation(.membership, defect, FundsChecker()))

@@ -106,6 +106,39 @@ import Testing
       ])
   }
 
+  @Test func eachFillKeepsTheRoundingOfItsTime() throws {
+    var market = Market()
+    let funding = try Funding(base: Asset("BTC")!, quote: Asset("USD")!, takerFee: FeeRate(decimal: "0.002"))
+    func definition(_ symbol: String) -> EngineCommand {
+      .instrument(Instrument(symbol: Symbol(symbol)!, tick: .one, lot: .one, funding: funding))
+    }
+    let old = market.apply(definition("OLD"))
+    market.apply(definition("KEPT"))
+    market.apply(.adoptRules)
+    let new = market.apply(definition("NEW"))
+    try market.transfer(.deposit, "100", "USD", 7, id: "d1")
+    try market.transfer(.deposit, "100", "BTC", 8, id: "d2")
+    var change = InstrumentChange(instrument: old)
+    change.makesFeesExact = true
+    for (round, dot) in [old, new, old].enumerated() {
+      if round == 2 { market.apply(.change(change)) }
+      for (account, side) in [(AccountID(8), Side.sell), (AccountID(7), .buy)] {
+        market.apply(.order(Order(instrument: dot, account: account, side: side, priceTicks: 5, quantityLots: 3)))
+      }
+    }
+    let store = try TemporaryDirectory().open()
+    try store.writeAudit(market.whole)
+    let balances = market.engine.allBalances
+    #expect(try Set(store.balances()) == Set(balances))
+    #expect(try lines(store, "taker_fee", "fills_readable") == ["1", "0.006", "0.006"])
+    #expect(try store.fills("ORDER BY number", []).map(\.fees.taker.isExact) == [false, true, true])
+    #expect(
+      try lines(store, "symbol maker_fee taker_fee fees", "instruments_readable") == [
+        "OLD 0 0.002 exact", "KEPT 0 0.002 rounded", "NEW 0 0.002 exact",
+      ])
+    #expect(try lines(store, "symbol fees", "instrument_changes_readable") == ["OLD exact"])
+  }
+
   @Test func everyReadHasTheFeesAndTheQuoteValue() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()

@@ -9,7 +9,6 @@ struct DemoMarket: Sendable {
   static let takerFee = FeeRate(billionths: 2_000_000)!
   static let minNotional = Amount(whole: 5)
 
-  // A buyer's fee is rounded up to a lot, so a lot is worth less than a cent.
   static let all = [
     DemoMarket("BTC", lotDecimals: 8, price: 60_000, allowance: 2),
     DemoMarket("ETH", lotDecimals: 6, price: 3_000, allowance: 30),

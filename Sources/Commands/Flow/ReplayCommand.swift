@@ -28,7 +28,7 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
         D  deposit an 'amount' of an 'asset' to the 'account'; W withdraws it,
            and Y pays it to 'to_account'. The id may be a word
         U  update the instrument: 'status' (trading, cancel_only, delisted),
-           'maker_fee', 'taker_fee' or 'min_notional'
+           'maker_fee', 'taker_fee', 'min_notional' or 'fee_rounding'
       Side is B or S. Prices and quantities are integers, in ticks and lots, from 1 to 2^62. With --tick and --lot \
       they are decimals; a first row T says the same in the file: T,,,0.01,0.00000001. Output files always use ticks \
       and lots. A cancel or replace of an order that is not open is rejected and counted. The whole file is checked \

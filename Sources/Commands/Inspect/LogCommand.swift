@@ -323,6 +323,7 @@ private struct LogPrinter {
     return [
       "symbol": text.symbol(change.instrument), "status": status, "maker_fee": change.makerFee?.description,
       "taker_fee": change.takerFee?.description, "min_notional": change.minNotional?.description,
+      "fees": change.makesFeesExact ? "exact" : nil,
     ]
   }
 

@@ -11,8 +11,8 @@ struct InstrumentCommand: AsyncParsableCommand {
       commandName: "define", abstract: "Define an instrument; the first definition of a symbol wins.",
       discussion: """
         The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees \
-        and its minimum are 0 unless you give them. A fee is taken from what an order receives, and is rounded up for \
-        each fill: a buyer's to a lot, a seller's to tick × lot.
+        and its minimum are 0 unless you give them. A fee is taken from what an order receives: the rate times that \
+        amount, to 18 decimals.
 
         Examples:
           rialto instrument define ETH-USD --tick 0.01 --lot 0.0001
@@ -64,7 +64,7 @@ struct InstrumentCommand: AsyncParsableCommand {
         if funded { Output.note("`rialto instrument set` changes fees and minimum, or delists it to free its symbol") }
         throw ExitCode.notGood
       }
-      if let warning = wanted.coarseLotWarning { Output.note(warning) }
+      if let warning = listing.instrument.roundedFeesWarning { Output.note(warning) }
     }
   }
 
@@ -76,20 +76,25 @@ struct InstrumentCommand: AsyncParsableCommand {
         it cancels all orders and frees the symbol. New fees apply to all later fills, of open orders too. The \
         command waits until the change is final.
 
+        An instrument that was defined before all nodes had exact fees rounds each fee up: a buyer's to a lot, a \
+        seller's to tick × lot. --fees exact ends that, and cannot be undone.
+
         Examples:
           rialto instrument set BTC-USD --status cancel-only
           rialto instrument set BTC-USD --taker-fee 0.0015 --min-notional 10
+          rialto instrument set BTC-USD --fees exact
 
         Exit codes: 0 changed; 1 rejected, refused, or the outcome is not known; 2 error.
         """)
     @Argument(help: "The instrument.") var symbol: String
     @Option(help: "The new status.") var status: TradingStatus?
+    @Option(help: "Round fees only to 18 decimals from now on.") var fees: FeeRounding?
     @OptionGroup var terms: TermsOptions
     @OptionGroup var final: FinalOptions<AllAccounts>
 
     func validate() throws {
-      guard status != nil || !terms.isEmpty else {
-        throw ValidationError("Give a new --status, --maker-fee, --taker-fee or --min-notional.")
+      guard status != nil || fees != nil || !terms.isEmpty else {
+        throw ValidationError("Give a new --status, --maker-fee, --taker-fee, --fees or --min-notional.")
       }
       // The admin's own account, or the venue's, may only say who acts.
       if let account = final.nodes.givenAccount, ![.fees, NodeConnector.ownAccount].contains(AccountID(account)) {
@@ -102,7 +107,7 @@ struct InstrumentCommand: AsyncParsableCommand {
       var change = try terms.parsed()
       let client = try await final.nodes.connectToAny()
       var listing = try await Instruments.listing(symbol, at: client)
-      (change.instrument, change.tradingStatus) = (listing.dot, status)
+      (change.instrument, change.tradingStatus, change.makesFeesExact) = (listing.dot, status, fees == .exact)
       let outcome: FinalOutcome
       do throws(ClientError) {
         outcome = try await client.execute(.change(change), timeoutMilliseconds: final.timeout.milliseconds)
@@ -119,7 +124,7 @@ struct InstrumentCommand: AsyncParsableCommand {
         Output.errorLine(reason.explanation(account: client.account) ?? CommandError("rejected: \(reason)"))
         throw ExitCode.notGood
       }
-      if change.makerFee ?? change.takerFee != nil, let warning = listing.instrument.coarseLotWarning {
+      if change.makerFee ?? change.takerFee != nil, let warning = listing.instrument.roundedFeesWarning {
         Output.note(warning)
       }
     }

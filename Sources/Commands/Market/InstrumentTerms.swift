@@ -7,6 +7,11 @@ extension TradingStatus: WordArgument {
   package var word: String { EntryText.word(self) }
 }
 
+/// The rounding that an admin can choose.
+enum FeeRounding: String, CaseIterable, ExpressibleByArgument {
+  case exact
+}
+
 /// The terms of a funded instrument that can change.
 struct TermsOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Fee of a resting order: 0.001 is 0.1 % of what it receives.", valueName: "rate"))
@@ -43,17 +48,20 @@ extension Funding {
 }
 
 extension Instrument {
-  /// A lot is coarse if its rounding raises the fee of fills up to this size or more: 0.01 of the base asset.
-  private static let coarseFillUnits: UInt128 = 10_000_000_000_000_000
+  /// Whether it takes a fee that depends on the sizes of the fills.
+  var roundsFees: Bool { funding.map { !$0.hasExactFees && max($0.makerFee, $0.takerFee) > .zero } ?? false }
 
-  /// Nil unless buyers of usual quantities pay much more than the rate, since their fee is rounded up to a lot.
-  var coarseLotWarning: String? {
-    guard let funding, let rate = [funding.makerFee, funding.takerFee].filter({ $0 > .zero }).min() else { return nil }
-    let lots = UInt128(FeeRate.billionthsMax / rate.billionths)
-    guard lots > 1, Amount(lots: lots, of: lot)?.units ?? .max >= Self.coarseFillUnits else { return nil }
-    return "warning: a buyer's fee is rounded up to a whole lot, \(lot.decimal(Int64(1))) \(funding.base). So a fill "
-      + "below \(Amount(lots: lots, of: lot) ?? .max) \(funding.base) pays more than the rate of \(rate), and a "
-      + "fill of one lot pays all of it. For a finer --lot, delist \(symbol) and define it again."
+  var roundedFeesWarning: String? {
+    guard roundsFees, let funding else { return nil }
+    return "warning: a buyer's fee is rounded up to a whole lot, \(lot.decimal(Int64(1))) \(funding.base), so small "
+      + "fills pay more than the rate. Once all nodes are upgraded, run `rialto instrument set \(symbol) --fees exact`."
+  }
+}
+
+extension RialtoClient {
+  func symbolsWithRoundedFees() async throws -> [String] {
+    try await listings(level: .tentative).filter { $0.status != .delisted && $0.instrument.roundsFees }
+      .map(\.instrument.symbol.description)
   }
 }
 
@@ -66,17 +74,19 @@ extension Listing {
     ]
     if status != .trading || instrument.funding != nil { parts.append(tradingStatus.word) }
     if let funding = instrument.funding { parts += ["funded: \(funding.base) for \(funding.quote)"] + funding.terms }
+    if instrument.roundsFees { parts.append("fees rounded up") }
     return parts.joined(separator: "  ")
   }
 
   var json: JSONLine {
     let funding = instrument.funding
+    let rounding: String? = funding.map { $0.hasExactFees ? "exact" : "rounded" }
     return JSONLine([
       "symbol": instrument.symbol.description, "tick": instrument.tick.decimal(Int64(1)),
       "lot": instrument.lot.decimal(Int64(1)), "dot": dot.description, "status": tradingStatus.word,
       "funded": funding != nil, "base": funding?.base.description, "quote": funding?.quote.description,
       "maker_fee": funding?.makerFee.description, "taker_fee": funding?.takerFee.description,
-      "min_notional": funding?.minNotional.description,
+      "min_notional": funding?.minNotional.description, "fees": rounding,
     ])
   }
 }

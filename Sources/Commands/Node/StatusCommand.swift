@@ -46,6 +46,7 @@ struct StatusCommand: AsyncParsableCommand {
         "agreement": survey.agreement.holds, "missing_nodes": survey.missing.map(\.json), "good": survey.isGood,
         "members": survey.writers?.members, "writers": survey.writers?.writers, "holding_up": survey.writers?.holdingUp,
         "checkpoint": survey.agreement.checkpoint, "compared": survey.agreement.compared, "judgement": survey.judgement,
+        "rounded_fees": survey.roundedFees,
       ])
     } else {
       let http = (running ?? []).compactMap { node in node.http.map { "\(node.name) http://\($0)" } }
@@ -59,8 +60,11 @@ struct StatusCommand: AsyncParsableCommand {
     var answers = try await nodes.ask(isWhole: cluster) { client, _ in (client, try await client.status()) }
     let agreement = try await nodes.judge(answers, answers.rows, isWhole: cluster)
     if cluster { answers.nodes += try await nodes.diskOutages(missedIn: answers) }
+    var survey = Survey(answers, agreement, isCluster: cluster, ended: ended)
+    let ready = zip(answers.rows, answers.nodes).first { $1.status.ready && $1.status.rules ?? 1 >= 4 }
+    survey.roundedFees = try? await ready?.0.symbolsWithRoundedFees()
     for client in answers.rows { await client.close() }
-    return Survey(answers, agreement, isCluster: cluster, ended: ended)
+    return survey
   }
 
   /// At most 100 columns, whatever nodes of short names and addresses have to say.
@@ -101,6 +105,8 @@ private struct Survey {
   let writers: WriterSummary?
   /// Whether the whole cluster was asked.
   let isCluster: Bool
+  /// The instruments that should get exact fees; nil if no node can tell, or the cluster has older rules.
+  var roundedFees: [String]?
 
   init(_ answers: NodeAnswers<RialtoClient>, _ agreement: Agreement, isCluster: Bool, ended: [String]) {
     self.answers = answers
@@ -139,7 +145,15 @@ private struct Survey {
       return faults + exposure + survivors.prefix(1).map { "\($0.name): \($0.notReadyReason ?? "")" }
     }
     return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
-      + restoreAdvice + found.compactMap(\.status.historyRemark) + shortMemory
+      + restoreAdvice + found.compactMap(\.status.historyRemark) + shortMemory + feeAdvice
+  }
+
+  private var feeAdvice: [String] {
+    guard let symbols = roundedFees, let first = symbols.first else { return [] }
+    return [
+      "fees are rounded up for each fill in \(symbols.joined(separator: ", ")), so small fills pay more than the rate: "
+        + "run `rialto instrument set \(first) --fees exact`" + (symbols.count > 1 ? ", and likewise for the rest" : "")
+    ]
   }
 
   /// All nodes remember the same ids, so one line says it.

@@ -12,7 +12,7 @@ extension RejectCause {
     case .belowMinimum:
       CommandError(
         "the order is worth less than the instrument's minimum, or than one lot",
-        advice: "Order more; `rialto instrument list` shows the minimum.")
+        advice: "Order more, or cancel instead of reducing; `rialto instrument list` shows the minimum.")
     case .notTrading:
       CommandError(
         "the instrument is cancel-only or delisted", advice: "See its status with `rialto instrument list --all`.")

@@ -200,7 +200,7 @@ package struct PresentState: Sendable {
   ) {
     switch event {
     case .filled(let fill): take(fill, event, cause, &news)
-    case .instrumentDefined(let dot):
+    case .instrumentDefined(let dot, _):
       guard case .command(.instrument(let instrument)) = item.pointee.entry.payload else { return }
       define(dot, instrument.symbol, isFunded: instrument.funding != nil)
       news.changesListings = true

@@ -21,7 +21,7 @@
     // Void orders
     case forgottenCancel, laterCancelAll, voidOutcome
     // Money
-    case funds, fee, transferID, triggeredLock, deadline
+    case funds, fee, feeRate, transferID, triggeredLock, deadline
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

@@ -126,7 +126,7 @@ enum Operation: Int, CaseIterable, Sendable {
         "POST /rialto/v1/instruments", "rialto.instrument.define", .admin,
         Route.terms + ["tick", "lot", "funded", "base", "quote"])
     case .changeInstrument:
-      Route("PUT /rialto/v1/instruments", "rialto.instrument.set", .admin, Route.terms + ["status"])
+      Route("PUT /rialto/v1/instruments", "rialto.instrument.set", .admin, Route.terms + ["status", "fees"])
     case .cancelAfter: Route("POST /rialto/v1/cancelAfter", "rialto.cancelAfter", .trade, ["timeout"])
     }
   }

@@ -2,6 +2,14 @@ import RialtoClient
 
 /// Fee rates as the API shows them. Rialto has only standard commissions, the same for every account.
 extension Market {
+  /// The most decimals of a fee on an amount with so many.
+  func commissionDecimals(_ decimals: Int) -> Int {
+    instrument.hasExactFees ? max(decimals, min(decimals + FeeRate.decimals, Amount.decimals)) : decimals
+  }
+
+  /// Nil if it is not funded.
+  var feeRounding: String? { instrument.funding.map { $0.hasExactFees ? "EXACT" : "ROUNDED" } }
+
   /// The answer of `account/commission`.
   var commissions: JSON {
     JSON.object { json in
@@ -40,8 +48,9 @@ extension Markets {
 extension AccountTrade {
   /// The fee that the ledger took from what the account received.
   func commission(_ market: Market) -> String {
-    let steps = feeRate.steps(for: side, priceTicks: priceTicks, quantityLots: quantityLots)
-    return paysInBase(market) ? market.quantity(steps) : market.money(steps)
+    let fee = feeRate.commission(for: side, priceTicks: priceTicks, quantityLots: quantityLots, in: market.instrument)
+    guard let amount = fee?.amount else { return market.money(0) }
+    return Decimal.padded(amount.description, to: paysInBase(market) ? market.quantityDecimals : market.moneyDecimals)
   }
 
   func commissionAsset(_ market: Market) -> String { paysInBase(market) ? market.base : market.quote }

@@ -73,8 +73,10 @@ extension InstrumentChange {
       instrument: instrument, status: parameters.word("status", statuses, else: badStatus),
       makerFee: parameters.feeRate("makerFee"), takerFee: parameters.feeRate("takerFee"),
       minNotional: parameters.minNotional())
+    let badFees = APIError.invalid("fees", because: "Send EXACT. Exact fees cannot be turned off.")
+    makesFeesExact = try parameters.word("fees", ["EXACT": true], else: badFees) ?? false
     guard self != InstrumentChange(instrument: instrument) else {
-      throw APIError(400, -1102, "Send at least one of 'status', 'makerFee', 'takerFee' and 'minNotional'.")
+      throw APIError(400, -1102, "Send at least one of 'status', 'makerFee', 'takerFee', 'fees' and 'minNotional'.")
     }
   }
 }
@@ -111,6 +113,7 @@ extension Market {
       json["makerFee"] = makerFee.description
       json["takerFee"] = takerFee.description
       json["minNotional"] = minNotional.description
+      json["fees"] = feeRounding
     }
   }
 }

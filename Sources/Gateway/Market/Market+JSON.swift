@@ -12,8 +12,8 @@ extension Market {
       json["quoteAsset"] = quote
       json["quotePrecision"] = moneyDecimals
       json["quoteAssetPrecision"] = moneyDecimals
-      json["baseCommissionPrecision"] = quantityDecimals
-      json["quoteCommissionPrecision"] = moneyDecimals
+      json["baseCommissionPrecision"] = commissionDecimals(quantityDecimals)
+      json["quoteCommissionPrecision"] = commissionDecimals(moneyDecimals)
       json.literal("orderTypes", #"["LIMIT","LIMIT_MAKER","MARKET","STOP_LOSS","STOP_LOSS_LIMIT"]"#)
       json["icebergAllowed"] = true
       json["ocoAllowed"] = false

@@ -130,7 +130,7 @@ public struct EntryText: Sendable {
     let text = "\(instrument.symbol), tick \(tick), lot \(lot)"
     guard let funding = instrument.funding else { return text }
     return text + ", funded \(funding.base) for \(funding.quote), maker fee \(funding.makerFee), "
-      + "taker fee \(funding.takerFee), minimum \(funding.minNotional)"
+      + "taker fee \(funding.takerFee), minimum \(funding.minNotional)" + (funding.hasExactFees ? ", exact fees" : "")
   }
 
   public func describe(_ transfer: Transfer) -> String { "\(transfer.text), id \(transfer.id)" }
@@ -141,7 +141,7 @@ public struct EntryText: Sendable {
     let parts: [String?] = [
       change.tradingStatus.map(Self.word), change.makerFee.map { "maker fee \($0)" },
       change.takerFee.map { "taker fee \($0)" },
-      change.minNotional.map { "minimum \($0)" },
+      change.minNotional.map { "minimum \($0)" }, change.makesFeesExact ? "exact fees" : nil,
     ]
     let named = parts.compactMap { $0 }
     return "change \(symbol(change.instrument)): " + (named.isEmpty ? "nothing" : named.joined(separator: ", "))

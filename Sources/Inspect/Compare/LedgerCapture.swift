@@ -116,6 +116,13 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
 
   init(key: UInt64, item: LedgerItem) { (self.key, self.item) = (key, item) }
 
+  public static func == (left: KeyedItem, right: KeyedItem) -> Bool {
+    if case .listing(let one) = left.item, case .listing(let other) = right.item, !one.isIdentical(to: other) {
+      return false
+    }
+    return left.key == right.key && left.item == right.item
+  }
+
   public func write(to writer: inout ByteWriter) {
     switch item {
     case .listing(let listing): writer.writeKind(0, listing)

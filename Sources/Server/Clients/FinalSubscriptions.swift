@@ -186,7 +186,7 @@ final class FinalSubscriptions {
   func look(at book: borrowing MatchingEngine, stamp: Stamp) {
     for subscription in exchange(&stale, with: [:]).values {
       let funds = subscription.funds?.look(at: book, stamp: stamp)
-      let catalog = subscription.catalog?.look(at: book)
+      let catalog = subscription.catalog?.look(at: book).map { $0.withRates(for: subscription.call.session.features) }
       for update in funds ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
       for update in catalog ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
     }

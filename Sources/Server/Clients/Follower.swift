@@ -64,7 +64,8 @@ final class Follower {
       } else {
         parts += 1
       }
-      queue(session.features.contains(.money) ? update : update.withoutMoney, weight: weight, for: subscription)
+      let known = session.features.contains(.money) ? update.withRates(for: session.features) : update.withoutMoney
+      queue(known, weight: weight, for: subscription)
     }
     openingParts = max(openingParts, parts)
     guard subscription.isResumable else { return }

@@ -38,7 +38,7 @@ struct CatalogFeed {
   /// Whether a final entry may have changed the catalog since the last look.
   var isStale = true
   /// Nil before the first look.
-  private var sentListings: Set<Listing>?
+  private var sentListings: [Dot: Listing]?
   private var sentAssets: Set<Asset> = []
 
   mutating func take(_ records: [TransferRecord]) {
@@ -47,8 +47,9 @@ struct CatalogFeed {
 
   mutating func look(at book: borrowing MatchingEngine) -> [CatalogUpdate] {
     let (listings, assets) = (book.listings, book.assets)
-    defer { (sentListings, sentAssets, isStale) = (Set(listings), Set(assets), false) }
-    let changed = listings.filter { sentListings?.contains($0) != true }
+    let byDot = Dictionary(listings.map { ($0.dot, $0) }) { first, _ in first }
+    defer { (sentListings, sentAssets, isStale) = (byDot, Set(assets), false) }
+    let changed = listings.filter { sentListings?[$0.dot]?.isIdentical(to: $0) != true }
     let added = assets.filter { !sentAssets.contains($0) }
     guard sentListings == nil || !changed.isEmpty || !added.isEmpty else { return [] }
     return parts(changed, added, rowsMax: MoneyAnswer.rowsMax, CatalogUpdate.init(listings:assets:isTruncated:))

@@ -99,7 +99,7 @@ extension ClientCall {
   /// Answers a read of orders or trades in the form that the client knows.
   /// - Precondition: a `record` holds a `HistoryAnswer`.
   func answer(history answer: QueryAnswer) {
-    guard !session.features.contains(.money) else { return self.answer(answer) }
+    guard !session.features.contains(.money) else { return self.answer(answer.withRates(for: session.features)) }
     switch answer {
     case .order(let detail): self.answer(.order(detail.withoutMoney))
     case .orders(let page, let isTruncated): self.answer(.orders(page.map(\.withoutMoney), isTruncated: isTruncated))

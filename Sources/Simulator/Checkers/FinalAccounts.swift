@@ -22,6 +22,7 @@ struct FinalAccounts {
     var lotUnits: Int128
     /// Of one tick times one lot.
     var valueUnits: Int128
+    var hasExactFees: Bool
   }
 
   private struct OpenOrder {
@@ -43,6 +44,7 @@ struct FinalAccounts {
   private var openCountByAccount: [AccountID: Int] = [:]
   /// The holdings that have changed since the last look for an overdraft.
   private var touched: [Int] = []
+  private var definesExactFees = false
 
   var isEmpty: Bool { holdings.isEmpty }
 
@@ -83,8 +85,11 @@ struct FinalAccounts {
       let (tick, lot) = (instrument.tick, instrument.lot)
       termsByInstrument[item.dot] = Terms(
         funding: funding, lotUnits: Self.units(Int128(lot.mantissa), scale: Int(lot.scale)),
-        valueUnits: Self.units(Int128(tick.mantissa) * Int128(lot.mantissa), scale: Int(tick.scale + lot.scale)))
+        valueUnits: Self.units(Int128(tick.mantissa) * Int128(lot.mantissa), scale: Int(tick.scale + lot.scale)),
+        hasExactFees: definesExactFees)
+    case .adoptRules?: definesExactFees = true
     case .change(let change)?:
+      if change.makesFeesExact { termsByInstrument[change.instrument]?.hasExactFees = true }
       if let fee = change.makerFee { termsByInstrument[change.instrument]?.funding.makerFee = fee }
       if let fee = change.takerFee { termsByInstrument[change.instrument]?.funding.takerFee = fee }
     case .transfer(let transfer)?:
@@ -105,15 +110,17 @@ struct FinalAccounts {
     set(fill.maker, lots: fill.makerOpenLots)
     set(fill.taker, lots: fill.takerOpenLots)
     guard let terms = termsByInstrument[fill.instrument] else { return nil }
-    let rates = FillFees(maker: terms.funding.makerFee, taker: terms.funding.takerFee)
-    guard fill.fees == rates else { return "\(fill) has other rates than those in force, \(rates)" }
+    let rates = FillFees(
+      maker: terms.funding.makerFee.exact(terms.hasExactFees), taker: terms.funding.takerFee.exact(terms.hasExactFees))
+    guard fill.fees == rates else { return "\(fill) has other rates or rounding than those in force, \(rates)" }
     for (order, other, rate) in [(maker, taker, rates.maker), (taker, maker, rates.taker)] {
       let isBuy = order.side == .buy
       let steps = Int128(fill.quantityLots) * Int128(isBuy ? 1 : fill.priceTicks)
       let (asset, step) = isBuy ? (terms.funding.base, terms.lotUnits) : (terms.funding.quote, terms.valueUnits)
-      let fee = (steps * Int128(rate.billionths) + 999_999_999) / 1_000_000_000
+      let grain = terms.hasExactFees ? 1 : step
+      let fee = (steps * step / grain * Int128(rate.billionths) + 999_999_999) / 1_000_000_000
       move(steps * step, asset, from: other.account, to: order.account)
-      move(fee * step, asset, from: order.account, to: .fees)
+      move(fee * grain, asset, from: order.account, to: .fees)
     }
     return nil
   }
@@ -184,6 +191,11 @@ struct FinalAccounts {
       guard sum != supply.units else { continue }
       return "all accounts hold \(Self.text(sum)) \(supply.asset), but deposits less withdrawals are "
         + Self.text(supply.units)
+    }
+    for balance in balances where balance.account == .fees {
+      let due = holdingByKey[Key(account: .fees, asset: balance.asset)].map { holdings[$0].owned } ?? 0
+      let excess = signed(balance.free) &+ signed(balance.locked) &- due
+      if excess != 0 { return "the fees differ from their rates by \(Self.text(excess)) \(balance.asset)" }
     }
     for balance in balances {
       let key = Key(account: balance.account, asset: balance.asset)

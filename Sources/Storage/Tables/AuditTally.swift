@@ -56,9 +56,9 @@ struct AuditTally {
     for event in events {
       switch event {
       case .rejected(cause.entry, let reason, let order) where !isOrder: rejections.append((item, reason, order))
-      case .instrumentDefined:
+      case .instrumentDefined(_, let hasExactFees):
         guard case .command(.instrument(let instrument)) = item.entry.payload else { continue }
-        instruments.append((item.dot, instrument, cause.stamp))
+        instruments.append((item.dot, instrument.withExactFees(hasExactFees), cause.stamp))
       case .done: done.append(item)
       case .filled(let fill):
         fills.append((fill, cause.stamp))

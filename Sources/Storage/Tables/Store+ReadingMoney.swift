@@ -110,7 +110,7 @@ extension SQLiteStatement {
 
   /// Zero for NULL.
   func rate(_ column: CInt, _ name: String) throws(StoreError) -> FeeRate {
-    guard let rate = UInt32(exactly: int(column)).flatMap(FeeRate.init(billionths:)) else { throw damaged(name) }
+    guard let rate = UInt32(exactly: int(column)).flatMap(FeeRate.init(word:)) else { throw damaged(name) }
     return rate
   }
 }

@@ -56,24 +56,27 @@ extension Store {
       try insert(TransferRecord(transfer, entry: item.dot, stamp: stamp, rejection: nil))
       if let from = transfer.from { changes[from, transfer.asset].total &-= transfer.amount.units }
       if let to = transfer.to { changes[to, transfer.asset].total &+= transfer.amount.units }
-    case .change(let change):
-      try database.run(
-        """
-        INSERT OR REPLACE INTO instrument_changes (dot, stamp, instrument, status, maker_rate, taker_rate, min_notional)
-        VALUES (?, ?, ?, ?, ?, ?, ?)
-        """,
-        [
-          item.dot, stamp, change.instrument, change.tradingStatus?.rawValue, change.makerFee, change.takerFee,
-          change.minNotional,
-        ])
-      guard var listing = try soundListing(change.instrument) else { return }
-      listing.apply(change)
-      try put(listing)
+    case .change(let change): try write(change, item.dot, stamp)
     case .cancelAfter(let after):
       let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
     case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .adoptRules, .account: break
     }
+  }
+
+  private func write(_ change: InstrumentChange, _ dot: Dot, _ stamp: Stamp) throws(StoreError) {
+    var listing = try soundListing(change.instrument)
+    listing?.apply(change)
+    // Exact fees change both rates, since a rate carries its rounding.
+    let exact = change.makesFeesExact ? listing?.instrument.funding : nil
+    let maker = exact?.makerFee ?? change.makerFee?.exact(false)
+    let taker = exact?.takerFee ?? change.takerFee?.exact(false)
+    try database.run(
+      """
+      INSERT OR REPLACE INTO instrument_changes (dot, stamp, instrument, status, maker_rate, taker_rate, min_notional)
+      VALUES (?, ?, ?, ?, ?, ?, ?)
+      """, [dot, stamp, change.instrument, change.tradingStatus?.rawValue, maker, taker, change.minNotional])
+    if let listing { try put(listing) }
   }
 
   private func put(_ listing: Listing) throws(StoreError) {
@@ -133,8 +136,8 @@ extension Store {
       let fill = tally.fills[place].fill
       guard let terms = try funded.terms(of: fill.instrument) else { continue }
       func settle(_ order: Dot, _ side: Side, _ rate: FeeRate) -> Amount {
-        let steps = rate.steps(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
-        let fee = steps &* (side == .buy ? terms.lotUnits : terms.valueUnits)
+        let steps = side.stepsReceived(priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
+        let fee = rate.units(onSteps: steps, of: side == .buy ? terms.lotUnits : terms.valueUnits)
         let received = terms.cost(side.opposite, fill.priceTicks, fill.quantityLots)
         if let account = tally.account(of: order) {
           changes[account, terms.asset(paidBy: side)].total &-= terms.cost(side, fill.priceTicks, fill.quantityLots)
@@ -273,7 +276,7 @@ extension Transfer {
   }
 }
 
-extension FeeRate: SQLiteInteger { var stored: Int64 { Int64(billionths) } }
+extension FeeRate: SQLiteInteger { var stored: Int64 { Int64(word) } }
 
 extension Amount: SQLiteValue {
   private static let unitsInOne: UInt128 = 1_000_000_000_000_000_000

@@ -1,5 +1,5 @@
 /// The tables of money. They lie beside the others, so a row without money takes no byte more. Amounts are exact
-/// decimal text, because SQLite's integers have only 64 bits.
+/// decimal text, because SQLite's integers have only 64 bits. A rate is a `FeeRate.word`.
 extension StoreSchema {
   private static let dotSQL = """
     dot INTEGER PRIMARY KEY,
@@ -12,7 +12,7 @@ extension StoreSchema {
       dot INTEGER PRIMARY KEY,
       status INTEGER NOT NULL,          -- 0 trading, 1 cancel-only, 2 delisted
       base TEXT, quote TEXT,            -- nothing, like the rest, if it is not funded
-      maker_rate INTEGER,               -- billionths
+      maker_rate INTEGER,               -- billionths, plus 2^30 if fees are exact
       taker_rate INTEGER,
       min_notional TEXT
     );
@@ -30,7 +30,7 @@ extension StoreSchema {
     );
     CREATE TABLE fill_fees (            -- each fill of a funded instrument
       number INTEGER PRIMARY KEY,
-      maker_rate INTEGER NOT NULL,      -- billionths
+      maker_rate INTEGER NOT NULL,      -- billionths, plus 2^30 if the fee is exact
       taker_rate INTEGER NOT NULL,
       maker_fee TEXT NOT NULL,          -- a buyer's in the base asset, a seller's in the quote asset
       taker_fee TEXT NOT NULL

@@ -33,7 +33,8 @@ extension StoreSchema {
     SELECT
       \(dot("i.dot")) AS id, symbol, \(decimal("1", "i.tick")) AS tick, \(decimal("1", "i.lot")) AS lot,
       \(listed("coalesce(status, 0)")) AS status, base, quote, \(rate("maker_rate")) AS maker_fee,
-      \(rate("taker_rate")) AS taker_fee, min_notional
+      \(rate("taker_rate")) AS taker_fee, min_notional,
+      CASE WHEN \(isExact) THEN 'exact' WHEN base NOT NULL THEN 'rounded' END AS fees
     FROM instruments i LEFT JOIN listings l ON l.dot = i.dot
     """
 
@@ -41,7 +42,7 @@ extension StoreSchema {
     SELECT
       \(dot("c.dot")) AS id, \(time("c.stamp")) AS time, \(dot("instrument")) AS instrument, symbol,
       \(listed("status")) AS status, \(rate("maker_rate")) AS maker_fee, \(rate("taker_rate")) AS taker_fee,
-      min_notional
+      min_notional, CASE WHEN \(isExact) THEN 'exact' END AS fees
     FROM instrument_changes c LEFT JOIN instruments i ON i.dot = c.instrument
     """
 
@@ -61,9 +62,12 @@ extension StoreSchema {
     "CASE \(column) WHEN 0 THEN 'trading' WHEN 1 THEN 'cancel-only' WHEN 2 THEN 'delisted' END"
   }
 
-  /// Billionths as an exact decimal.
+  private static let isExact = "maker_rate & \(FeeRate.exactBit)"
+
+  /// A stored rate as a decimal.
   private static func rate(_ column: String) -> String {
-    let text = "printf('%d.%09d', \(column) / 1000000000, \(column) % 1000000000)"
+    let billionths = "(\(column) & ~\(FeeRate.exactBit))"
+    let text = "printf('%d.%09d', \(billionths) / 1000000000, \(billionths) % 1000000000)"
     return "CASE WHEN \(column) NOT NULL THEN rtrim(rtrim(\(text), '0'), '.') END"
   }
 }

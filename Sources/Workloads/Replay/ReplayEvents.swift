@@ -44,7 +44,7 @@ enum ReplayEvents {
     case .amended(let order, _, let price, let open, let reduced):
       line("amended", order, price: price, quantity: reduced, open: open)
     case .rejected(let entry, let reason, let order): line("rejected", entry, reason: "\(reason)", other: order)
-    case .instrumentDefined(let entry): line("instrumentDefined", entry)
+    case .instrumentDefined(let entry, _): line("instrumentDefined", entry)
     case .sized(let order, let lots): line("sized", order, quantity: lots)
     case .done(let entry): line("done", entry)
     }

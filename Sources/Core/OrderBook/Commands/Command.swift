@@ -39,7 +39,8 @@ import Primitives
   package var needsShares: Bool {
     switch self {
     case .adoptRules, .account: true
-    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs: false
+    case .change(let change): change.makesFeesExact
+    case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
     }
   }
 

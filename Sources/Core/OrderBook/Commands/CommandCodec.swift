@@ -99,9 +99,9 @@ extension ByteWriter {
     case .instrument(let instrument):
       write(EntryKind.instrument.rawValue << 4 | (instrument.funding == nil ? 0 : 1))
       write(instrument)
-      instrument.funding?.write(to: &self)
+      instrument.withExactFees(false).funding?.write(to: &self)
     case .transfer(let transfer): writeKind(EntryKind.transfer.rawValue << 4, transfer)
-    case .change(let change): writeKind(EntryKind.change.rawValue << 4, change)
+    case .change(let change): writeKind(EntryKind.change.rawValue << 4 | (change.makesFeesExact ? 1 : 0), change)
     case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
     case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
@@ -170,9 +170,13 @@ extension ByteReader {
       guard head & 14 == 0 else { throw .invalid(field: "instrument flags") }
       var instrument = try readInstrument()
       if head & 1 != 0 { instrument.funding = try Funding(from: &self) }
+      guard !instrument.hasExactFees else { throw .invalid(field: "fee rate") }
       return .instrument(instrument)
     case .transfer: return .transfer(try readRecord(head))
-    case .change: return .change(try readRecord(head))
+    case .change:
+      var change: InstrumentChange = try readRecord(head & ~1)
+      change.makesFeesExact = head & 1 != 0
+      return .change(change)
     case .cancelAfter: return .cancelAfter(try readRecord(head))
     case .rememberIDs: return .rememberIDs(atMost: try readRecord(head))
     case .account: return .account(try readRecord(head))

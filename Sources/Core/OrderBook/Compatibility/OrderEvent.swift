@@ -59,7 +59,7 @@ extension EngineEvent {
     case .amended(let order, let by, let price, let open, let reduced):
       .amended(order: order, by: by, priceTicks: price, openLots: open, reducedLots: reduced)
     case .rejected(let entry, let reason, let order): .rejected(entry: entry, reason: reason.nearest, order: order)
-    case .instrumentDefined(let entry): .instrumentDefined(entry: entry)
+    case .instrumentDefined(let entry, _): .instrumentDefined(entry: entry)
     case .sized(let order, let quantity): .sized(order: order, quantityLots: quantity)
     case .done(let entry): .done(entry: entry)
     }

@@ -87,8 +87,8 @@ struct BookHasher: ~Copyable {
     if let funding = book.instrument.funding {
       input.put(funding.base)
       input.put(funding.quote)
-      input.put(funding.makerFee.billionths)
-      input.put(funding.takerFee.billionths)
+      input.put(funding.makerFee.word)
+      input.put(funding.takerFee.word)
       input.put(funding.minNotional.units)
     }
     return input.hash(with: sha)

@@ -56,7 +56,7 @@ public struct EventTape: ~Copyable {
     case .refreshed(let order, let visible): return put(at, .refreshed, order, visible)
     case .cancelled(let order, let reason, let open): return put(at, .cancelled, order, open, reason.rawValue)
     case .expired(let order, let open): return put(at, .expired, order, open)
-    case .instrumentDefined(let entry): return put(at, .instrumentDefined, entry)
+    case .instrumentDefined(let entry, let isExact): return put(at, .instrumentDefined, entry, UInt8(isExact ? 1 : 0))
     case .sized(let order, let lots): return put(at, .sized, order, lots)
     case .done(let entry): return put(at, .done, entry)
     case .reduced(let order, let lots, let open):
@@ -81,7 +81,7 @@ public struct EventTape: ~Copyable {
       at[6] = UInt64(bitPattern: fill.quantityLots)
       at[7] = UInt64(bitPattern: fill.makerOpenLots)
       at[8] = UInt64(bitPattern: fill.takerOpenLots)
-      at[9] = UInt64(fill.fees.maker.billionths) | UInt64(fill.fees.taker.billionths) &<< 32
+      at[9] = UInt64(fill.fees.maker.word) | UInt64(fill.fees.taker.word) &<< 32
       return put(at, .filled, fill.maker, fill.takerSide.rawValue) &+ 8
     }
   }
@@ -271,7 +271,7 @@ public enum EntryOutcome: UInt8, Sendable {
     case .rejected:
       .rejected(
         entry: dot, reason: RejectCause(rawValue: detail), order: Self.dot(at[2], at[3]))
-    case .instrumentDefined: .instrumentDefined(entry: dot)
+    case .instrumentDefined: .instrumentDefined(entry: dot, hasExactFees: detail != 0)
     case .sized: .sized(order: dot, quantityLots: lots(2))
     case .done: .done(entry: dot)
     }

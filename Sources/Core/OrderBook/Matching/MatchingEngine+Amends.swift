@@ -30,6 +30,10 @@ extension MatchingEngine {
     if !keepsPlace, books[book(of: slot)].hasRules, let reason = refusal(ofReplacing: slot, ticks: ticks, open: open) {
       return tape.refuse(dot, reason, order.dot)
     }
+    let worthTicks = isBareStop ? orders.terms[order.terms].stopPriceTicks : ticks
+    if open < order.openLots, isReducedTooFar(book(of: slot), ticks: worthTicks, lots: open &+ order.filledLots) {
+      return tape.refuse(dot, .belowMinimum, order.dot)
+    }
     if order.flags.isPostOnly, !keepsPlace, crosses(book(of: slot), order.side, ticks) {
       return tape.refuse(dot, .wouldTrade, order.dot)
     }

@@ -11,8 +11,9 @@ extension MatchingEngine {
       guard ledger.assets.count + new.count <= Limits.assetsMax else { return tape.refuse(dot, .tooManyAssets) }
       for asset in new { _ = addAsset(asset) }
     }
-    undoLog.push(UndoRecord(.defined, slot: addBook(Listing(dot: dot, instrument: instrument))))
-    tape.append(.instrumentDefined(entry: dot))
+    let listing = Listing(dot: dot, instrument: instrument.withExactFees(hasShares))
+    undoLog.push(UndoRecord(.defined, slot: addBook(listing)))
+    tape.append(.instrumentDefined(entry: dot, hasExactFees: listing.instrument.hasExactFees))
   }
 
   /// - Precondition: the instrument is valid, and the ledger knows its assets.
@@ -38,7 +39,7 @@ extension MatchingEngine {
     guard let book = books.search(change.instrument) else { return tape.refuse(dot, .unknownInstrument) }
     var listing = books[book].listing
     guard listing.tradingStatus != .delisted else { return tape.refuse(dot, .notTrading) }
-    let needsFunding = change.makerFee != nil || change.takerFee != nil || change.minNotional != nil
+    let needsFunding = change != InstrumentChange(instrument: change.instrument, status: change.tradingStatus)
     if needsFunding, listing.instrument.funding == nil { return tape.refuse(dot, .notFunded) }
     guard change.minNotional ?? .zero <= .max else { return tape.refuse(dot, .invalidAmount) }
     undoLog.push(UndoRecord(.relisted, slot: formerListings.insert(listing), old: UInt64(book)))

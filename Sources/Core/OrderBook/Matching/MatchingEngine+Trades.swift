@@ -122,6 +122,7 @@ extension MatchingEngine {
     }
   }
 
+  /// Reduces both orders. One that falls below the minimum ends.
   private mutating func decrement(
     _ slot: UInt32, _ lots: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {
@@ -131,15 +132,20 @@ extension MatchingEngine {
     incoming.openLots -= lots
     tape.append(.reduced(order: maker.dot, lots: lots, openLots: left))
     tape.append(.reduced(order: incoming.dot, lots: lots, openLots: incoming.openLots))
-    if left == 0 {
+    let ticks = ladder.pages.price(of: maker.level)
+    if left == 0 || isReducedTooFar(incoming.book, ticks: ticks, lots: left &+ maker.filledLots) {
       remove(slot)
-      tape.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: 0))
+      tape.append(.cancelled(order: maker.dot, reason: .selfTrade, openLots: left))
     } else {
       if maker.flags.isIceberg { show(slot, visible - lots) }
       reduce(slot, by: lots)
       if lots == visible { refresh(slot, &tape) }
     }
-    if incoming.openLots == 0 { tape.append(.cancelled(order: incoming.dot, reason: .selfTrade, openLots: 0)) }
+    let total = incoming.openLots &+ incoming.filledLots
+    let isTooSmall = !incoming.isMarket && isReducedTooFar(incoming.book, ticks: incoming.limitTicks, lots: total)
+    guard incoming.openLots == 0 || isTooSmall else { return }
+    tape.append(.cancelled(order: incoming.dot, reason: .selfTrade, openLots: incoming.openLots))
+    incoming.openLots = 0
   }
 
   /// An iceberg's visible quantity is used up: it shows the next slice, last in its queue.

@@ -96,6 +96,11 @@ extension MatchingEngine {
     return overflow || units > available ? .insufficientFunds : nil
   }
 
+  /// Whether the minimum forbids reducing an order to so many lots, filled ones included.
+  @inline(__always) func isReducedTooFar(_ book: UInt32, ticks: Int64, lots: Int64) -> Bool {
+    hasShares && notional(ticks, lots) < books[book].money.valueMin
+  }
+
   // MARK: Market orders
 
   /// The lots that a value in ticks × lots trades against the book as it is, hidden quantities included.
@@ -209,7 +214,7 @@ extension MatchingEngine {
     _ account: UInt64, from payer: UInt32, _ tender: Tender, _ rate: FeeRate, _ ticks: Int64, _ lots: Int64
   ) {
     let units = tender.units(ticks, lots)
-    let fee = rate.fee(on: tender.steps(ticks, lots)) &* tender.stepUnits
+    let fee = seam(.feeRate, rate).units(onSteps: tender.steps(ticks, lots), of: tender.stepUnits)
     credit(payer, 0 &- units)
     credit(ledger.open(account, tender.asset), units &- fee)
     if fee != 0 { credit(tender.feeBalance, seam(.fee, fee)) }

@@ -80,45 +80,6 @@ public struct Amount: Hashable, Comparable, Sendable, CustomStringConvertible, B
   @inlinable public static func - (left: Amount, right: Amount) -> Amount { Amount(units: left.units - right.units) }
 }
 
-/// The share of a fill's proceeds that goes to the venue: 0 to 1, in billionths.
-public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
-  public static let decimals = 9
-  @inlinable public static var billionthsMax: UInt32 { 1_000_000_000 }
-  @inlinable public static var zero: FeeRate { FeeRate(unchecked: 0) }
-
-  public let billionths: UInt32
-
-  @inlinable init(unchecked billionths: UInt32) { self.billionths = billionths }
-
-  /// - Returns: nil above 1.
-  public init?(billionths: UInt32) {
-    guard billionths <= Self.billionthsMax else { return nil }
-    self.billionths = billionths
-  }
-
-  /// `0.001` is a tenth of a percent.
-  public init(decimal text: some StringProtocol) throws(DecimalError) {
-    billionths = UInt32(try parseDecimal(text, decimals: Self.decimals, max: UInt128(Self.billionthsMax)))
-  }
-
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
-    billionths = try field.varint(\.billionths, "fee rate", in: 0...Self.billionthsMax)
-  }
-
-  /// The fee on so many steps, rounded up to a step. It never exceeds them.
-  /// - Precondition: `steps` is below 2^98.
-  @inline(__always) public func fee(on steps: UInt128) -> UInt128 {
-    let scaled = steps &* UInt128(billionths) &+ UInt128(Self.billionthsMax - 1)
-    // A division of 64 bits by a constant is a multiplication.
-    if let small = UInt64(exactly: scaled) { return UInt128(small / UInt64(Self.billionthsMax)) }
-    return scaled / UInt128(Self.billionthsMax)
-  }
-
-  public var description: String { trimmedDecimal(UInt128(billionths), decimals: Self.decimals) }
-
-  public static func < (left: FeeRate, right: FeeRate) -> Bool { left.billionths < right.billionths }
-}
-
 extension Increment {
   /// Its size in units of 10^-18.
   package var units: UInt128 { UInt128(mantissa) * powerOfTen(Amount.decimals - Int(scale)) }
@@ -126,7 +87,7 @@ extension Increment {
 
 func powerOfTen(_ exponent: Int) -> UInt128 { (0..<exponent).reduce(1) { power, _ in power * 10 } }
 
-private func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
+func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
   var text = Increment.decimal(count, times: 1, decimals: decimals)
   while text.last == "0" { text.removeLast() }
   if text.last == "." { text.removeLast() }
@@ -134,7 +95,7 @@ private func trimmedDecimal(_ count: UInt128, decimals: Int) -> String {
 }
 
 /// - Returns: the number times 10^`decimals`.
-private func parseDecimal(_ text: some StringProtocol, decimals: Int, max: UInt128) throws(DecimalError) -> UInt128 {
+func parseDecimal(_ text: some StringProtocol, decimals: Int, max: UInt128) throws(DecimalError) -> UInt128 {
   let isNegative = text.utf8.first == UInt8(ascii: "-")
   guard let number = Array(text.utf8.dropFirst(isNegative ? 1 : 0)).withUnsafeBytes(DecimalText.init(utf8:)) else {
     throw .notANumber

@@ -68,7 +68,8 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case amended(order: Dot, by: Dot, priceTicks: Int64, openLots: Int64, reducedLots: Int64)
   /// `entry` had no effect; `order` is the order concerned, if one is known (the first one, for `repeated`).
   case rejected(entry: Dot, reason: RejectCause, order: Dot)
-  case instrumentDefined(entry: Dot)
+  /// The rules in force decide whether its fees are exact, so the entry does not say it.
+  case instrumentDefined(entry: Dot, hasExactFees: Bool = false)
   /// The book has worked out the quantity of an order that names a quote value. `accepted` follows.
   case sized(order: Dot, quantityLots: Int64)
   /// The entry's transfer, change of an instrument or cancel-after took effect.

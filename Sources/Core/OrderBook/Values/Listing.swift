@@ -23,6 +23,12 @@ public struct Funding: Hashable, Sendable, ByteRecord {
       base: field(\.base), quote: field(\.quote), makerFee: field(\.makerFee), takerFee: field(\.takerFee),
       minNotional: field(\.minNotional))
   }
+
+  /// Whether fees are rounded up only to 10^-18. The book decides that, so definitions and `==` ignore it.
+  public package(set) var hasExactFees: Bool {
+    get { makerFee.isExact || takerFee.isExact }
+    set { (makerFee, takerFee) = (makerFee.exact(newValue), takerFee.exact(newValue)) }
+  }
 }
 
 /// Which commands an instrument accepts. The raw value is part of wires and files.
@@ -40,7 +46,7 @@ public struct TradingStatus: OpenEnum {
   public static let fallback = InstrumentStatus.cancelOnly
 }
 
-/// Changes an instrument's status, fees or minimum. Nil keeps a value. Only funded instruments have the last three.
+/// Changes an instrument's status, fees or minimum. Nil keeps a value. Fees and minimum need a funded one.
 public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   /// Dot of the entry that defined the instrument.
   public var instrument: Dot
@@ -48,6 +54,8 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var makerFee: FeeRate?
   public var takerFee: FeeRate?
   public var minNotional: Amount?
+  /// Turns on `Funding.hasExactFees`, for good. The type's own bytes leave it out: it is a flag of the entry.
+  public var makesFeesExact = false
   /// Only for the public `Command`: a program of 0.3.0 that decodes `rememberIDs` can apply and write it again.
   @usableFromInline var idLimit: UInt64?
 
@@ -64,7 +72,9 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
     let origin = OriginIndex(try field.varint(\.instrument.origin.value, "instrument"))
     try self.init(
       instrument: Dot(origin: origin, sequence: field(\.instrument.sequence)), status: field(\.tradingStatus),
-      makerFee: field(\.makerFee), takerFee: field(\.takerFee), minNotional: field(\.minNotional))
+      makerFee: field { $0.makerFee?.exact(false) }, takerFee: field { $0.takerFee?.exact(false) },
+      minNotional: field(\.minNotional))
+    try field.require(makerFee?.isExact != true && takerFee?.isExact != true, "fee rate")
     try field.require(tradingStatus?.isKnown ?? true, "kind")
   }
 }
@@ -84,18 +94,34 @@ public struct Listing: Hashable, Sendable, ByteRecord {
     instrument.funding = try field(\.instrument.funding)
   }
 
+  /// As `==`, but the rounding of fees counts too.
+  package func isIdentical(to other: Listing) -> Bool {
+    self == other && instrument.hasExactFees == other.instrument.hasExactFees
+  }
+
   var hasRules: Bool { instrument.funding != nil || tradingStatus != .trading }
 
   /// Takes the values that a change names.
   package mutating func apply(_ change: InstrumentChange) {
+    let isExact = instrument.hasExactFees || change.makesFeesExact
     tradingStatus = change.tradingStatus ?? tradingStatus
     if let fee = change.makerFee { instrument.funding?.makerFee = fee }
     if let fee = change.takerFee { instrument.funding?.takerFee = fee }
+    instrument.funding?.hasExactFees = isExact
     if let minimum = change.minNotional { instrument.funding?.minNotional = minimum }
   }
 }
 
 extension Instrument {
+  package var hasExactFees: Bool { funding?.hasExactFees == true }
+
+  /// The same terms with this rounding, if it is funded.
+  package func withExactFees(_ isExact: Bool) -> Instrument {
+    var instrument = self
+    instrument.funding?.hasExactFees = isExact
+    return instrument
+  }
+
   /// The value of one tick times one lot, in units of 10^-18; nil if that is no whole number, or above `Amount.max`.
   package var valueUnits: UInt128? {
     let product = UInt128(tick.mantissa) * UInt128(lot.mantissa)
@@ -128,31 +154,5 @@ extension Instrument {
     guard scaled.high < product else { return nil }
     let value = product.dividingFullWidth(scaled).quotient
     return value <= UInt128(Limits.quoteValueMax) ? Int64(value) : nil
-  }
-}
-
-/// The fee rates that held for a fill; zero in an instrument that is not funded.
-public struct FillFees: Hashable, Sendable {
-  public var maker: FeeRate
-  public var taker: FeeRate
-
-  @inlinable public init(maker: FeeRate, taker: FeeRate) { (self.maker, self.taker) = (maker, taker) }
-  @inlinable public static var none: FillFees { FillFees(maker: .zero, taker: .zero) }
-}
-
-extension FeeRate {
-  /// The fee that one side of a fill pays from what it receives: a buyer in lots, a seller in ticks × lots.
-  @inline(__always) public func steps(for side: Side, priceTicks: Int64, quantityLots: Int64) -> UInt128 {
-    fee(on: UInt128(quantityLots.magnitude) &* UInt128(side == .buy ? 1 : priceTicks.magnitude))
-  }
-
-  /// As `steps`, with its asset; nil if the instrument is not funded.
-  public func commission(
-    for side: Side, priceTicks: Int64, quantityLots: Int64, in instrument: Instrument
-  ) -> (asset: Asset, amount: Amount)? {
-    guard let funding = instrument.funding else { return nil }
-    let steps = steps(for: side, priceTicks: priceTicks, quantityLots: quantityLots)
-    let amount = side == .buy ? Amount(lots: steps, of: instrument.lot) : instrument.amount(ofValue: steps)
-    return amount.map { (side == .buy ? funding.base : funding.quote, $0) }
   }
 }

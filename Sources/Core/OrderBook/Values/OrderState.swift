@@ -155,7 +155,7 @@ extension EngineEvent {
     // Only the order's place in its queue changes.
     case .refreshed: (nil, nil)
     case .filled(let fill): (fill.maker, fill.taker)
-    case .rejected(let entry, _, _), .instrumentDefined(let entry), .done(let entry): (entry, nil)
+    case .rejected(let entry, _, _), .instrumentDefined(let entry, _), .done(let entry): (entry, nil)
     }
   }
 }

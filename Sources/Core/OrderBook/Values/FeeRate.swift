@@ -1,0 +1,117 @@
+import Primitives
+
+/// The share of a fill's proceeds that goes to the venue: 0 to 1, in billionths.
+///
+/// The rate of a listing or a trade also carries its rounding, so that `commission` gives what the ledger takes. Rates
+/// compare by their numbers alone: an instrument equals its definition, which names no rounding.
+public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
+  public static let decimals = 9
+  @inlinable public static var billionthsMax: UInt32 { 1_000_000_000 }
+  @inlinable public static var zero: FeeRate { FeeRate(unchecked: 0) }
+  package static var exactBit: UInt32 { 1 << 30 }
+
+  /// The form in hashes, wires and files: the billionths, with `exactBit` if the rate is exact.
+  @usableFromInline package let word: UInt32
+
+  @inlinable init(unchecked word: UInt32) { self.word = word }
+
+  /// - Returns: nil if no rate has this word.
+  package init?(word: UInt32) {
+    guard word & ~Self.exactBit <= Self.billionthsMax else { return nil }
+    self.word = word
+  }
+
+  /// - Returns: nil above 1.
+  public init?(billionths: UInt32) {
+    guard billionths <= Self.billionthsMax else { return nil }
+    word = billionths
+  }
+
+  /// `0.001` is a tenth of a percent.
+  public init(decimal text: some StringProtocol) throws(DecimalError) {
+    word = UInt32(try parseDecimal(text, decimals: Self.decimals, max: UInt128(Self.billionthsMax)))
+  }
+
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    word = try field.varint(\.word, "fee rate", in: 0...(Self.exactBit | Self.billionthsMax))
+    try field.require(billionths <= Self.billionthsMax, "fee rate")
+  }
+
+  public var billionths: UInt32 { word & ~Self.exactBit }
+
+  /// Whether a fee is rounded up only to 10^-18. Otherwise it is rounded up to a step: see `steps`.
+  public var isExact: Bool { word & Self.exactBit != 0 }
+
+  /// The same number with this rounding.
+  package func exact(_ isExact: Bool) -> FeeRate { FeeRate(unchecked: billionths | (isExact ? Self.exactBit : 0)) }
+
+  public var description: String { trimmedDecimal(UInt128(billionths), decimals: Self.decimals) }
+
+  public static func == (left: FeeRate, right: FeeRate) -> Bool { left.billionths == right.billionths }
+  public static func < (left: FeeRate, right: FeeRate) -> Bool { left.billionths < right.billionths }
+  public func hash(into hasher: inout Hasher) { hasher.combine(billionths) }
+
+  // MARK: Fees
+
+  /// The rate times a number of steps, rounded up to a whole step. It never exceeds them.
+  @inline(__always) public func fee(on steps: UInt128) -> UInt128 {
+    guard steps &>> 98 == 0 else { return fee(onMany: steps) }
+    let scaled = steps &* UInt128(billionths) &+ UInt128(Self.billionthsMax - 1)
+    // A division of 64 bits by a constant is a multiplication.
+    if let small = UInt64(exactly: scaled) { return UInt128(small / UInt64(Self.billionthsMax)) }
+    return scaled / UInt128(Self.billionthsMax)
+  }
+
+  /// Divides first, since the product may not fit 128 bits.
+  @inline(never) private func fee(onMany steps: UInt128) -> UInt128 {
+    let (billions, rest) = steps.quotientAndRemainder(dividingBy: UInt128(Self.billionthsMax))
+    return billions * UInt128(billionths) + fee(on: rest)
+  }
+
+  /// The fee on so many received steps, in units of 10^-18. The ledger and all its readers compute it here.
+  @inline(__always) package func units(onSteps steps: UInt128, of stepUnits: UInt128) -> UInt128 {
+    isExact ? fee(on: steps &* stepUnits) : fee(on: steps) &* stepUnits
+  }
+
+  /// The fee of one side of a fill, rounded up to whole steps: lots for a buyer, ticks × lots for a seller.
+  ///
+  /// For an exact rate this is only an upper bound; use `commission`.
+  @inline(__always) public func steps(for side: Side, priceTicks: Int64, quantityLots: Int64) -> UInt128 {
+    fee(on: side.stepsReceived(priceTicks: priceTicks, quantityLots: quantityLots))
+  }
+
+  /// The fee that one side of a fill pays from what it receives.
+  /// - Returns: nil if the instrument is not funded, or no ledger can hold such a fill.
+  public func commission(
+    for side: Side, priceTicks: Int64, quantityLots: Int64, in instrument: Instrument
+  ) -> (asset: Asset, amount: Amount)? {
+    let steps = side.stepsReceived(priceTicks: priceTicks, quantityLots: quantityLots)
+    guard let funding = instrument.funding, let stepUnits = side == .buy ? instrument.lot.units : instrument.valueUnits,
+      !(isExact ? steps : fee(on: steps)).multipliedReportingOverflow(by: stepUnits).overflow
+    else { return nil }
+    let amount = Amount(units: units(onSteps: steps, of: stepUnits))
+    return amount <= .max ? (side == .buy ? funding.base : funding.quote, amount) : nil
+  }
+}
+
+extension Side {
+  /// A buyer receives lots, and a seller ticks × lots.
+  @inline(__always) package func stepsReceived(priceTicks: Int64, quantityLots: Int64) -> UInt128 {
+    UInt128(quantityLots.magnitude) &* UInt128(self == .buy ? 1 : priceTicks.magnitude)
+  }
+}
+
+/// The fee rates that held for a fill; zero in an instrument that is not funded.
+public struct FillFees: Hashable, Sendable {
+  public var maker: FeeRate
+  public var taker: FeeRate
+
+  @inlinable public init(maker: FeeRate, taker: FeeRate) { (self.maker, self.taker) = (maker, taker) }
+  @inlinable public static var none: FillFees { FillFees(maker: .zero, taker: .zero) }
+
+  /// Whether both charge the same. So the rounding counts, unless a rate is 0.
+  public static func == (left: FillFees, right: FillFees) -> Bool {
+    func isSame(_ one: FeeRate, _ other: FeeRate) -> Bool { one == .zero ? other == .zero : one.word == other.word }
+    return isSame(left.maker, right.maker) && isSame(left.taker, right.taker)
+  }
+}
