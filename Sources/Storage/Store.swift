@@ -169,7 +169,7 @@ public final class Store {
     // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
     // their current state.
     store.countsPrevented = try StoreSchema.countsPrevented(database)
-    if try !StoreSchema.hasMoneyTables(database) { try StoreSchema.shadowMoneyTables(database) }
+    try StoreSchema.shadowMissingTables(database)
     if holdingStill { try store.holdStill() }
     try store.load()
     if !isInUse(directory: directory) { try store.shadowJournal() }

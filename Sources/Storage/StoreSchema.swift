@@ -31,7 +31,10 @@ enum StoreSchema {
     let keepsMoney = try hasMoneyTables(database)
     let exports = try hasExportIndexes(database)
     let marksHistory = try hasTable(spansTable, database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory { return }
+    let notesAdoptions = try hasTable(adoptionsTable, database)
+    if notesChanges && countsPrevented && keepsPresent && keepsMoney && exports && marksHistory && notesAdoptions {
+      return
+    }
     try database.transaction {
       if isNew {
         try makeTables(database, identity: identity)
@@ -46,6 +49,7 @@ enum StoreSchema {
       try database.execute(exportSQL)
       try database.execute(historySQL)
       try database.execute(spansSQL)
+      if !notesAdoptions { try database.execute(adoptionsSQL) }
       if notesChanges && !countsPrevented { try database.execute(wideningChangedRowsSQL) }
       try database.execute(RowChanges.sql)
     }

@@ -221,6 +221,27 @@ import Testing
     #expect(try tables.read(table, after: "\(next)@00000000").last == .diverged(nil))
   }
 
+  @Test(arguments: ExportTable.allCases) func rowsNameTheirClusterFromTheNewRulesOn(table: ExportTable) throws {
+    let (runs, _) = Self.runs(seed: 5)
+    let (tables, stamp) = (try Tables(runs), runs[60].items[0].entry.stamp)
+    let old = try Tables(runs.prefix(62)).read(table).lines
+    try tables.store.write { try tables.store.insert(sharesSince: stamp) }
+    let (all, next) = (try tables.read(table).lines, old.count + 1)
+    #expect(all.starts(with: old) && all[old.count].hasPrefix("\(next),\(next)@00000000,"))
+    #expect(try tables.read(table, after: "\(old.count)").lines == Array(all.dropFirst(old.count)))
+    for cursor in ["\(next)", "\(next)@00000000"] {
+      #expect(try tables.read(table, after: cursor).lines == Array(all.dropFirst(next)))
+    }
+    for number in [1, next, 9_999] {
+      #expect(try tables.read(table, after: "\(number)@9f3c01ab").last == .diverged(nil))
+    }
+
+    let restored = runs[runs.count - 1].items[0].entry.stamp
+    tables.lineage = ExportLineage(restores: [(restored, "9f3c01ab")])
+    #expect(try tables.read(table, after: "\(next)@00000000").lines.count == all.count - next)
+    #expect(try tables.read(table, after: "9999@00000000").last == .diverged(restored))
+  }
+
   @Test func cursorsAreDigitsAndATag() {
     for text in ["", "-1", "+1", "1.0", "@9f3c01ab", "1@", "1@9F3C01AB", "1@9f3c", "9223372036854775808"] {
       #expect(ExportCursor(text) == nil, "\(text)")

@@ -25,6 +25,10 @@ import Testing
       try #require(all.code == 0 && lines.count == 7 && lines[0].hasPrefix("number,cursor,time,id,"), "\(all)")
       let rest = try await export("orders --format csv --no-header --after 4 --to \(node)")
       #expect(rest.output.split(separator: "\n") == Array(lines.suffix(2)))
+      let cursor = lines[4].split(separator: ",")[1]
+      #expect(rest.code == 0 && rest.errors.contains("is taken for \(cursor)"), "\(rest)")
+      let whole = try await export("orders --format csv --no-header --after \(cursor) --to \(node)")
+      #expect(whole.output == rest.output && whole.errors.isEmpty, "\(whole)")
       // The reader leaves while nothing is written.
       let first = try await shell(#"set -o pipefail; "$0" export fills --follow --to "$1" | head -n 1"#, ["\(node)"])
       #expect(first.code == 0 && first.errors.isEmpty && first.output.hasPrefix(#"{"number":1,"#), "\(first)")

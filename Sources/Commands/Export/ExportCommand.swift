@@ -7,8 +7,8 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "export", abstract: "Write final fills, ended orders or transfers as JSON Lines or CSV.",
     discussion: """
       Rows are numbered from 1 in the order in which they happened, and never change. Every node gives the same \
-      bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number; after a \
-      restore it also names the restored cluster, as in 1234@9f3c01ab.
+      bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number and its \
+      cluster, as in 1234@9f3c01ab. Rows that an earlier version wrote may have only the number.
 
       Without --follow, the export ends once it has all rows that were final at its start. If a node fails or lacks \
       rows, the export continues at the next one of --to. A secure cluster asks for an admin key.
@@ -21,7 +21,7 @@ struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
       Examples:
         rialto export fills --format csv > fills.csv
-        rialto export orders --after 1200 --follow --to a:7001,b:7001,c:7001
+        rialto export orders --after 1200@9f3c01ab --follow --to a:7001,b:7001,c:7001
         rialto export transfers --data rialto-cluster/n1
 
       Exit codes: 0 exported, or the reader closed the pipe; 1 the newest rows may be missing; 2 error.

@@ -26,6 +26,11 @@ final class ExportSink {
   func take(_ page: ExportPage) throws {
     if writesHeader, !hasBegun { try write(question.table.columns.joined(separator: ",") + "\n") }
     hasBegun = true
+    if page.last.number == question.after.number, page.last != question.after {
+      note(
+        "warning: --after \(question.after) names no cluster, and is taken for \(page.last). If it comes from another "
+          + "cluster, this export skips rows; give the last row's whole cursor")
+    }
     try write(page.text)
     (question.after, question.mark) = (page.last, page.mark)
     if showsProgress, page.last.number > first {

@@ -20,7 +20,7 @@ extension RialtoClient {
       cause = refusal.text
     }
     guard let cause else { return false }
-    Output.note("warning: the answer of \(welcome.nodeName) may be out of date (\(cause)); ask another node with --to")
+    Output.warning("the answer of \(welcome.nodeName) may be out of date (\(cause)); ask another node with --to")
     return true
   }
 }

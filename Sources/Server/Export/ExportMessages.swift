@@ -14,15 +14,15 @@ package enum ExportFormat: UInt8, CaseIterable, Sendable, ByteCodable {
   case csv = 2
 }
 
-/// Names a row: `1234`, or `1234@9f3c01ab` if a restored cluster has written it.
+/// Names a row: `1234@9f3c01ab`, or `1234` if it was written before rules 4 and before any restore.
 ///
-/// A restore can lose the newest rows, and then gives their numbers to others. The tag tells the two apart.
+/// Other clusters give the same numbers to other rows, and so may a restored one. The tag tells them apart.
 package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvertible {
   static let tagDigits = 8
 
   /// From 1, without gaps; 0 is the start.
   package var number: UInt64
-  /// The first digits of the restored cluster's id; empty before the first restore.
+  /// The first digits of the id of the cluster that wrote the row; or empty.
   package var tag: String
 
   package init(number: UInt64, tag: String = "") { (self.number, self.tag) = (number, tag) }

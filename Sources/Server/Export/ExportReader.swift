@@ -14,7 +14,7 @@ package struct ExportReader: Sendable {
   /// Spares each page the search for `Store.historyBeginning`, which reads all orders of an earlier version's file.
   package var knownBeginning: (fills: UInt64, stamp: Stamp)?
 
-  private let lineage: ExportLineage
+  private var lineage: ExportLineage
   /// Later rows are held back.
   private let releasedThrough: Stamp
   /// Tables with so many entries are complete through this stamp.
@@ -24,7 +24,7 @@ package struct ExportReader: Sendable {
     (self.lineage, self.releasedThrough, self.final) = (lineage, releasedThrough, final)
   }
 
-  /// Ends a search with an answer that is no page.
+  /// Ends a search with an answer that has no rows.
   private struct Detour: Error {
     let answer: ExportAnswer
     init(_ answer: ExportAnswer) { self.answer = answer }
@@ -33,11 +33,14 @@ package struct ExportReader: Sendable {
   /// - Precondition: within `Store.withTables`.
   /// - Throws: `StoreError`.
   package func answer(_ question: ExportQuestion, from store: Store) throws -> ExportAnswer {
+    var reader = self
+    reader.lineage.nameFirstCluster(store.identity.cluster, after: try store.sharesSince())
+    if question.after.number > 0, reader.lineage.isStranger(question.after) { return .diverged(nil) }
     do {
       switch question.table {
-      case .fills: return .page(try fills(question, store))
-      case .orders: return .page(try orders(question, store))
-      case .transfers: return .page(try transfers(question, store))
+      case .fills: return .page(try reader.fills(question, store))
+      case .orders: return .page(try reader.orders(question, store))
+      case .transfers: return .page(try reader.transfers(question, store))
       }
     } catch let detour as Detour {
       return detour.answer
@@ -151,7 +154,7 @@ package struct ExportReader: Sendable {
     guard mark.number == after else {
       throw Detour(key == nil ? .begins(after: lineage.cursor(mark.number, at: floor), floor) : .searching(mark))
     }
-    try checkLineage(question.after, at: Stamp(UInt64(clamping: mark.stamp)), isExact: key != nil)
+    try checkLineage(question.after, at: Stamp(UInt64(clamping: mark.stamp)), isExact: key != nil, mark: mark)
     return mark
   }
 
@@ -160,8 +163,14 @@ package struct ExportReader: Sendable {
     throw Detour(isComplete(store) ? lineage.divergence(ofFuture: cursor) ?? .beyond(rows: total) : .behind)
   }
 
-  private func checkLineage(_ cursor: ExportCursor, at stamp: Stamp, isExact: Bool) throws {
+  private func checkLineage(_ cursor: ExportCursor, at stamp: Stamp, isExact: Bool, mark: ExportMark? = nil) throws {
     if let answer = lineage.divergence(of: cursor, at: stamp, isExact: isExact) { throw Detour(answer) }
+    let whole = lineage.cursor(cursor.number, at: stamp)
+    guard isExact, cursor.number > 0, cursor.tag.isEmpty, whole != cursor else { return }
+    // A bare number is taken for this cluster's. A page without rows tells the client what it was taken for.
+    var page = ExportPage(last: whole, mark: mark)
+    (page.hasMore, page.finalStamp) = (true, final.stamp)
+    throw Detour(.page(page))
   }
 
   package func beginning(of store: Store) throws(StoreError) -> (fills: UInt64, stamp: Stamp) {

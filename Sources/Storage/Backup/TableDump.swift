@@ -32,6 +32,8 @@ package final class TableDump {
       let found = try TableShape(known.name, in: store.database).columns
       let table = TableShape(name: known.name, columns: known.columns.filter(found.contains))
       if table.columns.isEmpty { continue }
+      // 0.3.0 refuses a table that it does not know, and can restore a cluster that still follows its rules.
+      if table.name == StoreSchema.adoptionsTable, try store.sharesSince() == nil { continue }
       let sql = "SELECT \(table.columnList) FROM \(table.name) NOT INDEXED WHERE \(condition(table.name))"
       current = (try store.database.statement(sql), table.columns.count)
       return .table(table)

@@ -1,5 +1,6 @@
 /// Serves the files of 0.1.0: they lack the tables for money and the indexes for exports, and those of commit 46244c0
-/// also lack the column `prevented`. `complete` adds what is missing, and a reader does without it.
+/// also lack the column `prevented`. They and the files of 0.3.0 lack `adoptions`. `complete` adds what is missing, and
+/// a reader does without it.
 extension StoreSchema {
   /// Whether the table `orders` has the column `prevented`, which came later than the others.
   static func countsPrevented(_ database: SQLiteConnection) throws(StoreError) -> Bool {
@@ -27,8 +28,10 @@ extension StoreSchema {
   }
 
   /// Lets a reader of an earlier version's file find the tables, empty.
-  static func shadowMoneyTables(_ database: SQLiteConnection) throws(StoreError) {
-    try database.execute(moneySQL.replacing("CREATE TABLE", with: "CREATE TEMP TABLE"))
+  static func shadowMissingTables(_ database: SQLiteConnection) throws(StoreError) {
+    for (table, sql) in [("balances", moneySQL), (adoptionsTable, adoptionsSQL)] where try !hasTable(table, database) {
+      try database.execute(sql.replacing("CREATE TABLE", with: "CREATE TEMP TABLE"))
+    }
   }
 
   /// Earlier versions made symbols unique, but a delisted one may be defined again. SQLite cannot drop a constraint,

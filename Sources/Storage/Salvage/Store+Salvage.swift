@@ -198,9 +198,10 @@ extension Store {
 
   private func copyDerived(_ salvage: inout Salvage) throws(StoreError) {
     var unreadable: [String] = []
-    // Files of earlier versions have no tables of money.
+    // Files of earlier versions lack some tables.
     let hasMoney = (try? database.integer("SELECT count(*) FROM pragma_table_info('balances', 'damaged')")) != 0
-    let absent = hasMoney ? [] : DerivedTable.ofMoney.map(\.name)
+    let hasAdoptions = (try? database.integer("SELECT count(*) FROM pragma_table_info('adoptions', 'damaged')")) != 0
+    let absent = (hasMoney ? [] : DerivedTable.ofMoney.map(\.name)) + (hasAdoptions ? [] : [StoreSchema.adoptionsTable])
     for table in Self.derivedTables where !absent.contains(table) {
       if try !copy(table) { unreadable.append(table) }
     }

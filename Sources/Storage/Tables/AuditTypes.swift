@@ -55,6 +55,7 @@ public struct AuditSeed: Sendable {
   let instruments: [(dot: Dot, instrument: Instrument)]
   let open: [RestingOrder]
   var money = Money()
+  var sharesSince: Stamp?
 
   /// A snapshot has all of these, so their tables are whole on a node that joined from it.
   struct Money {
@@ -72,6 +73,7 @@ public struct AuditSeed: Sendable {
     let listings = book.listings
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
+    sharesSince = book.sharesSince
     money.listings = listings.filter { $0.instrument.funding != nil || $0.tradingStatus != .trading }
     money.transfers.reserveCapacity(book.transferCount)
     for number in 0..<book.transferCount {

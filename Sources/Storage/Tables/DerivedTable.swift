@@ -23,7 +23,10 @@ struct DerivedTable {
   /// The column that says when a row changed last. Without one, the table is compared only with a whole replay.
   var changed: String? = "stamp"
 
-  static let all = ofOrders + ofMoney
+  static let all = ofOrders + ofMoney + [adoptions]
+
+  private static let adoptions = DerivedTable(
+    name: StoreSchema.adoptionsTable, key: "name", columns: ["stamp"], scope: .state)
 
   static let ofMoney = [
     DerivedTable(

@@ -60,7 +60,8 @@ extension Store {
     case .cancelAfter(let after):
       let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .adoptRules, .account: break
+    case .adoptRules, .account: try insert(sharesSince: stamp)
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs: break
     }
   }
 

@@ -69,6 +69,7 @@ extension Store {
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
     try insert(seed.money)
+    if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
     try writeState(seed.state)
   }
 
