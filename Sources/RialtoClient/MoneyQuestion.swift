@@ -7,17 +7,19 @@
 /// | 3 | the first transfer of an id | id · [owner] |
 /// | 4 | an account's transfers, newest first | account · [number to end before] · count |
 /// | 5 | the audit | [asset to start after] |
+/// | 6 | an account's terms and usage | account |
 package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
   case transfer(TransferID, owner: AccountID?)
   case transfers(AccountID, before: UInt64?, count: Int)
   case audit(after: Asset?)
+  case usage(AccountID)
 
   package var level: ReadLevel {
     switch self {
     case .listings(_, let level), .funds(_, _, let level): level
-    case .transfer, .transfers, .audit: .final
+    case .transfer, .transfers, .audit, .usage: .final
     }
   }
 
@@ -28,6 +30,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
     case .transfer(let id, let owner): writer.writeKind(3, id, owner)
     case .transfers(let account, let before, let count): writer.writeKind(4, account, before, count)
     case .audit(let after): writer.writeKind(5, after)
+    case .usage(let account): writer.writeKind(6, account)
     }
   }
 
@@ -41,6 +44,7 @@ package enum MoneyQuestion: Hashable, Sendable, ByteMessage {
         reader.readField(), before: reader.readField(),
         count: reader.readVarint("count", in: 1...TransferPage.countMax))
     case 5: self = .audit(after: try reader.readField())
+    case 6: self = .usage(try reader.readField())
     case let kind: throw .unknown(field: "money question", value: UInt64(kind))
     }
   }
@@ -57,6 +61,7 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
   /// A node searches only part of all transfers for one answer, so a page may be short and have a `next`.
   case transfers(TransferPage)
   case audit(FundsAudit)
+  case usage(AccountUsage)
 
   package func write(to writer: inout ByteWriter) {
     switch self {
@@ -65,6 +70,7 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
     case .transfer(let record): writer.writeKind(3, record)
     case .transfers(let page): writer.writeKind(4, page)
     case .audit(let audit): writer.writeKind(5, audit)
+    case .usage(let usage): writer.writeKind(6, usage)
     }
   }
 
@@ -75,6 +81,7 @@ package enum MoneyAnswer: Hashable, Sendable, ByteMessage {
     case 3: self = .transfer(try reader.readField())
     case 4: self = .transfers(try reader.readField())
     case 5: self = .audit(try reader.readField())
+    case 6: self = .usage(try reader.readField())
     case let kind: throw .unknown(field: "money answer", value: UInt64(kind))
     }
   }

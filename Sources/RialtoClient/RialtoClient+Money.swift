@@ -178,7 +178,7 @@ extension RialtoClient {
     }
   }
 
-  private func ask<Value>(
+  func ask<Value>(
     _ question: MoneyQuestion, _ pick: (MoneyAnswer) -> Value?
   ) async throws(ClientError) -> Value {
     guard keepsMoney else { throw .requestRefused(.keepsNoMoney) }

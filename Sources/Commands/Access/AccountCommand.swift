@@ -5,7 +5,7 @@ import Server
 
 struct AccountCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "account", abstract: "Add, list and remove account keys, and set limits.",
+    commandName: "account", abstract: "Add, list and remove account keys, and set limits and shares.",
     discussion: """
       A secure cluster keeps its keys itself. Change them at any member, as an admin; the other members and all \
       gateways follow within two seconds, and close the connections of removed keys.
@@ -31,7 +31,7 @@ struct AccountCommand: ParsableCommand {
 
       Exit codes: 0 done, in a cluster on the disks of a majority; 1 done at fewer members; 2 error.
       """,
-    subcommands: [Add.self, List.self, Remove.self, Limit.self])
+    subcommands: [Add.self, List.self, Remove.self, Limit.self, SetTerms.self, Show.self])
 
   struct Common: ParsableArguments, ReviewsOptions {
     @OptionGroup var member: MemberOptions

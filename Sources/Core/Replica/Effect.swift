@@ -107,17 +107,21 @@ public struct Submission: Sendable {
 }
 
 /// Why a node does not take a request. It may be sent again, to this node or another one.
-public enum RefusalReason: UInt8, Hashable, Sendable {
+public enum RefusalReason: Hashable, Sendable {
   /// It has not read its log yet, has not heard how far the others hold it, or has not sent its void tail again.
-  case notReady = 1
+  case notReady
   /// Too much is tentative: finality has stopped.
-  case tailFull = 2
+  case tailFull
   /// The stamp to follow is further ahead of this node's time than is believed.
-  case stampAhead = 3
+  case stampAhead
   /// Its book disagrees with its log or with the attestations. It serves nothing until it has rebuilt the book.
-  case rebuilding = 4
+  case rebuilding
   /// A member still runs a program that could not read one of the commands.
-  case olderProgram = 5
+  case olderProgram
+  /// The account has used its share of the transfer ids. Only that payment is refused; the next case too.
+  case tooManyPayments(AccountID)
+  /// The book would refuse the payment, and the account has no transfer id left for that.
+  case tooManyRefusedPayments(AccountID)
 }
 
 /// Actions that the runtime must carry out, in order.

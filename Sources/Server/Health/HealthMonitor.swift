@@ -194,6 +194,15 @@ extension RefusalReason {
     case .stampAhead:
       RequestRefusal(.stampAhead, "the stamp to follow is ahead of this node's time; is a clock wrong?")
     case .rebuilding: .rebuilding
+    case .tooManyPayments(let account):
+      RequestRefusal(
+        .tooMany, limitOf: account,
+        "it has used its transfer ids; an admin can give it more with `rialto account set --max-payments`")
+    case .tooManyRefusedPayments(let account):
+      RequestRefusal(
+        .tooMany, limitOf: account,
+        "it has used its transfer ids for refused payments, and the book would refuse this one; pay another account "
+          + "no more than the free balance")
     case .olderProgram:
       RequestRefusal(
         .unsupported,

@@ -39,6 +39,7 @@ struct LedgerReader {
       return .success(.transfer(record))
     case .transfers(let account, let before, let count):
       return transfers(of: account, before: before, count: count, book).map(MoneyAnswer.transfers)
+    case .usage(let account): return book.hasShares ? .success(.usage(book.usage(of: account))) : .failure(.hasNoTerms)
     case .audit(let after):
       if audit == nil { audit = book.auditFunds() }
       let assets = Self.page(audit ?? []) { Self.follows($0.asset, after) }

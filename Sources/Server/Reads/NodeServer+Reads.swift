@@ -335,7 +335,7 @@ extension Query {
   fileprivate func needsLook(hasTentative: Bool) -> Bool {
     switch self {
     case .money(.audit): true
-    case .book, .money(.listings), .money(.funds): hasTentative
+    case .book, .money(.listings), .money(.funds), .money(.usage): hasTentative
     default: false
     }
   }

@@ -47,7 +47,8 @@ extension Query {
     case .log(_, let from, _): from == .max >> 1 ? [] : .admin
     case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
     case .money(.listings), .unreadable: []
-    case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)): account == acting ? .read : .admin
+    case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)), .money(.usage(let account)):
+      account == acting ? .read : .admin
     // A repeated payment ends with a look at the first one.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings): .read

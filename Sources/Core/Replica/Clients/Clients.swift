@@ -8,6 +8,7 @@ struct Clients {
   var rejections = BulkRejections()
   /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
   var voids: [(dot: Dot, command: EngineCommand)] = []
+  var payments = PaymentShares()
   var awaitedStamp: Stamp?
   var captures: [Replica.CaptureRequest] = []
   var captured: [Replica.CapturedBook] = []
@@ -76,13 +77,25 @@ extension Replica {
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
+    var next = 0
+    while next < count { next = log(submission, from: next, as: me) }
+  }
 
+  /// Logs commands of a submission, up to a payment that is refused.
+  /// - Returns: the index of the first command that has no answer yet.
+  private mutating func log(_ submission: Submission, from start: Int, as me: OriginIndex) -> Int {
+    let (commands, request) = (submission.commands[start...], submission.firstRequest + UInt64(start))
+    var refusal: RefusalReason?
     let first = Dot(origin: me, sequence: own.open.nextSequence)
     var stamps: [Stamp] = []
-    stamps.reserveCapacity(count)
-    if own.open.isEmpty { own.open.reserve(count) }
-    for command in submission.commands {
+    stamps.reserveCapacity(commands.count)
+    if own.open.isEmpty { own.open.reserve(commands.count) }
+    for command in commands {
       let stamp = clock.next()
+      if case .transfer(let transfer) = command {
+        refusal = clients.payments.admit(transfer, at: stamp, orderedLog.engine)
+        if refusal != nil { break }
+      }
       if !own.open.canTake(stamp: stamp) { sealOpenBatch() }
       if submission.wantsReports {
         clients.orders.follow(
@@ -96,13 +109,18 @@ extension Replica {
       }
       stamps.append(stamp)
     }
+    let count = stamps.count
     own.openCount += count
-    if submission.wantsRejections, !submission.wantsReports {
-      clients.rejections.follow(first, count: count, session: submission.session)
+    if count > 0 {
+      if submission.wantsRejections, !submission.wantsReports {
+        clients.rejections.follow(first, count: count, session: submission.session)
+      }
+      effects.append(
+        .accepted(submission.session, firstRequest: request, first: first, stamps: stamps, after: commits.next))
     }
-    effects.append(
-      .accepted(
-        submission.session, firstRequest: submission.firstRequest, first: first, stamps: stamps, after: commits.next))
+    guard let refusal else { return start + count }
+    effects.append(.refused(submission.session, firstRequest: request + UInt64(count), count: 1, refusal))
+    return start + count + 1
   }
 
   /// Whether every member's program can read the entries of money. The founders' first view claims the newest rules

@@ -1,0 +1,61 @@
+import DequeModule
+import OrderBook
+import Primitives
+
+/// Keeps a payment out of the log if its account has used its share of the cluster's transfer ids.
+///
+/// The book cannot do that. It must record every refusal that can pass, or a late copy of the payment would succeed.
+/// Nodes judge at the same time, so an account can exceed its share by the payments that are between nodes.
+struct PaymentShares {
+  /// An account's transfers that this node has logged and its book has not applied.
+  private struct Pending: Equatable {
+    var ids: Set<TransferID> = []
+    /// Of those payments, the ones that the book would have refused.
+    var uncovered = 0
+    /// Transfers that may bring the account money.
+    var credits = 0
+  }
+
+  private var logged: Deque<(stamp: Stamp, transfer: Transfer, isCovered: Bool)> = []
+  /// Looked up, never iterated.
+  private var pending: [AccountID: Pending] = [:]
+
+  /// Counts a transfer that is about to be logged. One whose id is taken always passes: it needs no further id.
+  /// - Returns: why it must not be logged.
+  @inline(never) mutating func admit(
+    _ transfer: Transfer, at stamp: Stamp, _ book: borrowing MatchingEngine
+  ) -> RefusalReason? {
+    while let oldest = logged.first, oldest.stamp <= book.newestKey.stamp {
+      count(logged.removeFirst().transfer, isCovered: oldest.isCovered, -1)
+    }
+    guard book.hasShares, book.transfer(transfer.id, owner: transfer.idOwner) == nil else { return nil }
+    var isCovered = true
+    if let payer = transfer.idOwner {
+      let (own, used) = (pending[payer] ?? Pending(), book.usage(of: payer))
+      if own.ids.contains(transfer.id) { return nil }
+      guard used.payments + own.ids.count < used.terms.paymentsMax else { return .tooManyPayments(payer) }
+      isCovered = own.credits > 0 || book.refusal(of: transfer) == nil
+      guard isCovered || used.refusedPayments + own.uncovered < used.terms.refusedPaymentsMax else {
+        return .tooManyRefusedPayments(payer)
+      }
+    }
+    logged.append((stamp, transfer, isCovered))
+    count(transfer, isCovered: isCovered, 1)
+    return nil
+  }
+
+  private mutating func count(_ transfer: Transfer, isCovered: Bool, _ step: Int) {
+    change(transfer.idOwner) {
+      if step > 0 { $0.ids.insert(transfer.id) } else { $0.ids.remove(transfer.id) }
+      if !isCovered { $0.uncovered += step }
+    }
+    if isCovered, transfer.to != transfer.from { change(transfer.to) { $0.credits += step } }
+  }
+
+  private mutating func change(_ account: AccountID?, _ body: (inout Pending) -> Void) {
+    guard let account else { return }
+    var own = pending.removeValue(forKey: account) ?? Pending()
+    body(&own)
+    if own != Pending() { pending[account] = own }
+  }
+}
