@@ -70,7 +70,7 @@ import Testing
     case .account: return ["omitZeroBalances=true"]
     case .renewListenKey, .endListenKey: return ["listenKey=KEY"]
     case .transfer: return ["type=PAYMENT&id=p&asset=B&amount=1&account=0&toAccount=8"]
-    case .transfers: return ["type=DEPOSIT&id=A&account=0", "account=0&before=9&limit=5"]
+    case .transfers: return ["type=DEPOSIT&id=A&account=0", "account=0&before=2&limit=5"]
     case .defineInstrument: return ["symbol=C-D&tick=1&lot=1&funded=true&base=C&quote=D&" + fees]
     case .changeInstrument: return ["symbol=CD&status=TRADING&fees=EXACT&" + fees]
     case .cancelAfter: return ["timeout=0"]

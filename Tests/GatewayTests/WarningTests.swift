@@ -22,7 +22,8 @@ struct WarningTests {
         for path in ["ping", "account?omitZeroBalances=true"] {
           try await client.request("GET /api/v3/\(path)")
           let headers = try await client.answer().headers
-          #expect(try #require(headers["x-mbx-used-weight"]) == headers["x-mbx-used-weight-1m"])
+          let weight: String = try #require(headers["x-mbx-used-weight"])
+          #expect(weight == headers["x-mbx-used-weight-1m"])
           #expect(headers["x-rialto-warning"] == nil)
         }
       }
