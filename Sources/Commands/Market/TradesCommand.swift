@@ -72,11 +72,11 @@ struct TradesCommand: AsyncParsableCommand {
         }
       } catch {
         guard case .requestRefused(let refusal) = error else { throw error }
-        Output.note("warning: the trades of an earlier listing of \(symbol) are missing: \(refusal.text)")
+        Output.warning("the trades of an earlier listing of \(symbol) are missing: \(refusal.text)")
       }
     }
     let most = HistoryWindow.countMax
-    if count > most, found.count >= most { Output.note("warning: only \(most) trades of earlier listings are shown") }
+    if count > most, found.count >= most { Output.warning("only \(most) trades of earlier listings are shown") }
     return found.sorted { $0.fill.number > $1.fill.number }.prefix(min(count, most)).map { fill, instrument in
       let trade = MarketTrade(
         symbol: symbol, maker: fill.maker, taker: fill.taker, takerSide: fill.takerSide, priceTicks: fill.priceTicks,
