@@ -10,7 +10,7 @@
 name: rialto
 
 x-container: &container
-  image: ${RIALTO_IMAGE:-localhost/rialto:0.3.0}
+  image: ${RIALTO_IMAGE:-localhost/rialto:0.4.0}
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]

@@ -22,9 +22,11 @@ final class LoneNode: Host {
     let member = Genesis.Member(publicKey: key.publicKey, name: "n1", token: StoreToken(1))
     guard let genesis = try? Genesis(members: [member]) else { preconditionFailure("one member makes a cluster") }
     let records = ViewRecords(store: StoreToken(1), genesis: Decision(genesis: genesis), publicKey: key.publicKey)
-    let settings = ReplicaConfiguration(
+    var settings = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n1", listenAddress: "127.0.0.1:1", seeds: [],
       bootMilliseconds: PipelineFlow.startMilliseconds, seed: 1)
+    // The flow names its entries by dot, so the node must log none before them.
+    settings.rulesMax = .writers
     runtime = Runtime(settings, signatures: key)
     runtime.host = self
     runtime.replica.keepsFinalRun = keepsFinalRun

@@ -108,6 +108,10 @@ package enum Defect: Sendable {
   case removesAtOnce
   /// Proposes the newest rules whatever the others' programs know.
   case raisesRulesEarly
+  /// Logs `adoptRules` before a view has named those rules.
+  case adoptsRulesEarly
+  /// Never logs `adoptRules`.
+  case neverAdoptsRules
 
   // Resubmission
   /// Applies a resubmitted order although a cancel waits for its first dot.
@@ -248,6 +252,8 @@ package enum Defect: Sendable {
     case .neverDrops: return [.drop: no]
     case .neverOffers: return [.offer: no]
     case .raisesRulesEarly: return [.rise: hook { (_: Bool, rules: Rules) in rules > .first }]
+    case .adoptsRulesEarly: return [.adoption: hook { (_: Bool, rules: Rules) in rules >= .shares }]
+    case .neverAdoptsRules: return [.adoption: hook { (_: Bool, _: Rules) in false }]
 
     case .resubmitsAfterCancel: return [.tombstone: no]
     case .forgetsFirstDot: return [.firstDot: no]

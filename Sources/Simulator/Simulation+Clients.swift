@@ -67,7 +67,7 @@ extension Simulation {
     clients.countRequest(submission, -1)
     if let recorder { return recorder.refused(request, reason, node) }
     guard !clients.submissions[submission].isAnswered else { return }
-    if reason == .olderProgram {
+    if reason == .olderProgram || reason == .olderRules {
       if let rest = clients.withoutMoney(submission), !isHealing { post(rest) }
       return
     }

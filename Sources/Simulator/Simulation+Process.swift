@@ -40,7 +40,7 @@ extension Simulation {
   }
 
   private func settings(of node: SimulatedNode) throws -> ReplicaConfiguration {
-    if node.rulesMax < .newest, node.disk.record(ViewRecord.Key.view.rawValue) == nil {
+    if node.rulesMax < .assumed, node.disk.record(ViewRecord.Key.view.rawValue) == nil {
       let first = ViewRecord.view(Decision(genesis: genesis, rules: node.rulesMax))
       node.disk.keep([(first.key.rawValue, first.bytes)], removing: [])
     }

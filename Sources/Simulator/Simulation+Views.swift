@@ -19,7 +19,7 @@ struct WorldViews {
   init(genesis: Genesis, rules: Rules, keys: [PublicKey]) {
     self.keys = keys
     drops = Array(repeating: 0, count: keys.count)
-    newest = Decision(genesis: genesis, rules: rules).value
+    newest = Decision(genesis: genesis, rules: min(rules, .assumed)).value
     machines = []
     values = [0: newest]
     grow()

@@ -208,6 +208,7 @@ package final class Simulation {
     var first: VersionVector?
     for node in nodes {
       guard let process = node.process else { continue }
+      if everybody, views.newest.rules >= .shares, !process.replica.hasAdoptedRules { return false }
       guard process.restartAt == nil, process.replica.isWriter || !everybody else { return false }
       let status = process.replica.status
       if everybody, status.view != views.newest.number || status.me == nil || status.isWedged { return false }

@@ -86,7 +86,7 @@ extension SimulationProfile {
     return chosen
   }
 
-  /// The founders are upgraded in any order. In some runs the last one is down meanwhile, so the view has lost it.
+  /// The founders are upgraded in any order, from rules 1 or 2. In some runs the last one is down meanwhile.
   private mutating func planUpgrades(_ generator: inout SeededGenerator) {
     (rules, isUpgraded) = (.first, true)
     var digits = generator.next()
@@ -100,5 +100,6 @@ extension SimulationProfile {
       add(.upgrade, node, at: at, for: 10_000 + generator.below(1_000_000))
       at += 200_000 + generator.below(3_000_000)
     }
+    if generator.chance(1, of: 2) { rules = .writers }
   }
 }

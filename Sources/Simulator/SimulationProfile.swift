@@ -43,7 +43,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case leave
   /// A node hands over and stops, and is started again later: it stays a member.
   case stop
-  /// A node is stopped, and started again with a program that knows the newest rules.
+  /// A node is stopped, and started again with a program that knows the rules in `detail`; the newest if that is 0.
   case upgrade
   /// A machine that was no member from the start begins to run, and joins.
   case join
@@ -186,7 +186,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package var scrubMicroseconds: UInt64 = 2_000_000
 
   // Members and writers
-  /// The rules of view 0, and the newest that the founders' programs know at first.
+  /// The newest rules that the founders' programs know at first.
   package var rules = Rules.newest
   /// Every node runs the newest program in the end, and the spare ones do from their first start.
   package var isUpgraded = false
@@ -227,7 +227,7 @@ package struct SimulationProfile: Hashable, Sendable {
     case majority
     /// Single nodes are slow, flap, or are restarted.
     case sick
-    /// Nodes begin under the first rules, and get the newest program one by one.
+    /// Nodes begin under rules 1 or 2, and get the newest program one by one.
     case upgrade
     /// Each seed draws its own subset of everything.
     case swarm

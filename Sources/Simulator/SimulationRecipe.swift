@@ -221,7 +221,7 @@ extension SimulationProfile.Transport {
 extension Rules {
   fileprivate var number: UInt64 {
     get { UInt64(rawValue) }
-    set { self = Rules(rawValue: UInt8(newValue)) }
+    set { self = Rules(rawValue: UInt8(newValue)).ofView }
   }
 }
 

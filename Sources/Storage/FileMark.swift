@@ -6,6 +6,8 @@ package enum FileMark: UInt8, Comparable, Sendable {
   case money
   /// A limit of client order ids, in an entry or in a snapshot.
   case idLimit
+  /// A view, an entry or a snapshot of rules 4.
+  case shares
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }

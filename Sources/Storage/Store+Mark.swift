@@ -8,25 +8,32 @@ extension FileMark {
     case .plain: nil
     case .money: Store.moneyFormat
     case .idLimit: Store.idLimitFormat
+    case .shares: Store.sharesFormat
     }
   }
 
-  init(format: Int64?) { self = [.money, .idLimit].first { $0.format.map(Int64.init) == format } ?? .plain }
+  init(format: Int64?) { self = [.money, .idLimit, .shares].first { $0.format.map(Int64.init) == format } ?? .plain }
 
   /// The mark that a file needs before it takes these batches.
   package init(_ batches: [Batch]) {
     self = .plain
     for entries in batches.lazy.map(\.entries) where !entries.isOfFirstRules {
-      let setsLimit = entries.withPacked { packed, count in
-        (0..<count).contains { place in
+      let mark = entries.withPacked { packed, count in
+        (0..<count).reduce(FileMark.money) { mark, place in
           guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
-            return false
+            return mark
           }
-          return command.setsIDLimit
+          if command == .adoptRules || command.needsShares { return .shares }
+          return command.setsIDLimit ? max(mark, .idLimit) : mark
         }
       }
-      self = max(self, setsLimit ? .idLimit : .money)
+      self = max(self, mark)
     }
+  }
+
+  /// The mark that a file needs before it takes a snapshot of this book.
+  package init(_ engine: borrowing MatchingEngine) {
+    self = engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
   }
 }
 

@@ -33,6 +33,8 @@ public final class Store {
   static let moneyFormat = 10
   /// Replaces all of them for good once an operator has set the limit of client order ids.
   static let idLimitFormat = 11
+  /// Replaces all of them for good once the cluster follows rules 4.
+  static let sharesFormat = 12
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.

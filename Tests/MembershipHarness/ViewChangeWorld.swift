@@ -34,7 +34,7 @@ struct WorldSettings {
   var seed: UInt64
   var members = 3
   var spares = 2
-  var rules = Rules.newest
+  var rules = Rules.assumed
   var defect: Defect?
   var hasFaults = true
   var lossPercent: UInt64 = 15

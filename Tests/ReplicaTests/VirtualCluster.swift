@@ -121,14 +121,18 @@ final class VirtualCluster {
   var cut: Set<Int> = []
   var messagesSent = 0
   var wordsSent = 0
+  /// The newest rules that each node knows from its next start on.
+  var programs: [Rules]
 
   /// - Parameter observers: nodes after the members that only follow, and are linked to nobody.
+  /// - Parameter rules: by default the cluster stays in view 0, and its logs begin with the entries of the test.
   init(
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
     liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16,
-    dropsLateWriters: Bool = true, olderPrograms: [Int] = []
+    dropsLateWriters: Bool = true, olderPrograms: [Int] = [], rules: Rules = .writers
   ) throws {
+    programs = Array(repeating: rules, count: members + observers)
     self.olderPrograms = olderPrograms
     let count = members + observers
     self.defect = defect
@@ -185,10 +189,10 @@ final class VirtualCluster {
 
   func configuration(_ index: Int) -> ReplicaConfiguration {
     let isMember = index < genesis.members.count
-    let rules: Rules = olderPrograms.contains(index) ? .first : .newest
+    let rules: Rules = olderPrograms.contains(index) ? .first : programs[index]
     let records = ViewRecords(
       store: isMember ? genesis.members[index].token : StoreToken(1_000 + UInt64(index)),
-      genesis: Decision(genesis: genesis, rules: rules), publicKey: keys[index].publicKey)
+      genesis: Decision(genesis: genesis, rules: min(rules, .assumed)), publicKey: keys[index].publicKey)
     var configuration = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n\(index + 1)",
       listenAddress: "node\(index):1", seeds: [], bootMilliseconds: 1, seed: generator.next())

@@ -101,6 +101,12 @@ import Testing
     Known(
       testDescription: "new rules before all know them", defect: .raisesRulesEarly, profile: .upgrade,
       checkers: ["members"]),
+    Known(
+      testDescription: "a book that adopts rules before its view", defect: .adoptsRulesEarly, profile: .upgrade,
+      checkers: ["versions"]),
+    Known(
+      testDescription: "a book that never adopts its view's rules", defect: .neverAdoptsRules, profile: .upgrade,
+      checkers: ["finality", "majority", "liveness"]),
   ]
 
   /// Of what is sent again after a seal.

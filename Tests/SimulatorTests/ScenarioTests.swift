@@ -124,7 +124,8 @@ import Testing
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
       ("stamped-far-ahead", .digestOfHeld), ("double-spend", .overdraws), ("double-spend", .repeatsTransfers),
       ("double-spend", .mintsFees), ("cancel-after", .outlivesCancelAfter),
-      ("triggered-stop-keeps-its-money", .freesTriggeredStops),
+      ("triggered-stop-keeps-its-money", .freesTriggeredStops), ("upgrade-to-rules-4", .adoptsRulesEarly),
+      ("upgrade-to-rules-4", .neverAdoptsRules), ("upgrade-to-rules-4", .raisesRulesEarly),
     ])
   func brokenVariants(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
@@ -159,7 +160,7 @@ import Testing
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
           + "rules, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
-      ("rules 3", "line 1: expected a version of the rules, 1 to 2, found ‘3’"),
+      ("rules 3", "line 1: expected a version of the rules, 1, 2 or 4, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms or s, found the end of the line"),

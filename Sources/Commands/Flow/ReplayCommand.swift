@@ -94,6 +94,8 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
   var until: String?
   @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?
+  @Flag(help: "For a funded flow: follow the rules of version 0.3.0, which round fees up to a lot or a tick.")
+  var oldRules = false
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -106,6 +108,9 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
     if DataDirectory.isDirectory(file) {
       guard outputs.events == nil else {
         throw CommandError("--events is for files of operations", advice: "see `rialto log \(file)` for entries")
+      }
+      guard !oldRules else {
+        throw CommandError("--old-rules is for files of operations", advice: "leave it out: a log names its rules")
       }
       return try ReplayDirectory(
         directory: file, until: until ?? "final", genesis: genesis, outputs: outputs, json: json
@@ -120,6 +125,7 @@ struct ReplayCommand: ParsableCommand, ReviewsOptions {
     let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
+    replay.adoptsRules = !oldRules
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },

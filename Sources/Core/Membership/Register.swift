@@ -61,7 +61,7 @@ public struct View: Hashable, Sendable {
   public let writers: [OriginIndex]
   public let rules: Rules
   /// - Parameter writers: nil for all members.
-  public init(number: UInt64, members: [OriginIndex], writers: [OriginIndex]? = nil, rules: Rules = .newest) {
+  public init(number: UInt64, members: [OriginIndex], writers: [OriginIndex]? = nil, rules: Rules = .assumed) {
     self.number = number
     self.members = members.sorted()
     self.writers = writers?.sorted() ?? self.members

@@ -103,7 +103,7 @@ extension Decision {
     table.archive { $0 != restore.origin }
     let value = ViewValue(
       number: number, members: [ViewMember(origin: restore.origin, token: token)], table: table, floor: restore.floor,
-      checkpoint: nil, writers: nil, rules: .newest)
+      checkpoint: nil, writers: nil, rules: .assumed)
     let vote = Self.voteBytes(
       cluster: logID, view: number - 1, ballot: .none, electors: [restore.origin], valueHash: value.hash)
     self.init(

@@ -13,9 +13,16 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let first = Rules(rawValue: 1)
   /// Members vote and ack; finality waits for the writers among them only. Logs may hold money.
   public static let writers = Rules(rawValue: 2)
-  public static let newest = writers
   /// Only programs name this version, never a view: they follow `writers`, and can read `EngineCommand.rememberIDs`.
   public static let idLimit = Rules(rawValue: 3)
+  /// Views change as under `writers`. Logs may hold `EngineCommand.adoptRules`, and then the commands that need it.
+  public static let shares = Rules(rawValue: 4)
+  public static let newest = shares
+  /// Those of a view on which no members have voted: view 0, and the view of a restore.
+  public static let assumed = writers
+
+  /// The newest rules that a view may name for a program of this version.
+  public var ofView: Rules { self == .idLimit ? .writers : self }
 
   public var description: String { "\(rawValue)" }
 

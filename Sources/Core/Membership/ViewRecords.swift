@@ -96,7 +96,7 @@ public struct Decision: Hashable, Sendable {
 
 extension Decision: ByteRecord {
   /// View 0, which follows from the member list.
-  public init(genesis: Genesis, rules: Rules = .newest) {
+  public init(genesis: Genesis, rules: Rules = .assumed) {
     self.init(
       value: ViewValue(genesis: genesis, rules: rules), electors: [], ballot: .none, certificate: Certificate(votes: [])
     )

@@ -223,7 +223,7 @@ public struct ViewValue: Hashable, Sendable {
   }
 
   /// View 0.
-  public init(genesis: Genesis, rules: Rules = .newest) {
+  public init(genesis: Genesis, rules: Rules = .assumed) {
     self.init(
       number: 0,
       members: genesis.members.enumerated().map { ViewMember(origin: OriginIndex(UInt32($0)), token: $1.token) },

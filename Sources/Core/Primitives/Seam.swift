@@ -15,7 +15,7 @@
     case identity, admission, joinMutex, majority, wedge, takeover, round, promises, forks, proposal, adopted
     case successor, base, quorum, decision, sendAfter
     // Writers
-    case promisers, spent, patience, drop, offer, rise
+    case promisers, spent, patience, drop, offer, rise, adoption
     // Commits and recovery
     case commitGate, finalAtStart, loweredFinal, secondRead, voidTail, firstDot
     // Void orders

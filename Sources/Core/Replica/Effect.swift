@@ -122,6 +122,8 @@ public enum RefusalReason: Hashable, Sendable {
   case tooManyPayments(AccountID)
   /// The book would refuse the payment, and the account has no transfer id left for that.
   case tooManyRefusedPayments(AccountID)
+  /// One of the commands needs `Rules.shares`, and a node is away or runs an older program.
+  case olderRules
 }
 
 /// Actions that the runtime must carry out, in order.

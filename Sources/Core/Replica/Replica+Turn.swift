@@ -109,6 +109,7 @@ extension Replica {
     updateFrontier()
     guard !health.isStopped else { return }
     applyAndFinalize()
+    if !upgrade.isAdopted { noteAdoption() }
     if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
     arrivals.noteFinal(stamp, clock.ownMilliseconds)
@@ -192,6 +193,7 @@ extension Replica {
     tickSnapshots()
     noticeMissingFills()
     tickHealth()
+    tickAdoption()
     logTickIfDue()
     flush()
     lookForSilence()

@@ -46,6 +46,7 @@ public struct Replica: ~Copyable {
   var membership: MembershipState
   var writers: WriterWatch
   var standby: Standby
+  var upgrade: RulesUpgrade
   var ackCheck = AckCheck()
   var equivocations: Equivocations
   var health: HealthRecord
@@ -99,6 +100,7 @@ public struct Replica: ~Copyable {
     membership = MembershipState(name: configuration.name)
     writers = WriterWatch(views.view, me: views.me)
     standby = Standby(configuration.writers)
+    upgrade = RulesUpgrade(delaysStart: configuration.rulesMax >= .shares)
     equivocations = Equivocations(proofs: configuration.equivocations)
     health = HealthRecord(findings: configuration.findings)
     orderedLog.engine.seam = seam

@@ -17,10 +17,10 @@ public struct ReplicaConfiguration: Sendable {
   public var gossip = GossipConfiguration()
   public var detector = DetectorConfiguration()
   public var writers = WriterConfiguration()
-  /// With `.first` the replica behaves as the programs do that know no others: for tests of upgrades.
+  /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.
   public var rulesMax = Rules.newest
   /// The version that this node names to its peers.
-  var programVersion: Rules { rulesMax == .newest ? .idLimit : rulesMax }
+  var programVersion: Rules { rulesMax == .writers ? .idLimit : rulesMax }
   /// Where this node listens, as others should dial it.
   public var listenAddress: String
   /// Addresses to try at the start; one that works is enough.

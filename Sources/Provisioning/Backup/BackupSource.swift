@@ -22,6 +22,8 @@ package final class BackupSource {
   private let accounts: Data?
   /// Complete after the last slice.
   package private(set) var summary: BackupSummary
+  /// The highest mark that the receiver can decode; nil if it knows all.
+  package var markMax: FileMark?
   private var encoder = BackupEncoder()
   private var stage = Stage.new
 
@@ -97,8 +99,8 @@ package final class BackupSource {
   private func step() throws -> Bool {
     switch stage {
     case .new:
-      let identity = store.identity
-      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, mark: store.mark()))
+      let (identity, mark) = (store.identity, try store.mark())
+      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, mark: min(mark, markMax ?? mark)))
       if let accounts { try encoder.add(.accounts([UInt8](accounts))) }
       stage = .dumping(try TableDump(store, logThrough: summary.isCut ? logEnd : nil))
     case .dumping(let dump):

@@ -129,10 +129,11 @@ final class BackupSender {
 
   private func open(acceptsUncut: Bool) {
     stage = .opening
-    onThread { [configuration, covered] reader in
+    onThread { [configuration, covered, markMax = session.features.backupMarkMax] reader in
       let source = try BackupSource(
         directory: configuration.dataDirectory, genesis: configuration.genesis, isSecure: configuration.isSecure)
       guard try source.cut(covering: covered) || acceptsUncut else { return false }
+      source.markMax = markMax
       reader.source = source
       return true
     } then: { [self] isOpen in

@@ -442,7 +442,7 @@ extension NodeDisk: Disk {
     records: [(key: String, value: [UInt8])]
   ) -> Bool {
     let (seed, checkpoints) = (contents.auditSeed, contents.checkpoints)
-    let mark: FileMark = contents.engine.hasSetIDLimit ? .idLimit : .plain
+    let mark = FileMark(contents.engine)
     return attempt { store -> Void in
       try store.raiseMark(to: mark)
       thread.forgetAudit()

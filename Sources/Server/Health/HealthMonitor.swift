@@ -208,6 +208,11 @@ extension RefusalReason {
         .unsupported,
         "transfers, funded instruments, instrument changes, quote orders and cancel-after need version 0.3.0 on every "
           + "member; `rialto status` names those to upgrade")
+    case .olderRules:
+      RequestRefusal(
+        .unsupported,
+        "this command needs version 0.4.0 on every node, observers included; `rialto status` names those to upgrade "
+          + "or start")
     }
   }
 }

@@ -89,6 +89,7 @@ extension NodeServer {
     tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
     // A crash may have come between the entry and the mark.
     if replica.hasSetIDLimit { disk.raiseMark(to: .idLimit) }
+    if replica.viewValue.rules >= .shares { disk.raiseMark(to: .shares) }
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)

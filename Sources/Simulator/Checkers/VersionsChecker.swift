@@ -1,8 +1,9 @@
+import Membership
 import OrderBook
 import Primitives
 import Replica
 
-/// No node logs an entry of money while a member runs a program that could not read it.
+/// No node logs an entry while a member runs a program that could not read it.
 ///
 /// All simulated nodes share one decoder, so an older one would not notice such an entry by itself.
 struct VersionsChecker: Checker {
@@ -13,13 +14,16 @@ struct VersionsChecker: Checker {
   init(nodes: Int) { read = Array(repeating: .none, count: nodes) }
 
   mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? {
-    guard world.profile.rules == .first, let process = node.process, let me = process.replica.member else { return nil }
+    guard world.profile.rules < .newest, let process = node.process, let me = process.replica.member else { return nil }
     let members = world.views.newest.members.lazy.map(world.node)
-    guard let older = members.first(where: { $0.process?.rulesMax ?? $0.rulesMax == .first }) else { return nil }
+    func rules(_ node: SimulatedNode) -> Rules { node.process?.rulesMax ?? node.rulesMax }
+    guard let older = members.min(by: { rules($0) < rules($1) }), rules(older) < .newest else { return nil }
     if read[node.index].origin != me { read[node.index] = Dot(origin: me, sequence: 0) }
     while read[node.index].sequence < node.disk.end(of: me) {
       read[node.index].sequence += 1
-      guard let command = process.replica.entry(read[node.index])?.command, !command.isOfFirstRules else { continue }
+      guard let command = process.replica.entry(read[node.index])?.command,
+        rules(older) == .first ? !command.isOfFirstRules : command.needsShares
+      else { continue }
       return "\(read[node.index]) is \(command), which the member \(older.name) cannot read"
     }
     return nil

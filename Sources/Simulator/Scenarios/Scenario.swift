@@ -19,7 +19,7 @@ import Primitives
 ///
 /// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or `latency 1 ms to
 /// 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`, `duplicates 5
-/// %`, `drop-after 2 s`, `remove-after 5 s`, `rules 1` for nodes whose program knows only the first rules, and
+/// %`, `drop-after 2 s`, `remove-after 5 s`, `rules 4` for the newest rules that the programs know (2), and
 /// `snapshots 1 s` for a snapshot that often, with no log kept below the older one.
 /// Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
 /// started. **Steps** follow, each `at` a time that is not before the last one's. Time 0 is when all nodes run, know
@@ -60,7 +60,7 @@ import Primitives
 /// pause n1 for 2 s                     slow n1 by 20 ms for 2 s
 /// crash n1 for 300 ms                  power loss for 300 ms         killed, and started again after that
 /// stop n1 for 300 ms                   likewise, but it hands over and shuts down cleanly
-/// upgrade n1 for 300 ms                likewise, and it starts with the newest program
+/// upgrade n1 to 4 for 300 ms           likewise, and it starts with a program that knows these rules (2)
 /// clock n1 ahead 5 s for 2 s           clock n1 back 5 s
 /// slow disk n1 by 50 ms for 2 s        fail sync n1 for 300 ms       the latter ends the process
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start

@@ -7,6 +7,8 @@ extension Scenario {
   /// - Throws: what was expected, and on which line.
   package init(_ text: String) throws(ScenarioError) {
     settings.nodes = 3
+    // Scripts name views and dots, and newer rules begin with a view and an entry of their own.
+    settings.rules = .writers
     (settings.latencyMin, settings.latencyMax) = (1_000, 1_000)
     (settings.syncMin, settings.syncMax) = (500, 500)
     // Only the script sends commands and causes faults.
@@ -132,8 +134,8 @@ extension Scenario {
 
 extension ScenarioWords {
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
-    try value("a version of the rules, 1 to \(Rules.newest.rawValue)") { word in
-      UInt8(word).map(Rules.init(rawValue:)).flatMap { (Rules.first...Rules.newest).contains($0) ? $0 : nil }
+    try value("a version of the rules, 1, 2 or 4") { word in
+      UInt8(word).map(Rules.init(rawValue:)).flatMap { [Rules.first, .writers, .shares].contains($0) ? $0 : nil }
     }
   }
 }
@@ -300,6 +302,7 @@ extension Scenario.ScenarioFault {
       guard let (kind, next) = Self.ofOneNode[word] else { throw words.errorBefore(expected) }
       if let next { try words.expect(next) }
       self.init(kind: .world(kind), node: try words.node(of: nodes))
+      if kind == .upgrade { detail = UInt64((words.take("to") ? try words.rules() : .writers).rawValue) }
     }
     if words.take("for") { duration = try words.time() }
   }

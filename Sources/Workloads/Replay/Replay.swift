@@ -73,6 +73,10 @@ package struct Replay: ~Copyable {
   package private(set) var counts = ReplayCounts()
   package private(set) var rejections = ReplayRejections()
 
+  /// Whether a funded flow follows rules 4, as in a new cluster. They decide no trade of a flow without funds, so that
+  /// one never adopts them, and has the same book hash in every version.
+  package var adoptsRules = true
+
   private var engine = MatchingEngine()
   private let hasher = SHA256()
   private var tape = EventTape()
@@ -98,6 +102,7 @@ package struct Replay: ~Copyable {
   /// One origin, whose first entry defines the instrument; operation n is entry n + 2.
   private static let origin = OriginIndex(0)
   private static let instrument = Dot(origin: origin, sequence: 1)
+  private static let adoption = Dot(origin: OriginIndex(1), sequence: 1)
   private static let firstSequence: UInt64 = 2
   /// The account of operations that name none.
   private let account: AccountID
@@ -159,6 +164,7 @@ package struct Replay: ~Copyable {
     // Without money, tick and lot decide nothing, and the book hash does not depend on how the file writes numbers.
     if let funding = units.funding {
       instrument = Instrument(symbol: symbol, tick: units.tick ?? .one, lot: units.lot ?? .one, funding: funding)
+      if adoptsRules { engine.apply(.adoptRules, at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape) }
     }
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()

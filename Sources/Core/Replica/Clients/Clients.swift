@@ -70,9 +70,7 @@ extension Replica {
     guard count - (submission.usesReserve ? TailReserve.entriesMax : 0) <= roomForCommands else {
       return refuse(.tailFull)
     }
-    guard submission.commands.allSatisfy(\.isOfFirstRules) || mayLogMoney else {
-      return refuse(view.rules == .first ? .olderProgram : .notReady)
-    }
+    if !upgrade.isAdopted, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
@@ -123,7 +121,14 @@ extension Replica {
     return start + count + 1
   }
 
-  /// Whether every member's program can read the entries of money. The founders' first view claims the newest rules
+  /// Nil if every node can read the commands, and the book knows them.
+  private func refusal(underOlderRules commands: [EngineCommand]) -> RefusalReason? {
+    if commands.contains(where: \.needsShares) { return expectsShares ? .notReady : .olderRules }
+    if commands.allSatisfy(\.isOfFirstRules) || mayLogMoney { return nil }
+    return view.rules == .first ? .olderProgram : .notReady
+  }
+
+  /// Whether every member's program can read the entries of money. The founders' first view claims `Rules.writers`
   /// before all of them have named their versions. Money in the book shows that some node has heard them all.
   private var mayLogMoney: Bool {
     guard view.rules >= .writers else { return false }

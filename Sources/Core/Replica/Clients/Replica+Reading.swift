@@ -193,11 +193,14 @@ extension Replica {
     return orderedLog[range.origin].batches(from: range.from, through: range.through, bytesMax: bytesMax)
   }
 
-  /// Whether orders are taken: the log is read, the clock has passed what was promised before the restart (else each
+  /// Whether orders are taken.
+  public var isReady: Bool { mayLog && !upgrade.delaysStart }
+
+  /// Whether it may log entries: the log is read, the clock has passed what was promised before the restart (else each
   /// restart would push stamps further ahead), others have said how far they hold this node's log and what time it is,
   /// it is a writer that means to stay one, its book has what was there before it joined, and what it took as another
   /// one before has been sent again.
-  public var isReady: Bool {
+  var mayLog: Bool {
     seam(.serving, health.state.serves) && mayWrite && clock.median.isSet
       && !membership.isLeaving && standby.stoppingSinceMicroseconds == nil && !membership.isApplyingBase
       && own.voidTails.isDone

@@ -31,8 +31,6 @@ struct MembershipState: Sendable {
   /// Origins that have left or were expelled, as the host says.
   var departed: Set<OriginIndex> = []
   var nextProposalMicroseconds: UInt64 = 0
-  /// Since when all who matter have known the newest rules, in this view.
-  var upgradedSinceMicroseconds: UInt64?
   var hasNoticedNoOrigins = false
   private(set) var isLeaving = false
   var leaveDeadlineMicroseconds: UInt64?
@@ -120,6 +118,7 @@ extension Replica {
       gossip.membersHeard(inLast: Self.hearingMicroseconds, nowMicroseconds: micros) + guestVotersHeard(micros)
     tickForks()
     for peer in gossip.connectedPeers { tellVersion(to: peer) }
+    watchVersions(micros)
     checkAcks()
     change(.tick)
     defer { finishHandOver(micros) }

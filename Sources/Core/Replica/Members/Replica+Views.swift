@@ -291,7 +291,7 @@ extension Replica {
       let key = register[old]?.publicKey
       if let new = entered.members.last(where: { register[$0]?.publicKey == key }) { clock.median.renew(old, as: new) }
     }
-    membership.upgradedSinceMicroseconds = nil
+    upgrade.enterView()
     membership.holdsBase = true
     membership.viewChanges += 1
     membership.bases.removeAll { $0.value.number <= entered.number }
@@ -305,7 +305,9 @@ extension Replica {
       membership.nextProposalMicroseconds = 0
     }
     // The pause is for ballots that change nothing.
-    if entered.rules > .first, entered.writers != last.writers || entered.members != last.members {
+    if entered.rules > .first,
+      entered.writers != last.writers || entered.members != last.members || entered.rules != last.rules
+    {
       membership.nextProposalMicroseconds = 0
     }
     if let me, me != before {

@@ -1,14 +1,47 @@
 import Gossip
 import Membership
+import OrderBook
 import Primitives
 
-/// Which rules the other nodes know.
+/// A node's progress towards the newest rules. First a view names them, then an entry tells the book.
+struct RulesUpgrade: Sendable {
+  /// Newer rules than the view's that all nodes know, and since when.
+  fileprivate var common: (rules: Rules, sinceMicroseconds: UInt64)?
+  /// When this node started, or last had a link to a node that knows no newer rules than the view's.
+  fileprivate var doubtMicroseconds: UInt64?
+  /// Since when this writer could have logged the entry in this view, and whether it has.
+  fileprivate var dueMicroseconds: UInt64?
+  fileprivate var hasLogged = false
+  /// The newest final entry when the final book was last asked.
+  fileprivate var checkedKey: OrderKey?
+  /// The view names `Rules.shares`, and the final book follows them.
+  fileprivate(set) var isAdopted = false
+  /// A new cluster takes no orders until it has adopted the rules, or cannot soon. Once cleared, it stays so.
+  fileprivate(set) var delaysStart: Bool
+  fileprivate var delayedSinceMicroseconds: UInt64?
+
+  init(delaysStart: Bool) { self.delaysStart = delaysStart }
+
+  /// Only a new view can void an entry, so a writer logs at most one in each.
+  mutating func enterView() { (common, dueMicroseconds, hasLogged) = (nil, nil, false) }
+}
+
+/// Which rules the other nodes know, and the rise to newer ones.
 /// - Source: `docs/internals/views.md`.
 extension Replica {
   /// A version that has no answer is sent again after this.
   private static let versionMicroseconds: UInt64 = 200_000
   /// A peer that has named none after this has an older program.
   private static let olderProgramMicroseconds: UInt64 = 1_000_000
+  /// No view lists observers. One that runs has dialled again within this.
+  private static let redialMicroseconds = Dialer.backoffMicrosecondsMax * 3 / 2 + 200_000
+  /// Each writer waits this much longer than the one after it, so that one entry is usually enough.
+  private static let adoptionStaggerMicroseconds: UInt64 = 500_000
+  /// Bounds the delay of a start, in case no member ever has links to all others.
+  private static let startDelayMicrosecondsMax: UInt64 = 4_000_000
+
+  /// Whether `EngineCommand.adoptRules` is final.
+  package var hasAdoptedRules: Bool { upgrade.isAdopted }
 
   /// The newest rules that a peer's program knows; nil while it has said nothing.
   public func rules(of peer: PeerIndex) -> Rules? { peers.rules(of: peer) }
@@ -34,5 +67,79 @@ extension Replica {
     peers.hear(peer, knows: rules, isAnswer: false)
     send(.recall(recall(of: peer)), to: peer)
     if hasRetiredLogs { tellVector(to: peer) }
+  }
+
+  // MARK: The view
+
+  /// Notes which rules every member and every linked node knows. A member that is away may have any program.
+  mutating func watchVersions(_ micros: UInt64) {
+    guard view.rules < configuration.rulesMax else { return }
+    let named = gossip.connectedPeers.map { peers.rules(of: $0)?.ofView }
+    if upgrade.doubtMicroseconds == nil || named.contains(view.rules) { upgrade.doubtMicroseconds = micros }
+    let rules = named.reduce(configuration.rulesMax) { min($0, $1 ?? .first) }
+    if rules <= view.rules || view.members.contains(where: isAway) {
+      upgrade.common = nil
+    } else if upgrade.common?.rules != rules {
+      upgrade.common = (rules, micros)
+    }
+  }
+
+  private func isAway(_ member: OriginIndex) -> Bool { member != me && peer(of: member) == nil }
+
+  /// The rules for the next view, once all nodes have known them for this long; nil keeps the present ones.
+  func rulesToPropose(_ micros: UInt64, after wait: UInt64) -> Rules? {
+    guard view.rules < configuration.rulesMax else { return nil }
+    // A restored log may have the entry already. No older program can read that log, so none is waited for.
+    if seam(.rise, hasRestoredShares, with: configuration.rulesMax) { return configuration.rulesMax }
+    guard let (rules, since) = upgrade.common, let doubt = upgrade.doubtMicroseconds else { return nil }
+    let start = isNewCluster ? since : max(since, doubt + Self.redialMicroseconds)
+    return micros - min(micros, wait) >= start ? rules : nil
+  }
+
+  private var isNewCluster: Bool { orderedLog.finalEntries == 0 }
+  private var hasRestoredShares: Bool { view.members.count == 1 && orderedLog.engine.hasShares }
+
+  /// Whether the rules should be adopted in a moment. An absent writer arrives or is dropped within seconds.
+  var expectsShares: Bool {
+    if view.rules >= .shares || hasRestoredShares { return true }
+    return configuration.rulesMax >= .shares && views.tieBreaker == nil
+      && !view.members.contains { isAway($0) && !view.isWriter($0) }
+      && gossip.connectedPeers.allSatisfy { peers.rules(of: $0) ?? .shares >= .shares }
+  }
+
+  // MARK: The entry
+
+  mutating func tickAdoption() {
+    guard !upgrade.isAdopted, mayLog else { return }
+    let micros = now.monotonicMicroseconds
+    if upgrade.delaysStart, view.rules < .shares, !hasRestoredShares {
+      let since = upgrade.delayedSinceMicroseconds ?? micros
+      upgrade.delayedSinceMicroseconds = since
+      let hasProspect = upgrade.common != nil || views.isWedged || micros < since + Self.startDelayMicrosecondsMax
+      upgrade.delaysStart = isNewCluster && expectsShares && hasProspect
+    }
+    if seam(.adoption, view.rules >= .shares, with: configuration.rulesMax) { logAdoption(micros) }
+  }
+
+  /// The last writer goes first, so that the first node's log begins with a client's command.
+  private mutating func logAdoption(_ micros: UInt64) {
+    guard !upgrade.hasLogged, !orderedLog.engine.hasShares, let me, let rank = view.writers.firstIndex(of: me),
+      views.mayVote, !views.isWedged, !views.isBehind, tentativeRoom > own.openCount
+    else { return }
+    let since = upgrade.dueMicroseconds ?? micros
+    upgrade.dueMicroseconds = since
+    guard micros >= since + UInt64(view.writers.count - 1 - rank) * Self.adoptionStaggerMicroseconds else { return }
+    upgrade.hasLogged = true
+    // It gets a batch of its own, because released clients cannot check the signature of that batch.
+    sealOpenBatch()
+    _ = log(.adoptRules, at: clock.proposal())
+    sealOpenBatch()
+  }
+
+  /// - Complexity: O(tentative entries) while the entry is tentative and others become final; else O(1).
+  mutating func noteAdoption() {
+    guard view.rules >= .shares, orderedLog.engine.hasShares, upgrade.checkedKey != orderedLog.finalKey else { return }
+    upgrade.checkedKey = orderedLog.finalKey
+    if orderedLog.withFinalBook({ $0.hasShares }) { (upgrade.isAdopted, upgrade.delaysStart) = (true, false) }
   }
 }

@@ -146,6 +146,7 @@ extension Replica {
         request.take(offer, in: views.value)
       }
     }
+    if request.isEmpty { request.rules = rulesToPropose(micros, after: stagger) }
     guard !request.isEmpty else { return }
     for laggard in laggards where request.drops.contains(laggard.writer) {
       notify(.dropping(laggard.writer, laggard.reason))
