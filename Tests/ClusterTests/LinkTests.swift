@@ -124,7 +124,7 @@ import Wire
       #expect(reason.contains("another process with this node's key runs"), "\(reason)")
       try await clients[1].accepted(.limit(instrument, .buy, 10, 1))
       let end = try await clients.expectAgreement()
-      #expect(end.view == 0 && end.members.sorted() == cluster.names)
+      #expect(end.view == 1 && end.members.sorted() == cluster.names)
     }
   }
 

@@ -109,7 +109,7 @@ import Wire
       let all = try await client.log(of: newer.origin, from: 1, through: newer.sequence).batches
       guard case .answer(_, .log(let readable, _))? = try await ask(.log(newer.origin, from: 1, through: .max >> 1))
       else { throw TimedOut(description: "no batches") }
-      #expect(readable == Array(all.dropLast()))
+      #expect(readable == Array(all.dropFirst().dropLast()), "the first batch adopts the rules")
       let queries: [ClientQuery] = [
         .log(newer.origin, from: newer.sequence, through: newer.sequence),
         .inspect(Question.batch(newer.origin, sequence: newer.sequence).bytes),

@@ -1,11 +1,15 @@
 import Foundation
+import Inspect
 import Logging
+import Membership
 import OrderBook
 import Primitives
 import RialtoClient
-import Server
+import Storage
 import Testing
 import Wire
+
+@testable import Server
 
 /// Every later version opens what a released one has written, and answers from it as that one did.
 ///
@@ -15,7 +19,8 @@ import Wire
     .deletingLastPathComponent().appendingPathComponent("Released").path
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
-  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal"], [false, true]) func aReleasedDirectoryOpensWhole(
+  @Test(arguments: ["46244c0", "0d73651", "0d73651-journal", "8891448b"], [false, true])
+  func aReleasedDirectoryOpensWhole(
     release: String, isKilled: Bool
   ) async throws {
     let recorded = "\(Self.releases)/\(release)"
@@ -30,7 +35,8 @@ import Wire
     #expect(changes == [])
 
     if isKilled { try await killStarts(directory) }
-    let server = try await start(directory)
+    // Newer rules would change the book hash in the answers.
+    let server = try await start(directory, rules: .writers)
     try await attempt {
       if release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
       for question in try Self.lines("\(recorded)/answers.json") {
@@ -59,6 +65,38 @@ import Wire
     #expect(try #require(filed) + 10 < #require(all))
   }
 
+  @Test func aFundedDirectoryKeepsItsPastAndContinuesUnderTheNewRules() async throws {
+    let (recorded, scratch) = ("\(Self.releases)/8891448b", try TemporaryDirectory())
+    try #require(try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)'").code == 0)
+    let directory = scratch.path + "/n1"
+    let server = try await start(directory, rules: .newest)
+    func run(_ line: String) async throws -> CommandOutcome {
+      try await rialto(line.split(separator: " ").map(String.init) + ["--to", server.address.description])
+    }
+    func fee() async throws -> String? {
+      try await run("order place buy 0.02 --price 1000 --account 2 --wait-final 60s --json").json()["fee"] as? String
+    }
+    try await attempt {
+      try await eventually("the rules are adopted") {
+        try await server.loop.submit { server.replica.hasAdoptedRules }.get()
+      }
+      #expect(try await fee() == "0.02", "an old instrument keeps its terms")
+      #expect(try await run("instrument set BTC-USD --fees exact").code == 0)
+      #expect(try await fee() == "0.00004")
+      #expect(try await run("order amend --client-id small --price 800 --account 2").output.contains("belowMinimum"))
+      #expect(try await run("funds audit").code == 0)
+      for table in ["fills", "orders", "transfers"] {
+        let old = try String(contentsOfFile: "\(recorded)/\(table).csv", encoding: .utf8)
+        #expect(try await run("export \(table) --format csv").output.hasPrefix(old), "\(table)")
+      }
+    } finally: {
+      server.stop()
+    }
+    #expect(try await server.waitUntilStopped() == nil)
+    #expect(try await rialto("verify", directory).code == 0)
+    #expect(try NodeFile(directory, genesis: nil).store.mark() == .shares)
+  }
+
   private func killStarts(_ directory: String) async throws {
     var microseconds = 2_000
     while true {
@@ -73,11 +111,12 @@ import Wire
     }
   }
 
-  private func start(_ directory: String) async throws -> NodeServer {
+  private func start(_ directory: String, rules: Rules) async throws -> NodeServer {
     var configuration = NodeConfiguration(
       genesis: try GenesisFile.load(directory + "/genesis.json"), name: "n1",
       key: try KeyFile.load(directory + "/key"), dataDirectory: directory, listen: Address(host: "127.0.0.1", port: 0),
       seed: 1, logger: Logger(label: "n1", factory: { _ in SwiftLogNoOpLogHandler() }))
+    configuration.rulesMax = rules
     configuration.reservesJournal = false
     return try await NodeServer.start(configuration)
   }

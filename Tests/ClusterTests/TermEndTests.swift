@@ -37,7 +37,7 @@ import Wire
       }
       #expect(orders.map(\.origin) == [cluster.origin("n1"), cluster.origin("n1"), OriginIndex(2)])
       let status = try await [client, cluster.connect("n2")].expectAgreement()
-      #expect(status.view == 1 && status.members.sorted() == cluster.names)
+      #expect(status.view == 2 && status.members.sorted() == cluster.names)
       for order in orders { _ = try await client.order(order, is: .open) }
     }
   }

@@ -29,7 +29,7 @@ import Wire
       let client = try await cluster.connect("n3")
       try await eventually("n3 knows that it was dropped") {
         let status = try await client.status()
-        return status.view > 0 && status.awaited == nil && status.peers.allSatisfy(\.connected)
+        return status.view > 1 && status.awaited == nil && status.peers.allSatisfy(\.connected)
       }
       try await body(cluster, instrument)
     }

@@ -73,7 +73,9 @@ extension NodeServer {
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
-      if foreign == .tick { return refuse(.malformed, "only nodes log ticks; leave the command out") }
+      if foreign == .tick || foreign == .adoptRules {
+        return refuse(.malformed, "only nodes log ticks and adopt rules; leave the command out")
+      }
       access.count(.scope, from: session.connection)
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }

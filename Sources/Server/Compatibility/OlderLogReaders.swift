@@ -4,10 +4,12 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-// Serves clients of 0.1.0 and 0.3.0, which take a batch with a newer entry for damage. A batch is signed, so the node
-// cannot translate it.
+// Serves clients of 0.1.0 and 0.3.0, which take a batch with a newer entry for damage. A batch is signed, and `explain`
+// and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
 
 extension EngineCommand {
+  fileprivate var withoutShares: EngineCommand { needsShares ? .tick : self }
+
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {
     switch self {
@@ -21,6 +23,24 @@ extension EngineCommand {
 }
 
 extension SealedBatch {
+  /// The batch with the entries that 0.3.0 has in place of those of rules 4. If it changes, its signature fails.
+  /// - Returns: nil if 0.1.0 should skip it: it only adopts the rules, and that version has no entry without effect.
+  func nearest(for features: Features) -> SealedBatch? {
+    guard !features.contains(.shares), let batch = try? Batch.decode(self, previous: .zero, SHA256()),
+      !batch.entries.isOfFirstRules
+    else { return self }
+    guard features.contains(.money) else {
+      return batch.entries.allSatisfy { $0.payload == .command(.adoptRules) } ? nil : self
+    }
+    var builder = BatchBuilder(origin: batch.origin, firstSequence: batch.firstSequence)
+    for var entry in batch.entries {
+      if case .command(let command) = entry.payload { entry.payload = .command(command.withoutShares) }
+      guard builder.canTake(stamp: entry.stamp) else { return self }
+      builder.append(entry)
+    }
+    return SealedBatch(bytes: builder.canonicalBytes(), view: view, signature: signature)
+  }
+
   /// Tells a client with these features to upgrade; nil if it can decode the batch, or if nobody can.
   func upgradeAdvice(for features: Features) -> String? {
     guard !features.isSuperset(of: .client), let batch = try? Batch.decode(self, previous: .zero, SHA256()) else {

@@ -300,9 +300,14 @@ extension NodeDisk {
       throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
     let stored = try log.soundBatches(of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
+    let readable = stored.prefix(ClientLimits.batchesMax).compactMap { $0.nearest(for: features) }
+    // An empty answer would end the log. A batch that is left out has one entry.
+    if readable.isEmpty, !stored.isEmpty, from < through {
+      return try logAnswer(origin, from: from + 1, through: through, for: features)
+    }
     var batches: [LoggedBatch] = []
     var bytes = 0
-    for sealed in stored.prefix(ClientLimits.batchesMax) {
+    for sealed in readable {
       if let advice = sealed.upgradeAdvice(for: features) {
         if batches.isEmpty { throw RequestRefusal(.unsupported, advice) }
         break
@@ -312,7 +317,7 @@ extension NodeDisk {
       guard bytes <= ClientLimits.batchBytesTarget else { break }
       batches.append(batch)
     }
-    if batches.isEmpty, !stored.isEmpty {
+    if batches.isEmpty, !readable.isEmpty {
       throw RequestRefusal(.tooMany, "the batch with entry \(origin)-\(from) is too long for a frame")
     }
     return .log(batches, held: end(of: origin))

@@ -12,8 +12,6 @@ struct RulesUpgrade: Sendable {
   /// Since when this writer could have logged the entry in this view, and whether it has.
   fileprivate var dueMicroseconds: UInt64?
   fileprivate var hasLogged = false
-  /// The newest final entry when the final book was last asked.
-  fileprivate var checkedKey: OrderKey?
   /// The view names `Rules.shares`, and the final book follows them.
   fileprivate(set) var isAdopted = false
   /// A new cluster takes no orders until it has adopted the rules, or cannot soon. Once cleared, it stays so.
@@ -77,7 +75,7 @@ extension Replica {
     let named = gossip.connectedPeers.map { peers.rules(of: $0)?.ofView }
     if upgrade.doubtMicroseconds == nil || named.contains(view.rules) { upgrade.doubtMicroseconds = micros }
     let rules = named.reduce(configuration.rulesMax) { min($0, $1 ?? .first) }
-    if rules <= view.rules || view.members.contains(where: isAway) {
+    if rules <= view.rules || view.members.contains(where: { isAway($0) }) {
       upgrade.common = nil
     } else if upgrade.common?.rules != rules {
       upgrade.common = (rules, micros)
@@ -136,10 +134,8 @@ extension Replica {
     sealOpenBatch()
   }
 
-  /// - Complexity: O(tentative entries) while the entry is tentative and others become final; else O(1).
   mutating func noteAdoption() {
-    guard view.rules >= .shares, orderedLog.engine.hasShares, upgrade.checkedKey != orderedLog.finalKey else { return }
-    upgrade.checkedKey = orderedLog.finalKey
-    if orderedLog.withFinalBook({ $0.hasShares }) { (upgrade.isAdopted, upgrade.delaysStart) = (true, false) }
+    guard view.rules >= .shares, let since = orderedLog.engine.sharesSince, since <= newestFinalStamp else { return }
+    (upgrade.isAdopted, upgrade.delaysStart) = (true, false)
   }
 }
