@@ -107,9 +107,9 @@ final class ClientSession {
     // The replica still reports on orders that arrived before reports were turned off.
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
-    let knowsMoney = features.contains(.money)
+    let features = features
     send(reserving: 64 * reports.count) {
-      $0.write(updates: reports.map { knowsMoney ? $0.update : $0.update.withoutMoney })
+      $0.write(updates: reports.map { $0.update.known(to: features) })
     }
   }
 

@@ -185,8 +185,9 @@ final class FinalSubscriptions {
   /// - Parameter book: with exactly the entries that have been published.
   func look(at book: borrowing MatchingEngine, stamp: Stamp) {
     for subscription in exchange(&stale, with: [:]).values {
-      let funds = subscription.funds?.look(at: book, stamp: stamp)
-      let catalog = subscription.catalog?.look(at: book).map { $0.withRates(for: subscription.call.session.features) }
+      let features = subscription.call.session.features
+      let funds = subscription.funds?.look(at: book, stamp: stamp).map { $0.known(to: features) }
+      let catalog = subscription.catalog?.look(at: book).map { $0.known(to: features) }
       for update in funds ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
       for update in catalog ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
     }

@@ -64,8 +64,7 @@ final class Follower {
       } else {
         parts += 1
       }
-      let known = session.features.contains(.money) ? update.withRates(for: session.features) : update.withoutMoney
-      queue(known, weight: weight, for: subscription)
+      queue(update.known(to: session.features), weight: weight, for: subscription)
     }
     openingParts = max(openingParts, parts)
     guard subscription.isResumable else { return }

@@ -1,9 +1,13 @@
+import Inspect
 import OrderBook
 import Primitives
 import RialtoClient
 
-// Serves clients of 0.1.0. Such a client ends its connection at a reason or a field that it cannot decode. It gets the
-// nearest reason that it knows, and none of the newer fields.
+// Serves clients of 0.1.0 and 0.3.0, which end their connection at a reason, rate or field that they cannot decode.
+// They get the nearest reason that they know, and 0.1.0 gets no field of money.
+//
+// Of an exact rate 0.3.0 gets the number. A fee that it computes from that is too high by less than a step, so it never
+// counts on money that the account lacks.
 
 extension RejectReason {
   var withoutMoney: RejectReason {
@@ -30,66 +34,82 @@ extension CancelReason {
   }
 }
 
+extension Features {
+  fileprivate var isCurrent: Bool { contains(.shares) }
+
+  fileprivate func known(_ cause: RejectCause?) -> RejectCause? {
+    cause.map { RejectCause(contains(.money) ? $0.nearest : $0.nearest.withoutMoney) }
+  }
+
+  fileprivate func reason(_ rejection: RejectCause?, _ cancel: CancelCause?) -> UInt8? {
+    known(rejection)?.rawValue ?? cancel.map { (contains(.money) ? $0.nearest : $0.nearest.withoutMoney).rawValue }
+  }
+}
+
+// MARK: Orders
+
 extension OrderUpdate {
-  var withoutMoney: OrderUpdate {
+  func known(to features: Features) -> OrderUpdate {
+    guard !features.isCurrent else { return self }
     var update = self
-    update.reason = rejectReason?.withoutMoney.rawValue ?? cancelReason?.withoutMoney.rawValue ?? reason
+    update.reason = features.reason(rejectCause, cancelCause) ?? reason
     return update
   }
 }
 
 extension OrderDetail {
-  fileprivate var withoutMoney: OrderDetail {
+  fileprivate func known(to features: Features) -> OrderDetail {
     var detail = self
-    detail.reason = rejectReason?.withoutMoney.rawValue ?? cancelReason?.withoutMoney.rawValue ?? reason
-    (detail.quoteValue, detail.instrument) = (0, .none)
+    detail.reason = features.reason(rejectCause, cancelCause) ?? reason
+    if !features.contains(.money) { (detail.quoteValue, detail.instrument) = (0, .none) }
     return detail
   }
 }
 
 extension AccountOrder {
-  fileprivate var withoutMoney: AccountOrder {
+  fileprivate func known(to features: Features) -> AccountOrder {
     var order = self
-    order.detail = detail.withoutMoney
+    order.detail = detail.known(to: features)
     return order
   }
 }
 
 extension AccountTrade {
-  fileprivate var withoutMoney: AccountTrade {
+  fileprivate func known(to features: Features) -> AccountTrade {
     var trade = self
-    trade.feeRate = .zero
+    trade.feeRate = features.contains(.money) ? feeRate.exact(false) : .zero
     return trade
   }
 }
 
 extension AccountEntry {
-  fileprivate var withoutMoney: AccountEntry {
+  fileprivate func known(to features: Features) -> AccountEntry {
     var entry = self
-    entry.rejection = rejection?.withoutMoney
+    entry.rejectCause = features.known(rejectCause)
     entry.events = events.map {
-      AccountEvent($0.kind, $0.order.withoutMoney, lots: $0.lots, trade: $0.trade?.withoutMoney)
+      AccountEvent($0.kind, $0.order.known(to: features), lots: $0.lots, trade: $0.trade?.known(to: features))
     }
     return entry
   }
 }
 
 extension AccountUpdate {
-  var withoutMoney: AccountUpdate {
-    switch self {
+  func known(to features: Features) -> AccountUpdate {
+    guard !features.isCurrent else { return self }
+    return switch self {
     case .open(let orders, let isTruncated, let trades, let through):
-      .open(orders.map(\.withoutMoney), isTruncated: isTruncated, trades: trades, through: through)
-    case .entries(let entries): .entries(entries.map(\.withoutMoney))
+      .open(orders.map { $0.known(to: features) }, isTruncated: isTruncated, trades: trades, through: through)
+    case .entries(let entries): .entries(entries.map { $0.known(to: features) })
     }
   }
 }
 
 extension HistoryAnswer {
-  fileprivate var withoutMoney: HistoryAnswer {
+  fileprivate func known(to features: Features) -> HistoryAnswer {
     switch self {
-    case .order(let order, let trades): .order(order?.withoutMoney, trades.map(\.withoutMoney))
-    case .orders(let orders): .orders(orders.map(\.withoutMoney))
-    case .accountTrades(let trades): .accountTrades(trades.map(\.withoutMoney))
+    case .order(let order, let trades): .order(order?.known(to: features), trades.map { $0.known(to: features) })
+    case .orders(let orders): .orders(orders.map { $0.known(to: features) })
+    case .accountTrades(let trades): .accountTrades(trades.map { $0.known(to: features) })
     case .trades, .holdings, .checkpoints: self
     }
   }
@@ -99,13 +119,91 @@ extension ClientCall {
   /// Answers a read of orders or trades in the form that the client knows.
   /// - Precondition: a `record` holds a `HistoryAnswer`.
   func answer(history answer: QueryAnswer) {
-    guard !session.features.contains(.money) else { return self.answer(answer.withRates(for: session.features)) }
+    let features = session.features
+    guard !features.isCurrent else { return self.answer(answer) }
     switch answer {
-    case .order(let detail): self.answer(.order(detail.withoutMoney))
-    case .orders(let page, let isTruncated): self.answer(.orders(page.map(\.withoutMoney), isTruncated: isTruncated))
+    case .order(let detail): self.answer(.order(detail.known(to: features)))
+    case .orders(let page, let isTruncated):
+      self.answer(.orders(page.map { $0.known(to: features) }, isTruncated: isTruncated))
     case .record(let bytes):
-      self.answer(.record((try? HistoryAnswer(bytes: bytes))?.withoutMoney.bytes ?? bytes))
+      self.answer(.record((try? HistoryAnswer(bytes: bytes))?.known(to: features).bytes ?? bytes))
     default: self.answer(answer)
+    }
+  }
+}
+
+// MARK: Money
+
+extension Listing {
+  fileprivate var withPlainRates: Listing {
+    Listing(dot: dot, instrument: instrument.withExactFees(false), status: tradingStatus)
+  }
+}
+
+extension TransferRecord {
+  fileprivate func known(to features: Features) -> TransferRecord {
+    TransferRecord(transfer, entry: entry, stamp: stamp, rejection: features.known(rejectCause))
+  }
+}
+
+extension MoneyAnswer {
+  func known(to features: Features) -> MoneyAnswer {
+    guard !features.isCurrent else { return self }
+    switch self {
+    case .listings(let listings): return .listings(listings.map(\.withPlainRates))
+    case .transfer(let record): return .transfer(record?.known(to: features))
+    case .transfers(var page):
+      page.records = page.records.map { $0.known(to: features) }
+      return .transfers(page)
+    default: return self
+    }
+  }
+}
+
+extension FundsUpdate {
+  func known(to features: Features) -> FundsUpdate {
+    guard !features.isCurrent else { return self }
+    var update = self
+    update.transfers = transfers.map { $0.known(to: features) }
+    return update
+  }
+}
+
+extension CatalogUpdate {
+  func known(to features: Features) -> CatalogUpdate {
+    guard !features.isCurrent else { return self }
+    return CatalogUpdate(listings: listings.map(\.withPlainRates), assets: assets, isTruncated: isTruncated)
+  }
+}
+
+// MARK: Inspections
+
+extension Answer {
+  func known(to features: Features) -> Answer {
+    guard !features.isCurrent else { return self }
+    switch self {
+    case .fate(var outcome?) where outcome.reason != 0:
+      let rejection = outcome.status == .rejected ? RejectCause(rawValue: outcome.reason) : nil
+      outcome.reason = features.reason(rejection, CancelCause(rawValue: outcome.reason)) ?? 0
+      return .fate(outcome)
+    case .effect(var effect):
+      (effect.listing, effect.rates) = (effect.listing?.withPlainRates, effect.rates.map { $0.exact(false) })
+      effect.rejection = features.known(effect.rejection)
+      return .effect(effect)
+    case .items(var items):
+      for place in items.indices { items[place].item = items[place].item.known(to: features) }
+      return .items(items)
+    default: return self
+    }
+  }
+}
+
+extension LedgerItem {
+  fileprivate func known(to features: Features) -> LedgerItem {
+    switch self {
+    case .listing(let listing): .listing(listing.withPlainRates)
+    case .transfer(let number, let record): .transfer(number: number, record?.known(to: features))
+    case .balance, .deadline, .supply: self
     }
   }
 }

@@ -8,7 +8,11 @@ import RialtoClient
 // and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
 
 extension EngineCommand {
-  fileprivate var withoutShares: EngineCommand { needsShares ? .tick : self }
+  fileprivate var withoutShares: EngineCommand {
+    guard case .change(var change) = self else { return needsShares ? .tick : self }
+    change.makesFeesExact = false
+    return .change(change)
+  }
 
   /// The features that a client needs to decode it in a batch. A new command or field needs a new feature.
   var featuresToRead: Features {

@@ -203,7 +203,7 @@ extension NodeServer {
 extension ClientCall {
   fileprivate func send(_ answer: Answer, checksBatches: Bool = true) {
     if checksBatches, let refusal = answer.refusal(for: session.features) { return refuse(refusal) }
-    let bytes = answer.withRates(for: session.features).bytes
+    let bytes = answer.known(to: session.features).bytes
     answerIfFits(bytes.count <= ClientLimits.inspectionBytesMax ? .record(bytes) : nil)
   }
 }

@@ -51,7 +51,7 @@ extension NodeServer {
 extension ClientCall {
   fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
     switch result {
-    case .success(let found): answer(.record(found.withRates(for: session.features).bytes))
+    case .success(let found): answer(.record(found.known(to: session.features).bytes))
     case .failure(let refusal): refuse(refusal)
     }
   }
