@@ -68,11 +68,11 @@ import Testing
       """
       adopt-rules
         done 1-1
-      define BTC-USD funded tick=0.000000000000000001 lot=1000000000000000001 maker=0.000000001 taker=0.999999999
+      define BTC-USD funded tick=0.000000000000000001 lot=999999999999999999 maker=0.000000001 taker=0.999999999
         defined 1-2
-      alice deposit 99000000000000000099 BTC id=1
+      alice deposit 98999999999999999901 BTC id=1
         done 1-3
-      bob deposit 99.000000000000000099 USD id=2
+      bob deposit 98.999999999999999901 USD id=2
         done 1-4
       alice sell 99 @ 1
         accepted 1-5
@@ -81,10 +81,10 @@ import Testing
         accepted 1-6
         filled 99 @ 1: maker 1-5 keeps 0, taker 1-6 keeps 0
       balances
-        alice USD 98.999999901000000098
-        bob BTC 99000000000.000000099
-        fees BTC 98999999901000000098.999999901
-        fees USD 0.000000099000000001
+        alice USD 98.999999900999999901
+        bob BTC 98999999999.999999901
+        fees BTC 98999999900999999901.000000099
+        fees USD 0.000000099
       """)
   }
 
