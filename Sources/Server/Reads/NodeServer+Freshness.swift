@@ -28,7 +28,7 @@ extension NodeServer {
   private var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
 
   var causeOfDoubt: String {
-    if let text = phase.outage?.text ?? presentRefusal?.text ?? lostDisks.obstacle { return text }
+    if let text = phase.outage?.text ?? presentRefusal?.text ?? lastingObstacle { return text }
     if !replica.hearsMajority { return "this node hears no majority of the members" }
     if disk.syncer.busyMilliseconds >= NodeStatus.syncMillisecondsMax { return "this node's disk is stalled" }
     return replica.isWriter
