@@ -51,14 +51,16 @@ struct UnreadOptions {
     }
   }
 
-  /// Whether the struct itself reads it, or a file that is handed the struct.
+  /// Whether the struct itself reads it, or code that is handed the struct, in any file of its folder.
   private func reads(_ holder: Holder, _ word: String) -> Bool {
     if holder.words.contains(word) { return true }
     return files.contains { file in
-      file.lines(with: [holder.name]).contains { line in
+      let folder = file.path.dropLast(file.name.count)
+      return file.lines(with: [holder.name]).contains { line in
         !file.code[line].contains("@OptionGroup")
-          && file.code[line].matches(of: /(\w+): (?:\w+\.)*(\w+)/).contains {
-            $0.2 == holder.name && !file.lines(with: ["\($0.1).\(word)"]).isEmpty
+          && file.code[line].matches(of: /(\w+): (?:\w+\.)*(\w+)/).contains { found in
+            found.2 == holder.name
+              && files.contains { $0.path.hasPrefix(folder) && !$0.lines(with: ["\(found.1).\(word)"]).isEmpty }
           }
       }
     }
