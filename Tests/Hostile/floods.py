@@ -83,10 +83,10 @@ async def transfer_ids(customers):
         await asyncio.gather(*(pay(client) for _ in range(count)))
         for node in customers.venue.nodes:
             client = await customers.connect(HTTP, account, node)
-            expect_limit([await pay(client) for _ in range(3)], "payments")
+            expect_limit([await pay(client) for _ in range(3)], "used its transfer ids")
 
     await use_up(POOR, 1100)
-    customers.venue.admin("account", "set", "--account", RICH, "--payments", 100)
+    customers.venue.admin("account", "set", "--account", RICH, "--max-payments", 100)
     await use_up(RICH, 150)
     await customers.work()
 
