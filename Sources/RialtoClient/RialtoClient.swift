@@ -122,7 +122,7 @@ extension RialtoClient {
   /// As the public method, for any command.
   package func submit(_ commands: [EngineCommand], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
     if commands.isEmpty { return [] }
-    guard isKnownToNode(commands) else { return commands.map { _ in .refused(.keepsNoMoney) } }
+    guard isKnownToNode(commands) else { return commands.map { _ in .refused(tooOldForCommand) } }
     return try await call { .submit(commands: commands, after: after, sink: .reply($0)) }
   }
 
@@ -132,7 +132,7 @@ extension RialtoClient {
   ) {
     if commands.isEmpty { return }
     guard isKnownToNode(commands) else {
-      for position in commands.indices { onOutcome(position, .refused(.keepsNoMoney)) }
+      for position in commands.indices { onOutcome(position, .refused(tooOldForCommand)) }
       return
     }
     let call = ClientCall.submit(commands: commands, after: after, sink: .callback(onOutcome))
@@ -149,7 +149,7 @@ extension RialtoClient {
     if case .order = command {
       throw .requestRefused(RequestRefusal(.malformed, "an order has no single outcome; use `submit`"))
     }
-    guard isKnownToNode([command]) else { throw .requestRefused(.keepsNoMoney) }
+    guard isKnownToNode([command]) else { throw .requestRefused(tooOldForCommand) }
     return try await call { .execute(command, timeoutMilliseconds: timeoutMilliseconds, $0) }
   }
 

@@ -39,7 +39,9 @@ import Testing
 
   @Test func ordersSpendTheLedgerAndPayFees() async throws {
     try await withMarket { first, second in
-      #expect(try await order(second, limit("SELL", "10", at: 100), as: 8)["status"] == "NEW")
+      #expect(try await order(second, limit("SELL", "10", at: 100) + "&newClientOrderId=s", as: 8)["status"] == "NEW")
+      let dust = "symbol=ETHUSD&origClientOrderId=s&newQty=0.049&finalWithin=10000"
+      #expect(try await second.ask("PUT", "order/amend/keepPriority", dust, as: 8)["msg"] == "Filter failure: NOTIONAL")
       #expect(try await order(first, limit("BUY", "11", at: 100), as: 7)["code"] == "-2010")
       #expect(try await order(first, limit("BUY", "0.01", at: 100), as: 7)["msg"] == "Filter failure: NOTIONAL")
       // It costs more than the gateway's credit, which funded instruments ignore.

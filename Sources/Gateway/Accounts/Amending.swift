@@ -59,6 +59,7 @@ extension Trading {
     if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
       return change.order.amended(market, by: entry.entry)
     }
+    if entry.rejectCause == .belowMinimum { throw .notional }
     // The amend that was lost may have had its effect, and the order ended since.
     throw wasSentBefore ? .timeout : .notAmended("Unknown order sent.")
   }

@@ -17,6 +17,14 @@ extension NodeDialler {
   var helloName: String { features.contains(.reroutes) ? Hello.reroutingName : name }
 }
 
+extension RialtoClient {
+  /// The refusal of a command that the node cannot decode.
+  var tooOldForCommand: RequestRefusal {
+    let text = "this node's version has no exact fees or terms of accounts; upgrade every member"
+    return keepsMoney ? RequestRefusal(.unsupported, text) : .keepsNoMoney
+  }
+}
+
 extension RequestRefusal {
   static let keepsNoMoney = RequestRefusal(
     .unsupported,
